@@ -140,7 +140,7 @@ describe.skipIf(executablePath === undefined)('pages that prove themselves to se
       ['nobody-far', webTransport],
     ] as const) {
       const page = await open(name, addresses);
-      await shows(page, /refused this node for good.*no certificate is configured/);
+      await shows(page, /refused this node permanently.*no certificate is configured/);
       expect(await clientError(page)).toContain('no certificate is configured');
       await page.close();
     }
@@ -202,8 +202,8 @@ describe.skipIf(executablePath === undefined)('pages that prove themselves to se
   test('a certificate of another authority, and one of a client, make nobody a member', async () => {
     const foreign = await open('foreign', webSocket);
     await give(foreign, 'foreign');
-    await shows(foreign, 'not believed here');
-    expect(await clientError(foreign)).toContain('not believed here');
+    await shows(foreign, 'untrusted authority');
+    expect(await clientError(foreign)).toContain('untrusted authority');
     const client = await open('client', webTransport);
     await give(client, 'person');
     await shows(client, "its certificate is not a node's");

@@ -48,10 +48,10 @@ describe('flotilla cert', () => {
     const out = ['--out', join(certificates.folder, 'x')];
     const wrong: readonly (readonly [readonly string[], RegExp])[] = [
       [['node', '--ca', join(certificates.folder, 'none'), ...out], /cannot be read.*flotilla cert ca --out/],
-      [['node', '--ca', certificates.authority, '--host', 'node.flotilla', ...out], /is no host/],
+      [['node', '--ca', certificates.authority, '--host', 'node.flotilla', ...out], /is not a valid host/],
       [['node', '--ca', certificates.authority, '--browser', '--days', '14', ...out], /13 days/],
       [['node', '--ca', certificates.authority, '--days', '36500', ...out], /outlive its authority/],
-      [['client', '--ca', certificates.authority, '--name', 'node.flotilla', ...out], /cannot be a name/],
+      [['client', '--ca', certificates.authority, '--name', 'node.flotilla', ...out], /is not a valid name/],
       [['renew', made.tlsKey, '--ca', certificates.authority], /holds no certificate/],
       [['show', join(certificates.folder, 'none')], /cannot be read/],
       [['node', '--ca', certificates.authority], /--out/],
@@ -212,7 +212,7 @@ describe('identities in a cluster with mutual TLS', () => {
         /tlsCert: "x" expired at/,
       ],
       ['another key', await files('key', { key: (await createLeaf(authority, node, at)).key }), /tlsKey: not the key/],
-      ['another authority', await files('other', { ca: other.cert }), /tlsCert: .*is signed by .*none of tlsCa/],
+      ['another authority', await files('other', { ca: other.cert }), /tlsCert: .*is signed by .*not in tlsCa/],
       ['an authority', await files('ca', { cert: other.cert, key: other.key }), /tlsCert: .*of an authority/],
       ['a client', await certificates.client('no-node'), /tlsCert: .*of a client/],
     ];

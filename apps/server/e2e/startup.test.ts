@@ -121,14 +121,14 @@ describe('a configuration that cannot be is refused', () => {
     expectRefusal(await run(['sevre']), 2, /unknown command 'sevre'[\s\S]*serve/);
   });
 
-  test.concurrent('no cluster to speak to', async () => {
+  test.concurrent('no cluster found', async () => {
     await using folder = await temporaryFolder();
     const ran = await run(['kv', 'get', 'x'], { cwd: folder.path });
-    expectRefusal(ran, 2, /no cluster to speak to: .*flotilla dev.*--endpoints/);
+    expectRefusal(ran, 2, /no cluster found: .*flotilla dev.*--endpoints/);
   });
 
   test.concurrent('an endpoint that is no address', async () => {
-    expectRefusal(await run(['status', '--endpoints', 'localhost']), 2, /"localhost" is no address/);
+    expectRefusal(await run(['status', '--endpoints', 'localhost']), 2, /"localhost" is not an address/);
   });
 });
 

@@ -1,7 +1,7 @@
 import { FlotillaError, type Outcome, toFlotillaError } from '@flotilla/errors';
 import { GROUP_WIDE_VSHARD } from '@flotilla/kv/protocol';
 
-/** What was being done ended before its outcome was known here; `cause` says why the attempts before failed. */
+/** The deadline passed. `cause` is the error of the previous attempt. */
 export function timedOut(
   operation: string,
   ms: number,
@@ -20,14 +20,13 @@ export function timedOut(
 /** The caller's signal fired. */
 export function aborted(operation: string, reason: unknown, outcome: Outcome): FlotillaError<'Aborted'> {
   return new FlotillaError('Aborted', {
-    message: `${operation} was given up by its caller${outcomeText(outcome)}`,
+    message: `${operation} was aborted by the caller${outcomeText(outcome)}`,
     details: {},
     outcome,
     cause: reason,
   });
 }
 
-/** The client was closed. */
 export function clientClosed(operation: string, outcome: Outcome): FlotillaError<'Shutdown'> {
   return new FlotillaError('Shutdown', {
     message: `${operation}: the client is closed${outcomeText(outcome)}`,
@@ -39,30 +38,30 @@ export function clientClosed(operation: string, outcome: Outcome): FlotillaError
 /** A bound of the client is reached. */
 export function clientOverloaded(resource: string, limit: number): FlotillaError<'Overloaded'> {
   return new FlotillaError('Overloaded', {
-    message: `${resource}: the bound of ${limit} is reached; nothing was sent, wait for answers first`,
+    message: `${resource}: the limit of ${limit} is reached; nothing was sent, wait for answers first`,
     details: { resource, limit },
   });
 }
 
-/** A node answered with what is no answer to the question. */
+/** A node's answer does not match the request. */
 export function unexpectedResponse(
   from: string,
   cause: unknown,
   outcome: Outcome,
 ): FlotillaError<'UnexpectedResponse'> {
   return new FlotillaError('UnexpectedResponse', {
-    message: `${from} answered with what cannot be read: ${toFlotillaError(cause).message}`,
+    message: `${from} sent an invalid answer: ${toFlotillaError(cause).message}`,
     details: { from },
     outcome,
     cause,
   });
 }
 
-/** No map that was heard of says who serves it. */
+/** The routing table has no owner for the request. */
 export function notMapped(vshard: number): FlotillaError<'VShardNotMapped'> {
   const what = vshard === GROUP_WIDE_VSHARD ? 'the group' : `vShard ${vshard}`;
   return new FlotillaError('VShardNotMapped', {
-    message: `no group is known that serves ${what}`,
+    message: `no known group serves ${what}`,
     details: { vshard },
   });
 }
@@ -75,7 +74,7 @@ export function noReplica(group: number): FlotillaError<'NotReady'> {
   });
 }
 
-/** A node let an attempt's time pass. */
+/** An attempt timed out. */
 export function noAnswer(address: string): FlotillaError<'ConnectionClosed'> {
   return new FlotillaError('ConnectionClosed', {
     message: `${address} does not answer`,

@@ -18,29 +18,29 @@ import type { TxnBuilder } from './data/txn-builder.js';
 import type { Watch, WatchOptions } from './watch/watch-face.js';
 
 /**
- * The key-value data of a cluster, as its users see it. `FlotillaClient` is one; tests of an application may have another.
- * Every method rejects with a FlotillaError whose `outcome` says whether a write may have been applied.
+ * The key-value API. `FlotillaClient` implements it, and tests can substitute their own. Every method rejects with a
+ * FlotillaError whose `outcome` says whether a write may have been applied.
  */
 export interface KeyValueClient extends AsyncDisposable {
   readonly admin: AdminClient;
   /** Writes a key. */
   put(key: BytesLike, value: BytesLike, options?: PutOptions): Promise<PutResult>;
-  /** Reads a key; undefined where it does not exist. */
+  /** Reads a key. Resolves to undefined if it does not exist. */
   get(key: BytesLike, options?: GetOptions): Promise<KeyValuePair | undefined>;
-  /** Deletes a key or a range. A range that is spread over groups is deleted by each group in one step, not by all in one. */
+  /** Deletes a key or a range. A range across several groups is deleted atomically per group, but not as a whole. */
   delete(selector: KeySelector, options?: DeleteOptions): Promise<DeleteResult>;
-  /** Reads a page of a range, of all groups, in order. */
+  /** Reads one sorted page of a range, across all groups. */
   range(selector: KeySelector, options?: RangeOptions): Promise<RangeResult>;
-  /** Reads a range pair by pair, of all groups, in order of keys, in bounded memory. */
+  /** Iterates over a range in key order, across all groups and with bounded memory. */
   scan(selector: KeySelector, options?: ScanOptions): AsyncIterable<KeyValuePair>;
   /** Begins a transaction. */
   txn(): TxnBuilder;
-  /** Does a transaction. Rejects with TxnSpansVShards where its keys do not live together. */
+  /** Runs a transaction. Rejects with TxnSpansVShards if its keys are in different vShards. */
   txn(spec: TxnSpec, options?: KeyCallOptions): Promise<TxnResult>;
-  /** Drops history: no revision below can be read or watched afterwards. */
+  /** Drops history. Older revisions can no longer be read or watched. */
   compact(target: CompactTarget, options?: CallOptions): Promise<readonly WriteResult[]>;
   /** Follows changes. */
   watch(selector: KeySelector, options?: WatchOptions): Watch;
-  /** Ends the client: what is pending rejects with `Shutdown`. */
+  /** Closes the client. Pending calls reject with `Shutdown`. */
   close(): Promise<void>;
 }

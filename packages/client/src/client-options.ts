@@ -3,17 +3,17 @@ import type { Runtime } from '@flotilla/runtime';
 import type { Transport } from '@flotilla/transport';
 import { DURATION, FLAG, oneOf, POSITIVE, type Rule, type Rules, shown, SIGNAL } from './data/arguments.js';
 
-/** Bounds of a client. What would exceed them is refused with `Overloaded`, definite: nothing of it was sent. */
+/** Limits of a client. A call that would exceed one is not sent, and rejects with a definite `Overloaded`. */
 export interface ClientLimits {
-  /** Calls without an outcome, of all nodes together (default 16,384). */
+  /** Pending calls, across all nodes (default 16,384). */
   readonly pendingRequestsMax: number;
   /** Bytes of their commands (default 64 MiB). */
   readonly pendingBytesMax: number;
-  /** Requests without an answer on one connection; the others wait their turn (default 2,048). */
+  /** Requests in flight on one connection; further ones are queued (default 2,048). */
   readonly inFlightPerNodeMax: number;
   /** Watches that have not ended (default 1,024). */
   readonly watchesMax: number;
-  /** Events that one watch holds for its reader; above it the watch stops receiving until half of them were read (default 8,192). */
+  /** Events buffered per watch. A full watch pauses until half of them have been read (default 8,192). */
   readonly watchEventsMax: number;
   /** The same in bytes of keys and values (default 8 MiB). */
   readonly watchBytesMax: number;
@@ -36,18 +36,17 @@ export interface ClientOptions {
   readonly sessions?: 'on' | 'off';
   /** How long a session outlives its last command, in ms (default 60,000; at least twice `requestTimeoutMs`). */
   readonly sessionTtlMs?: number;
-  /** Until a call gives up, in ms (default 10,000). */
+  /** Timeout of a call, in ms (default 10,000). */
   readonly requestTimeoutMs?: number;
-  /** Until an attempt is given up in favour of another node, in ms; doubles with each (default 2,000). */
+  /** Timeout of one attempt before another node is tried, in ms. Doubles with each attempt (default 2,000). */
   readonly attemptTimeoutMs?: number;
-  /** Until `connect` gives up, in ms (default: `requestTimeoutMs`). */
+  /** Timeout of `connect`, in ms (default: `requestTimeoutMs`). */
   readonly connectTimeoutMs?: number;
-  /** Ends `connect`. */
+  /** Aborts `connect`. */
   readonly signal?: AbortSignal;
   readonly limits?: Partial<ClientLimits>;
 }
 
-/** Defaults of ClientLimits. */
 export const DEFAULT_CLIENT_LIMITS: ClientLimits = {
   pendingRequestsMax: 16_384,
   pendingBytesMax: 64 * 1_048_576,

@@ -62,7 +62,6 @@ import { RequestEngine } from './request/request-engine.js';
 import { KeyWatch } from './watch/key-watch.js';
 import type { ConnectedWatch, WatchOptions } from './watch/watch-face.js';
 
-/** The parts of a client, put together. */
 interface ClientParts {
   readonly runtime: Runtime;
   readonly settings: ClientSettings;
@@ -104,10 +103,10 @@ export class FlotillaClient implements KeyValueClient {
   }
 
   /**
-   * Connects to a cluster through any of its nodes; endpoints that are down do no harm while one answers.
+   * Connects to a cluster. One reachable endpoint is enough.
    *
-   * Rejects with InvalidConfig or InvalidArgument for bad options, with Unreachable once `connectTimeoutMs` have passed, with
-   * Aborted, or at once with what every endpoint refuses for good (WrongCluster, Unauthorized, IncompatibleVersion).
+   * Rejects with InvalidConfig or InvalidArgument for bad options, with Unreachable after `connectTimeoutMs`, or with
+   * Aborted. Rejects at once if all endpoints refuse permanently (WrongCluster, Unauthorized, IncompatibleVersion).
    */
   static async connect(options: ClientOptions): Promise<FlotillaClient> {
     const settings = clientSettings(options);
@@ -144,7 +143,7 @@ export class FlotillaClient implements KeyValueClient {
     return this.#parts.view.clusterId ?? '';
   }
 
-  /** Calls without an outcome. */
+  /** The number of pending calls. */
   get pending(): number {
     return this.#parts.engine.pending;
   }
@@ -370,7 +369,7 @@ function compactions(target: CompactTarget): readonly { readonly group: number; 
   return [{ group, revision: target.revision }];
 }
 
-/** What a call throws before anything was sent, as its rejection. */
+/** Turns a synchronous error into a rejection. */
 function rejecting<T>(call: () => Promise<T>): Promise<T> {
   try {
     return call();
@@ -379,7 +378,7 @@ function rejecting<T>(call: () => Promise<T>): Promise<T> {
   }
 }
 
-/** All parts of a call, once each has its outcome. Where only some were done, the outcome of the whole is `unknown`. */
+/** Waits for all parts of a call. If only some succeeded, the outcome is `unknown`. */
 async function all<T>(parts: readonly Promise<T>[]): Promise<T[]> {
   const settled = await Promise.allSettled(parts);
   const done: T[] = [];

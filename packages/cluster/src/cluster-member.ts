@@ -78,7 +78,7 @@ export class ClusterMember {
       timing: {
         heartbeatMs: Math.max(heartbeatMs, Math.floor(electionTimeoutMs / 4)),
         suspectMs: electionTimeoutMs / 4,
-        // The part of an election timeout that is not random: a group whose clock stands must not wait for it once more.
+        // The fixed part of the election timeout. An idle group must not wait for it twice.
         deadAfterMs: electionTimeoutMs,
         deafAfterMs: 2 * electionTimeoutMs,
         breakAfterMs: 10 * electionTimeoutMs,

@@ -36,7 +36,7 @@ export interface ClusterNodeOptions {
   readonly onEvent?: ClusterEventListener;
   /** Told what happens to the groups, from the first one that is opened. */
   readonly observers?: readonly GroupObserver[];
-  /** Told of everything that happens in the cores of all groups, for tests and tools. */
+  /** Receives the trace events of all groups, for tests and tools. */
   readonly trace?: GroupTraceSink;
 }
 

@@ -75,11 +75,12 @@ export class ClusterNode implements AsyncDisposable {
   }
 
   /**
-   * Opens storage and listeners and sets off: a restart from the catalog, the founding of a cluster, or a join. Resolves once the node
-   * listens; `whenReady` says when it serves. `stop` closes the given storage and transports; so does a failed start.
+   * Opens storage and listeners, then restarts, founds a cluster or joins one. Resolves once the node listens.
+   * `whenReady` waits until it serves, and reports errors of log recovery. `stop` and a failed start close the given
+   * storage and transports.
    *
-   * @throws InvalidArgument, InvalidConfig, AddressInUse, StorageLocked, StorageCorrupt, StorageFailed, IncompatibleVersion; what recovery of the log finds
-   * makes the node fail, as `whenReady` says
+   * @throws InvalidArgument, InvalidConfig, AddressInUse, StorageLocked, StorageCorrupt, StorageFailed,
+   * IncompatibleVersion
    */
   static async start(options: ClusterNodeOptions): Promise<ClusterNode> {
     const parts = nodeParts(options);
@@ -92,7 +93,7 @@ export class ClusterNode implements AsyncDisposable {
       life = new NodeLife(parts, config, catalog, record);
       await life.open();
     } catch (error) {
-      // Why it does not start is told, and not what could not be closed after that.
+      // Report the start error, not errors of the cleanup.
       await Promise.allSettled([life === undefined ? parts.close() : life.stop()]);
       throw error;
     }
@@ -132,7 +133,7 @@ export class ClusterNode implements AsyncDisposable {
     return this.#life.epoch.current();
   }
 
-  /** Where the node stands between its start and its end. */
+  /** The node's lifecycle state. */
   get lifecycle(): LifecycleState {
     return this.#life.lifecycle.state;
   }
@@ -164,7 +165,7 @@ export class ClusterNode implements AsyncDisposable {
     return this.#life.view.watch(listener);
   }
 
-  /** The leader of any group of the cluster: live state where this node holds the group, else what others last said. */
+  /** The leader of any group: from the local replica if there is one, and otherwise as last announced. */
   leaderHint(group: number): LeaderHint | undefined {
     const { member } = this.#life;
     const node = member?.control.leaders.leaderOf(group);
@@ -208,12 +209,12 @@ export class ClusterNode implements AsyncDisposable {
     return this.#groups().status(group);
   }
 
-  /** Of all groups held, by id; none before the node belongs to a cluster. */
+  /** The statuses of all local groups, by id. Empty until the node belongs to a cluster. */
   groupStatuses(): readonly GroupStatus[] {
     return this.#life.member?.data.groups.statuses() ?? [];
   }
 
-  /** What waits in each group held, and what of its log is in memory; none before the node belongs to a cluster. */
+  /** The queue and log sizes of all local groups. Empty until the node belongs to a cluster. */
   groupLoads(): readonly GroupLoad[] {
     return this.#life.member?.data.groups.loads() ?? [];
   }
@@ -265,7 +266,7 @@ export class ClusterNode implements AsyncDisposable {
     return this.#groups().proposeToGroup(group, command, options);
   }
 
-  /** The same for the group that holds the vShard. Rejects with VShardNotMapped too. */
+  /** Proposes to the group that owns the vShard. Can also reject with VShardNotMapped. */
   async proposeToVshard(vshard: number, command: Uint8Array, options?: WaitOptions): Promise<Proposed> {
     const group = groupOfVshard(this.routing(), vshard);
     if (group !== undefined) return this.proposeToGroup(group, command, options);

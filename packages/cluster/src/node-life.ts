@@ -27,7 +27,7 @@ import { nodeStops, notReady } from './refusals.js';
 const PULL_TIMEOUT_MS = 1_000;
 const INCARNATION_BYTES = 8;
 
-/** The life of a node: from what its disk says into a cluster, where it is a member, and to its end. */
+/** Runs a node from startup through membership to shutdown. */
 export class NodeLife {
   readonly #options: NodeParts;
   readonly config: CheckedClusterConfig;
@@ -167,7 +167,7 @@ export class NodeLife {
     });
   }
 
-  /** The node belongs to a cluster: one transaction says so before any group has a record. */
+  /** Records the membership in one transaction, before any group writes to the log. */
   async #enter({ nodeId, metadata, groups }: Membership): Promise<void> {
     const clusterId = metadata.clusterId ?? '';
     const clusterEpoch = Math.max(metadata.epoch, this.epoch.current());
@@ -213,10 +213,10 @@ export class NodeLife {
     await member.start();
   }
 
-  /** The node cannot go on: its groups stop, and what is known of it stays to be seen. */
+  /** Stops the groups after a fatal error. The status stays readable. */
   async #fail(error: FlotillaError): Promise<void> {
     this.lifecycle.fail(error);
-    // What cannot be ended in good order is told by `stop`.
+    // `stop` reports errors of the shutdown.
     await Promise.allSettled([this.#member?.stop()]);
     await Promise.allSettled([this.links.close()]);
   }

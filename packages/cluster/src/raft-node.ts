@@ -27,7 +27,7 @@ const GROUP = 1;
 export interface RaftNodeOptions {
   /** This node: a key of `members`. */
   readonly id: number;
-  /** All nodes of the group, this one included, with the URLs at which they listen; the ids are the same on all of them, for good. */
+  /** The URLs of all members by id, including this node. Ids are permanent and the same on all nodes. */
   readonly members: ReadonlyMap<number, string>;
   /** Log and snapshots of this node alone. Closed by `stop`. */
   readonly storage?: NodeStorage;
@@ -39,7 +39,7 @@ export interface RaftNodeOptions {
   readonly log?: LogEngine;
   /** Instead of `storage`, with `log`; its owner closes it. */
   readonly snapshots?: SnapshotStore;
-  /** In its first state: what log and snapshots hold is restored and applied to it. */
+  /** A state machine in its initial state. The snapshot and the log are replayed into it. */
   readonly stateMachine: StateMachine;
   /** Clock, timers and randomness (default: those of the machine). */
   readonly runtime?: Runtime;
@@ -52,7 +52,7 @@ export interface RaftNodeOptions {
   readonly limits?: Partial<GroupLimits>;
   readonly snapshotting?: Partial<SnapshotOptions>;
   readonly observer?: GroupObserver;
-  /** Told of everything that happens in the core, for tests and tools; the group is number 1. */
+  /** Receives the core's trace events, for tests and tools. The group id is 1. */
   readonly trace?: GroupTraceSink;
   /** The node stopped by itself: its disk failed. */
   readonly onFailed?: (error: FlotillaError) => void;

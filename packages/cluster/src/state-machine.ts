@@ -11,15 +11,15 @@ export interface Command {
 export interface PinnedSnapshot {
   /** Streams the pinned state; the caller may stop early. */
   read(): AsyncIterable<Uint8Array>;
-  /** Gives up the pin; must be called exactly once, also after an error. */
+  /** Releases the pin. Must be called exactly once, even after an error. */
   release(): void;
 }
 
 /**
- * What a group replicates. One instance a group and node; all calls come from one thread, never one inside another.
+ * The state that a group replicates, with one instance per replica. Calls come from one thread and are never nested.
  *
- * Invariant: after the same commands in the same order every instance is in the same state and returned the same results;
- * so no clock, no randomness, no iteration over anything without an order.
+ * It must be deterministic: the same commands in the same order give the same state and results. Do not use clocks,
+ * randomness or unordered iteration.
  */
 export interface StateMachine {
   /**
@@ -28,8 +28,8 @@ export interface StateMachine {
    */
   apply(commands: readonly Command[]): readonly Uint8Array[];
   /**
-   * Why a command must not enter the log, such as that it does not decode; undefined: it may. Optional; asked on the leader before a
-   * command is proposed, of any command, and independent of the state: what depends on the state is decided by `apply`.
+   * Returns an error to keep a command out of the log, for example if it cannot be decoded. The leader calls it before
+   * each proposal. It must not depend on the state; such checks belong in `apply`.
    */
   refusal?(command: Uint8Array): FlotillaError | undefined;
   /** Bytes that the state takes in memory. Optional; when replicas are moved, small groups go first. */

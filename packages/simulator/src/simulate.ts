@@ -15,24 +15,24 @@ export interface SeedRange {
   readonly to: number;
 }
 
-/** What `simulate` is to do. */
+/** Options for `simulate`. */
 export interface SimulateOptions extends PlanOverrides {
   readonly seeds: SeedRange;
-  /** What is put to the test (default: the key-value store and its clients). */
+  /** The system under test (default: the key-value store and its clients). */
   readonly subject?: Subject;
-  /** Numbers of the actions of the plan that are done, instead of all. */
+  /** Runs only the actions with these numbers. */
   readonly only?: readonly number[];
   /** Re-runs that the search for a shorter story of a violation may take (default 60); 0: none. */
   readonly minimiseRuns?: number;
   /** Whether stories are kept of runs without a violation too (default false). */
   readonly story?: boolean;
-  /** Told of each run as it ends. */
+  /** Called after each run. */
   readonly onRun?: (result: SimulationResult) => void;
   /** No further seed is begun once it is aborted. */
   readonly signal?: AbortSignal;
   /**
-   * Listens for rejections that nobody handled, until the returned function is called: how a host tells of them differs. Such a one is a
-   * violation of the run in which it came up.
+   * Subscribes to the host's unhandled rejections, and returns a function that unsubscribes. Each rejection is a
+   * violation of the current run.
    */
   readonly onUnhandled?: (listener: (error: unknown) => void) => () => void;
 }
@@ -65,7 +65,6 @@ async function simulateSeed(seed: number, options: SimulateOptions): Promise<Sim
   return runsMax === 0 ? first : minimised(first, (fewer, story) => runPlan(fewer, options, story), runsMax);
 }
 
-/** Runs one plan. */
 async function runPlan(
   plan: SimulationPlan,
   { subject, onUnhandled }: SimulateOptions,
@@ -82,7 +81,7 @@ async function runPlan(
   }
 }
 
-/** Errors are many in a run, and nobody reads where they were made but in a story. Until the returned function is called. */
+/** Disables stack traces, which only stories need, until the returned function is called. */
 function withoutStackTraces(): () => void {
   const engine = Error as { stackTraceLimit?: number };
   const before = engine.stackTraceLimit;

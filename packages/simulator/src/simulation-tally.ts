@@ -1,6 +1,6 @@
 import type { SimulationResult } from './simulation.js';
 
-/** What came of many runs. */
+/** The totals of many runs. */
 export interface SimulateResult {
   /** Runs made. */
   readonly seeds: number;
@@ -13,7 +13,7 @@ export interface SimulateResult {
   readonly counts: ReadonlyMap<string, number>;
   /** Kinds that some plan had actions of, and that never took effect. */
   readonly neverInjected: readonly string[];
-  /** Runs with a violation, each with the fewest faults that were found to bring it about, and its story. */
+  /** The failed runs, each minimised and with its story. */
   readonly violations: readonly SimulationResult[];
 }
 
@@ -27,7 +27,6 @@ export class SimulationTally {
   readonly #counts = new Map<string, number>();
   readonly #violations: SimulationResult[] = [];
 
-  /** Adds a run. */
   add(run: SimulationResult): void {
     this.#seeds += 1;
     this.#virtualMs += run.virtualMs;

@@ -31,12 +31,12 @@ export interface SimulationOptions {
   readonly story?: boolean;
 }
 
-/** What came of one run. */
+/** The result of one run. */
 export interface SimulationResult {
   readonly plan: SimulationPlan;
   /** The first rule that did not hold. */
   readonly violation: Violation | undefined;
-  /** 16 hexadecimal digits: of all that was observed. */
+  /** A hash of all observations, as 16 hex digits. */
   readonly hash: string;
   readonly observations: number;
   /** Virtual ms, start and end of the cluster included. */
@@ -50,27 +50,29 @@ export interface SimulationResult {
   readonly story: readonly StoryLine[];
 }
 
-/** A cluster without faults comes to rest within so long after its start (virtual ms). */
+/** Time allowed for a fault-free cluster to settle after its start (virtual ms). */
 const START: Wait = { withinMs: 120_000, otherwise: 'stuck' };
 /** After all was healed: joins and replacements that were waiting have backed off up to 32 s. */
 const REST: Wait = { withinMs: 300_000, otherwise: 'stuck' };
-/** A part that can do without the rest, once it is left alone. */
+/** Time allowed for a healed core to settle. */
 const CORE: Wait = { withinMs: 180_000, otherwise: 'liveness' };
-/** Operations of clients, orderly stops and the like end within so long. */
+/** Time allowed for client operations and graceful stops. */
 const OUTCOME: Wait = { withinMs: 120_000, otherwise: 'stuck' };
 /** A core that serves is watched for so many election timeouts. */
 const QUIET_ELECTIONS = 20;
 /** In that time a group may see so many new terms: leaders may still be handed over to spread them evenly. */
 const QUIET_TERMS_MAX = 4;
 
-/** A log may hold so many entries beyond a few times those that call for compaction: of what followers lack, and of what is on its way. */
+/**
+ * Allowance for entries that are in flight or that followers lack, on top of a multiple of the compaction threshold.
+ */
 const UNCOMPACTED_MAX = 1_000;
 
-/** What plans that say nothing of them mean: the defaults of the cluster. */
+/** The cluster's defaults, for plans that do not set these values. */
 const ELECTION_MS = 500;
 const REPLICATION_FACTOR = 3;
 
-/** One run of a plan: a cluster starts, is used and tormented, is healed, and must then be as good as new. */
+/** One run of a plan: the cluster starts, serves clients under faults, is healed, and must then fully recover. */
 export class Simulation {
   readonly #plan: SimulationPlan;
   readonly #options: SimulationOptions;
@@ -152,7 +154,7 @@ export class Simulation {
     this.#judge.caught(error);
   }
 
-  /** Runs it all; resolves in every case. Once. */
+  /** Call once. Never rejects. */
   async run(): Promise<SimulationResult> {
     try {
       await this.#start();
@@ -194,7 +196,7 @@ export class Simulation {
     await this.#driver.settle('outcomes of all operations', this.#workload.stop(), OUTCOME);
   }
 
-  /** Everything outside a core breaks for good; the core must come to rest, serve, and be left in peace. */
+  /** Permanently breaks everything outside a core. The core must settle, serve and stay stable. */
   async #showLiveness(): Promise<void> {
     const { observed } = this.#judge;
     const prng = new Prng(`${this.#plan.seed}/core`);
@@ -237,7 +239,7 @@ export class Simulation {
     await this.#driver.settle('digests of all states', digestStates(machines, this.#judge), wait);
   }
 
-  /** Whatever is broken outside, a core that serves goes on under the leaders that it has. */
+  /** Checks that the broken machines do not disrupt the core's leaders. */
   async #quiet(names: readonly string[], wait: Wait): Promise<void> {
     const { preVote, checkQuorum, electionTimeoutMs } = this.#plan.config;
     if (preVote === false || checkQuorum === false) return;

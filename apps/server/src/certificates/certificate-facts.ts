@@ -3,14 +3,14 @@ import { FlotillaError } from '@flotilla/errors';
 import { type CertificateClaims, certificateClaims, CLIENT_CERTIFICATE_NAME } from '@flotilla/transport';
 import { certificateIdentity } from '@flotilla/transport-ws';
 
-/** What a certificate is good for in a cluster: `other` is one of foreign rules, which names nothing below `flotilla`. */
+/** The role of a certificate in a cluster. `other`: it has no name under `flotilla`. */
 export type CertificateRole = 'authority' | 'node' | 'client' | 'other';
 
-/** What a certificate says, for people, machines and the server itself. */
+/** The parsed contents of a certificate. */
 export interface CertificateFacts {
   readonly role: CertificateRole;
   readonly claims: CertificateClaims;
-  /** Nodes that it is bound to, ascending; empty: none, or any. */
+  /** The node ids it is bound to, ascending. Empty if it is not bound. */
   readonly nodeIds: readonly number[];
   readonly commonName: string;
   readonly issuer: string;
@@ -18,13 +18,12 @@ export interface CertificateFacts {
   readonly serialNumber: string;
   /** DNS names, without the common name. */
   readonly names: readonly string[];
-  /** IP addresses. */
   readonly addresses: readonly string[];
   readonly notBefore: Date;
   readonly notAfter: Date;
-  /** SHA-256 of its SubjectPublicKeyInfo, 64 hexadecimal digits: what the cluster keeps on record for a node. */
+  /** SHA-256 of the SubjectPublicKeyInfo, in hex. The cluster pins this value for a node. */
   readonly spkiPin: string;
-  /** SHA-256 of the whole certificate (DER), 64 hexadecimal digits: what browsers take as `serverCertificateHashes`. */
+  /** SHA-256 of the whole certificate (DER), in hex. Browsers accept it in `serverCertificateHashes`. */
   readonly sha256: string;
   /** `EC P-256`, `RSA`, `Ed25519` or another. */
   readonly key: string;
@@ -33,10 +32,10 @@ export interface CertificateFacts {
 const PEM = /-----BEGIN CERTIFICATE-----[\s\S]+?-----END CERTIFICATE-----/g;
 
 /**
- * The certificates of a file in PEM, in its order.
+ * Parses all certificates of a PEM file, in order.
  *
  * @param what names the file in errors
- * @throws {FlotillaError} InvalidArgument where there is none, or one cannot be read
+ * @throws {FlotillaError} InvalidArgument if there is none, or one is invalid
  */
 export function readCertificates(pem: string, what: string): [X509Certificate, ...X509Certificate[]] {
   const [first, ...others] = (pem.match(PEM) ?? []).map((each) => {
@@ -50,7 +49,6 @@ export function readCertificates(pem: string, what: string): [X509Certificate, .
   return [first, ...others];
 }
 
-/** What a certificate says. */
 export function certificateFacts(certificate: X509Certificate): CertificateFacts {
   const { spkiSha256, names } = certificateIdentity(certificate.toString());
   const claims = certificateClaims(names);
@@ -78,7 +76,7 @@ function roleOf(certificate: X509Certificate, claims: CertificateClaims, names: 
   return names.includes(CLIENT_CERTIFICATE_NAME) ? 'client' : 'other';
 }
 
-/** The common name of a distinguished name; all of it where it has none. */
+/** The common name, or the whole distinguished name if it has no common name. */
 function nameOf(distinguished: string): string {
   const common = distinguished.split('\n').find((line) => line.startsWith('CN='));
   return common === undefined ? distinguished.replaceAll('\n', ', ') : common.slice('CN='.length);
@@ -88,7 +86,7 @@ function valueOf(alternative: string, kind: string): string[] {
   return alternative.startsWith(kind) ? [alternative.slice(kind.length)] : [];
 }
 
-/** Runtimes write IPv6 addresses in forms of their own. */
+/** Each runtime formats IPv6 addresses differently. */
 function canonicalIp(address: string): string {
   return address.includes(':') ? new URL(`http://[${address}]`).hostname.slice(1, -1) : address;
 }

@@ -9,7 +9,6 @@ export const AUTHORITY_FILES = { cert: 'ca.pem', key: 'ca.key' } as const;
 /** Files of the folder of a node or a client: what `--tls-ca`, `--tls-cert` and `--tls-key` take. */
 export const LEAF_FILES = { ca: 'ca.pem', cert: 'cert.pem', key: 'key.pem' } as const;
 
-/** A file to be written. */
 export interface CertificateFile {
   readonly path: string;
   readonly text: string;
@@ -20,10 +19,10 @@ export interface CertificateFile {
 const MODE = { secret: 0o600, public: 0o644 } as const;
 
 /**
- * Writes files, all or none where one of them is there already; their folders are made. A file with the same text is left as it is.
- * Without `overwrite` nothing that exists is ever replaced, whoever else writes meanwhile.
+ * Writes the files and creates their folders. Without `overwrite`, nothing is written if one of them exists with other
+ * contents, and no file is replaced even if another process creates it meanwhile.
  *
- * @throws {FlotillaError} InvalidArgument where a file exists, or a folder cannot be written to
+ * @throws {FlotillaError} InvalidArgument if a file exists or a folder is not writable
  */
 export async function writeFiles(files: readonly CertificateFile[], overwrite: 'overwrite' | 'keep'): Promise<void> {
   const wanted: CertificateFile[] = [];
@@ -48,7 +47,7 @@ export async function writeFiles(files: readonly CertificateFile[], overwrite: '
   }
 }
 
-/** Written aside and put in place whole: nobody ever reads half of it. */
+/** Uses a temporary file, so that readers never see a partial file. */
 async function place({ path, text, access }: CertificateFile, overwrite: 'overwrite' | 'keep'): Promise<void> {
   const aside = join(dirname(path), `.${basename(path)}.${process.pid}.new`);
   try {

@@ -2,7 +2,6 @@ import { isIP } from 'node:net';
 import { FlotillaError } from '@flotilla/errors';
 import { isReservedName } from '@flotilla/transport';
 
-/** A host that a certificate is for. */
 export interface CertificateHost {
   readonly type: 'dns' | 'ip';
   readonly value: string;
@@ -12,9 +11,10 @@ const HOST_CHARACTERS_MAX = 253;
 const LABEL = /^[a-z0-9_](?:[a-z0-9_-]{0,61}[a-z0-9_])?$/;
 
 /**
- * Reads a host: an IP address (IPv6 with or without brackets), or a name, in lower case and punycode, `*.` before it allowed.
+ * Parses an IP address (IPv6 with or without brackets) or a host name, which may start with `*.`. Names are converted
+ * to lower case and punycode.
  *
- * @throws {FlotillaError} InvalidArgument for what is neither, and for names below `flotilla`, which say what a bearer is
+ * @throws {FlotillaError} InvalidArgument for anything else, and for the reserved names under `flotilla`
  */
 export function certificateHost(text: string): CertificateHost {
   const bare = text.trim().replace(/^\[(.*)\]$/, '$1');
@@ -27,10 +27,10 @@ export function certificateHost(text: string): CertificateHost {
   const ascii = isBare ? new URL(`http://${name}`).hostname : '';
   const labels = ascii.split('.');
   if (ascii.length > HOST_CHARACTERS_MAX || !labels.every((label) => LABEL.test(label)) || isIP(ascii) !== 0) {
-    throw invalid(`"${text}" is neither an IP address nor the name of a host, such as db-1.example or 10.0.0.1`);
+    throw invalid(`"${text}" must be an IP address or a host name, such as 10.0.0.1 or db-1.example`);
   }
   if (isReservedName(ascii)) {
-    throw invalid(`"${text}" is no host: names below "flotilla" say what their bearer is in a cluster`);
+    throw invalid(`"${text}" is not a valid host: names under "flotilla" are reserved for cluster roles`);
   }
   return { type: 'dns', value: wildcard + ascii };
 }

@@ -1,6 +1,6 @@
 import type { CertificateFacts } from './certificate-facts.js';
 
-/** A certificate for JSON: what `flotilla cert` prints for machines. Times are ISO 8601, hashes hexadecimal digits but for `sha256Base64`. */
+/** The output of `flotilla cert --json`. Times are ISO 8601. Hashes are hex, except `sha256Base64`. */
 export function certificateJson(facts: CertificateFacts, nowMs: number): Readonly<Record<string, unknown>> {
   const { claims: _, notBefore, notAfter, ...rest } = facts;
   return {
@@ -13,7 +13,7 @@ export function certificateJson(facts: CertificateFacts, nowMs: number): Readonl
   };
 }
 
-/** A certificate for people, a fact a line. */
+/** Formats a certificate with one field per line. */
 export function certificateText(facts: CertificateFacts, nowMs: number): string {
   const { role, nodeIds } = facts;
   const bound = nodeIds.length === 0 ? '' : `, bound to node ${nodeIds.join(', ')}`;

@@ -9,22 +9,21 @@ import { type IdentityContext, type IdentityTexts, judgeIdentity, type ServerIde
 export interface NodeRecord {
   /** 0: it has no id yet. */
   readonly nodeId: number;
-  /** Keys on record for it; empty: none. */
+  /** The keys pinned for this node. */
   readonly spkiPins: readonly string[];
 }
 
-/** What an identity is kept with. */
 export interface IdentityKeeperOptions {
   readonly runtime: Runtime;
   readonly logger: Logger;
   readonly identity: ServerIdentity;
-  /** Reads the files anew. Rejects with InvalidConfig. */
+  /** Reads the files again. Rejects with InvalidConfig. */
   readonly read: () => Promise<IdentityTexts>;
-  /** Asked where the files are looked at, and `recordChanged` was called. */
+  /** Called on each check of the files, and by `recordChanged`. */
   readonly record: () => NodeRecord;
-  /** Gives new certificates to all transports. @throws where one cannot use them */
+  /** Passes new certificates to all transports. @throws if a transport cannot use them */
   readonly apply: (tls: IdentityTexts) => void;
-  /** Between looks at the files, in ms; 0: only when asked. */
+  /** How often the files are checked, in ms. 0: only on request. */
   readonly pollMs: number;
   /** What the server listens on and advertises. */
   readonly addresses: readonly string[];
@@ -40,25 +39,25 @@ export interface CertificateStatus {
   readonly notAfter: string;
   /** Below 0 once it has expired. */
   readonly expiresInSeconds: number;
-  /** The first end of an authority that is believed. */
+  /** The earliest expiry among the trusted authorities. */
   readonly authorityNotAfter: string;
 }
 
 const DAY_MS = 86_400_000;
 const WARN_BEFORE_MS = 30 * DAY_MS;
-/** Certificates that live shortly are warned of in the last part of their life. */
+/** Short-lived certificates cause a warning in this last fraction of their lifetime. */
 const WARN_PART = 4;
-/** The longest wait between looks at the clock where the files are not polled. */
+/** How often expiry is checked if the files are not polled. */
 const CLOCK_MS = 3_600_000;
 
 /**
- * Keeps a server's certificates fresh: takes those that were renewed, without a restart, where they can be used and the cluster would believe
- * them; and says in time, in logs, status and metrics, that they run out.
+ * Loads renewed certificates without a restart, if they are valid and the cluster would accept them. Warns about expiry
+ * in the log, the status and the metrics.
  */
 export class IdentityKeeper implements Disposable {
   readonly #options: IdentityKeeperOptions;
   #identity: ServerIdentity;
-  /** What was refused last and why, so that it is said once. */
+  /** The last refusal, so that it is logged only once. */
   #refused = '';
   #warned = new Map<string, number>();
   #reloads = { taken: 0, refused: 0 };
@@ -74,7 +73,7 @@ export class IdentityKeeper implements Disposable {
     this.#schedule();
   }
 
-  /** Looks at the files now, whether or not they are polled. Never rejects: what cannot be used is said, and the former goes on. */
+  /** Checks the files now. Never rejects: invalid files are logged, and the previous certificate stays in use. */
   reload(): Promise<void> {
     this.#looking ??= this.#look().finally(() => {
       this.#looking = undefined;
@@ -82,7 +81,7 @@ export class IdentityKeeper implements Disposable {
     return this.#looking;
   }
 
-  /** Says, once for each record, that the cluster knows this node by other keys: others will refuse it. */
+  /** Warns once per record if this node's key is not pinned, as peers will refuse the node. */
   recordChanged(): void {
     const { nodeId, spkiPins } = this.#options.record();
     const { spkiPin } = this.#identity.certificate;
@@ -106,13 +105,12 @@ export class IdentityKeeper implements Disposable {
     };
   }
 
-  /** Numbers for `/metrics`. */
   metrics(): readonly MetricFamily[] {
     const { certificate, authorities } = this.#identity;
     return [
       {
         name: 'flotilla_certificate_expiry_seconds',
-        help: 'Seconds until the certificate expires, negative once it has: of this node, and of the authority that it believes (the first to expire).',
+        help: 'Seconds until a certificate expires, negative afterwards: for this node, and for the trusted authority that expires first.',
         type: 'gauge',
         samples: [
           { labels: { certificate: 'node' }, value: this.#secondsLeft(certificate) },
@@ -121,7 +119,7 @@ export class IdentityKeeper implements Disposable {
       },
       {
         name: 'flotilla_certificate_reloads_total',
-        help: 'New certificates that were found in the files, by whether they were taken.',
+        help: 'Renewed certificates found on disk, by whether they were accepted.',
         type: 'counter',
         samples: [
           { labels: { outcome: 'taken' }, value: this.#reloads.taken },
@@ -154,7 +152,7 @@ export class IdentityKeeper implements Disposable {
     try {
       texts = await this.#options.read();
       if (this.#stopped) return;
-      // What was refused is judged again: it may be valid by now, or its key on record.
+      // Check a refused certificate again: it may have become valid, or its key may have been pinned.
       if (!isSame(texts, this.#identity.tls)) this.#take(texts);
       this.#refused = '';
     } catch (error) {
@@ -165,12 +163,12 @@ export class IdentityKeeper implements Disposable {
       this.#reloads.refused++;
       this.#options.logger.error('certificate.not_taken', {
         error: reason,
-        note: 'the server goes on with the former one',
+        note: 'the server keeps using the previous certificate',
       });
     }
   }
 
-  /** @throws {FlotillaError} why the certificates cannot be used; the former ones then stay */
+  /** @throws {FlotillaError} if the certificates are invalid; the previous ones stay in use */
   #take(texts: IdentityTexts): void {
     const { runtime, record, apply, logger } = this.#options;
     const { nodeId, spkiPins } = record();
@@ -221,7 +219,7 @@ export class IdentityKeeper implements Disposable {
 }
 
 function firstToExpire(authorities: readonly CertificateFacts[]): CertificateFacts {
-  // Judged: there is one.
+  // Validation has ensured that there is one.
   return authorities.reduce((first, each) => (each.notAfter < first.notAfter ? each : first));
 }
 
@@ -232,8 +230,8 @@ function isSame(a: IdentityTexts, b: IdentityTexts): boolean {
 function notOnRecord(nodeId: number, spkiPin: string): { readonly error: string } {
   return {
     error:
-      `the cluster knows node ${nodeId} by other keys than ${spkiPin}, that of its certificate: others refuse it. ` +
-      `Go back to the certificate with the former key, or run: flotilla members pin ${nodeId} --add ${spkiPin}`,
+      `the key ${spkiPin} of this certificate is not pinned for node ${nodeId}, so peers refuse the node. ` +
+      `Restore the previous certificate, or run: flotilla members pin ${nodeId} --add ${spkiPin}`,
   };
 }
 

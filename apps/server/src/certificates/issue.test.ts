@@ -73,9 +73,13 @@ describe('an authority', () => {
   test('can be read again with its key only', async () => {
     const other = await createAuthority('other', 10, now);
     const leaf = await createLeaf(authority, node, now);
-    await expect(openAuthority(made.cert, other.key)).rejects.toEqual(code(expect.stringContaining('not that of')));
+    await expect(openAuthority(made.cert, other.key)).rejects.toEqual(
+      code(expect.stringContaining('does not belong to')),
+    );
     await expect(openAuthority(made.cert, 'x')).rejects.toEqual(code(expect.stringContaining('PRIVATE KEY')));
-    await expect(openAuthority(leaf.cert, leaf.key)).rejects.toEqual(code(expect.stringContaining('not that of an')));
+    await expect(openAuthority(leaf.cert, leaf.key)).rejects.toEqual(
+      code(expect.stringContaining('not a certificate authority')),
+    );
     await expect(openAuthority('x', made.key)).rejects.toEqual(code(expect.stringContaining('BEGIN CERTIFICATE')));
     const broken = made.cert.replace(/^M.*$/m, 'x');
     await expect(openAuthority(broken, made.key)).rejects.toEqual(code(expect.stringContaining('cannot be read')));
@@ -227,7 +231,7 @@ describe('a renewal', () => {
     );
     const ann = await createLeaf(authority, { role: 'client', name: 'ann', days: 1 }, now);
     await expect(renewCertificate(authority, ann.cert, changes, now)).rejects.toEqual(
-      code(expect.stringContaining('only certificates of nodes')),
+      code(expect.stringContaining('only node certificates')),
     );
   });
 });

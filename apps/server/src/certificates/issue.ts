@@ -12,7 +12,7 @@ import { x509 } from './x509-library.js';
 
 const { subtle } = crypto;
 
-/** Keys as the library types them: those of the platform, of which it knows fewer usages. */
+/** The library's type for platform keys. It knows fewer usages. */
 type Key = x509.X509CertificateCreateWithKeyParams['signingKey'];
 type KeyPair = x509.X509CertificateCreateSelfSignedParams['keys'];
 
@@ -20,12 +20,12 @@ const ALGORITHM = { name: 'ECDSA', namedCurve: 'P-256', hash: 'SHA-256' } as con
 const SERIAL_BYTES = 16;
 const NAME_CHARACTERS_MAX = 64;
 const DAY_MS = 86_400_000;
-/** Clocks that are behind ours by no more than this take a certificate at once. */
+/** Certificates are backdated, so that machines with a slow clock accept them at once. */
 const BACKDATED_MS = 3_600_000;
 
-/** Browsers take a certificate by its hash where it is valid for no more than 14 days in all, and ours begin an hour before now. */
+/** Browsers accept a hash only for certificates valid for at most 14 days, and ours are backdated by an hour. */
 const BROWSER_DAYS_MAX = 13;
-/** Days that a leaf is valid where nothing is said, or as long as its authority where that is shorter. */
+/** Default validity of a leaf. It is shortened if the authority expires earlier. */
 const LEAF_DAYS = 365;
 
 /** A certificate with its private key, both in PEM. */
@@ -42,7 +42,6 @@ export interface Authority {
   readonly key: Key;
 }
 
-/** What a leaf is to be. */
 export type LeafRequest =
   | {
       readonly role: 'node';
@@ -51,7 +50,7 @@ export type LeafRequest =
       /** The node that it is bound to; undefined: any. */
       readonly nodeId: number | undefined;
       readonly hosts: readonly CertificateHost[];
-      /** `browsers`: these take it by its hash, which they do for 13 days at most. */
+      /** `browsers`: valid for at most 13 days, so that browsers accept it by its hash. */
       readonly audience: 'nodes' | 'browsers';
       readonly days: number | undefined;
     }
@@ -94,16 +93,17 @@ export async function createLeaf(
 /** What a renewal may change; all else stays. */
 export interface RenewalChanges {
   readonly days: number;
-  /** Instead of the former hosts. */
+  /** Replaces the hosts. */
   readonly hosts?: readonly CertificateHost[];
   /** Binds a node's certificate that was not bound. */
   readonly nodeId?: number;
 }
 
 /**
- * Makes a certificate anew for the same key, valid for `days` from now: its SPKI pin stays. An authority renews itself.
+ * Renews a certificate for `days` from now. It keeps its key and thus its SPKI pin. An authority renews itself.
  *
- * @throws {FlotillaError} InvalidArgument for an authority that is not this one, for changes that make it another's, and where it would outlive the authority
+ * @throws {FlotillaError} InvalidArgument for another authority's own certificate, for a change of identity, or if the
+ * certificate would outlive the authority
  */
 export async function renewCertificate(
   authority: Authority,
@@ -137,7 +137,7 @@ function renewedNames(
   const extension = former.getExtension(x509.SubjectAlternativeNameExtension);
   const names = (extension?.names.items ?? []).map((each) => each.toJSON());
   if (hosts === undefined && nodeId === undefined) return names;
-  if (facts.role !== 'node') throw invalid('only certificates of nodes have hosts, and are bound to a node');
+  if (facts.role !== 'node') throw invalid('only node certificates can have hosts or a node id');
   if (nodeId !== undefined && facts.nodeIds.length > 0 && !facts.nodeIds.includes(nodeId)) {
     throw invalid(`the certificate is bound to node ${facts.nodeIds.join(', ')}; make a new one for node ${nodeId}`);
   }
@@ -150,22 +150,22 @@ function renewedNames(
 export async function openAuthority(cert: string, keyText: string): Promise<Authority> {
   const [certificate] = readCertificates(cert, 'the file of the authority');
   const facts = certificateFacts(certificate);
-  if (!certificate.ca) throw invalid(`the certificate "${facts.commonName}" is not that of an authority`);
+  if (!certificate.ca) throw invalid(`the certificate "${facts.commonName}" is not a certificate authority`);
   let key: Key;
   try {
     const der = x509.PemConverter.decodeFirst(keyText);
     key = (await subtle.importKey('pkcs8', der, ALGORITHM, true, ['sign'])) as Key;
   } catch {
     // The cause is left out: it must not carry any of the key.
-    throw invalid('the key of the authority is no ECDSA P-256 key in PEM (-----BEGIN PRIVATE KEY-----)');
+    throw invalid('the key of the authority must be an ECDSA P-256 key in PEM (-----BEGIN PRIVATE KEY-----)');
   }
   if (!(await belongTogether(key, await importedKey(new x509.X509Certificate(cert).publicKey.rawData)))) {
-    throw invalid(`the key is not that of the authority "${facts.commonName}"`);
+    throw invalid(`the key does not belong to the authority "${facts.commonName}"`);
   }
   return { cert, facts, key };
 }
 
-/** One that has expired signs nobody; itself it may renew. */
+/** An expired authority can only renew itself. */
 function requireValid({ facts }: Authority, nowMs: number): void {
   if (facts.notAfter.getTime() > nowMs) return;
   const expired = `the authority "${facts.commonName}" expired at ${facts.notAfter.toISOString()}`;
@@ -180,7 +180,7 @@ interface Validity {
 function leafValidity(authority: Authority, request: LeafRequest, nowMs: number): Validity {
   const isForBrowsers = request.role === 'node' && request.audience === 'browsers';
   if (isForBrowsers && (request.days ?? 0) > BROWSER_DAYS_MAX) {
-    throw invalid(`browsers take no certificate by its hash that is valid for longer than ${BROWSER_DAYS_MAX} days`);
+    throw invalid(`browsers accept a certificate by its hash only if it is valid for at most ${BROWSER_DAYS_MAX} days`);
   }
   if (request.days !== undefined) return within(authority, validity(nowMs, request.days));
   const usual = validity(nowMs, isForBrowsers ? BROWSER_DAYS_MAX : LEAF_DAYS);
@@ -283,7 +283,7 @@ function newSerial(): string {
   return Buffer.from(bytes).toString('hex');
 }
 
-/** Letters, digits and what stands between them: nothing that a writer or reader of distinguished names gives a meaning (RFC 4514, 2.4). */
+/** Allows only characters without special meaning in distinguished names (RFC 4514, 2.4). */
 function checkedName(name: string): string {
   const text = name.trim();
   if ([...text].length > NAME_CHARACTERS_MAX || !/^[\p{L}\p{N}][\p{L}\p{M}\p{N} ._@:()'/-]*$/u.test(text)) {
@@ -292,7 +292,8 @@ function checkedName(name: string): string {
     );
   }
   // Names are read as one set: a common name must not claim what the alternative names do not.
-  if (isReservedName(text)) throw invalid(`"${text}" cannot be a name: those below "flotilla" say what a bearer is`);
+  if (isReservedName(text))
+    throw invalid(`"${text}" is not a valid name: names under "flotilla" are reserved for cluster roles`);
   return text;
 }
 

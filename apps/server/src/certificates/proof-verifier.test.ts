@@ -67,7 +67,7 @@ describe('the judge of proofs', () => {
   test.each(['wss://elsewhere.example:7101', 'wss://a.b.pages.example:443', 'wss://10.0.0.2:7101'])(
     'what was proven to another host is not passed on: %s',
     async (address) => {
-      expect(refusal(await proof(page, address))).toMatch(/Unauthorized.*no name of this server/);
+      expect(refusal(await proof(page, address))).toMatch(/Unauthorized.*not a name of this server/);
     },
   );
 
@@ -90,11 +90,13 @@ describe('the judge of proofs', () => {
     const stranger = await makeCertificate({ commonName: 'authority', authority: true });
     const foreign = await makeCertificate({ commonName: 'page', issuer: stranger });
     const selfSigned = await makeCertificate({ commonName: 'page' });
-    expect(refusal(await proof(foreign))).toMatch(/not believed here/);
-    expect(refusal(await proof(selfSigned))).toMatch(/not believed here/);
+    expect(refusal(await proof(foreign))).toMatch(/untrusted authority/);
+    expect(refusal(await proof(selfSigned))).toMatch(/untrusted authority/);
     expect(refusal(await proof(authority))).toMatch(/CA:TRUE/);
     const middle = await makeCertificate({ commonName: 'middle', authority: true, issuer: authority });
-    expect(refusal(await proof(await makeCertificate({ commonName: 'page', issuer: middle })))).toMatch(/not believed/);
+    expect(refusal(await proof(await makeCertificate({ commonName: 'page', issuer: middle })))).toMatch(
+      /untrusted authority/,
+    );
   });
 
   test('a certificate that expired, or is to come, or is for servers only', async () => {
@@ -104,7 +106,7 @@ describe('the judge of proofs', () => {
     const serving = await makeCertificate({ ...common, usages: ['server'] });
     expect(refusal(await proof(late))).toMatch(/is valid from/);
     expect(refusal(await proof(early))).toMatch(/is valid from/);
-    expect(refusal(await proof(serving))).toMatch(/not one for clients/);
+    expect(refusal(await proof(serving))).toMatch(/does not allow client authentication/);
     nowMs += 30 * 24 * HOUR_MS;
     expect(refusal(await proof(page))).toMatch(/is valid from/);
     nowMs -= 30 * 24 * HOUR_MS;
@@ -151,7 +153,7 @@ describe('the judge of proofs', () => {
     const next = await makeCertificate({ commonName: 'next', authority: true });
     const reloading = verifierOf(authority);
     reloading.reloadTls({ ca: next.cert, cert: server.cert });
-    expect(refusal(await proof(page), reloading)).toMatch(/not believed/);
+    expect(refusal(await proof(page), reloading)).toMatch(/untrusted authority/);
     const renewed = await makeCertificate({ commonName: 'page', issuer: next });
     expect(refusal(await proof(renewed), reloading)).toBe('believed');
     expect(() => reloading.reloadTls({ ca: 'nothing', cert: server.cert })).toThrow('InvalidArgument');

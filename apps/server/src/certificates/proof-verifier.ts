@@ -7,11 +7,10 @@ import { certificateIdentity } from '@flotilla/transport-ws';
 import { certificateFacts, readCertificates } from './certificate-facts.js';
 import { type IdentityTexts, namesHost } from './server-identity.js';
 
-/** What proofs are held against. */
 export interface ProofVerifierOptions {
-  /** Whose certificates are believed, and which names are this server's. */
+  /** The trusted authorities, and the certificate with this server's names. */
   readonly tls: Pick<IdentityTexts, 'ca' | 'cert'>;
-  /** Canonical URLs by which this server is dialled beside the names of its certificate: behind a proxy, the proxy's. */
+  /** Canonical URLs of this server in addition to the names in its certificate, such as that of a proxy. */
   readonly addresses: () => readonly string[];
   /** ms since 1970. */
   readonly wallClock: () => number;
@@ -22,14 +21,14 @@ interface Believed {
   readonly own: ReturnType<typeof certificateFacts>;
 }
 
-/** The extension "extended key usage", and TLS client authentication in it (RFC 5280, 4.2.1.12), as they stand in DER. */
+/** DER encodings of "extended key usage" and of TLS client authentication (RFC 5280, 4.2.1.12). */
 const EXTENDED_KEY_USAGE = Buffer.from('0603551d25', 'hex');
 const CLIENT_AUTHENTICATION = Buffer.from('06082b06010505070302', 'hex');
 
 /**
- * Judges proofs of pages: the certificate is signed by an authority of the cluster, directly, is valid now, and is no authority's; its key signed
- * the nonce of this connection, and the host that was dialled is one of this server's. The last keeps whoever runs another host from passing
- * on what a page proves to it.
+ * Verifies the proof of a page. The certificate must be a valid leaf, signed directly by a trusted authority. Its key
+ * must have signed this connection's nonce and one of this server's host names. Signing the host prevents another
+ * server from relaying the proof.
  */
 export class CertificateProofVerifier implements ProofVerifier {
   readonly #options: ProofVerifierOptions;
@@ -41,7 +40,7 @@ export class CertificateProofVerifier implements ProofVerifier {
     this.#believed = believed(options.tls);
   }
 
-  /** Believes others from now on. @throws {FlotillaError} InvalidArgument where the PEM cannot be read; the former then stay */
+  /** Replaces the trusted authorities. @throws {FlotillaError} InvalidArgument for invalid PEM; nothing changes then */
   reloadTls(tls: Pick<IdentityTexts, 'ca' | 'cert'>): void {
     this.#believed = believed(tls);
   }
@@ -58,7 +57,7 @@ export class CertificateProofVerifier implements ProofVerifier {
     }
     if (!this.#isOwn(host)) {
       throw unauthorized(
-        `the proof is for ${host}, which is no name of this server: dial it as its certificate or advertise names it`,
+        `the proof is for ${host}, which is not a name of this server: dial a host from its certificate or its advertise setting`,
       );
     }
     return certificateIdentity(certificate.toString());
@@ -66,13 +65,13 @@ export class CertificateProofVerifier implements ProofVerifier {
 
   #judgeCertificate(certificate: X509Certificate): void {
     const nowMs = this.#options.wallClock();
-    if (certificate.ca) throw unauthorized('the certificate is one of an authority (CA:TRUE)');
+    if (certificate.ca) throw unauthorized('the certificate belongs to an authority (CA:TRUE)');
     const issuers = this.#believed.authorities.filter(
       (authority) => authority.ca && certificate.checkIssued(authority) && certificate.verify(authority.publicKey),
     );
-    // One that was renewed with its key stands beside its former certificate.
+    // A renewed authority may be listed together with its previous certificate.
     const issuer = issuers.find((authority) => isValidAt(authority, nowMs)) ?? issuers[0];
-    if (issuer === undefined) throw unauthorized('the certificate is of an authority that is not believed here');
+    if (issuer === undefined) throw unauthorized('the certificate is signed by an untrusted authority');
     const untimely = [certificate, issuer].find((each) => !isValidAt(each, nowMs));
     if (untimely !== undefined) {
       const { validFrom, validTo } = untimely;
@@ -80,7 +79,7 @@ export class CertificateProofVerifier implements ProofVerifier {
     }
     const { raw } = certificate;
     if (raw.includes(EXTENDED_KEY_USAGE) && !raw.includes(CLIENT_AUTHENTICATION)) {
-      throw unauthorized('the certificate is not one for clients (extended key usage)');
+      throw unauthorized('the certificate does not allow client authentication (extended key usage)');
     }
   }
 

@@ -115,7 +115,9 @@ describe('the certificate of a server, before it is shown to anybody', () => {
 
   test('is refused where none of the authorities signed it, also where one has the same name', async () => {
     const twin = await createAuthority('the authority', 20, now);
-    expect(verdict(texts({ ca: twin.cert }))).toMatch(/tlsCert: "the node" is signed by "the authority", and none of/);
+    expect(verdict(texts({ ca: twin.cert }))).toMatch(
+      /tlsCert: "the node" is signed by "the authority", which is not in/,
+    );
     expect(verdict(texts({ ca: twin.cert + made.cert }))).toBe('good');
   });
 
@@ -123,7 +125,7 @@ describe('the certificate of a server, before it is shown to anybody', () => {
     const root = await createAuthority('root', 20, now);
     // Path lengths are for TLS to judge; here it is asked whether the links hold.
     expect(verdict(texts({ cert: leaf.cert + root.cert }))).toBe('good');
-    expect(verdict(texts({ ca: root.cert, cert: leaf.cert + made.cert }))).toMatch(/none of tlsCa \("root"\)/);
+    expect(verdict(texts({ ca: root.cert, cert: leaf.cert + made.cert }))).toMatch(/not in tlsCa \("root"\)/);
   });
 
   test('is refused where a file holds something else', () => {

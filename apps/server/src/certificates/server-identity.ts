@@ -19,20 +19,20 @@ export interface IdentityTexts {
   readonly key: string;
 }
 
-/** Who a server is by TLS, and whom it believes. */
+/** A server's TLS identity and trusted authorities. */
 export interface ServerIdentity {
   readonly tls: IdentityTexts;
   readonly certificate: CertificateFacts;
   readonly authorities: readonly CertificateFacts[];
 }
 
-/** What a certificate is held against beside itself. */
+/** The circumstances that a certificate is validated against. */
 export interface IdentityContext {
   /** ms since 1970. */
   readonly nowMs: number;
-  /** The id that the server is told, or has; undefined: any. */
+  /** The configured or stored node id. Undefined: any. */
   readonly nodeId: number | undefined;
-  /** What it listens on and advertises (default: nothing that asks for names). */
+  /** The listen and advertise addresses. Default: none. */
   readonly addresses?: readonly string[];
 }
 
@@ -52,8 +52,8 @@ export async function readIdentityTexts(files: IdentityFiles): Promise<IdentityT
 }
 
 /**
- * Judges a certificate before others do: it belongs to its key, is signed by an authority that is believed, valid now, that of a node, and of
- * this one. What others would refuse at every connection is so refused once, with what is wrong.
+ * Checks that a certificate matches its key, is signed by a trusted authority, is valid now and belongs to this node.
+ * This gives one clear error instead of a refusal on every connection.
  *
  * @throws {FlotillaError} InvalidConfig naming the setting
  */
@@ -74,17 +74,14 @@ export function judgeIdentity(tls: IdentityTexts, context: IdentityContext): Ser
   const issuer = issuerOf(leaf, chain, believed, context.nowMs);
   if (issuer === undefined) {
     const names = authorities.map(({ commonName }) => `"${commonName}"`).join(', ');
-    throw invalid(
-      'tlsCert',
-      `"${facts.commonName}" is signed by "${facts.issuer}", and none of tlsCa (${names}) did that`,
-    );
+    throw invalid('tlsCert', `"${facts.commonName}" is signed by "${facts.issuer}", which is not in tlsCa (${names})`);
   }
   judgeTimes('tlsCa', certificateFacts(issuer), context.nowMs);
   return { tls, certificate: facts, authorities };
 }
 
 /**
- * Hosts of `wss:` addresses that the certificate does not name: whoever dials them refuses it.
+ * Hosts of `wss:` addresses that the certificate lacks. Dials to them fail.
  *
  * @param addresses Canonical URLs of any scheme.
  */
@@ -111,7 +108,7 @@ export function namesHost(facts: CertificateFacts, host: string): boolean {
 function judgeRole(facts: CertificateFacts, { nodeId, addresses = [] }: IdentityContext): void {
   const { role, claims, nodeIds, commonName } = facts;
   if (role === 'authority') {
-    throw invalid('tlsCert', `"${commonName}" is the certificate of an authority (CA:TRUE), which is that of no node`);
+    throw invalid('tlsCert', `"${commonName}" is the certificate of an authority (CA:TRUE), not of a node`);
   }
   if (claims.kind === 'other') {
     throw invalid('tlsCert', `"${commonName}" is the certificate of a client: make one with "flotilla cert node"`);
@@ -120,7 +117,7 @@ function judgeRole(facts: CertificateFacts, { nodeId, addresses = [] }: Identity
   if (quic !== undefined && !facts.names.some((name) => name.toLowerCase() === NODE_CERTIFICATE_NAME)) {
     throw invalid(
       'tlsCert',
-      `"${commonName}" lacks the name ${NODE_CERTIFICATE_NAME}, which who dials ${quic} asks for`,
+      `"${commonName}" lacks the name ${NODE_CERTIFICATE_NAME}, which peers require when they dial ${quic}`,
     );
   }
   if (nodeId === undefined || nodeIds.length === 0 || nodeIds.includes(nodeId)) return;
@@ -144,8 +141,8 @@ function judgeTimes(key: IdentitySetting, { commonName, notBefore, notAfter }: C
 }
 
 /**
- * The authority, among those believed, to which the certificate leads, by way of the others in its file where need be. One that was renewed with
- * its key stands beside its former certificate: that which is valid counts.
+ * Finds the trusted authority behind a certificate, following intermediates in its file. If an authority is listed both
+ * renewed and expired, the valid one is used.
  */
 function issuerOf(
   leaf: X509Certificate,

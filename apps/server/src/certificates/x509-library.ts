@@ -1,4 +1,4 @@
-// The library asks for this polyfill before its own first line runs. Loaded by `flotilla cert` alone: servers only read certificates.
+// The library needs this polyfill before it loads. Only `flotilla cert` imports it: servers just read certificates.
 import 'reflect-metadata';
 
 export * as x509 from '@peculiar/x509';

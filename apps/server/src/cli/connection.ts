@@ -24,7 +24,7 @@ export interface ConnectionOptions {
 export function addConnectionOptions(command: Command): Command {
   return command
     .option('--endpoints <a,b,…>', 'addresses of some servers (or FLOTILLA_ENDPOINTS; default: the local cluster)')
-    .option('--json', 'JSON for machines instead of text for people')
+    .option('--json', 'print JSON')
     .addOption(
       new Option('--timeout-ms <ms>', 'how long a request may take')
         .argParser(wholeNumber(1, 3_600_000))
@@ -33,7 +33,7 @@ export function addConnectionOptions(command: Command): Command {
     .option('--tls-ca <file>', 'CA that signs the servers (PEM), for wss: and quic: addresses')
     .option('--tls-cert <file>', 'certificate to show to servers (PEM)')
     .option('--tls-key <file>', 'its private key (PEM)')
-    .option('--allow-plain', 'ws: off loopback, which anybody on the way can read and forge');
+    .option('--allow-plain', 'allow unencrypted ws: connections to other machines');
 }
 
 /** `--timeout-ms` where it was given. Changes of members take as long as data takes to move, unless told otherwise. */
@@ -103,7 +103,7 @@ async function withTransports<T>(options: ConnectionOptions, work: (how: AdminOp
   return await work({ endpoints, transports, runtime: systemRuntime, requestTimeoutMs: options.timeoutMs });
 }
 
-/** An AbortSignal that Ctrl-C and SIGTERM abort, so that waiting commands end in good order. */
+/** A signal that Ctrl-C and SIGTERM abort, so that waiting commands end cleanly. */
 export function interruption(): AbortSignal {
   const controller = new AbortController();
   for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, () => controller.abort());
@@ -117,7 +117,7 @@ async function readTls({
 }: ConnectionOptions): Promise<{ ca: string; cert: string; key: string } | undefined> {
   if (tlsCa === undefined && tlsCert === undefined && tlsKey === undefined) return undefined;
   if (tlsCa === undefined || tlsCert === undefined || tlsKey === undefined) {
-    throw invalid('--tls-ca, --tls-cert and --tls-key go together');
+    throw invalid('--tls-ca, --tls-cert and --tls-key must be given together');
   }
   const read = async (path: string): Promise<string> =>
     await readPemFile(path).catch((cause: unknown) => {

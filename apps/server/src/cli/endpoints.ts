@@ -2,10 +2,10 @@ import { FlotillaError } from '@flotilla/errors';
 import { findLocalCluster } from '../dev/cluster-file.js';
 
 /**
- * The addresses that a command speaks to: `--endpoints`, else FLOTILLA_ENDPOINTS, else the local cluster of this folder or one
- * above, else the local cluster that was started last.
+ * The addresses to connect to, from the first of: `--endpoints`, FLOTILLA_ENDPOINTS, the local cluster in this folder
+ * or a parent, the local cluster started last.
  *
- * @throws {FlotillaError} InvalidArgument when there is none, or one is no address.
+ * @throws {FlotillaError} InvalidArgument if there is no address, or one is invalid
  */
 export async function endpointsOf(
   given: string | undefined,
@@ -16,9 +16,7 @@ export async function endpointsOf(
   if (text === undefined) {
     const local = await findLocalCluster(cwd);
     if (local !== undefined) return local.nodes.map((node) => node.listen);
-    throw invalid(
-      'no cluster to speak to: start a local one with "flotilla dev" (or "npm start"), or name one with --endpoints',
-    );
+    throw invalid('no cluster found: start one with "flotilla dev" (or "npm start"), or name one with --endpoints');
   }
   const endpoints = text
     .split(',')
@@ -28,7 +26,7 @@ export async function endpointsOf(
     throw invalid('--endpoints is empty; it takes addresses such as ws://127.0.0.1:7101, with commas between them');
   for (const endpoint of endpoints) {
     if (!/^(wss?|quic|wt):\/\/.+/.test(endpoint) || !URL.canParse(endpoint)) {
-      throw invalid(`"${endpoint}" is no address; addresses look like ws://127.0.0.1:7101`);
+      throw invalid(`"${endpoint}" is not an address; addresses look like ws://127.0.0.1:7101`);
     }
   }
   return endpoints;

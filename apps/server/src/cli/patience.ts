@@ -5,10 +5,9 @@ export const PATIENCE_MS = 1_200;
 const LOOK_MS = 200;
 
 /**
- * Waits for work, and tells once, on standard error, what it waits for if it takes long: the command itself goes on until its
- * time has passed.
+ * Waits for work. If it takes long, prints the reason once on standard error and keeps waiting.
  *
- * @param waitingFor Why nothing has come of the work yet; undefined: it is under way
+ * @param waitingFor Returns what blocks the work, or undefined if nothing does
  */
 export async function impatiently<T>(
   work: Promise<T>,

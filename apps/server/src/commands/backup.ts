@@ -69,7 +69,7 @@ function inspectCommand(): Command {
   return new Command('inspect')
     .argument('<file>', 'a backup')
     .description('check every byte of a backup and show what is in it')
-    .option('--json', 'JSON for machines instead of text for people')
+    .option('--json', 'print JSON')
     .action(async (path: string, _: unknown, command: Command) => {
       const { summary } = await inspectBackup(path);
       // `backup` has the same option, and takes it wherever it stands.

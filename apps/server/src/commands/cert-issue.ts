@@ -33,11 +33,11 @@ interface NodeOptions extends LeafOptions {
 /** `flotilla cert ca`: the authority of a cluster. */
 export function certAuthorityCommand(): Command {
   return addIssueOptions(new Command('ca'), Object.values(AUTHORITY_FILES))
-    .description('make the authority of a cluster: its key signs all else, and no server needs it')
+    .description('create the certificate authority of a cluster; servers do not need its key')
     .option('--name <text>', 'name of the authority', 'Flotilla cluster CA')
-    .option('--days <number>', 'days that it is valid', wholeNumber(1, DAYS_MAX), AUTHORITY_DAYS)
+    .option('--days <number>', 'validity in days', wholeNumber(1, DAYS_MAX), AUTHORITY_DAYS)
     .action(async (options: IssueOptions) => {
-      // Loaded where certificates are made: servers, which only read them, do without.
+      // Loaded lazily, because servers do not need it.
       const { createAuthority } = await import('../certificates/issue.js');
       const { cert, key } = await createAuthority(
         options.name ?? '',
@@ -54,11 +54,11 @@ export function certAuthorityCommand(): Command {
 /** `flotilla cert node`: the certificate of a node. */
 export function certNodeCommand(): Command {
   return addLeafOptions(new Command('node'))
-    .description('make the certificate of a node, with which it listens and dials')
+    .description('create a certificate for a node')
     .option('--node-id <id>', 'bind it to the node with this id', wholeNumber(1, Number.MAX_SAFE_INTEGER))
     .option('--host <name|ip...>', 'names and IP addresses by which wss: addresses reach the node')
-    .option('--name <text>', 'a name for people (default: the id, or the first host)')
-    .option('--browser', 'valid for 13 days at most, so that browsers take it by its hash')
+    .option('--name <text>', 'display name (default: the id, or the first host)')
+    .option('--browser', 'limit the validity to 13 days, so that browsers accept it by its hash')
     .action(async ({ nodeId, host = [], browser = false, ...options }: NodeOptions) => {
       const hosts = host.map(certificateHost);
       const name = options.name ?? (nodeId === undefined ? hosts[0]?.value : `node ${nodeId}`) ?? 'node';
@@ -70,7 +70,7 @@ export function certNodeCommand(): Command {
 /** `flotilla cert client`: the certificate of an application or a person. */
 export function certClientCommand(): Command {
   return addLeafOptions(new Command('client'))
-    .description('make the certificate of an application or a person, which never speaks as a node')
+    .description('create a certificate for an application or a person; it cannot act as a node')
     .option('--name <text>', 'who it is for', 'client')
     .action(async (options: LeafOptions) => {
       await issueLeaf(options, { role: 'client', name: options.name ?? '', days: options.days });
@@ -80,8 +80,8 @@ export function certClientCommand(): Command {
 function addIssueOptions(command: Command, files: readonly string[]): Command {
   return command
     .requiredOption('--out <folder>', `folder to write ${files.join(', ')} to`)
-    .option('--overwrite', 'replace these files where they exist')
-    .option('--json', 'JSON for machines instead of text for people');
+    .option('--overwrite', 'replace existing files')
+    .option('--json', 'print JSON');
 }
 
 function addLeafOptions(command: Command): Command {
@@ -89,7 +89,7 @@ function addLeafOptions(command: Command): Command {
     .requiredOption('--ca <folder>', 'folder of the authority, as "flotilla cert ca" made it')
     .option(
       '--days <number>',
-      'days that it is valid (default: 365, or as long as the authority)',
+      'validity in days (default: 365, or until the authority expires)',
       wholeNumber(1, DAYS_MAX),
     );
 }

@@ -18,21 +18,21 @@ interface RenewOptions {
   readonly json?: boolean;
 }
 
-/** `flotilla cert renew`: the same key and names, valid anew. */
+/** `flotilla cert renew`: extends the validity, keeping key and names. */
 export function certRenewCommand(): Command {
   return new Command('renew')
-    .description('make a certificate valid anew; key and names stay, and so does its SPKI pin')
+    .description('renew a certificate, keeping its key, names and SPKI pin')
     .argument('<file>', 'the certificate (cert.pem); replaced in one step, unless --out is given')
-    .requiredOption('--ca <folder>', 'folder of the authority that is to sign it')
-    .option('--days <number>', 'days that it is valid (default: as many as before)', wholeNumber(1, 36_500))
-    .option('--host <name|ip...>', 'hosts instead of the former ones')
+    .requiredOption('--ca <folder>', 'folder of the signing authority')
+    .option('--days <number>', 'validity in days (default: the same as before)', wholeNumber(1, 36_500))
+    .option('--host <name|ip...>', 'replace the hosts')
     .option(
       '--node-id <id>',
       'bind a certificate that was not bound to a node',
       wholeNumber(1, Number.MAX_SAFE_INTEGER),
     )
     .option('--out <file>', 'write it here instead; the file must not exist')
-    .option('--json', 'JSON for machines instead of text for people')
+    .option('--json', 'print JSON')
     .action(async (file: string, options: RenewOptions) => {
       const { renewCertificate } = await import('../certificates/issue.js');
       const { readAuthority } = await import('../certificates/read-authority.js');
@@ -58,7 +58,7 @@ export function certRenewCommand(): Command {
     });
 }
 
-/** What is over whole days is the hour by which certificates begin before they are made. */
+/** Ignores the hour by which certificates are backdated. */
 function daysOf({ notBefore, notAfter }: { readonly notBefore: Date; readonly notAfter: Date }): number {
   return Math.max(1, Math.floor((notAfter.getTime() - notBefore.getTime()) / DAY_MS));
 }

@@ -135,7 +135,7 @@ function aborted(signal: AbortSignal): Promise<'interrupted'> {
   });
 }
 
-/** How a person types the command here: what was fetched for this run alone is found under the name of its package only. */
+/** The command as the user has to type it. A package fetched only for this run must be called by its package name. */
 function typed(): string {
   const place = fileURLToPath(import.meta.url);
   if (denoHere() !== undefined && /[\\/](node_modules|npm)[\\/]/.test(place)) return 'deno run -A npm:@flotilla/server';

@@ -7,7 +7,6 @@ import { table } from '../output/table.js';
 import { nodeNames } from './known-nodes.js';
 import { groupJson } from './status.js';
 
-/** `flotilla groups`: every group with its leader, its replicas and how far each is. */
 export function groupsCommand(): Command {
   return addConnectionOptions(new Command('groups'))
     .description('show all groups')

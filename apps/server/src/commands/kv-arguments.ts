@@ -24,7 +24,7 @@ export function bytesArgument(text: string, { base64 }: BytesOptions): string | 
   throw invalid('base64', `"${text}" is not base64`);
 }
 
-/** The keys that the arguments mean. @throws InvalidArgument when they mean none, or two things */
+/** The keys selected by the arguments. @throws InvalidArgument if the selection is missing or ambiguous */
 export function selectorOf({ key, end, prefix, from, ...how }: SelectorWords): KeySelector {
   if ([key, prefix, from].filter((one) => one !== undefined).length !== 1) {
     throw invalid('key', 'name a key, or a range with --prefix or --from');

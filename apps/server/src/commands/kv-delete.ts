@@ -11,13 +11,12 @@ interface DeleteOptions extends KvOptions {
   readonly prevKv?: boolean;
 }
 
-/** `flotilla kv del`: a key, a range, a prefix. */
 export function kvDeleteCommand(): Command {
   return addKvOptions(new Command('del').argument('[key]').argument('[end]', 'deletes [key, end)'))
     .description('delete a key or a range; says how many keys existed')
-    .option('--prefix <prefix>', 'all keys that begin so')
-    .option('--from <key>', 'all keys from this one on')
-    .option('--prev-kv', 'show the pairs as they were before')
+    .option('--prefix <prefix>', 'all keys with this prefix')
+    .option('--from <key>', 'all keys starting at this one')
+    .option('--prev-kv', 'print the previous values')
     .action(async (key: string | undefined, end: string | undefined, options: DeleteOptions) => {
       const selector = selectorOf({ ...options, key, end });
       const { deleted, prevKvs } = await withClient(options, async (client) => {

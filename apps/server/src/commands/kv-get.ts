@@ -13,7 +13,7 @@ interface GetOptions extends KvReadOptions {
   readonly raw?: boolean;
 }
 
-/** `flotilla kv get KEY`: the value alone, as it is, and a line's end. */
+/** `flotilla kv get KEY`: prints the value and a newline. */
 export function kvGetCommand(): Command {
   return addKvReadOptions(new Command('get').argument('<key>'))
     .description('read a key')

@@ -21,7 +21,7 @@ export function kvPutCommand(): Command {
   return addKvOptions(command)
     .description('write a key')
     .option('--file <path>', 'read the value from a file, byte for byte')
-    .option('--prev-kv', 'show the pair as it was before')
+    .option('--prev-kv', 'print the previous value')
     .addHelpText('after', '\nA value that begins with a dash goes after --, as in: flotilla kv put flags -- --verbose')
     .action(async (key: string, value: string | undefined, options: PutOptions) => {
       const name = bytesArgument(key, options);

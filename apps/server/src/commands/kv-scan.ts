@@ -18,13 +18,13 @@ interface ScanOptions extends KvReadOptions {
 
 /** `flotilla kv scan [PREFIX]`: pairs in order of keys, of all groups. */
 export function kvScanCommand(): Command {
-  return addKvReadOptions(new Command('scan').argument('[prefix]', 'keys that begin so (default: all keys)'))
+  return addKvReadOptions(new Command('scan').argument('[prefix]', 'key prefix (default: all keys)'))
     .description('read keys in order, one pair a line: key, tab, value')
-    .option('--from <key>', 'from this key on')
-    .option('--end <key>', 'with --from: up to this key, without it')
-    .option('--limit <count>', 'at most so many', wholeNumber(1, Number.MAX_SAFE_INTEGER))
+    .option('--from <key>', 'start at this key')
+    .option('--end <key>', 'with --from: stop before this key')
+    .option('--limit <count>', 'maximum number of keys', wholeNumber(1, Number.MAX_SAFE_INTEGER))
     .option('--keys-only', 'without values')
-    .option('--count-only', 'only how many there are')
+    .option('--count-only', 'print only the number of keys')
     .option('--reverse', 'from the last key to the first')
     .action(async (prefix: string | undefined, options: ScanOptions) => {
       await withClient(options, async (client) => {

@@ -14,7 +14,7 @@ interface TxnOptions extends KvOptions {
   readonly else?: readonly string[];
 }
 
-/** `flotilla kv txn --if … --then … --else …`: one atomic step on keys that live together. */
+/** `flotilla kv txn --if … --then … --else …`: a transaction on keys of one vShard. */
 export function kvTxnCommand(): Command {
   return addKvOptions(new Command('txn'))
     .description(

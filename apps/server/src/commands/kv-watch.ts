@@ -23,15 +23,15 @@ interface WatchOptions extends KvOptions {
 export function kvWatchCommand(): Command {
   return addKvOptions(new Command('watch').argument('[key]').argument('[end]', 'watches [key, end)'))
     .description('follow changes of a key or a range until interrupted')
-    .option('--prefix <prefix>', 'all keys that begin so')
-    .option('--from <key>', 'all keys from this one on')
+    .option('--prefix <prefix>', 'all keys with this prefix')
+    .option('--from <key>', 'all keys starting at this one')
     .option(
       '--start-revision <revision>',
       'show what happened since this revision first; for keys of one group',
       wholeNumber(1, Number.MAX_SAFE_INTEGER),
     )
     .option('--cursor <cursor>', 'go on where another watch ended, as it said on standard error')
-    .option('--prev-kv', 'show the pairs as they were before')
+    .option('--prev-kv', 'print the previous values')
     .option(
       '--count <events>',
       'end after so many new events; those that --start-revision shows of the past do not count',

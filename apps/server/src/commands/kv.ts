@@ -6,7 +6,6 @@ import { kvScanCommand } from './kv-scan.js';
 import { kvTxnCommand } from './kv-txn.js';
 import { kvWatchCommand } from './kv-watch.js';
 
-/** `flotilla kv`: keys and values. */
 export function kvCommand(): Command {
   const command = new Command('kv').description('keys and values');
   for (const child of [

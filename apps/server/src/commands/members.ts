@@ -75,7 +75,7 @@ function addCommand(): Command {
 
 function removeCommand(): Command {
   return addConnectionOptions(new Command('remove').argument('<node>', 'id or name'))
-    .description('move a node’s replicas to others and take it out; waits until it is out')
+    .description('move a node’s replicas to other nodes, remove it, and wait until that is done')
     .action(async (node: string, options: ConnectionOptions, command: Command) => {
       await withClient(options, async (client) => {
         const { id } = await memberOf(client, node);
@@ -89,7 +89,7 @@ function removeCommand(): Command {
 
 function replaceCommand(): Command {
   return addConnectionOptions(new Command('replace').argument('<old>', 'id or name').argument('<new>', 'id or name'))
-    .description('put one node in the place of another; waits until the old one is out')
+    .description('replace a node with another one, and wait until that is done')
     .action(async (oldNode: string, newNode: string, options: ConnectionOptions, command: Command) => {
       await withClient(options, async (client) => {
         const [before, after] = [await memberOf(client, oldNode), await memberOf(client, newNode)];
@@ -122,9 +122,9 @@ interface PinOptions extends ConnectionOptions {
 
 function pinCommand(): Command {
   return addConnectionOptions(new Command('pin').argument('<node>', 'id or name'))
-    .description('put a key of a node on record, or take one off it: others believe it with these keys only')
+    .description('pin or unpin a node’s public key; peers accept the node only with a pinned key')
     .option('--add <pin|file...>', 'SPKI pins as "flotilla cert show" prints them, or certificates (PEM)')
-    .option('--remove <pin|file...>', 'the same; connections that show such a key are broken')
+    .option('--remove <pin|file...>', 'pins or certificates to unpin; connections that use them are closed')
     .action(async (node: string, options: PinOptions) => {
       const add = await Promise.all((options.add ?? []).map(pinOf));
       const remove = await Promise.all((options.remove ?? []).map(pinOf));
@@ -165,7 +165,7 @@ function invalid(argument: string, reason: string): FlotillaError<'InvalidArgume
   return new FlotillaError('InvalidArgument', { message: reason, details: { argument, reason } });
 }
 
-/** Shows, while the work lasts, in how many of its groups a node no longer votes. */
+/** Shows progress as the number of groups in which the node no longer votes. */
 async function followed(client: FlotillaClient, title: string, leaving: number, work: Promise<void>): Promise<void> {
   const bar = progressBar(title);
   let total = 0;
@@ -182,7 +182,7 @@ async function followed(client: FlotillaClient, title: string, leaving: number, 
   work.then(end, end);
   try {
     while (!done) {
-      // What is shown is a courtesy: a list that cannot be had now is asked for again.
+      // Progress is optional: the next poll tries again.
       await look().catch(() => undefined);
       await Promise.race([work.then(end, end), new Promise((wake) => setTimeout(wake, LOOK_MS))]);
     }

@@ -28,7 +28,7 @@ export function recoverCommand(): Command {
     .requiredOption('--data-folder <folder>', 'data folder of the server; nothing may run on it')
     .option('--yes', 'do it; without it, show what would happen and what may be lost, and ask')
     .option('--start-lost-groups-empty', 'groups of which this server holds nothing begin anew, without their data')
-    .option('--json', 'JSON for machines instead of text for people')
+    .option('--json', 'print JSON')
     .action(async (options: RecoverCommandOptions) => {
       process.exitCode = await recover({ ...options, dataFolder: resolve(options.dataFolder) });
     });

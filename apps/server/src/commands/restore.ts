@@ -24,7 +24,7 @@ export function restoreCommand(): Command {
     .option('--node-name <name>', 'name of the server, for people')
     .option('--replication-factor <count>', 'voters of each group (default: as in the backup)', wholeNumber(1, 9))
     .option('--replaces-cluster', 'the old cluster is gone for good: its running clients go on with this one')
-    .option('--json', 'JSON for machines instead of text for people')
+    .option('--json', 'print JSON')
     .action(async (file: string, options: RestoreOptions) => {
       const dataFolder = resolve(options.dataFolder);
       const replacesCluster = options.replacesCluster === true;

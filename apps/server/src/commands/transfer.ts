@@ -16,7 +16,7 @@ export function transferCommand(): Command {
     .action(async (group: number, node: string, options: ConnectionOptions) => {
       await withClient(options, async (client) => {
         const { id } = await memberOf(client, node);
-        // Asked first: a group that a node does not know may just be new to it, for which the client waits.
+        // Check first: the client would wait for an unknown group, since it could be a new one.
         const groups = (await client.admin.groups()).map((each) => each.group);
         if (!groups.includes(group)) throw new NotFound(`there is no group ${group}; there are ${groups.join(', ')}`);
         await client.admin.transfer(group, id);

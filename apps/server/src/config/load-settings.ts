@@ -15,7 +15,6 @@ export interface LoadedSettings {
   readonly serviceVariables: readonly string[];
 }
 
-/** What the settings are read from. */
 export interface SettingInputs {
   readonly settings: readonly Setting[];
   /** By setting name; what the command line gave. */
@@ -23,7 +22,7 @@ export interface SettingInputs {
   readonly environment: Readonly<Record<string, string | undefined>>;
   /** Path of a JSON file; undefined: none. */
   readonly file: string | undefined;
-  /** Variables that begin with FLOTILLA_ and are no settings. */
+  /** FLOTILLA_ variables that are not settings. */
   readonly otherVariables: readonly string[];
 }
 
@@ -85,7 +84,7 @@ function fromEnvironment({ environment, settings, otherVariables }: SettingInput
   return { found, serviceVariables };
 }
 
-/** A value out of text: of a flag (true: given without a value) or of a variable. */
+/** Parses the text of a flag or variable. `true` is a flag without a value. */
 function parse(setting: Setting, text: string | boolean, where: string): SettingValue {
   switch (setting.kind) {
     case 'boolean':
@@ -110,7 +109,7 @@ function parse(setting: Setting, text: string | boolean, where: string): Setting
   }
 }
 
-/** A value out of a file, of the JSON type of its kind. */
+/** Checks the JSON type of a value from the config file. */
 function check(setting: Setting, value: unknown, where: string): SettingValue {
   const fits =
     setting.kind === 'list'

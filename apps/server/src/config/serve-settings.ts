@@ -14,7 +14,12 @@ export const SERVE_SETTINGS: readonly Setting[] = [
     default: 'http://127.0.0.1:7201',
     description: 'address for health, metrics and status',
   },
-  { name: 'dataFolder', kind: 'string', default: './flotilla-data', description: 'folder of this node alone' },
+  {
+    name: 'dataFolder',
+    kind: 'string',
+    default: './flotilla-data',
+    description: 'data folder; each node needs its own',
+  },
   {
     name: 'dataMount',
     kind: 'string',
@@ -35,20 +40,20 @@ export const SERVE_SETTINGS: readonly Setting[] = [
     name: 'tlsReloadMs',
     kind: 'number',
     default: 60_000,
-    description: 'between looks at these files for renewed ones; 0: only on SIGHUP',
+    description: 'how often to check these files for renewed certificates; 0: only on SIGHUP',
   },
   {
     name: 'allowPlain',
     kind: 'boolean',
     default: false,
-    description: 'plain ws: off loopback, which anybody can read and forge',
+    description: 'allow unencrypted ws: connections to and from other machines',
   },
   {
     name: 'listenPages',
     kind: 'list',
     default: [],
     description:
-      'more addresses, for pages beyond this machine: browsers are asked for no certificate there, but for a proof that they have one',
+      'extra addresses for web pages on other machines, which authenticate with a signature instead of mutual TLS',
   },
   {
     name: 'allowedOrigins',

@@ -11,7 +11,6 @@ export interface Setting {
   readonly description: string;
 }
 
-/** A value of a setting. */
 export type SettingValue = string | number | boolean | readonly string[];
 
 /** The flag of a setting: `electionTimeoutMs` is `--election-timeout-ms`. */

@@ -5,11 +5,11 @@ export type DenoPermission =
   | { readonly name: 'env'; readonly variable?: string }
   | { readonly name: 'sys'; readonly kind: 'statfs' };
 
-/** What is used of Deno itself, where the program runs on it. */
+/** The parts of Deno's API that the program uses. */
 export interface Deno {
   /**
-   * `prompt`: using it would ask whoever sits at the terminal, or fail where nobody does; `denied`: it fails, or for variables that
-   * `--ignore-env` hides, there is nothing. Asking for the state asks nobody.
+   * Queries a permission without prompting. `prompt`: using it would ask the user, or fail without a terminal.
+   * `denied`: using it fails, except that variables hidden by `--ignore-env` appear unset.
    */
   permission(permission: DenoPermission): 'granted' | 'prompt' | 'denied';
   /** Whether it was started with `--unstable-net`, without which it has no QUIC. */

@@ -5,10 +5,11 @@ import { notPermitted } from './not-permitted.js';
 export type Environment = Readonly<Record<string, string | undefined>>;
 
 /**
- * The variables that this program may see: on Node all, on Deno those that `--allow-env` names, and nothing is asked for beyond them.
- * Where no listing is allowed, only `names` are looked at.
+ * The readable environment variables: all on Node, and those in `--allow-env` on Deno. Never prompts. If listing is not
+ * allowed, only `names` are read.
  *
- * @throws {FlotillaError} InvalidConfig when Deno was told nothing of the FLOTILLA_ variables: one that is set must not be overlooked
+ * @throws {FlotillaError} InvalidConfig if Deno neither allows nor hides FLOTILLA_ variables, as a setting could be
+ * missed
  */
 export function visibleEnvironment(
   all: Environment,

@@ -6,10 +6,10 @@ import type { Deno, DenoPermission } from './deno.js';
 import { notPermitted } from './not-permitted.js';
 
 /**
- * Judges before anything is touched whether Deno lets a server do all it will do, so that it neither fails half-way nor asks
- * questions while it serves. Addresses of members that join later are dialled, too: those are for `--allow-net` to foresee.
+ * Checks all of Deno's permissions up front, so that a running server neither fails nor prompts. `--allow-net` must
+ * also cover members that join later, which cannot be checked here.
  *
- * @throws {FlotillaError} InvalidConfig, with the flags that are missing
+ * @throws {FlotillaError} InvalidConfig, with the missing flags
  */
 export function requireServePermissions(
   config: Pick<ServeConfig, 'node' | 'http' | 'dataFolder' | 'dataMount' | 'tls'>,
@@ -24,7 +24,7 @@ export function requireServePermissions(
   if (flags.length > 0) throw notPermitted(flags);
 }
 
-/** It listens on QUIC, or can reach the others by nothing else. */
+/** Whether the server listens on QUIC, or needs it to reach its peers. */
 function usesQuic({ node: { listen, seeds = [] } }: Pick<ServeConfig, 'node'>): boolean {
   return listen.some(isQuicAddress) || (seeds.length > 0 && seeds.every(isQuicAddress));
 }
@@ -51,7 +51,7 @@ function neededBy({
   ];
 }
 
-/** A data folder that is made is made durable in the folders above it, which are opened for that. */
+/** Creating a data folder syncs its parent folders, which requires opening them. */
 function neededToMake(
   dataFolder: string,
   deno: Pick<Deno, 'permission'>,

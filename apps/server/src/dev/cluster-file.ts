@@ -10,9 +10,7 @@ export interface LocalNode {
   readonly name: string;
   /** Its address for peers and clients, a ws: URL. */
   readonly listen: string;
-  /** Its HTTP address. */
   readonly http: string;
-  /** Its data folder. */
   readonly folder: string;
   /** Its configuration file, for `flotilla serve --config`. */
   readonly config: string;
@@ -51,7 +49,7 @@ export async function readClusterFile(folder: string): Promise<ClusterFile | und
   }
   const damaged = (cause?: unknown): FlotillaError =>
     new FlotillaError('InvalidConfig', {
-      message: `${path} is damaged; it only holds addresses: remove it, and the next start writes it anew`,
+      message: `${path} is damaged; it only holds addresses: remove it, and the next start creates it again`,
       details: { key: FILE, reason: 'damaged' },
       cause,
     });

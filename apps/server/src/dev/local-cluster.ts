@@ -8,7 +8,6 @@ import { endReason } from './end-reason.js';
 import { freePort, isPortFree } from './ports.js';
 import { adoptServer, isAlive, type ServerProcess, startServer } from './server-process.js';
 
-/** What a local cluster is made of. */
 export interface LocalClusterOptions {
   /** All data stays below it. */
   readonly folder: string;
@@ -21,14 +20,14 @@ export interface LocalClusterOptions {
   readonly httpBasePort: number;
   /** Path of the flotilla program. */
   readonly program: string;
-  /** Something that a person should know. */
+  /** Prints a notice for the user. */
   readonly say: (line: string) => void;
 }
 
 const POLL_MS = 50;
 const STOP_MS = 15_000;
 
-/** Three (or N) server processes on this machine, kept as one thing. */
+/** The server processes of a local cluster. */
 export class LocalServers {
   readonly processes: readonly ServerProcess[];
   readonly #folder: string;
@@ -97,7 +96,7 @@ export class LocalServers {
     }
   }
 
-  /** Stops every server in good order; one that does not end in time is killed. Resolves with the names of those. */
+  /** Stops all servers, and kills those that do not stop in time. Resolves to the names of the killed ones. */
   async stop(): Promise<readonly string[]> {
     const killed: string[] = [];
     await Promise.all(
@@ -149,7 +148,7 @@ export async function fetchStatus(node: Pick<LocalNode, 'http'>): Promise<Server
     const response = await fetch(`${node.http}/status`, { signal: AbortSignal.timeout(2_000) });
     return response.ok ? ((await response.json()) as ServerStatus) : undefined;
   } catch {
-    // Not listening, not yet or no more: the caller asks again.
+    // The server is not listening. The caller retries.
     return undefined;
   }
 }

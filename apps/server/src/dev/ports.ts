@@ -20,7 +20,7 @@ export async function freePort(wanted: number, taken: ReadonlySet<number>): Prom
     if (!taken.has(port) && (await isPortFree(port))) return port;
   }
   throw new FlotillaError('AddressInUse', {
-    message: `no free port on 127.0.0.1 from ${wanted} on; give another one with --base-port`,
+    message: `no free port on 127.0.0.1 at or above ${wanted}; give another one with --base-port`,
     details: { address: `127.0.0.1:${wanted}` },
   });
 }

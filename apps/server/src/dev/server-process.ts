@@ -14,7 +14,7 @@ export interface ProcessEnd {
 export interface ServerProcess {
   readonly node: LocalNode;
   readonly pid: number;
-  /** Found running: its end is seen by looking, and how it ended is not known. */
+  /** The process was already running. Its end is detected by polling, and its exit code is unknown. */
   readonly adopted: boolean;
   /** Settles once, when the process is gone. */
   readonly ended: Promise<ProcessEnd>;
@@ -31,7 +31,7 @@ export function startServer(node: LocalNode, program: string): ServerProcess {
   const path = join(node.folder, 'server.log');
   const log = openSync(path, 'a');
   const { size: logBefore } = fstatSync(log);
-  // A session of its own: a Ctrl-C in the terminal reaches us alone, and we stop the servers in good order.
+  // In a separate session the servers do not receive Ctrl-C, so we can stop them cleanly.
   const child = spawn(process.execPath, [program, 'serve', '--config', node.config], {
     stdio: ['ignore', log, log],
     detached: true,

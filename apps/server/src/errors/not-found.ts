@@ -1,4 +1,4 @@
-/** What a command names is not in the cluster. Nothing was done; the command ends with `ExitCode.notFound`. */
+/** The requested item does not exist. The command ends with `ExitCode.notFound`. */
 export class NotFound extends Error {
   override readonly name = 'NotFound';
 }

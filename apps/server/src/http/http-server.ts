@@ -9,7 +9,7 @@ import { PrometheusText } from './prometheus.js';
 
 /** What the HTTP server shows; every call is answered from local state, with or without a leader. */
 export interface HttpSource {
-  /** Undefined: alive. Else why the process should be restarted. */
+  /** Why the process should be restarted, or undefined if it is healthy. */
   livenessProblem(): string | undefined;
   readiness(): readonly ReadinessCheck[];
   /** Undefined while the server still starts. */
@@ -39,7 +39,7 @@ export function parseHttpAddress(address: string): URL {
 /**
  * Listens on an `http:` URL.
  *
- * @throws {FlotillaError} InvalidConfig for an address that is none; AddressInUse when the port is taken.
+ * @throws {FlotillaError} InvalidConfig for an invalid address, AddressInUse if the port is taken
  */
 export async function startHttp(address: string, source: HttpSource): Promise<HttpEndpoint> {
   const url = parseHttpAddress(address);
@@ -50,7 +50,7 @@ export async function startHttp(address: string, source: HttpSource): Promise<Ht
       response.end(`internal error: ${(error as Error).message}\n`);
     });
   });
-  // Health and metrics are small questions: whoever dawdles over one is cut off.
+  // These requests are small, so slow clients are disconnected.
   server.requestTimeout = 10_000;
   server.headersTimeout = 10_000;
   server.maxConnections = 256;

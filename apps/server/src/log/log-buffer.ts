@@ -47,7 +47,6 @@ export class LogBuffer {
     this.#send();
   }
 
-  /** Numbers for `/metrics`. */
   metrics(): readonly MetricFamily[] {
     return [
       {

@@ -1,6 +1,5 @@
 /** How much is logged. */
 export const LOG_LEVELS = ['debug', 'info', 'warn', 'error'] as const;
-/** A level of the log. */
 export type LogLevel = (typeof LOG_LEVELS)[number];
 
 /** Fields of a log line; values are plain data. */
@@ -14,7 +13,6 @@ export interface Logger {
   error(event: string, fields?: LogFields): void;
 }
 
-/** What a logger writes to and how. */
 export interface LoggerOptions {
   readonly level: LogLevel;
   readonly format: 'json' | 'text';
@@ -23,7 +21,7 @@ export interface LoggerOptions {
   readonly wallClock: () => number;
 }
 
-/** A logger that writes one line an event, and never throws on account of a field. */
+/** Creates a logger that writes one line per event. No field value makes it throw. */
 export function createLogger(options: LoggerOptions): Logger {
   const threshold = LOG_LEVELS.indexOf(options.level);
   const log = (level: LogLevel, event: string, fields: LogFields = {}): void => {
@@ -52,7 +50,7 @@ function text(fields: LogFields): string {
     .join('');
 }
 
-/** What JSON can carry: errors as code and message, bytes as hex. */
+/** Converts a value for JSON: errors to code and message, bytes to hex. */
 function plain(fields: LogFields): Record<string, unknown> {
   return Object.fromEntries(
     Object.entries(fields)

@@ -2,8 +2,8 @@ import type { TransportEvent } from '@flotilla/transport';
 import type { Logger } from './logger.js';
 
 /**
- * Logs what a transport reports. Peers can cause most of it as often as they like, so that it is for who looks for it (debug); a port that is not
- * served any more is the operator's to know of.
+ * Logs a transport event. Most are logged at debug level, because peers can trigger them at will. The exception is a
+ * port that is no longer served.
  */
 export function logTransportEvent(logger: Logger, event: TransportEvent): void {
   if (event.type === 'listener-failed') logger.warn(`transport.${event.type}`, { ...event });

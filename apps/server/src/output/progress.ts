@@ -7,7 +7,7 @@ export interface Progress {
   end(): void;
 }
 
-/** A bar on standard error where that is a terminal, else nothing: what machines read stays clean. */
+/** A progress bar on standard error, shown only on a terminal. */
 export function progressBar(title: string): Progress {
   if (!process.stderr.isTTY) return { at: () => undefined, end: () => undefined };
   const bar = new SingleBar(

@@ -2,7 +2,7 @@ import type { NodeStatus } from '@flotilla/cluster';
 import type { CertificateStatus } from '../certificates/identity-keeper.js';
 import type { MemoryStatus } from './data-memory.js';
 
-/** What the server process adds to what its node says of itself. */
+/** The fields that the server process adds to the node's status. */
 export interface HostStatus {
   readonly pid: number;
   readonly version: string;

@@ -8,7 +8,7 @@ import type { ServeConfig } from './node-config.js';
 import { requireCertificates } from './transports.js';
 
 /**
- * Judges settings as far as that needs nothing but them.
+ * Validates the settings without any I/O.
  *
  * @returns the URL of the HTTP address
  * @throws {FlotillaError} InvalidConfig naming the setting

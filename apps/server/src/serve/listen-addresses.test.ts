@@ -49,5 +49,5 @@ test.each(['ws://0.0.0.0:1', 'ws://[::]:1'])('%s is not told to others, who woul
 });
 
 test.each(['ws://0.0.0.0:1', 'ws://[::]:1', 'ws://10.0.0.1:0'])('%s is advertised by nobody', (address) => {
-  expect(refusal([], {}, [address])).toMatch(/InvalidConfig: advertise: .*nowhere that others could dial/);
+  expect(refusal([], {}, [address])).toMatch(/InvalidConfig: advertise: .*cannot be dialled by other nodes/);
 });

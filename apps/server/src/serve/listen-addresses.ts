@@ -7,8 +7,8 @@ import { requireCertificates } from './transports.js';
 const SCHEMES: ReadonlySet<string> = new Set(['ws:', 'wss:', 'quic:', 'wt:']);
 
 /**
- * Judges what a server is to listen on and to advertise, as far as that can be known before it does: whether there is a transport for it, what
- * that needs, and whether others can dial it. What names lead to, and whether ports are free, is seen by those who bind.
+ * Checks that each listen and advertise address has a usable transport and can be dialled. Name resolution and free
+ * ports are checked later, when binding.
  *
  * @throws {FlotillaError} InvalidConfig naming the setting
  */
@@ -27,21 +27,21 @@ export function checkListenAddresses({ node, listenPages, tls, allowPlain }: Ser
     }
     if (isOfManyMachines(host))
       throw invalid(key, `${address} cannot be listened on: it is a multicast or reserved address`);
-    // QUIC's ports are others than WebSocket's.
+    // QUIC uses UDP, so its ports do not collide with WebSocket's.
     const place = `${scheme.startsWith('ws') ? 'TCP' : 'UDP'} ${host} ${port}`;
     if (port !== 0 && seen.has(place)) throw invalid(key, `${address} is listened on twice`);
     seen.add(place);
     if (isEveryAddress(host) && node.advertise === undefined) {
-      throw invalid('advertise', `${address} is every address of this machine: say by which of them others reach it`);
+      throw invalid(
+        'advertise',
+        `${address} is every address of this machine: advertise the one that other nodes can reach`,
+      );
     }
   }
   for (const address of node.advertise ?? []) {
     const { host, port = 0 } = parseAddress(address);
     if (isEveryAddress(host) || port === 0) {
-      throw invalid(
-        'advertise',
-        `${address} is nowhere that others could dial: give a host and a port of this machine`,
-      );
+      throw invalid('advertise', `${address} cannot be dialled by other nodes: give a host and a port of this machine`);
     }
   }
 }

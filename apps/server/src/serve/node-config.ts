@@ -7,7 +7,7 @@ import type { SettingSource } from '../config/load-settings.js';
 import { nodeConfig } from '../config/node-settings.js';
 import type { SettingValue } from '../config/setting.js';
 
-/** The settings of `flotilla serve`, typed and apart: what the node is told, and what only the process needs. */
+/** The settings of `flotilla serve`, divided into those of the node and those of the process. */
 export interface ServeConfig {
   readonly node: ClusterNodeConfig;
   /** Address of health checks and metrics; empty for a server inside another program, which has none. */
@@ -20,14 +20,14 @@ export interface ServeConfig {
   readonly given: ReadonlySet<string>;
   /** Files in PEM; all three or none. */
   readonly tls: IdentityFiles | undefined;
-  /** Between looks at these files for renewed ones, in ms; 0: only when asked. */
+  /** How often these files are checked for renewal, in ms. 0: only on request. */
   readonly tlsReloadMs: number;
   /** Memory that the data may take, in bytes; 0: without a quota; undefined: it follows from the memory of the process. */
   readonly quotaBytes: number | undefined;
   readonly allowPlain: boolean;
   /** Origins of the pages that may connect. */
   readonly allowedOrigins: readonly string[];
-  /** Those of `node.listen` that are for pages: who comes there proves that it has a certificate, and is not asked by TLS. */
+  /** The addresses of `node.listen` for pages, which authenticate with a signature instead of mutual TLS. */
   readonly listenPages: readonly string[];
   readonly logLevel: LogLevel;
   readonly logFormat: 'text' | 'json';
@@ -37,7 +37,7 @@ export interface ServeConfig {
 const MS_MAX = 86_400_000;
 
 /**
- * Sorts loaded settings into what needs them. Numbers and addresses are judged by the node itself.
+ * Groups the loaded settings by consumer. The node validates numbers and addresses.
  *
  * @throws {FlotillaError} InvalidConfig
  */
@@ -54,7 +54,7 @@ export function serveConfig(
   if (listenPages.length > 0 && tls === undefined) {
     throw invalid(
       'listenPages',
-      'needs tlsCa, tlsCert and tlsKey: who comes there is asked to prove that it has a certificate',
+      'needs tlsCa, tlsCert and tlsKey, because pages must prove that they have a certificate',
     );
   }
   const raw = listenPages.find((address) => /^quic:/i.test(address));
@@ -95,7 +95,7 @@ function tlsFiles(ca?: string, cert?: string, key?: string): ServeConfig['tls'] 
 
 function milliseconds(key: string, value = 0): number {
   if (Number.isInteger(value) && value >= 0 && value <= MS_MAX) return value;
-  throw invalid(key, `${value} is no whole number of milliseconds from 0 to ${MS_MAX}`);
+  throw invalid(key, `must be an integer from 0 to ${MS_MAX} milliseconds, got ${value}`);
 }
 
 function bytes(key: string, value: number | undefined): number | undefined {

@@ -20,7 +20,7 @@ import { whenPossible } from './when-possible.js';
 
 /** A running server. */
 export interface Server {
-  /** Settles when the node fails by itself, with why. */
+  /** Resolves to the error if the node fails. */
   readonly failed: Promise<FlotillaError>;
   /** Looks for renewed certificates now; without TLS there are none. Never rejects. */
   reloadCertificates(): Promise<void>;

@@ -18,11 +18,11 @@ const BROWSER_LIFETIME_MS = 14 * 86_400_000;
 
 /** A transport whose certificates can be exchanged. */
 export interface ReloadableTls {
-  /** @throws {FlotillaError} InvalidConfig where these cannot be used; the former then stay */
+  /** @throws {FlotillaError} InvalidConfig for invalid certificates; the previous ones stay in use */
   reloadTls(tls: IdentityTexts): void;
 }
 
-/** Reads and judges the certificates of a server; undefined where it has none. @throws {FlotillaError} InvalidConfig */
+/** Reads and validates the server's certificates, if it has any. @throws {FlotillaError} InvalidConfig */
 export async function readServerIdentity({ tls, node }: ServeConfig): Promise<ServerIdentity | undefined> {
   if (tls === undefined) return undefined;
   return judgeIdentity(await readIdentityTexts(tls), {
@@ -32,14 +32,14 @@ export async function readServerIdentity({ tls, node }: ServeConfig): Promise<Se
   });
 }
 
-/** The configuration of a node whose certificate names it: it is that node, without having to be told. */
+/** Takes the node id from the certificate, if it names one. */
 export function withCertifiedId(config: ClusterNodeConfig, identity: ServerIdentity | undefined): ClusterNodeConfig {
   const [nodeId, ...others] = identity?.certificate.nodeIds ?? [];
   if (config.nodeId !== undefined || nodeId === undefined || others.length > 0) return config;
   return { ...config, nodeId };
 }
 
-/** Says which of certificate and data folder is the wrong one, where the id came from the certificate. */
+/** Explains a mismatch between the node ids of the certificate and the data folder. */
 export function certifiedIdError(
   error: unknown,
   told: ClusterNodeConfig,
@@ -56,9 +56,9 @@ export function certifiedIdError(
 }
 
 /**
- * The key by which the cluster is to know this node. A node that is reached without TLS alone cannot show one, and must not be expected to.
+ * The key that the cluster should pin for this node. A node without any TLS address cannot present one.
  *
- * @returns the SHA-256 of its SubjectPublicKeyInfo, 32 bytes, as an option of the node
+ * @returns a node option with the SHA-256 of the SubjectPublicKeyInfo
  */
 export function pinOption(
   { listen, advertise = [] }: ClusterNodeConfig,
@@ -94,7 +94,7 @@ export function keepIdentity(
   const { notBefore, notAfter } = identity.certificate;
   if (node.listening.some((address) => address.startsWith('wt:')) && +notAfter - +notBefore > BROWSER_LIFETIME_MS) {
     logger.warn('certificate.too_long_for_pages', {
-      note: 'pages take a certificate by its hash for no more than 14 days; make one with "flotilla cert node --browser"',
+      note: 'browsers accept a certificate by its hash only if it is valid for at most 14 days; make one with "flotilla cert node --browser"',
     });
   }
   const keeper = new IdentityKeeper({

@@ -4,13 +4,12 @@ import type { ProofVerifier, Transport, TransportEvent } from '@flotilla/transpo
 import { quicTransport } from '@flotilla/transport-quic';
 import { webSocketTransport } from '@flotilla/transport-ws';
 
-/** What the transports of a process are made with. */
 export interface TransportSettings {
-  /** Contents of files, in PEM; undefined: plain connections on loopback are all there is. */
+  /** PEM contents. Without them, only plain connections on loopback are possible. */
   readonly tls: { readonly ca: string; readonly cert: string; readonly key: string } | undefined;
   readonly allowPlain: boolean;
   readonly allowedOrigins?: readonly string[];
-  /** Judges what those prove who are asked for no certificate: at `wt:`, and at the listeners for pages. */
+  /** Verifies peers that do not use mutual TLS: on `wt:`, and on the listeners for pages. */
   readonly proofs?: ProofVerifier | undefined;
   /** Listeners for pages. */
   readonly listenPages?: readonly string[];
@@ -24,8 +23,8 @@ export type CertifiedTransport = Transport & {
 };
 
 /**
- * The transports of a server or command: WebSocket always; QUIC where there are certificates, without which it does nothing. Its
- * native library is loaded when a `quic:` or `wt:` address is first listened on or dialled.
+ * Creates the WebSocket transport, and the QUIC transport if there are certificates. QUIC's native library is loaded on
+ * the first use of a `quic:` or `wt:` address.
  */
 export function transportsOf(settings: TransportSettings): CertifiedTransport[] {
   const { tls, allowPlain, allowedOrigins = [], proofs, listenPages = [], observe, warn } = settings;

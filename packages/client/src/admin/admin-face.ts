@@ -3,7 +3,7 @@ import type { AddedMemberReport, MemberReport, RebalanceReport, StoreReport } fr
 import type { CallOptions } from '../data/requests.js';
 import type { GroupSummary, NodeReport } from './node-report.js';
 
-/** What one known node said of itself, or why it did not. */
+/** The status of one node, or the error that prevented it. */
 export type NodeAnswer =
   | { readonly reachable: true; readonly endpoint: string; readonly report: NodeReport }
   | {
@@ -14,21 +14,21 @@ export type NodeAnswer =
       readonly error: FlotillaError;
     };
 
-/** The cluster's nodes. Changes go to the leader of group 0 by themselves. */
+/** Manages the cluster's nodes. Changes are forwarded to the leader of group 0. */
 export interface MembersAdmin {
   /** Nodes with their replicas, as the node that answers knows them; works without a leader. */
   list(options?: CallOptions): Promise<readonly MemberReport[]>;
-  /** Reserves an id for a node to come. */
+  /** Reserves an id for a new node. */
   add(request?: { readonly nodeId?: number }, options?: CallOptions): Promise<AddedMemberReport>;
-  /** Moves a node's replicas to others and takes it out; resolves when it is out. */
+  /** Moves a node's replicas to other nodes and removes it. Resolves when that is done. */
   remove(node: number, options?: CallOptions): Promise<void>;
-  /** Puts one node in the place of another; resolves when the old one is out. */
+  /** Replaces a node with another. Resolves when the old one is removed. */
   replace(oldNode: number, newNode: number, options?: CallOptions): Promise<void>;
   /** Calls off the removal of a node that is not out yet: it keeps the replicas that it still has. */
   keep(node: number, options?: CallOptions): Promise<void>;
   /**
-   * Puts keys on a node's record and takes others off it (SHA-256 of the SubjectPublicKeyInfo, 64 lower-case hexadecimal digits each);
-   * connections that show a key off the record are broken. The last key of a node stays.
+   * Pins and unpins public keys of a node. A pin is the SHA-256 of the SubjectPublicKeyInfo in lower-case hex.
+   * Connections that use an unpinned key are closed. The last pin of a node cannot be removed.
    */
   pin(
     node: number,
@@ -37,12 +37,12 @@ export interface MembersAdmin {
   ): Promise<void>;
 }
 
-/** What operators ask for. Of `timeoutMs`: changes of members wait 10 minutes unless it is given. */
+/** Administrative operations. For membership changes, `timeoutMs` defaults to 10 minutes. */
 export interface AdminClient {
   readonly members: MembersAdmin;
-  /** What the node at one endpoint says of itself; needs no leader and no other node. */
+  /** The status of the node at one endpoint. Works without a leader or any other node. */
   nodeStatus(endpoint: string, options?: CallOptions): Promise<NodeReport>;
-  /** The same of all nodes that are known: endpoints and topology. A node that does not answer is in the list with its error. */
+  /** The statuses of all endpoints and members. An unreachable node is listed with its error. */
   statuses(options?: CallOptions): Promise<readonly NodeAnswer[]>;
   /** All groups, from what all reachable nodes say; works without a leader. */
   groups(options?: CallOptions): Promise<readonly GroupSummary[]>;

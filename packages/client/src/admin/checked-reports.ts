@@ -4,7 +4,7 @@ import type { NodeReport } from './node-report.js';
 
 type Fields = Readonly<Record<string, unknown>>;
 
-/** What a node says of itself. @throws {FlotillaError} UnexpectedResponse where it is not that */
+/** Validates a node status. @throws {FlotillaError} UnexpectedResponse */
 export function nodeReport(from: string, value: unknown): NodeReport {
   const fields = record(from, value);
   number(from, fields, 'id');
@@ -34,13 +34,13 @@ export function memberReports(from: string, value: unknown): readonly MemberRepo
     number(from, fields, 'id');
     text(from, fields, 'state');
     for (const name of ['addresses', 'voterOf', 'learnerOf', 'leaderOf']) list(from, fields, name);
-    // Nodes that know nothing of keys do not name any.
+    // Nodes without support for pins omit the field.
     const spkiPins = fields['spkiPins'] === undefined ? [] : list(from, fields, 'spkiPins');
     return { ...fields, spkiPins } as MemberReport;
   });
 }
 
-/** What a node to come is given. @throws {FlotillaError} UnexpectedResponse */
+/** Validates the answer to `members.add`. @throws {FlotillaError} UnexpectedResponse */
 export function addedMember(from: string, value: unknown): AddedMemberReport {
   const fields = record(from, value);
   number(from, fields, 'nodeId');
@@ -81,12 +81,12 @@ export function storeReports(from: string, value: unknown): readonly StoreReport
 
 function record(from: string, value: unknown): Fields {
   if (typeof value === 'object' && value !== null && !Array.isArray(value)) return value as Fields;
-  throw unexpected(from, 'no object where one should stand');
+  throw unexpected(from, 'expected an object');
 }
 
 function array(from: string, value: unknown): readonly unknown[] {
   if (Array.isArray(value)) return value;
-  throw unexpected(from, 'no list where one should stand');
+  throw unexpected(from, 'expected an array');
 }
 
 function list(from: string, fields: Fields, name: string): readonly unknown[] {

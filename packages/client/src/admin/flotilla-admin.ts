@@ -31,7 +31,7 @@ import {
 import { groupsOf } from './group-summaries.js';
 import type { GroupSummary, NodeReport } from './node-report.js';
 
-/** Changes of members move data: they take their time. */
+/** Membership changes move data, so they need a long timeout. */
 const MEMBERS_TIMEOUT_MS = 600_000;
 
 /** A node that does not tell its status within so long is shown as unreachable, in ms. */
@@ -47,7 +47,6 @@ export type AdminOptions = Pick<
   'endpoints' | 'transports' | 'closeTransports' | 'runtime' | 'requestTimeoutMs' | 'attemptTimeoutMs'
 >;
 
-/** What the operators' calls are made of. */
 export interface AdminParts {
   readonly links: NodeLinks;
   readonly runtime: Runtime;
@@ -83,10 +82,10 @@ interface Wait {
   isUncertain: boolean;
 }
 
-/** The operators' face of a cluster. Works, as far as can be, with nodes that are down and groups that nobody leads. */
+/** The admin client. It works as far as possible while nodes are down or groups have no leader. */
 export class FlotillaAdmin implements AdminClient, AsyncDisposable {
   readonly #parts: AdminParts;
-  /** The node that group 0's changes go to, as last heard. */
+  /** The last known leader of group 0. */
   #leaderAddress: string | undefined;
   /** Addresses of the members that were last listed: the endpoints may all be gone one day. */
   #listed: readonly string[] = [];
@@ -97,7 +96,7 @@ export class FlotillaAdmin implements AdminClient, AsyncDisposable {
     this.#parts = parts;
   }
 
-  /** Dials nothing until it is asked something. @throws {FlotillaError} InvalidConfig, InvalidArgument for bad options */
+  /** Creates an admin client, which connects on first use. @throws {FlotillaError} InvalidConfig or InvalidArgument */
   static open(options: AdminOptions): FlotillaAdmin {
     const { limits, requestTimeoutMs, attemptTimeoutMs } = clientSettings(options);
     const { transports, closeTransports, runtime = systemRuntime } = options;
@@ -204,7 +203,7 @@ export class FlotillaAdmin implements AdminClient, AsyncDisposable {
     );
   }
 
-  /** Ends its connections; not for a client's `admin`, whose connections the client ends. */
+  /** Closes the connections. Do not call this on `client.admin`: close the client instead. */
   close(): Promise<void> {
     return this.#parts.links.close(clientClosed('asking', 'unknown'));
   }
@@ -326,7 +325,7 @@ export class FlotillaAdmin implements AdminClient, AsyncDisposable {
     }
   }
 
-  /** Whom to ask, in order: the leader as last named, open links, then all addresses that can be dialled. */
+  /** The nodes to try, in order: the last known leader, open links, then all other addresses. */
   *#nodes(except: string | undefined): Generator<NodeLink> {
     const { links, endpoints } = this.#parts;
     const given = new Set(except === undefined ? [] : [except]);
@@ -386,7 +385,9 @@ function peersOf(answers: readonly NodeAnswer[]): NamedPeer[] {
   return answers.flatMap((answer) => (answer.reachable ? answer.report.peers : []));
 }
 
-/** One answer for each node, by id; those of whom not even the id is known last. A node that answered anywhere is reachable. */
+/**
+ * Keeps one answer per node, sorted by id with unknown ids last. A node is reachable if any of its addresses answered.
+ */
 function eachNodeOnce(answers: readonly NodeAnswer[]): NodeAnswer[] {
   const idOf = new Map<string, number>();
   for (const { id, addresses } of peersOf(answers)) for (const address of addresses) idOf.set(address, id);

@@ -7,8 +7,8 @@ export function groupsOf(answers: readonly NodeAnswer[]): readonly GroupSummary[
 }
 
 /**
- * The cluster's groups from what its nodes say: leader of the highest term, and members as the replica sees them that has
- * applied most.
+ * Merges the nodes' reports per group. The leader comes from the highest term, the members from the replica that has
+ * applied the most.
  */
 function groupSummaries(reports: readonly NodeReport[]): GroupSummary[] {
   const replicas = new Map<number, ({ readonly node: number } & GroupReport)[]>();

@@ -6,7 +6,7 @@ import { enterCluster } from '../connection/client-handshake.js';
 import type { NodeLink } from '../connection/node-link.js';
 import type { NodeLinks } from '../connection/node-links.js';
 
-/** Maps are asked for no more often, in ms. */
+/** Minimum time between two map requests, in ms. */
 const REFRESH_INTERVAL_MS = 20;
 /** Nodes that are asked for their map at once. */
 const ASKED_AT_ONCE = 3;
@@ -33,18 +33,18 @@ export interface ClusterViewOptions {
   readonly runtime: Runtime;
   /** For one node's answer, in ms. */
   readonly attemptTimeoutMs: number;
-  /** A map was taken in. */
+  /** Called after a map was received. */
   learned(): void;
 }
 
 /**
- * What the client knows of the cluster: routing table and topology of the highest versions seen, and leaders as last heard of.
- * All of it may be behind; whoever is asked wrongly says so.
+ * The client's view of the cluster: the newest routing table and topology it has seen, and the last known leaders. The
+ * view may be stale; nodes redirect misrouted requests.
  */
 export class ClusterView {
   readonly #options: ClusterViewOptions;
   readonly #leaders = new Map<number, GroupLeaderHint>();
-  /** Turns through the replicas of a group whose leader is unknown. */
+  /** Rotates through the replicas of a group whose leader is unknown. */
   readonly #rotation = new Map<number, number>();
   #map: ClusterMap | undefined;
   #refreshing = false;
@@ -86,12 +86,12 @@ export class ClusterView {
     return this.#map?.topology.nodes.get(id);
   }
 
-  /** Who leads a group, when last heard of. */
+  /** The last known leader of a group. */
   leaderOf(group: number): GroupLeaderHint | undefined {
     return this.#leaders.get(group);
   }
 
-  /** A node turned out not to lead, or not to answer. Another one that was named since stays. */
+  /** Forgets a leader that refused or did not answer, unless a newer one is already known. */
   forgetLeader(group: number, node: number): void {
     if (this.#leaders.get(group)?.node === node) this.#leaders.delete(group);
   }
@@ -210,7 +210,7 @@ export class ClusterView {
     this.#idleTimer = undefined;
   }
 
-  /** Asks any node for its map; one round at a time, errors of which are not told: whoever needs it asks again. */
+  /** Fetches a new map, one round at a time. Errors are ignored, because callers retry. */
   refresh(): void {
     const now = this.#options.runtime.now();
     if (this.#refreshing || now < this.#refreshNotBefore) return;
@@ -249,7 +249,7 @@ export class ClusterView {
     return [...ordered];
   }
 
-  /** One node's map. Rejects with why there is none: also NotReady for a node that belongs to no cluster yet. */
+  /** Fetches one node's map. Rejects with NotReady if the node has not joined a cluster yet. */
   async fetch(link: NodeLink, signal?: AbortSignal): Promise<ClusterMap> {
     const { runtime, attemptTimeoutMs } = this.#options;
     const expired = (): FlotillaError =>

@@ -9,7 +9,7 @@ const ROUND_BACKOFF: Backoff = { firstMs: 50, maxMs: 1_000 };
 /** Once one endpoint has answered the others have so long to show that they belong to another cluster, in ms. */
 const OTHERS_MS = 250;
 
-/** Refusals that another round would only meet again. */
+/** Errors that a retry cannot fix. */
 const LASTING: ReadonlySet<ErrorCode> = new Set([
   'Unauthorized',
   'WrongCluster',
@@ -29,9 +29,9 @@ export interface ReachOptions {
 }
 
 /**
- * Asks all endpoints at once, round after round, until one of them gives the cluster's map. Rejects with Unreachable, and what
- * each endpoint answered, once the time has passed; at once where every endpoint refuses for good, and with WrongCluster where
- * endpoints belong to two clusters; with Aborted.
+ * Asks all endpoints in parallel, repeatedly, until one returns the cluster's map. Rejects with Unreachable and each
+ * endpoint's error after the timeout. Rejects at once if all endpoints refuse permanently, if they belong to different
+ * clusters (WrongCluster), or on abort.
  */
 export async function reachCluster(options: ReachOptions): Promise<void> {
   const { runtime, timeoutMs, signal } = options;

@@ -2,13 +2,13 @@ import { type Backoff, backoffMs as waitMs, type Runtime } from '@flotilla/runti
 
 export type { Backoff };
 
-/** Of requests that found no leader, or a node that was busy. */
+/** For requests that found no leader or a busy node. */
 export const RETRY_BACKOFF: Backoff = { firstMs: 10, maxMs: 400 };
 
-/** Of addresses that could not be dialled. */
+/** For failed dials. */
 export const DIAL_BACKOFF: Backoff = { firstMs: 50, maxMs: 2_000 };
 
-/** Of watches that found nobody to serve them. */
+/** For watches that no replica could serve. */
 export const WATCH_BACKOFF: Backoff = { firstMs: 20, maxMs: 2_000 };
 
 /** The wait after so many failures in a row (≥ 1), in ms: between half and one and a half of the back-off, so that many callers spread out. */

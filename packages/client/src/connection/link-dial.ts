@@ -46,7 +46,7 @@ export class LinkDial {
     return this.#opening === undefined ? now >= this.#notBefore : now < this.#opening.since + PATIENCE_MS;
   }
 
-  /** Dials at the next need, however short ago a dial failed. */
+  /** Allows the next dial immediately, even after a recent failure. */
   forgetFailure(): void {
     this.#notBefore = -Infinity;
   }
@@ -66,7 +66,7 @@ export class LinkDial {
     const since = runtime.now();
     if (since < this.#notBefore) return this.failure ?? unreachable(address, undefined);
     const opening: Opening = { since, ...Promise.withResolvers<Connection>() };
-    // Whoever waits handles its rejection; where nobody waits there is nobody to tell.
+    // Waiters handle the rejection. Without waiters it does not matter.
     opening.promise.catch(() => undefined);
     this.#opening = opening;
     transport.dial(address, { handshake, signal }).then(
@@ -85,7 +85,7 @@ export class LinkDial {
   }
 
   #failed(opening: Opening, cause: FlotillaError): void {
-    // Nothing was sent: whatever waits for the connection is known not to have been done.
+    // Nothing was sent, so all waiting requests fail with a definite outcome.
     const error = withOutcome(cause, 'definite');
     this.#opening = undefined;
     this.brokeBy(error);

@@ -22,7 +22,7 @@ export type WatchReply = Exclude<ServerMessage, { kind: 'answer' }>;
 export interface LinkWatch {
   /** The message that begins it under this id. */
   begin(id: number): WatchMessage;
-  /** Something came for it. After `watchEnded` nothing more does. */
+  /** Called for each message of this watch. `watchEnded` is the last one. */
   received(message: WatchReply): void;
   /** The connection is gone or silent, or could not be made. */
   lost(error: FlotillaError): void;

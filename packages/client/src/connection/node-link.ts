@@ -27,9 +27,8 @@ export interface NodeLinkOptions {
 }
 
 /**
- * The way to one address. It dials when something is to be sent, and again, after a while, when it is needed after a failure.
- * Requests of a turn leave as one frame; those above the bound in flight wait, and so does everything while the connection's
- * queue is full.
+ * The connection to one address. It dials on demand and backs off after a failure. Requests of one turn are sent in one
+ * frame. They are queued while the in-flight limit is reached or the connection is congested.
  */
 export class NodeLink {
   readonly address: string;
@@ -91,7 +90,7 @@ export class NodeLink {
     return this.#pulse.isSilent;
   }
 
-  /** Something sent now has a chance: it is open, being dialled, or may be dialled. */
+  /** Whether the link is open, is being dialled, or may be dialled. */
   get usable(): boolean {
     if (this.#closing.signal.aborted || this.#pulse.isSilent) return false;
     return this.#connection !== undefined || this.#dial.isPromising;
@@ -108,7 +107,7 @@ export class NodeLink {
     return size + this.#queue.size + this.#inFlight.size + this.#watches.size + this.#beginning.size === 0;
   }
 
-  /** Dials at the next need, however short ago a dial failed. */
+  /** Allows the next dial immediately, even after a recent failure. */
   forgetFailure(): void {
     this.#dial.forgetFailure();
   }
@@ -127,7 +126,7 @@ export class NodeLink {
     this.#schedule();
   }
 
-  /** Waits no longer for a request: no callback comes for it any more. Returns whether it had been sent. */
+  /** Cancels a request without calling its callbacks. Returns whether it had been sent. */
   cancel(request: LinkRequest): boolean {
     if (this.#queue.delete(request)) return false;
     if (!this.#inFlight.delete(request.linkId)) return false;
@@ -138,7 +137,7 @@ export class NodeLink {
     return true;
   }
 
-  /** Begins a watch as soon as it may. */
+  /** Starts a watch once the link is connected. */
   watch(watch: LinkWatch): void {
     const refusal = this.#wake();
     if (refusal !== undefined) return watch.lost(refusal);
@@ -146,7 +145,7 @@ export class NodeLink {
     this.#schedule();
   }
 
-  /** Ends a watch: no callback comes for it any more. */
+  /** Cancels a watch without calling its callbacks. */
   unwatch(watch: LinkWatch): void {
     if (this.#beginning.delete(watch)) return;
     const id = this.#watchIds.get(watch);
@@ -191,7 +190,7 @@ export class NodeLink {
     await connection?.close();
   }
 
-  /** Why nothing can be sent; undefined: it can, and a dial is under way where one is needed. */
+  /** Dials if necessary. Returns an error if nothing can be sent. */
   #wake(): FlotillaError | undefined {
     if (this.#closing.signal.aborted) return toFlotillaError(this.#closing.signal.reason);
     return this.#connection === undefined ? this.#dial.begin() : undefined;
@@ -299,7 +298,7 @@ export class NodeLink {
     this.#emit(connection);
   }
 
-  /** Hands the frame over. False where the connection has no room, or broke. */
+  /** Sends the frame. Returns false if the connection is congested or broken. */
   #emit(connection: Connection): boolean {
     const frame = this.#writer.take();
     return frame === undefined || this.#sendFrame(connection, frame);
@@ -309,7 +308,7 @@ export class NodeLink {
     try {
       if (connection.sendFrame(frame)) return true;
     } catch (error) {
-      // A frame above the carrier's bound cannot be sent by any other way: the connection's limits do not fit the data's.
+      // The frame exceeds the transport's limit, so a retry cannot help.
       connection.destroy(toFlotillaError(error));
       return false;
     }

@@ -18,12 +18,11 @@ export interface GroupDelete {
   readonly answer: DeleteRangeAnswer;
 }
 
-/** Thrown where an answer is of another kind than its command. */
+/** The error for an answer that does not match its command. */
 export function otherKind(answer: { readonly kind: string }, wanted: string): Error {
   return new Error(`an answer of kind ${answer.kind} to a ${wanted}`);
 }
 
-/** The result of a put. */
 export function readPut({ revision, answer }: CommandAnswer, group: number): PutResult {
   if (answer.kind !== 'put') throw otherKind(answer, 'put');
   return { group, revision, prevKv: answer.prevKv === undefined ? undefined : detachedPair(answer.prevKv) };
@@ -48,13 +47,11 @@ export function readDelete({ revision, answer }: CommandAnswer, group: number): 
   return { group, revision, answer };
 }
 
-/** The result of a transaction. */
 export function readTxn({ revision, answer }: CommandAnswer, group: number): TxnResult {
   if (answer.kind !== 'txn') throw otherKind(answer, 'txn');
   return { group, revision, succeeded: answer.succeeded, results: answer.answers.map(memberResult) };
 }
 
-/** The result of a compaction. */
 export function readCompact({ revision, answer }: CommandAnswer, group: number): WriteResult {
   if (answer.kind !== 'compact') throw otherKind(answer, 'compact');
   return { group, revision };

@@ -5,7 +5,7 @@ import type { AnswerReader } from '../request/pending-request.js';
 import type { RequestEngine } from '../request/request-engine.js';
 import type { CallOptions } from './requests.js';
 
-/** Where a command is to be done. */
+/** Where a command is sent. */
 export interface Destination {
   /** A vShard, or GROUP_WIDE_VSHARD together with `group`. */
   readonly vshard: number;
@@ -27,7 +27,7 @@ export class Caller {
     this.#timeoutMs = timeoutMs;
   }
 
-  /** Does a command that changes something. @throws {FlotillaError} what `checkCommand` refuses */
+  /** Runs a write. @throws {FlotillaError} if `checkCommand` refuses it */
   write<T>(
     operation: string,
     command: Command,
@@ -38,7 +38,7 @@ export class Caller {
     return this.#submit('write', operation, command, to, 'linearizable', options, read);
   }
 
-  /** Does a read. @throws {FlotillaError} what `checkCommand` refuses */
+  /** Runs a read. @throws {FlotillaError} if `checkCommand` refuses it */
   read<T>(
     operation: string,
     command: Command,
@@ -75,7 +75,7 @@ export class Caller {
         deadline: this.#runtime.now() + timeoutMs,
         timeoutMs,
         signal: options?.signal,
-        // What `read` makes of the answer is what the caller of this method says it is.
+        // `read` determines the type of the result.
         resolve: resolve as (value: unknown) => void,
         reject,
       });

@@ -25,7 +25,7 @@ const RELATIONS: { readonly [R in Relation]: CompareRelation } = {
 const RELATION = oneOf(...Object.keys(RELATIONS));
 const TARGET = oneOf('version', 'create', 'mod', 'value');
 
-/** What a range's options say of the operation itself, wherever it is done. */
+/** Converts range options to the operation that each group runs. */
 export function rangeOperationOf(
   range: KeyRange,
   options: Partial<RangeOptions>,

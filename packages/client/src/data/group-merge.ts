@@ -21,8 +21,8 @@ const BY_TARGET: { readonly [T in Exclude<SortTarget, 'key'>]: PairOrder } = {
 };
 
 /**
- * The first `limit` pairs of what all groups hold, in order. It ends early where a group's answer is used up though the group
- * has more: what comes next is then not known.
+ * Merges the groups' pages into the first `limit` pairs. Stops early at the end of a page whose group has more, because
+ * the next pair is then unknown.
  */
 export function mergeRanges(
   parts: readonly GroupRange[],

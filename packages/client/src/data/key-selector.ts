@@ -1,9 +1,7 @@
 import { ALL_KEYS, type KeyRange, prefixRange, RANGE_END_OPEN } from '@flotilla/kv/protocol';
 import { badArgument, type BytesLike, bytesOf, isBytes, record } from './arguments.js';
 
-/**
- * Which keys are meant: one key; `[key, end)`; all that begin with a prefix (the empty one means all keys); all from a key on.
- */
+/** Selects one key, the range `[key, end)`, a prefix (empty for all keys), or all keys starting at a key. */
 export type KeySelector =
   | BytesLike
   | { readonly key: BytesLike; readonly end?: BytesLike }

@@ -1,7 +1,7 @@
 import { utf8Decode } from '@flotilla/bytes';
 import type { KeyValue } from '@flotilla/kv/protocol';
 
-/** A key with its value and what is known of its writes. */
+/** A key with its value and revisions. */
 export class KeyValuePair implements KeyValue {
   /** The user's key. */
   readonly key: Uint8Array;
@@ -9,14 +9,13 @@ export class KeyValuePair implements KeyValue {
   readonly value: Uint8Array;
   /** Revision of the write that created the key, since it was last absent. */
   readonly createRevision: number;
-  /** Revision of its last write. Revisions count for each group by itself. */
+  /** Revision of the last write. Each group has its own revision counter. */
   readonly modRevision: number;
   /** 1 at creation, one more at each write. */
   readonly version: number;
   /** The lease that the key is attached to; 0: none. */
   readonly lease: number;
 
-  /** Takes the fields over as they are. */
   constructor(kv: KeyValue) {
     this.key = kv.key;
     this.value = kv.value;
@@ -37,12 +36,11 @@ export class KeyValuePair implements KeyValue {
   }
 }
 
-/** The pair, or undefined as given. */
 export function pairOf(kv: KeyValue | undefined): KeyValuePair | undefined {
   return kv === undefined ? undefined : new KeyValuePair(kv);
 }
 
-/** A pair of its own bytes, so that a small value does not keep the frame it came in alive. */
+/** Copies the bytes, so that a small value does not keep its whole frame in memory. */
 export function detachedPair(kv: KeyValue): KeyValuePair {
   return new KeyValuePair({ ...kv, key: kv.key.slice(), value: kv.value.slice() });
 }

@@ -67,7 +67,6 @@ export class RangeReader {
     this.#caller = caller;
   }
 
-  /** Reads one page. */
   async page(selector: KeySelector, options: RangeOptions): Promise<RangeResult> {
     checkOptions(options, RANGE_RULES);
     const limit = options.limit ?? PAGE_LIMIT_DEFAULT;
@@ -218,7 +217,7 @@ class GroupScan {
     return kv;
   }
 
-  /** Gets the page behind the last pair, at the same revision. */
+  /** Fetches the next page at the same revision. */
   async advance(range: KeyRange, descending: boolean): Promise<void> {
     const last = this.#part.answer.kvs.at(-1);
     if (last === undefined) {
@@ -229,12 +228,12 @@ class GroupScan {
   }
 }
 
-/** What is left of a range behind a key. */
+/** The rest of a range after a key. */
 function behind(range: KeyRange, key: Uint8Array, descending: boolean): KeyRange {
   if (descending) return { key: range.key, end: key };
-  // A key of full length has no longer one behind it: the next is the first that does not begin with it.
+  // A key of maximum length cannot be extended, so continue after its prefix.
   const next = key.length < KEY_BYTES_MAX ? concat([key, ZERO]) : prefixEnd(key);
-  // A range of one key has nothing behind it: an empty range, whose end is at its key.
+  // Nothing follows in a single-key range, so return an empty range.
   return { key: next, end: range.end ?? next };
 }
 
@@ -253,7 +252,7 @@ function pageStart(whole: KeyRange, keyspace: number, cursor: string | undefined
 const SPREAD_REVISION =
   'be left out for a range over several groups, each with its own revisions; use a cursor, a hash tag or a pinned keyspace';
 
-/** Groups count revisions for themselves: one number says nothing of a range that is spread over them. */
+/** Each group has its own revision counter, so one revision cannot apply to several groups. */
 function refuseRevisions(options: RangeOptions): void {
   for (const name of [
     'revision',

@@ -2,23 +2,23 @@ import type { CompareTarget, Consistency, SortOrder, SortTarget } from '@flotill
 import type { BytesLike } from './arguments.js';
 import type { KeySelector } from './key-selector.js';
 
-/** What every call takes. */
+/** Options for every call. */
 export interface CallOptions {
-  /** Ends the call. A write that may have been sent then rejects with outcome `unknown`. */
+  /** Aborts the call. A write that may have been sent rejects with outcome `unknown`. */
   readonly signal?: AbortSignal;
-  /** Until the call gives up, in ms (default: the client's `requestTimeoutMs`). */
+  /** Timeout in ms (default: the client's `requestTimeoutMs`). */
   readonly timeoutMs?: number;
 }
 
-/** What every call on keys takes. */
+/** Options for every call on keys. */
 export interface KeyCallOptions extends CallOptions {
   /** 0 (default): spread over all groups by key. Any other is pinned to one group, named by its lowest 20 bits. */
   readonly keyspace?: number;
 }
 
-/** Of `put`. */
+/** Options for `put`. */
 export interface PutOptions extends KeyCallOptions {
-  /** Answers the pair as it was before. */
+  /** Also returns the previous pair. */
   readonly prevKv?: boolean;
   /** Keeps the present value, which must exist; the value given must be empty. */
   readonly ignoreValue?: boolean;
@@ -26,7 +26,7 @@ export interface PutOptions extends KeyCallOptions {
   readonly lease?: number;
 }
 
-/** Of `get`. */
+/** Options for `get`. */
 export interface GetOptions extends KeyCallOptions {
   /** How fresh (default `linearizable`). */
   readonly consistency?: Consistency;
@@ -36,17 +36,17 @@ export interface GetOptions extends KeyCallOptions {
   readonly keysOnly?: boolean;
 }
 
-/** Of `delete`. */
+/** Options for `delete`. */
 export interface DeleteOptions extends KeyCallOptions {
-  /** Answers the pairs as they were before. */
+  /** Also returns the deleted pairs. */
   readonly prevKv?: boolean;
 }
 
-/** Of `range`. */
+/** Options for `range`. */
 export interface RangeOptions extends KeyCallOptions {
   /** How fresh (default `linearizable`). */
   readonly consistency?: Consistency;
-  /** Most pairs in the page (default 1,000). */
+  /** Maximum number of pairs in the page (default 1,000). */
   readonly limit?: number;
   /** What to sort by (default `key`). Only pages by key can be continued by a cursor. */
   readonly sortTarget?: SortTarget;
@@ -54,11 +54,11 @@ export interface RangeOptions extends KeyCallOptions {
   readonly sortOrder?: SortOrder;
   /** Leaves values out. */
   readonly keysOnly?: boolean;
-  /** Answers the count alone. */
+  /** Returns only the count. */
   readonly countOnly?: boolean;
-  /** As of this revision; only where the range lies in one group: a vShard's hash tag, or a pinned keyspace. */
+  /** Reads at this revision. The range must be within one hash tag or a pinned keyspace. */
   readonly revision?: number;
-  /** Goes on where the page with this cursor ended, at the same revisions. */
+  /** Continues after the page that returned this cursor, at the same revisions. */
   readonly cursor?: string;
   /** Bounds of revisions, both inclusive; only for ranges in one group. */
   readonly minModRevision?: number;
@@ -67,17 +67,17 @@ export interface RangeOptions extends KeyCallOptions {
   readonly maxCreateRevision?: number;
 }
 
-/** Of `scan`. */
+/** Options for `scan`. */
 export interface ScanOptions extends KeyCallOptions {
-  /** How fresh its first page is (default `linearizable`); the later ones are of the same revisions. */
+  /** Consistency of the first page (default `linearizable`). Later pages use the same revisions. */
   readonly consistency?: Consistency;
   /** Leaves values out. */
   readonly keysOnly?: boolean;
   /** `descend`: from the last key to the first. */
   readonly sortOrder?: SortOrder;
-  /** Goes on where another scan ended. */
+  /** Continues an earlier scan. */
   readonly cursor?: string;
-  /** Pairs to hold in memory at most, of all groups together (default 4,096; at least one a group). */
+  /** Maximum number of buffered pairs across all groups (default 4,096; at least one per group). */
   readonly bufferedPairsMax?: number;
 }
 
@@ -87,7 +87,7 @@ export type CompactTarget =
   | { readonly keyspace: number; readonly revision: number }
   | { readonly cursor: string; readonly selector: KeySelector; readonly keyspace?: number };
 
-/** How a compare relates what it finds to its operand. */
+/** The comparison operator of a condition. */
 export type Relation = '=' | '!=' | '>' | '<';
 
 /** A condition of a transaction; over a range it must hold for every key. A key that is absent compares as 0. */
@@ -121,7 +121,7 @@ export type TxnOpSpec =
     }
   | { readonly kind: 'txn'; readonly txn: TxnSpec };
 
-/** If all compares hold then `success`, else `failure`; one step, within one vShard or one pinned keyspace. */
+/** Runs `success` if all conditions hold, and `failure` otherwise. Atomic, within one vShard or one pinned keyspace. */
 export interface TxnSpec {
   readonly compares?: readonly CompareSpec[];
   readonly success?: readonly TxnOpSpec[];

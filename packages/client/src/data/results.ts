@@ -7,46 +7,46 @@ export interface WriteResult {
   readonly revision: number;
 }
 
-/** Of `put`. */
+/** The result of `put`. */
 export interface PutResult extends WriteResult {
-  /** As it was before, where asked for and existing. */
+  /** The previous pair, if it was requested and existed. */
   readonly prevKv: KeyValuePair | undefined;
 }
 
-/** Of `delete`. */
+/** The result of `delete`. */
 export interface DeleteResult {
   /** Keys that existed. */
   readonly deleted: number;
   /** Ascending by key; empty unless asked for. */
   readonly prevKvs: readonly KeyValuePair[];
-  /** One for each group that did a part, ascending. */
+  /** One entry per group involved, ascending. */
   readonly writes: readonly WriteResult[];
 }
 
-/** Of `range`: one page. */
+/** One page of `range`. */
 export interface RangeResult {
   readonly kvs: readonly KeyValuePair[];
   /** Keys in the range, from where this page begins, whatever the limit. */
   readonly count: number;
-  /** There is more behind this page. */
+  /** Whether more pairs follow this page. */
   readonly more: boolean;
   /**
-   * Continues with the next page where `more`; else it can be given to a watch, which begins just after what was read.
-   * Undefined for pages that are not sorted by key, and for counts.
+   * If `more` is true, continues with the next page. Otherwise it can start a watch right after this read. Undefined
+   * for counts and for pages that are not sorted by key.
    */
   readonly cursor: string | undefined;
   /** The revision that each group was read at, ascending by group. */
   readonly revisions: readonly WriteResult[];
 }
 
-/** What one operation of a transaction gave. */
+/** The result of one operation in a transaction. */
 export type TxnOpResult =
   | { readonly kind: 'put'; readonly prevKv: KeyValuePair | undefined }
   | { readonly kind: 'range'; readonly kvs: readonly KeyValuePair[]; readonly count: number; readonly more: boolean }
   | { readonly kind: 'delete'; readonly deleted: number; readonly prevKvs: readonly KeyValuePair[] }
   | { readonly kind: 'txn'; readonly succeeded: boolean; readonly results: readonly TxnOpResult[] };
 
-/** Of a transaction. */
+/** The result of a transaction. */
 export interface TxnResult extends WriteResult {
   /** The compares held, and `success` was done. */
   readonly succeeded: boolean;

@@ -6,7 +6,7 @@ import type { CompareTarget } from '@flotilla/kv/protocol';
 
 type OptionsOf<K extends TxnOpSpec['kind']> = Extract<TxnOpSpec, { kind: K }> extends { options?: infer O } ? O : never;
 
-/** Makes operations of transactions. */
+/** Builders for the operations in a transaction. */
 export const op: {
   /** Writes a key. */
   put(key: BytesLike, value: BytesLike, options?: OptionsOf<'put'>): TxnOpSpec;
@@ -14,7 +14,7 @@ export const op: {
   get(selector: KeySelector, options?: OptionsOf<'range'>): TxnOpSpec;
   /** Deletes a key or a range. */
   delete(selector: KeySelector, options?: OptionsOf<'delete'>): TxnOpSpec;
-  /** A transaction in a transaction. */
+  /** A nested transaction. */
   txn(txn: TxnSpec): TxnOpSpec;
 } = {
   put: (key, value, options) => ({ kind: 'put', key, value, ...(options === undefined ? {} : { options }) }),
@@ -44,8 +44,8 @@ export function missing(key: BytesLike): CompareSpec {
 }
 
 /**
- * A transaction that is put together step by step: `client.txn().if(missing('a')).do(op.put('a', '1')).else(op.get('a')).commit()`.
- * It has no `then`, so that it may be awaited and returned without being done.
+ * Builds a transaction: `client.txn().if(missing('a')).do(op.put('a', '1')).else(op.get('a')).commit()`. It has no
+ * `then` method, so awaiting or returning the builder does not run it.
  */
 export class TxnBuilder {
   readonly #commit: (spec: TxnSpec, options: KeyCallOptions | undefined) => Promise<TxnResult>;
@@ -64,19 +64,19 @@ export class TxnBuilder {
     return this;
   }
 
-  /** Adds operations that are done where the conditions hold. */
+  /** Adds operations that run if all conditions hold. */
   do(...operations: readonly TxnOpSpec[]): this {
     this.#success.push(...operations);
     return this;
   }
 
-  /** Adds operations that are done where a condition does not hold. */
+  /** Adds operations that run if a condition fails. */
   else(...operations: readonly TxnOpSpec[]): this {
     this.#failure.push(...operations);
     return this;
   }
 
-  /** Does it. Rejects as `txn` does. */
+  /** Runs the transaction. Rejects like `txn`. */
   commit(options?: KeyCallOptions): Promise<TxnResult> {
     return this.#commit({ compares: this.#compares, success: this.#success, failure: this.#failure }, options);
   }

@@ -1,6 +1,6 @@
 import type { Runtime, Timer } from '@flotilla/runtime';
 
-/** One timer for the deadlines of many requests: it goes off no later than the earliest that it was told of. */
+/** One timer for the deadlines of many requests. It fires no later than the earliest one. */
 export class DeadlineSweep {
   readonly #runtime: Runtime;
   readonly #sweep: (now: number) => number;

@@ -11,7 +11,7 @@ export type RequestKind = 'write' | 'register' | 'read';
 /** Makes of an answer what the caller is to get; `node` is the one that answered. */
 export type AnswerReader = (answer: CommandAnswer, group: number, node: number) => unknown;
 
-/** Who is told what becomes of a request on a link. */
+/** Receives the outcome of a request on a link. */
 export interface RequestOwner {
   write(request: PendingRequest, writer: ClientFrameWriter, id: number): void;
   answered(request: PendingRequest, body: Uint8Array): void;
@@ -19,7 +19,6 @@ export interface RequestOwner {
   unanswered(request: PendingRequest): void;
 }
 
-/** What a request is made of. */
 export interface RequestSpec {
   readonly kind: RequestKind;
   /** For messages: `put`, `get`, … */
@@ -59,7 +58,7 @@ export class PendingRequest implements LinkRequest {
   attempts = 0;
   /** Attempts in a row that ended without a hint of whom to ask next. */
   failures = 0;
-  /** When the present attempt is given up, by the runtime's clock. */
+  /** When the current attempt times out, by the runtime's clock. */
   attemptDeadline: number = Infinity;
   /** An earlier attempt may have been, or may yet be, applied. */
   uncertain = false;
@@ -68,7 +67,7 @@ export class PendingRequest implements LinkRequest {
   lastError: FlotillaError | undefined = undefined;
   /** Until the next attempt. */
   retryTimer: Timer | undefined = undefined;
-  /** No longer waits for the abort of its caller's signal. */
+  /** Removes the listener from the caller's signal. */
   forgetSignal: (() => void) | undefined = undefined;
   settled = false;
 

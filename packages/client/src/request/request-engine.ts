@@ -24,11 +24,11 @@ import { PendingRequest, type RequestOwner, type RequestSpec } from './pending-r
 import { failureKind, mayRepeat } from './retry-rules.js';
 import { writeRequest } from './write-request.js';
 
-/** Redirects in a row that are followed at once; those above wait, since nodes may name each other in turn. */
+/** Consecutive redirects that are followed at once. Later ones back off, since nodes may redirect in a circle. */
 const PROMPT_REDIRECTS = 3;
 /** Doublings of the time that one attempt gets. */
 const ATTEMPT_DOUBLINGS_MAX = 4;
-/** First byte of an answer that carries an error of the way to the command, rather than the command's own. */
+/** First byte of an answer whose error occurred before the command ran. */
 const ANSWER_ERROR = 1;
 const EMPTY = new Uint8Array(0);
 
@@ -43,8 +43,8 @@ export interface RequestEngineOptions {
 }
 
 /**
- * Carries requests to whoever can serve them, again and again until the outcome is known, the deadline has passed, or
- * repeating it is not safe. An error it gives is `definite` only where no attempt can be applied.
+ * Routes and retries requests until the outcome is known, the deadline passes, or a retry is unsafe. An error is
+ * `definite` only if no attempt can still be applied.
  */
 export class RequestEngine implements RequestOwner {
   readonly #view: ClusterView;
@@ -71,7 +71,7 @@ export class RequestEngine implements RequestOwner {
     return this.#pending.size;
   }
 
-  /** Takes a request in; its outcome goes to `resolve` or `reject`, at once where it is refused. */
+  /** Starts a request. Its outcome goes to `resolve` or `reject`; a refusal does so synchronously. */
   submit(spec: RequestSpec): void {
     const { pendingRequestsMax, pendingBytesMax } = this.#settings.limits;
     const { operation, signal } = spec;
@@ -99,7 +99,7 @@ export class RequestEngine implements RequestOwner {
     this.#attempt(request);
   }
 
-  /** A map was taken in: requests that wait for a leader are tried. */
+  /** Retries the requests that wait for a leader. */
   mapLearned(): void {
     const waiting = Array.from(this.#leaderless);
     for (const request of waiting) {
@@ -128,7 +128,7 @@ export class RequestEngine implements RequestOwner {
     return undefined;
   }
 
-  /** Ends all: what is pending rejects, and sessions that nothing waits for are ended on the servers. */
+  /** Rejects pending requests, and ends idle sessions on the servers. */
   close(): void {
     if (this.#closed) return;
     this.#closed = true;
@@ -244,7 +244,7 @@ export class RequestEngine implements RequestOwner {
     writeRequest(request, writer, id, this.#settings.sessionTtlMs);
   }
 
-  // What becomes of it
+  // Outcomes
 
   answered(request: PendingRequest, body: Uint8Array): void {
     const from = request.link?.address ?? '';
@@ -293,7 +293,7 @@ export class RequestEngine implements RequestOwner {
     this.#attemptTimedOut(request);
   }
 
-  /** Takes in what a failure tells about the cluster. True where it names whom to ask next. */
+  /** Updates the view from a failure. Returns true if the failure names the node to try next. */
   #learnFrom(request: PendingRequest, error: FlotillaError): boolean {
     const { group, asked } = request;
     const kind = failureKind(error);
@@ -318,8 +318,8 @@ export class RequestEngine implements RequestOwner {
   }
 
   /**
-   * The session is not known any more. A command of which this was the only attempt was not applied, and goes on in a new
-   * session; of any other nobody can say.
+   * Handles an expired session. After a single attempt the command was not applied, and is retried in a new session.
+   * After several attempts its outcome is unknown.
    */
   #sessionExpired(request: PendingRequest, error: FlotillaError): void {
     const session = request.session as ClientSession;
@@ -333,7 +333,7 @@ export class RequestEngine implements RequestOwner {
     this.#attempt(request);
   }
 
-  /** What can be said of a request that is given up now. */
+  /** The outcome to report if the request is abandoned now. */
   #outcome(request: PendingRequest): Outcome {
     if (request.spec.kind !== 'write') return 'definite';
     return request.uncertain || request.isSent ? 'unknown' : 'definite';
@@ -365,7 +365,7 @@ export class RequestEngine implements RequestOwner {
     else this.#leaveWaiting(request);
   }
 
-  /** A request that waited for its session is gone; a registration that nobody waits for any more is given up. */
+  /** Removes a request that waited for its session, and cancels the registration if it was the last one. */
   #leaveWaiting(request: PendingRequest): void {
     if (request.group === 0) return;
     const session = this.#sessions.peek(request.spec.vshard, request.group);
@@ -376,7 +376,7 @@ export class RequestEngine implements RequestOwner {
 
   // Deadlines
 
-  /** Gives up what is overdue at `now`. @returns the next deadline */
+  /** Times out overdue requests and attempts. @returns the next deadline */
   #sweep(now: number): number {
     let next = Infinity;
     for (const request of this.#pending) {
@@ -396,7 +396,7 @@ export class RequestEngine implements RequestOwner {
     return lastError ?? this.#sessions.peek(spec.vshard, group)?.registration?.lastError;
   }
 
-  /** A node that does not answer is not waited for longer than need be; a write that must not be repeated waits on. */
+  /** Tries another node, unless the request is a write that is unsafe to retry. */
   #attemptTimedOut(request: PendingRequest): void {
     const { link, group } = request;
     if (link === undefined) return;

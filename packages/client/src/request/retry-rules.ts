@@ -44,8 +44,8 @@ export function failureKind(error: Pick<FlotillaError, 'code'>): FailureKind {
 }
 
 /**
- * Whether a request may be sent again after an attempt whose outcome is unknown: reads and registrations have no effect that
- * counts twice, and a session applies a command once.
+ * Whether a request may be retried after an unknown outcome. Reads and registrations are idempotent, and a session
+ * applies each command only once.
  */
 export function mayRepeat(kind: RequestKind, inSession: boolean): boolean {
   return kind !== 'write' || inSession;

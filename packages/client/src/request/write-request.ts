@@ -3,9 +3,9 @@ import { encodeSessionEnvelope } from '@flotilla/wire';
 import type { PendingRequest } from './pending-request.js';
 
 /**
- * Appends the message of a request, as it is sent now: what its session has acknowledged meanwhile goes with it.
+ * Appends a request, with its session's current acknowledgement.
  *
- * @param ttlMs Of a session that is registered
+ * @param ttlMs The time to live, if the request registers a session
  */
 export function writeRequest(request: PendingRequest, writer: ClientFrameWriter, id: number, ttlMs: number): void {
   const { spec, group } = request;

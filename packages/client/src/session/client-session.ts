@@ -43,7 +43,7 @@ export class ClientSession {
     return ++this.#lastSequence;
   }
 
-  /** A command has its outcome, or is given up: its result need not be kept, and it must not be applied any more. */
+  /** Marks a command as finished or abandoned. The server may drop its result and must no longer apply it. */
   settle(sequence: number): void {
     if (sequence !== this.acknowledged + 1) {
       this.#settledAhead.add(sequence);

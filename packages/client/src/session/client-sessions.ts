@@ -15,11 +15,9 @@ export class ClientSessions {
   }
 
   /**
-   * The session for commands of a vShard, or of a whole group; a new one, to be registered, where there is none or the one
-   * there was idle for so long that it has expired.
+   * Returns the session of a vShard or group, and creates one if there is none or it has expired.
    *
-   * A client id is registered once only. A session that expired is followed by one of another id, so that a repetition of an
-   * old command can never find a session that does not remember it.
+   * Each new session gets a new client id, so that a retry can never reach a session that has forgotten the command.
    */
   use(vshard: number, group: number): ClientSession {
     const key = keyOf(vshard, group);

@@ -17,7 +17,7 @@ export class SessionEnd implements LinkRequest {
     writer.propose(id, this.#group, this.#envelope);
   }
 
-  /** The sessions end now, or by themselves later: nobody waits for either. */
+  /** The answer is ignored, because sessions also expire by themselves. */
   answered(): void {
     this.linkId = 0;
   }

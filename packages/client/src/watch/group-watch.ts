@@ -20,7 +20,7 @@ export interface WatchSpec {
 /** A node that does not begin a watch within so long is left for another, in ms. */
 const START_MS = 3_000;
 
-/** Who is told what a group's watch receives. */
+/** Receives the events of one group's watch. */
 export interface GroupWatchOwner {
   /** The group has begun, for the first time. */
   began(watch: GroupWatch): void;
@@ -46,8 +46,8 @@ export interface GroupWatchOptions {
 }
 
 /**
- * The watch of one group, over all connections that it takes. It goes on from the first revision that was not given whole, on
- * whichever replica can be reached, so that each event is given once.
+ * Watches one group across reconnections. It resumes at the first incomplete revision on any reachable replica, so each
+ * event is delivered once.
  */
 export class GroupWatch implements LinkWatch {
   /** The group; 0 until it is known. */
@@ -57,7 +57,7 @@ export class GroupWatch implements LinkWatch {
   /** Why no node serves the watch; undefined while one does, or nothing failed yet. */
   waitingFor: FlotillaError | undefined;
   readonly #options: GroupWatchOptions;
-  /** The first revision of which not all was given; 0: from now on, and it has not begun. */
+  /** The first revision that is not fully delivered. 0: the watch has not started, and starts at the present. */
   #nextRevision: number;
   /** Events of the revision `#nextRevision`, of which more are to come. */
   #held: WatchEvent[] = [];
@@ -74,12 +74,12 @@ export class GroupWatch implements LinkWatch {
     this.group = options.to.group;
   }
 
-  /** The last revision that was given whole; 0: it has not begun. */
+  /** The last fully delivered revision, or 0 before the start. */
   get through(): number {
     return Math.max(0, this.#nextRevision - 1);
   }
 
-  /** Begins, or goes on after a pause. */
+  /** Starts or resumes the watch. */
   run(): void {
     if (this.#state === 'ended' || this.#state === 'running') return;
     this.#state = 'running';
@@ -191,7 +191,7 @@ export class GroupWatch implements LinkWatch {
   }
 
   #ended(error: FlotillaError): void {
-    // Another group counts other revisions: what was watched so far cannot be gone on with there.
+    // Revisions differ between groups, so the watch cannot resume there.
     const moved = error.code === 'WrongOwner' && this.#nextRevision > 0;
     if (moved || failureKind(error) === 'refused') return this.#options.owner.failed(error);
     this.lost(error);

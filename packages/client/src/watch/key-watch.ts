@@ -37,7 +37,7 @@ interface Reader {
 
 const EVENT_OVERHEAD_BYTES = 64;
 
-/** A watch over all groups that hold a range: what they receive, in one bounded queue. */
+/** Merges the watches of all groups of a range into one bounded queue. */
 export class KeyWatch implements ConnectedWatch {
   connected = false;
   readonly started: Promise<void>;
@@ -100,7 +100,7 @@ export class KeyWatch implements ConnectedWatch {
     });
     const { promise, resolve, reject } = Promise.withResolvers<void>();
     this.started = promise;
-    // Who does not look at `started` meets the error in the iteration.
+    // A caller that ignores `started` gets the error from the iterator.
     promise.catch(() => undefined);
     this.#begin = { resolve, reject };
     given.signal?.addEventListener('abort', this.#onAbort, { once: true });
@@ -224,7 +224,7 @@ export class KeyWatch implements ConnectedWatch {
     return { done: false, value: batch };
   }
 
-  /** The error is told once; after it the iteration is over. */
+  /** Throws the error once, and then ends the iteration. */
   #ended(end: { readonly error: FlotillaError | undefined }): Promise<Turn> {
     this.#end = { error: undefined };
     return end.error === undefined ? Promise.resolve({ done: true, value: undefined }) : Promise.reject(end.error);
@@ -268,7 +268,7 @@ function cursorStarts(cursor: string | undefined, scope: number): ReadonlyMap<nu
   return new Map(positions.map(({ group, revision }) => [group, revision]));
 }
 
-/** Of a group that the cursor does not name everything is wanted. */
+/** A group that the cursor does not name is watched from its beginning. */
 function startOf(starts: ReadonlyMap<number, number>, group: number | undefined): number {
   return ((group === undefined ? undefined : starts.get(group)) ?? 0) + 1;
 }

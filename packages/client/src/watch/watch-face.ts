@@ -1,20 +1,20 @@
 import type { KeyValuePair } from '../data/key-value-pair.js';
 
-/** Of `watch`. */
+/** Options for `watch`. */
 export interface WatchOptions {
-  /** Ends the watch: its iteration then ends with the `Aborted` error. */
+  /** Aborts the watch. The iteration then throws `Aborted`. */
   readonly signal?: AbortSignal;
   /** 0 (default): spread over all groups. Any other is pinned to one group. */
   readonly keyspace?: number;
-  /** First revision whose events are wanted; only where the keys lie in one group. Default: after now. */
+  /** The first revision to deliver. The keys must be in one group. Default: only future changes. */
   readonly startRevision?: number;
-  /** Begins just after what a range, a scan or another watch over the same keys gave. */
+  /** Starts right after a range, scan or watch of the same keys. */
   readonly cursor?: string;
-  /** Gives with each event the pair as it was before. */
+  /** Includes the previous pair in each event. */
   readonly prevKv?: boolean;
   /** Kinds of events to leave out. */
   readonly filters?: readonly ('put' | 'delete')[];
-  /** Gives batches without events from time to time, so that the cursor moves on. */
+  /** Delivers empty batches periodically, so that the cursor advances. */
   readonly progress?: boolean;
   /**
    * Called when the watch has lost a server in one of its groups, and when servers follow all of them again. No change is
@@ -26,16 +26,16 @@ export interface WatchOptions {
 /** One change of one key. */
 export interface WatchedEvent {
   readonly type: 'put' | 'delete';
-  /** As it is after the change; of a delete only `key` and `modRevision` tell something. */
+  /** The pair after the change. For a delete, only `key` and `modRevision` are meaningful. */
   readonly kv: KeyValuePair;
-  /** As it was before, where asked for, existing and not compacted. */
+  /** The previous pair, if it was requested, existed and is not compacted. */
   readonly prevKv: KeyValuePair | undefined;
 }
 
 /** Events of one group, in order; a revision is never split between batches. */
 export interface WatchBatch {
   readonly group: number;
-  /** All events of the group up to and including this revision were given, with this batch. */
+  /** This batch completes the group's events up to and including this revision. */
   readonly revision: number;
   /** Empty: a sign of progress. */
   readonly events: readonly WatchedEvent[];
@@ -48,11 +48,11 @@ export interface WatchBatch {
 export interface Watch extends AsyncIterable<WatchBatch>, AsyncDisposable {
   /** Resolves when every group has begun: changes acknowledged after that are seen. Rejects as the watch does. */
   readonly started: Promise<void>;
-  /** The place behind the last batch that the iteration gave: resumes there as `cursor` of another watch. Undefined before `started`. */
+  /** The position after the last delivered batch. Pass it to another watch to resume. Undefined before `started`. */
   readonly cursor: string | undefined;
   /** The events alone, one by one. Do not use together with iterating batches. */
   events(): AsyncIterable<WatchedEvent>;
-  /** Asks every group for a batch that tells how far it is, which comes once all events up to then were given. */
+  /** Requests a progress batch from every group. It arrives after all earlier events. */
   requestProgress(): void;
   /** Ends the watch; its iteration ends after what was received. */
   close(): void;

@@ -48,7 +48,7 @@ export interface Membership {
   readonly groups: readonly HeldGroup[];
 }
 
-/** A joiner waits so long for an answer: longer than a server waits for groups to let it in (ms). */
+/** Timeout of a join request (ms). It is longer than the server's wait for the groups. */
 const JOIN_ANSWER_TIMEOUT_MS = 8_000;
 /** A seed that says nothing for so long is silent (ms). */
 const SURVEY_TIMEOUT_MS = 1_000;

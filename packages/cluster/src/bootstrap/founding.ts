@@ -4,15 +4,14 @@ import { targetsOf } from '../metadata/apply-metadata.js';
 import type { MetadataEntry } from '../metadata/metadata-entry.js';
 import { EMPTY_METADATA, type MetadataState } from '../metadata/metadata-state.js';
 
-/** What a founder decides. */
 export interface FoundingOptions {
   /** New: 32 hexadecimal digits. */
   readonly clusterId: string;
   /** The founder itself, active. */
   readonly node: NodeInfo;
-  /** Beside group 0. */
+  /** Not counting group 0. */
   readonly dataGroups: number;
-  /** Voters that each data group settles at, once there are so many nodes. */
+  /** Voters per data group, once there are enough nodes. */
   readonly replicationFactor: number;
 }
 

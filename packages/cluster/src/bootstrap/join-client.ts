@@ -17,7 +17,7 @@ export interface JoinClientOptions {
   readonly ask: (address: string, signal: AbortSignal) => Promise<JoinAnswer>;
   /** Has the member at an address pass the request on to group 0's leader. Rejects as `ask` does. */
   readonly askToForward: (address: string, signal: AbortSignal) => Promise<JoinAnswer>;
-  /** Called before the wait of each attempt, from 0 on. */
+  /** Called before each attempt's delay, with a zero-based count. */
   readonly attempt: (attempt: number) => void;
   readonly onEvent: (event: JoinEvent) => void;
   readonly signal: AbortSignal;
@@ -42,10 +42,10 @@ const PERMANENT: ReadonlySet<ErrorCode> = new Set([
 const NOT_REACHED: ReadonlySet<ErrorCode> = new Set(['Unreachable', 'Timeout', 'ConnectionClosed']);
 
 /**
- * Asks the seeds to be let in until one does, with growing waits between attempts.
+ * Asks the seeds to join, with exponential backoff.
  *
- * @throws JoinNoSeeds at once where there is nobody to ask; UnknownIncarnation, or JoinRejected with its cause, at once where no retry can help;
- * JoinExhausted with the last error when all attempts are spent; Aborted
+ * @throws JoinNoSeeds without seeds; UnknownIncarnation or JoinRejected if a retry cannot help; JoinExhausted with the
+ * last error; Aborted
  */
 export async function join(options: JoinClientOptions): Promise<JoinAnswer> {
   const { runtime, schedule, signal, onEvent } = options;
@@ -67,7 +67,7 @@ export async function join(options: JoinClientOptions): Promise<JoinAnswer> {
     onEvent({ name: 'join.attempt_failed', attempt, error: outcome.message });
   }
   throw new FlotillaError('JoinExhausted', {
-    message: `nobody let this node in, in ${schedule.maxAttempts + 1} attempts at ${seeds.join(', ')}; the last said: ${last?.message ?? ''}`,
+    message: `could not join after ${schedule.maxAttempts + 1} attempts at ${seeds.join(', ')}; the last error was: ${last?.message ?? ''}`,
     details: { attempts: schedule.maxAttempts + 1 },
     cause: last,
   });
@@ -127,7 +127,7 @@ async function walk(seeds: readonly string[], options: JoinClientOptions): Promi
   return last;
 }
 
-/** The address that a redirect names, in canonical form; undefined for any other error, and for what is no address. */
+/** The canonical address in a redirect. Undefined for other errors and invalid addresses. */
 export function redirectOf(error: unknown): string | undefined {
   if (!isFlotillaError(error, 'NotLeader') || error.details.address === undefined) return undefined;
   try {
@@ -141,13 +141,13 @@ export function redirectOf(error: unknown): string | undefined {
 function refusal(address: string, error: FlotillaError): FlotillaError {
   if (error.code === 'UnknownIncarnation' || error.code === 'JoinRejected') return error;
   return new FlotillaError('JoinRejected', {
-    message: `${address} refused this node for good: ${error.message}`,
+    message: `${address} refused this node permanently: ${error.message}`,
     details: { by: address, reason: error.message },
     cause: error,
   });
 }
 
-/** The error of a node that has nobody to ask and may found nothing. */
+/** The error for a node that has no seeds and may not found a cluster. */
 export function noSeeds(): FlotillaError {
   return new FlotillaError('JoinNoSeeds', {
     message:

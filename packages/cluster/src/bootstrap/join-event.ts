@@ -1,4 +1,3 @@
-/** What a joiner meets on its way. */
 export type JoinEvent =
   | { readonly name: 'join.started'; readonly seeds: readonly string[] }
   | { readonly name: 'join.backoff'; readonly attempt: number; readonly delayMs: number }

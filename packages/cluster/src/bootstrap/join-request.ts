@@ -5,7 +5,7 @@ import { readIds, writeIds } from '../metadata/id-list.js';
 import { readAdmissionRequest, readPins, writeAdmissionRequest, writePins } from '../metadata/metadata-entry.js';
 import { decodeMetadataState, encodeMetadataState, type MetadataState } from '../metadata/metadata-state.js';
 
-/** What a node says when it asks to be let in. Its incarnation makes a retry the same request. */
+/** A request to join. The incarnation makes retries idempotent. */
 export interface JoinRequest {
   readonly node: AdmissionRequest;
   /** Data groups that a node with `voter: false` asks for. */
@@ -51,7 +51,7 @@ export const FORWARD_JOIN: RequestKind<JoinRequest, JoinAnswer> = {
   name: 'forward a join',
 };
 
-/** A join as a member passes it on: who the joiner is was judged there, by its connection. */
+/** A join forwarded by a member, which has already authenticated the joiner. */
 export interface ForwardedJoin {
   readonly request: JoinRequest;
   /** Pins of the certificate that the joiner showed, in hexadecimal; empty: none. */

@@ -35,7 +35,7 @@ export interface JoinServerOptions {
 
 /** How long a joiner's groups may take to let it in, all together (ms). */
 export const JOIN_APPLIED_TIMEOUT_MS = 5_000;
-/** A member that passes a join on waits so long: longer than the leader for groups, and less than the joiner (ms). */
+/** Timeout of a forwarded join (ms): longer than the leader's wait, and shorter than the joiner's. */
 export const FORWARDED_JOIN_TIMEOUT_MS = 6_500;
 
 /**
@@ -57,9 +57,9 @@ export class JoinServer {
   }
 
   /**
-   * Lets in here where this node leads group 0; else has its leader do it, since the joiner said that it cannot ask there.
+   * Admits a joiner that cannot reach group 0's leader, by forwarding the request if this node is not the leader.
    *
-   * @throws what `join` throws; Unreachable where this node cannot ask there either
+   * @throws what `join` throws; Unreachable if this node cannot reach the leader either
    */
   async forward(request: JoinRequest, from: Requester, signal: AbortSignal): Promise<JoinAnswer> {
     this.#checkReady();
@@ -126,7 +126,7 @@ export class JoinServer {
   }
 }
 
-/** Who the joiner is, by what its own connection shows. @throws IncompatibleVersion, Unauthorized */
+/** Identifies the joiner by its connection. @throws IncompatibleVersion, Unauthorized */
 function judge(request: JoinRequest, from: Requester, state: MetadataState): ForwardedJoin {
   negotiateVersion(WIRE_VERSIONS, request.node.versions);
   judgeLevel(understoodLevel(from.hello), 0, { clusterLevel: state.level });
@@ -143,7 +143,7 @@ function notPlaced(node: number, missing: readonly number[]): FlotillaError {
   return new FlotillaError('Timeout', {
     message:
       `node ${node} is known, but groups ${missing.join(', ')} did not take it in within ${JOIN_APPLIED_TIMEOUT_MS} ms. ` +
-      'Ask again: what is done stays done',
+      'It is safe to try again',
     details: { operation: 'join', ms: JOIN_APPLIED_TIMEOUT_MS },
   });
 }

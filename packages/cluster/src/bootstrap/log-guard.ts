@@ -2,8 +2,8 @@ import { FlotillaError } from '@flotilla/errors';
 import type { LogBatch, LogEngine, LogEngineStats, RecoveredGroup } from '@flotilla/storage';
 
 /**
- * A log that must hold certain groups. A replica that has voted or acknowledged anything has a record; where the catalog knows that it had
- * one and the log has none, the log was lost or exchanged beside a catalog that was not, and the node must not start as if it were new.
+ * Detects a lost or swapped log. If the catalog says that a group has records and the log has none, the replica may
+ * have voted, and must not start as a new one.
  */
 export class LogGuard implements LogEngine {
   readonly #log: LogEngine;

@@ -133,7 +133,7 @@ export class NodeCatalog {
     if (this.#pending === undefined) {
       const pending = new Map<string, Uint8Array | undefined>();
       this.#pending = pending;
-      // What was saved before failed those who saved it.
+      // Errors of earlier saves went to their callers.
       this.#tail = this.#tail
         .catch(() => undefined)
         .then(() => {

@@ -17,7 +17,7 @@ interface Watcher {
  */
 export class AppliedWatermark {
   #index: number;
-  /** Descending by index, so that those to wake stand at the end. */
+  /** Sorted by descending index, so that the next ones to wake are at the end. */
   #watchers: Watcher[] = [];
   #ended: 'no' | 'gone' | (() => FlotillaError) = 'no';
 

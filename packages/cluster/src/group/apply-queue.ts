@@ -34,7 +34,7 @@ export class ApplyQueue {
     return works;
   }
 
-  /** The next run of at most so many entries and bytes, but at least one entry; undefined at the end of the work at hand. */
+  /** The next entries within the limits, but at least one. Undefined when the current work is done. */
   next(entriesMax: number, bytesMax: number): Delivery | undefined {
     const entries = this.#works[0]?.entries;
     const first = entries?.[this.#position];

@@ -25,11 +25,11 @@ export interface CommittedDeliveryOptions {
 }
 
 /**
- * Delivers committed entries in log order: commands to the state machine, membership changes to the core; then what waited for them is told.
- * While an installed snapshot's state is built, nothing is delivered.
+ * Delivers committed entries in log order: commands to the state machine, and membership changes to the core. Delivery
+ * pauses while a snapshot is restored.
  *
- * A membership change waits until the disk knows that it is committed: it may take away the very voters that could tell so after a crash (a
- * group of two that shrinks to one would never elect again).
+ * A membership change waits until its commit index is durable, because it may remove the voters that could confirm it
+ * after a crash. Otherwise a group that shrinks from two to one might never elect a leader again.
  */
 export class CommittedDelivery {
   /** Bytes of commands applied since the newest snapshot. */
@@ -77,7 +77,7 @@ export class CommittedDelivery {
     return this.#queue.takeAll().flatMap(({ responses }) => responses);
   }
 
-  /** The state of the snapshot was swapped in: delivery goes on behind it. False: it is not the one that is waited for. */
+  /** Resumes delivery after a restored snapshot. Returns false if another snapshot is expected. */
   installed(mark: SnapshotMark): boolean {
     if (this.#installing?.index !== mark.index) return false;
     this.#installing = undefined;

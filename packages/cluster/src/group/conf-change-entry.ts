@@ -18,7 +18,7 @@ export function readConfChange(entry: Entry): ConfChange | ConfChangeV2 {
   invariant(
     change.kind !== 'malformed',
     () =>
-      `entry ${entry.index} of term ${entry.term} is no membership change: ${change.kind === 'malformed' ? change.reason : ''}`,
+      `entry ${entry.index} of term ${entry.term} is not a membership change: ${change.kind === 'malformed' ? change.reason : ''}`,
   );
   return change;
 }

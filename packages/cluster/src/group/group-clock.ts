@@ -1,7 +1,7 @@
 import { createMessage, type Message, MessageType, type RawNode, Role } from '@flotilla/raft-core';
 import type { GroupRequests } from './group-requests.js';
 
-/** Whether another node's process is known to run, by what both say to each other for all groups at once. */
+/** Whether another node is alive, according to the host heartbeats. */
 export interface HostAliveness {
   isAlive(node: number): boolean;
 }
@@ -10,7 +10,7 @@ export interface HostAliveness {
 export interface ClockHost {
   readonly raw: RawNode;
   readonly requests: GroupRequests;
-  /** Whether nobody deposes a leader that is heard by others: pre-vote and check-quorum, without lease reads. */
+  /** Whether an active leader is safe from disruption: pre-vote and check-quorum are on, and lease reads are off. */
   readonly isStable: boolean;
   /** Undefined: hosts are not watched. Then a group needs its own heartbeats, and its clock never stops. */
   readonly hosts: HostAliveness | undefined;
@@ -31,15 +31,15 @@ interface Question {
 const QUESTION_TICKS = 2;
 
 /**
- * Stops the clock of an idle group: no ticks, no heartbeats, no cost, however many groups there are.
+ * Stops the clock of an idle group, so that it costs no ticks or heartbeats.
  *
- * A leader whose members hold everything, with nothing asked of it for a while and all their hosts alive, asks its followers to
- * stop (learners whose hosts are away are left out), by a heartbeat that is marked (`reject`). A follower that knows the same term, leader and commit index, and has nothing to
- * wait for, stops its clock and confirms, by a response marked alike. Once all have confirmed the leader stops too; if one does not, it
- * beats on, and its heartbeats start the others' clocks.
+ * When all members are alive and caught up, an idle leader sends a heartbeat marked with `reject`. Absent learners are
+ * ignored. A follower with the same term, leader and commit index and no pending work stops its clock, and confirms
+ * with a marked response. The leader stops once all have confirmed. Otherwise its next heartbeats wake them again.
  *
- * Any message, proposal or read starts a clock. Where it was not the leader's message, the leader is told, so that it beats before its
- * follower would campaign. While clocks stand, liveness of hosts takes the place of heartbeats: see `hostSuspected` and `hostDead`.
+ * Any message, proposal or read wakes a replica. A follower woken by someone else notifies the leader, which then sends
+ * a heartbeat before the follower would campaign. While a group sleeps, host liveness replaces its heartbeats: see
+ * `hostSuspected` and `hostDead`.
  */
 export class GroupClock {
   readonly #host: ClockHost;
@@ -126,7 +126,7 @@ export class GroupClock {
     this.#stopWhenAnswered();
   }
 
-  /** Who must agree: all other members, but no learner that is away; `hostAlive` tells of its return. Undefined: not everybody else is there and has everything. */
+  /** The members that must confirm: all others except absent learners. Undefined if one of them is absent or behind. */
   #wanted(): ReadonlySet<number> | undefined {
     const { raw, hosts } = this.#host;
     const { voters, learners } = raw.configuration;
@@ -216,7 +216,10 @@ export class GroupClock {
     return raw.role === Role.Leader && this.hostSuspected(node);
   }
 
-  /** The connection to the host of `node` broke: nobody would notice if its clock stopped for good. Whether a clock was started. */
+  /**
+   * Wakes the group after the connection to `node` broke, since its death would go unnoticed. Returns whether a clock
+   * was started.
+   */
   hostSuspected(node: number): boolean {
     const { raw } = this.#host;
     if (!raw.quiesced || !this.#concerns(node)) return false;
@@ -225,9 +228,8 @@ export class GroupClock {
   }
 
   /**
-   * The host of `node` died. What it led elects another leader: of a follower's election timeout only the random part is still waited for,
-   * since the other part asks what has been answered. Where a leader that lives would be deposed by that, the whole is waited for.
-   * Returns whether anything changed.
+   * Speeds up the election after the host of `node` died. Its followers wait only for the random part of the timeout,
+   * unless that could depose a live leader. Returns whether anything changed.
    */
   hostDead(node: number): boolean {
     const { raw, hosts, isStable } = this.#host;
@@ -238,7 +240,7 @@ export class GroupClock {
     return true;
   }
 
-  /** A leader takes no more part: followers whose clocks stand are woken, for nobody else would tell them. */
+  /** Wakes the sleeping followers of a leader that stops, as they would not notice otherwise. */
   leave(): void {
     const { raw, hosts } = this.#host;
     if (hosts === undefined || raw.role !== Role.Leader) return;

@@ -1,7 +1,7 @@
 /** Memory that an entry takes on the heap beside its command, in bytes; measured on Node 24. */
 export const LOG_ENTRY_BYTES = 200;
 
-/** What waits in one group of a node, and what of its log is held in memory. All of it is bounded by the limits of the configuration. */
+/** The queue and log sizes of one replica. The configured limits bound all of them. */
 export interface GroupLoad {
   readonly group: number;
   /** Proposals without an outcome. */
@@ -13,7 +13,7 @@ export interface GroupLoad {
   /** Membership changes without an outcome. */
   readonly confChanges: number;
   readonly logEntries: number;
-  /** Of the commands in those entries. */
+  /** Bytes of the commands in those entries. */
   readonly logBytes: number;
   /** Memory that those entries take beside their commands, estimated. */
   readonly logHeapBytes: number;

@@ -23,7 +23,7 @@ export interface GroupLogStart {
   readonly entries: readonly Entry[];
 }
 
-/** What a group begins with that was never on disk. */
+/** The initial log of a new group. */
 export const EMPTY_LOG: GroupLogStart = {
   hardState: EMPTY_HARD_STATE,
   snapshot: undefined,
@@ -109,7 +109,7 @@ export class GroupLog implements Storage {
     if (this.#counted !== undefined) this.#counted.total += bytes;
   }
 
-  /** From now on the bytes of this log count into `bytes`, and no more into where they counted before; undefined: nowhere. */
+  /** Moves the accounting of this log's bytes to `bytes`. Undefined stops it. */
   countInto(bytes: LogBytes | undefined): void {
     if (this.#counted !== undefined) this.#counted.total -= this.#bytes;
     this.#counted = bytes;

@@ -21,8 +21,8 @@ export interface AppliedConfChange {
 export type GroupTraceSink = (group: number, event: TraceEvent) => void;
 
 /**
- * What later chapters want to know of groups. Calls come from inside a turn of the loop, in log order within a group; they
- * must not throw and must not call back into a group other than by proposing.
+ * Observes groups. It is called from inside the loop, in log order per group. It must not throw, and may call into a
+ * group only to propose.
  */
 export interface GroupObserver {
   /** Leader, term or role changed. */
@@ -38,8 +38,8 @@ export interface GroupObserver {
   /** The group was dropped from this node. */
   groupRemoved?(group: number): void;
   /**
-   * A message of the core, but for a snapshot, goes into the batch that this turn sends to its addressee: what it promises is durable.
-   * Not asked of observers that lack it, so that it costs nothing where nobody listens.
+   * Called when a message other than a snapshot is added to the outgoing batch, and what it promises is durable.
+   * Optional, so that it costs nothing when unused.
    */
   messageLeaves?(group: number, message: Message): void;
   /** A snapshot that this node sent to `peer` was taken there, or the transfer failed. */

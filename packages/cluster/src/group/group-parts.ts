@@ -45,6 +45,6 @@ export interface GroupOptions {
   /** Without it an idle group's clock never stops. */
   readonly hosts: HostAliveness | undefined;
   readonly host: GroupHost;
-  /** Told of everything that happens in the core; without it nothing is made up to be told. */
+  /** Receives the core's trace events. Without it, none are created. */
   readonly trace: TraceSink | undefined;
 }

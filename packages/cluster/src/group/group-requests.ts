@@ -37,13 +37,13 @@ export interface RequestsHost {
   nodeLogBytes(): number;
   /** The logs of this node have become too long: a snapshot of this group would help. */
   pressed(): void;
-  /** A request for the leader came here, where it is not. */
+  /** A request for the leader arrived at a replica that does not lead. */
   strayed(): void;
 }
 
 /**
- * What was asked of one group and has no outcome: proposals, reads, membership changes and transfers. Requests are admitted at
- * once, within bounds, and go to the core together in the next turn: all proposals in one message, all reads under one ReadIndex.
+ * The pending proposals, reads, membership changes and transfers of one group. Requests are admitted at once, within
+ * limits, and reach the core in the next turn: all proposals in one message, and all reads under one ReadIndex.
  */
 export class GroupRequests {
   readonly table: ProposalTable;
@@ -274,8 +274,8 @@ export class GroupRequests {
     if (reason === 'not-joint' || reason === 'impossible') {
       const why =
         reason === 'not-joint'
-          ? 'it is in no joint configuration that could be left'
-          : 'applied to the present one it would leave no voters, or move more than one voter without a joint configuration';
+          ? 'the group is not in a joint configuration'
+          : 'it would leave no voters, or change more than one voter without a joint configuration';
       return new FlotillaError('ConfChangeInvalid', {
         message: `the configuration of group ${this.#group} does not allow the change: ${why}`,
         details: { group: this.#group, reason },
@@ -303,7 +303,7 @@ export class GroupRequests {
     }
   }
 
-  /** Leader, term or role changed. Those whose question only the former leader could answer are told so. */
+  /** Fails the requests that only the previous leader could answer. */
   roleChanged(why: string): void {
     const { raw } = this.#host;
     const unknown = (index: number): FlotillaError => outcomeUnknown(this.#group, index, why);

@@ -28,11 +28,11 @@ import { groupNotFound, groupStopped, outcomeUnknown, shutdown } from './refusal
 export type GroupState = 'running' | 'stopped' | 'removed' | 'shutdown';
 
 /**
- * One replica of one Raft group on this node: the driver of its core, in the asynchronous mode. It knows no disk and no
- * network: what `collect` returns is the loop's to do.
+ * One replica of a Raft group, which drives its core in asynchronous mode. It does no I/O: the loop carries out what
+ * `collect` returns.
  *
- * A throw from the core or the state machine stops this group alone: it takes no more part in anything, its applied index stays
- * where it is, its waiting requests are failed, and its log on disk is left for the next start.
+ * If the core or the state machine throws, only this group stops. Its pending requests fail, and its stored log is kept
+ * for the next start.
  */
 export class Group {
   readonly id: number;
@@ -155,14 +155,14 @@ export class Group {
     return this.#state === 'running' && this.raw.role === Role.Leader;
   }
 
-  /** Whether its clock stands still: nothing is due, and all members know. */
+  /** Whether the group is idle and its clock is stopped. */
   get isQuiescent(): boolean {
     return this.#state === 'running' && this.raw.quiesced;
   }
 
   /**
-   * Of a leader: whether a member was heard of since check-quorum last looked; the leader itself always is. The clock of an idle group stands only
-   * while all its voters are there.
+   * On a leader: whether a member was active since the last quorum check. True for the leader itself. A group only
+   * sleeps while all its voters are alive.
    */
   isHeardOf(node: number): boolean {
     const isKnownThere = node === this.nodeId || (this.raw.quiesced && this.confState.voters.includes(node));
@@ -292,7 +292,7 @@ export class Group {
     if (this.isQuiescent) this.#guarded(() => this.#clock.start());
   }
 
-  /** Somebody asks for what only the leader has: where all clocks stand, it is time to see whether the leader does. */
+  /** A request for the leader arrived. Wake the group to check that the leader is alive. */
   #rouse(): void {
     if (!this.isQuiescent) return;
     this.#guarded(() => {
@@ -301,7 +301,7 @@ export class Group {
     });
   }
 
-  /** Messages of this host to others, beside the core's: about stopping the group's clocks. */
+  /** Takes the messages that coordinate sleeping, which do not come from the core. */
   takeClockMessages(): readonly Message[] {
     return this.#clock.takeOutgoing();
   }
@@ -407,7 +407,7 @@ export class Group {
     return entries;
   }
 
-  /** The state of the snapshot that `collect` handed out was swapped in: delivery goes on behind it. */
+  /** Resumes delivery after the snapshot from `collect` was restored. */
   installed(mark: SnapshotMark): void {
     if (this.#state !== 'running' || !this.#committed.installed(mark)) return;
     this.#host.observer.appliedTo(this.id, mark.index);
@@ -419,7 +419,7 @@ export class Group {
     return this.watermark.wait(index, signal);
   }
 
-  /** Stops this group alone, for good. */
+  /** Stops this group permanently. Other groups keep running. */
   fail(cause: unknown): void {
     if (this.#state !== 'running') return;
     const failure = cause instanceof Error ? cause : new Error(String(cause));

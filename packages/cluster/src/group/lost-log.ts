@@ -3,11 +3,11 @@ import type { Message, RawNode, StepResult } from '@flotilla/raft-core';
 import type { GroupTiming } from './group-options.js';
 
 /**
- * Notices a replica whose log is not the one that it acknowledged.
+ * Detects a replica that has lost acknowledged entries.
  *
- * A leader's heartbeat names no more than what this replica has acknowledged. One that names more may be late, and meant for a former
- * replica of this node; if they go on for an election timeout, then what was acknowledged is gone: the log was lost, or an old copy of it put
- * back. Such a replica must not vote, and can never catch up.
+ * A heartbeat's commit index never exceeds what the replica acknowledged. A single higher one may be a late message for
+ * a former replica. If they continue for an election timeout, the log was lost or replaced by an old copy. Such a
+ * replica must not vote, and can never catch up.
  */
 export class LostLog {
   readonly #group: number;

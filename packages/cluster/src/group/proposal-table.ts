@@ -53,7 +53,7 @@ export class ProposalTable {
     else sink.failed(slot, this.#replaced(index, term));
   }
 
-  /** An entry that is no command (empty, or a conf change) was applied at (index, term): no proposal can be applied there. */
+  /** An empty entry or a conf change was applied at (index, term), so no proposal can be applied there. */
   passed(index: number, term: number): void {
     const at = this.#takeAt(index);
     if (at >= 0) this.#sinkOf(at).failed(this.#slots[at] as number, this.#replaced(index, term));

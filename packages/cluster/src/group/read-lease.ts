@@ -12,13 +12,12 @@ export interface ReadLeaseOptions {
 }
 
 /**
- * A leader's lease (thesis, section 6.4.1): for a while after a quorum has answered its heartbeats nobody else can be elected, and reads need no
- * round of their own.
+ * A leader's lease (thesis, section 6.4.1). After a quorum has answered a heartbeat, no other node can be elected for a
+ * while, so reads need no extra round.
  *
- * A follower that heard a leader grants no vote for an election timeout (check-quorum's lease). Its clock may tick right after, so it keeps that
- * for all ticks but one. The lease runs from the moment at which the round was asked for, before any follower could have heard it; what
- * check-quorum last saw is too old for that. It ends with the term, and with whatever lets a candidate pass by that promise: a
- * transfer of leadership, whose message may be late, ends leases for the rest of the term; a membership change ends the present one.
+ * With check-quorum, a follower refuses votes for one election timeout, less one tick. The lease starts when the round
+ * is requested, before any follower could receive it. It ends with the term or a membership change. A leadership
+ * transfer disables leases for the rest of the term, because its message may arrive late.
  */
 export class ReadLease {
   readonly #enabled: boolean;
@@ -51,7 +50,7 @@ export class ReadLease {
     this.#untilMs = 0;
   }
 
-  /** Leadership was to be handed over: whoever was told may campaign at any time, whatever others promised. */
+  /** Disables leases after a transfer has begun, since its target may campaign at any time. */
   forbid(term: number): void {
     this.#forbiddenTerm = term;
   }

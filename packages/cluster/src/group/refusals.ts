@@ -28,7 +28,7 @@ export function groupStopped(group: number, reason: string): FlotillaError<'Grou
 /** A bound is reached: nothing was appended. */
 export function overloaded(resource: string, limit: number): FlotillaError<'Overloaded'> {
   return new FlotillaError('Overloaded', {
-    message: `${resource}: the bound of ${limit} is reached; back off and try again`,
+    message: `${resource}: the limit of ${limit} is reached; back off and try again`,
     details: { resource, limit },
     outcome: 'definite',
   });

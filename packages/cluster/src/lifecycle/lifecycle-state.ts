@@ -1,4 +1,4 @@
-/** Where a node stands between its start and its end. */
+/** The phase of a node's life. */
 export type LifecycleState =
   /** Reading the catalog, opening storage and listeners. */
   | { readonly phase: 'starting' }
@@ -8,7 +8,7 @@ export type LifecycleState =
   | { readonly phase: 'bootstrapping'; readonly waitingFor?: string | undefined }
   /** Asking the seeds; `attempt` counts from 0. `waitingFor` says why the last attempt failed. */
   | { readonly phase: 'joining'; readonly attempt: number; readonly waitingFor?: string | undefined }
-  /** Serving; `nodes` is the size of the cluster when this was last said. */
+  /** Serving. `nodes` is the cluster's size at the last update. */
   | { readonly phase: 'ready'; readonly nodes: number }
   /** The node gave up, or its disk failed, or it was removed; it serves nothing. */
   | { readonly phase: 'failed'; readonly reason: string }

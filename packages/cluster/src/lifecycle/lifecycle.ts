@@ -3,7 +3,7 @@ import type { LifecyclePhase, LifecycleState } from './lifecycle-state.js';
 import { aborted, nodeStops } from '../refusals.js';
 import { untilSeen } from '../until-seen.js';
 
-/** Told of every transition, in order, within the call that made it. Must not throw. */
+/** Called synchronously for each transition, in order. Must not throw. */
 export type LifecycleListener = (state: LifecycleState, previous: LifecycleState) => void;
 
 /**
@@ -37,7 +37,7 @@ export class Lifecycle {
     this.#enter(state);
   }
 
-  /** Goes to `failed`, keeping the error. What fails after that, as what was under way then does, explains nothing. */
+  /** Enters `failed`. Only the first error is kept, as later ones are its consequences. */
   fail(error: FlotillaError): void {
     if (this.#state.phase === 'stopping' || this.#state.phase === 'failed') return;
     this.#failure = error;

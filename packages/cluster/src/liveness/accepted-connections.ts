@@ -6,7 +6,7 @@ import type { MemberConnection } from './member-connection.js';
 import type { PeerHellos } from './peer-hellos.js';
 import type { PeerLinksOptions } from './peer-links-options.js';
 
-/** Who takes what was accepted. */
+/** Receives the accepted connections. */
 export interface AcceptedConnectionsHost extends Pick<PeerLinksOptions, 'serve' | 'stranger' | 'client'> {
   readonly hellos: PeerHellos;
   /** Attaches to a connection whose node calls itself a member. */
@@ -31,7 +31,7 @@ export class AcceptedConnections {
     else this.#admit(connection, hello);
   }
 
-  /** Judged once more: since its hello was, the cluster may have told who the node is. */
+  /** Validates the peer again, because the topology may have changed since its hello. */
   #admit(connection: Connection, hello: Hello): void {
     try {
       this.#host.hellos.judge(hello, connection.remote);
@@ -49,7 +49,7 @@ export class AcceptedConnections {
       this.#host.hellos.judge(hello, connection.remote);
       this.#host.adopt(member);
     } catch {
-      // Told as an event by whoever refused; the stranger dials again, should it be one of us.
+      // The refusal was already reported as an event. A real member will dial again.
       await connection.close();
     }
   }

@@ -27,10 +27,10 @@ export interface LocalIdentity {
 export type NodeDirectory = (id: number) => NodeInfo | undefined;
 
 /**
- * Judges the hello of a node of the cluster: same cluster, a known id with the incarnation on record, the certificate on record, and behind
- * a dialled address the node that was expected there.
+ * Validates a member's hello: cluster, id, incarnation, pinned key, and for a dial the expected node.
  *
- * @throws NotReady where either side cannot say yet (retry), WrongCluster, UnknownIncarnation, NodeIdCollision, Unauthorized, UnexpectedResponse
+ * @throws NotReady if either side cannot tell yet (retry), WrongCluster, UnknownIncarnation, NodeIdCollision,
+ * Unauthorized, UnexpectedResponse
  */
 export function judgeMember(
   hello: Hello,
@@ -59,8 +59,8 @@ export function judgeMember(
 }
 
 /**
- * Judges whether the certificate of who says hello lets it say so: who speaks as a node must not show a client's certificate, nor one that names
- * another node. Asked of every hello, of joiners and of dialled nodes too. Without TLS, and where the names claim nothing, there is nothing to judge.
+ * Checks that a node does not present a client's or another node's certificate. It applies to every hello, and passes
+ * without TLS or if the certificate names no role.
  *
  * @throws Unauthorized
  */
@@ -115,7 +115,7 @@ export function judgeRequestedId(id: number, remote: RemoteIdentity): void {
 
 /** Judges whether a connection shows a key that is on record for its node. @throws Unauthorized */
 export function judgePin(known: NodeInfo, remote: RemoteIdentity): void {
-  // What a page dials, its browser judges by the host, and shows no key.
+  // A browser verifies the dialled host itself, and does not expose the key.
   if (known.spkiPins.length === 0 || remote.tlsUnseen === true) return;
   const shown = remote.tls === undefined ? undefined : toHex(remote.tls.spkiSha256);
   if (shown !== undefined && known.spkiPins.includes(shown)) return;
@@ -124,10 +124,7 @@ export function judgePin(known: NodeInfo, remote: RemoteIdentity): void {
   throw unauthorized(`node ${known.id} at ${remote.address} shows ${what}, which is not on record for it${act}`);
 }
 
-/**
- * Whether a node calls itself a member of this cluster and is not known here: the cluster may have let it in while this node was away.
- * What is said of it here is then out of date, or it lies.
- */
+/** Whether an unknown node claims to be a member. It may have joined while this node was away, or it may be lying. */
 export function isStranger(hello: Hello, local: LocalIdentity, directory: NodeDirectory): boolean {
   const { clusterId, nodeId, incarnation } = hello;
   if (clusterId === undefined || clusterId !== local.clusterId || incarnation === undefined) return false;
@@ -218,7 +215,7 @@ export function startedElsewhere(node: number, where: string | undefined): Floti
 /** The refusal of a node that was taken out of the cluster. */
 export function removedFromCluster(node: number): FlotillaError {
   return new FlotillaError('UnknownIncarnation', {
-    message: `node ${node} was taken out of the cluster; its id is not used again. Start it with an empty data folder to join anew`,
+    message: `node ${node} was taken out of the cluster; its id is not used again. Start it with an empty data folder to join again`,
     details: { node },
   });
 }

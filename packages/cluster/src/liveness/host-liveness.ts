@@ -7,7 +7,7 @@ export interface HeartbeatCarrier {
   breakLink(node: number, error: Error): void;
 }
 
-/** What a heartbeat says beside that its sender lives. */
+/** The payload of a heartbeat. */
 export interface HeartbeatFacts {
   readonly hostEpoch: number;
   readonly clusterEpoch: number;
@@ -39,7 +39,7 @@ export interface HostLivenessOptions {
   readonly isMute: () => boolean;
   /** Its connection broke, and it is not known why: it may be back in a moment. `dead` or `alive` follows. */
   readonly suspected: (node: number) => void;
-  /** Its process is gone, or as good as gone; also told of one that was started anew, right before `alive`. */
+  /** The process is considered dead. For a restarted one, this is called right before `alive`. */
   readonly dead: (node: number) => void;
   readonly alive: (node: number) => void;
   /** A heartbeat came; its versions say whether the sender is behind. */
@@ -61,14 +61,13 @@ interface Host {
 }
 
 /**
- * Liveness of hosts, not of groups: one heartbeat for each pair of connected nodes, whatever the number of their groups.
+ * Tracks the liveness of hosts, with one heartbeat per pair of nodes regardless of the number of groups.
  *
- * A node whose connection is reset is suspected. It is dead once a dial finds nobody at its address, when it comes back with another host
- * epoch (its process is another one), or when nothing of it is heard for a moment; if it comes back as it was, it has never been dead. A
- * connected node is dead when it is silent, and when it does not hear: a link that carries one way only is no link. It is alive again when
- * it is heard.
+ * A reset connection makes a node suspected. It is then dead if a dial is refused, if it returns with another host
+ * epoch, or if it stays silent briefly. A connected node is dead if it stops sending or stops receiving. It is alive
+ * again once it is heard.
  *
- * What passes while this node itself stands still is nobody's silence: it judges by the time in which it could have heard.
+ * Time during which this node itself was paused does not count as silence.
  */
 export class HostLiveness {
   readonly #options: HostLivenessOptions;
@@ -95,7 +94,7 @@ export class HostLiveness {
     return this.#hosts.get(node)?.state === 'alive';
   }
 
-  /** The link to a node is usable: it said hello a moment ago, in this of its lives. */
+  /** The link to a node has just become usable. */
   connected(node: number, hostEpoch: number): void {
     const { runtime, alive } = this.#options;
     const before = this.#hosts.get(node);
@@ -127,7 +126,7 @@ export class HostLiveness {
     this.#options.suspected(node);
   }
 
-  /** Nobody is at the address of a node: where its connection broke before, that answers what a timeout would ask. */
+  /** A dial found no process. After a broken connection, this proves the node dead without a timeout. */
   unreachable(node: number): void {
     const host = this.#hosts.get(node);
     if (host?.state !== 'suspected') return;
@@ -169,12 +168,12 @@ export class HostLiveness {
   frame(node: number, frame: Uint8Array): void {
     const heartbeat = decodeHostHeartbeat(frame);
     const host = this.#hosts.get(node);
-    // What a former life of the node had said may arrive behind the hello of the present one.
+    // A message from the node's previous process may arrive after the new hello.
     if (host === undefined || host.state === 'suspected' || heartbeat.hostEpoch !== host.hostEpoch) return;
     const nowMs = this.#options.runtime.now();
     host.heardAtMs = nowMs;
     host.received = heartbeat.sequence;
-    // An echo of a number not sent yet is one of before the connection was made anew.
+    // An echo of an unsent number belongs to the previous connection.
     if (heartbeat.echo > host.echoed && heartbeat.echo <= host.sent) {
       host.echoed = heartbeat.echo;
       host.echoedAtMs = nowMs;
@@ -225,7 +224,7 @@ export class HostLiveness {
     carrier.breakLink(node, new Error(`node ${node} ${what} for ${Math.round(uselessMs)} ms`));
   }
 
-  /** This node stood still: what was sent to it meanwhile it has yet to read. */
+  /** Discounts a pause of this node, since messages from that time are still unread. */
   #excuse(sleptMs: number, nowMs: number): void {
     for (const host of this.#hosts.values()) {
       host.heardAtMs = Math.min(nowMs, host.heardAtMs + sleptMs);

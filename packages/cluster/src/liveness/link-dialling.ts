@@ -23,7 +23,7 @@ export interface LinkDiallingOptions {
   readonly signal: AbortSignal;
   /** A member answered, and is who was dialled. */
   readonly admit: (connection: Connection, hello: Hello) => void;
-  /** Nobody is at any address of the node. */
+  /** None of the node's addresses accepts connections. */
   readonly unreachable?: ((node: number) => void) | undefined;
   /** The cluster does not know this node any more: a member refused it, or the cluster was recovered without it. */
   readonly disowned?: ((error: FlotillaError) => void) | undefined;
@@ -57,13 +57,13 @@ export class LinkDialling {
     link.dialIn(this.#dialsFirst(link.node) ? 0 : this.#options.timing.higherIdWaitsMs);
   }
 
-  /** A node was linked to, and is no longer. */
+  /** Starts dialling again after a link was lost. */
   beginAgain(link: PeerLink): void {
     link.dialIn(this.#dialsFirst(link.node) ? 0 : this.#options.timing.redialFirstMs);
     for (const redial of this.#seeds.values()) redial.hurry();
   }
 
-  /** Addresses to be dialled while some link is missing, whoever answers. */
+  /** Adds addresses to dial while any link is missing. */
   addSeeds(addresses: readonly string[]): void {
     const { runtime, timing, transports } = this.#options;
     for (const address of addresses) {
@@ -84,7 +84,10 @@ export class LinkDialling {
     return this.isLowerThan(node) || this.#options.identity().addresses.length === 0;
   }
 
-  /** Dials a node at one of its addresses after the other, beginning with the one that worked last. Where nobody is at any, nobody is there. */
+  /**
+   * Tries a node's addresses in turn, starting with the one that worked last. The node is unreachable if all of them
+   * are.
+   */
   async dialPeer(link: PeerLink): Promise<void> {
     const addresses = link.dialAddresses;
     const { links, unreachable } = this.#options;
@@ -98,7 +101,7 @@ export class LinkDialling {
         link.workedAt(place);
         return;
       }
-      // Who cannot say yet says so at each of its addresses: the first of them is for later.
+      // A node that is not ready gives the same answer at all its addresses, so retry later.
       if (isFlotillaError(failure, 'NotReady')) return;
       if (!isFlotillaError(failure, 'Unreachable')) isNobodyThere = false;
     }
@@ -137,7 +140,7 @@ export class LinkDialling {
     }
   }
 
-  /** Whoever is behind a seed and is linked already keeps its connection: it would be exchanged with every dial, and all its streams end. */
+  /** Keeps an existing link to the node behind a seed. Otherwise every dial would replace it and end its streams. */
   #mustBeMissing({ nodeId, hostEpoch }: Hello, address: string): void {
     const link = this.#options.links.get(nodeId);
     if (link?.connection === undefined || link.hostEpoch < hostEpoch) return;

@@ -1,7 +1,7 @@
 import { FlotillaError } from '@flotilla/errors';
 import { notReady } from '../refusals.js';
 
-/** There is no link to the node: what was to be sent was not. */
+/** Nothing was sent, because there is no link to the node. */
 export function notConnected(node: number): FlotillaError<'Unreachable'> {
   return new FlotillaError('Unreachable', {
     message: `there is no connection to node ${node}`,
@@ -10,7 +10,7 @@ export function notConnected(node: number): FlotillaError<'Unreachable'> {
   });
 }
 
-/** Who is behind the address does what it must not, or is not what it should be. */
+/** The peer violated the protocol or is not the expected one. */
 export function unexpected(address: string, what: string): FlotillaError<'UnexpectedResponse'> {
   return new FlotillaError('UnexpectedResponse', { message: `${address} ${what}`, details: { from: address } });
 }
@@ -33,13 +33,13 @@ export function dialTimeout(address: string, ms: number): FlotillaError<'Timeout
   });
 }
 
-/** This node is told to listen where it cannot. */
+/** No transport supports a listen address. */
 export function noTransport(address: string): FlotillaError<'InvalidConfig'> {
   const reason = `no transport carries ${address}`;
   return new FlotillaError('InvalidConfig', { message: reason, details: { key: 'transports', reason } });
 }
 
-/** A snapshot stream has nobody here that takes it, or comes from a node that is not admitted. */
+/** A snapshot stream has no receiver, or its sender is not admitted. */
 export function takesNoSnapshots(): FlotillaError<'NotReady'> {
   return notReady('this node does not take snapshots yet');
 }

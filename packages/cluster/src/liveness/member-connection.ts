@@ -54,7 +54,7 @@ export class MemberConnection {
     return this.#closed;
   }
 
-  /** It is a member: what it says is taken from now on. */
+  /** Starts accepting the member's messages. */
   admit(): void {
     this.#admitted = true;
   }

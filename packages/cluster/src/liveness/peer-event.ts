@@ -1,4 +1,3 @@
-/** What happens between this node and others. */
 export type PeerEvent =
   | { readonly name: 'peer.connected'; readonly peer: number; readonly address: string }
   | { readonly name: 'peer.broken'; readonly peer: number; readonly reason: string }

@@ -22,7 +22,6 @@ import {
 } from './hello-judgement.js';
 import type { PeerEvent } from './peer-event.js';
 
-/** Who judges hellos, and by what. */
 export interface PeerHellosOptions {
   /** Asked for each hello. */
   readonly identity: () => LocalIdentity;
@@ -38,7 +37,7 @@ export interface PeerHellosOptions {
   readonly onEvent?: ((event: PeerEvent) => void) | undefined;
 }
 
-/** This node's part in the exchange of hellos: what it says of itself, and its judgement of what others say. Refusals are told as events. */
+/** Creates this node's hellos and validates those of its peers. Refusals are reported as events. */
 export class PeerHellos {
   readonly #options: PeerHellosOptions;
 

@@ -32,7 +32,7 @@ export interface PeerLinkOptions {
   readonly dial: (link: PeerLink) => Promise<void>;
 }
 
-/** Addresses at which a node was met beside those on record. */
+/** Maximum number of remembered addresses that are not in the topology. */
 const MET_MAX = 4;
 
 /** The link to one node: where it can be dialled, and the connection to it, or why there is none. */
@@ -136,7 +136,7 @@ export class PeerLink {
 
   // Dialling
 
-  /** Dials in `delayMs`, and on until connected, where there is an address to dial. */
+  /** Dials after `delayMs` and retries until connected, if the node has an address. */
   dialIn(delayMs: number): void {
     if (this.dialAddresses.length > 0) this.#redial.start(delayMs);
   }

@@ -17,15 +17,15 @@ export interface PeerLinksOptions {
   /** A frame that is not a Raft batch: heartbeats and pushes. */
   readonly control: (node: number, frame: Uint8Array) => void;
   /**
-   * A node that is not known here calls itself a member: ask it what it knows. Once that is taken in, it is judged again, and let in or not.
-   * Without it such nodes are refused.
+   * Fetches the topology from an unknown node that claims to be a member. The node is then validated again. Without
+   * this callback, such nodes are refused.
    */
   readonly stranger?: (request: (body: Uint8Array, signal: AbortSignal) => Promise<Uint8Array>) => Promise<void>;
   /** A client connection, not yet attached. */
   readonly client: (connection: Connection) => void;
   /** Another node's hello carries this cluster epoch. */
   readonly epochSeen: (epoch: number) => void;
-  /** A usable connection to the node, in this of its lives, exists where none was. Called before the loops hear of it. */
+  /** A link to the node has become usable. Called before the loop is notified. */
   readonly connected?: (node: number, hostEpoch: number) => void;
   /** The connection to the node was exchanged for another one to the same life of it, without one being missing here. */
   readonly reconnected?: (node: number) => void;

@@ -107,7 +107,7 @@ export class PeerLinks {
     this.#judgeAgain();
   }
 
-  /** Addresses where members may be found that are not where they were: dialled while some link is missing, whoever answers. */
+  /** Sets the addresses to dial while any link is missing, in case members have moved. */
   setSeeds(addresses: readonly string[]): void {
     this.#dialling.addSeeds(addresses);
   }
@@ -144,7 +144,7 @@ export class PeerLinks {
     return connection === undefined ? Promise.reject(notConnected(node)) : connection.request(body, { signal });
   }
 
-  /** Breaks the link to a node that no longer answers, so that it is dialled anew. */
+  /** Breaks the link to an unresponsive node, so that it is dialled again. */
   breakLink(node: number, error: Error): void {
     this.#links.get(node)?.connection?.destroy(error);
   }
@@ -159,7 +159,7 @@ export class PeerLinks {
     return openJoinLink(address, signal, { transports: this.#transports, hellos: this.#hellos });
   }
 
-  /** Stops dialling and accepting and closes all connections in good order. Idempotent. */
+  /** Stops dialling and accepting, and closes all connections gracefully. Idempotent. */
   close(): Promise<void> {
     this.#closing ??= this.#close();
     return this.#closing;
@@ -178,7 +178,7 @@ export class PeerLinks {
   #breakAll(error: Error): void {
     this.#end(toFlotillaError(error));
     for (const { connection } of this.#links.values()) connection?.destroy(error);
-    // Those that cannot be closed are told of by `close`, which closes them all again.
+    // `close` tries them again and reports the errors.
     void Promise.allSettled(this.#listeners.map((listener) => listener.close()));
   }
 
@@ -277,7 +277,7 @@ export class PeerLinks {
         this.#options.reconnected?.(node);
         return;
       }
-      // Its process is another one: all that was on its way to the former is lost, whoever noticed.
+      // The node has restarted, so everything in flight to its previous process is lost.
       this.#tellBroken(node, 'the node was started anew', 'reset');
     }
     this.#options.onEvent?.({ name: 'peer.connected', peer: node, address: connection.remote.address });

@@ -164,7 +164,7 @@ export class PeerRequests {
 function readAnswer<Q, A>(bytes: Uint8Array, name: string, kind: RequestKind<Q, A>): A {
   const status = bytes[1];
   if (bytes.length < ANSWER_BYTES_MIN || bytes[0] !== VERSION || (status !== OK && status !== FAILED)) {
-    throw unexpected(name, kind.name, `${bytes.length} bytes that are no answer`);
+    throw unexpected(name, kind.name, `an invalid answer of ${bytes.length} bytes`);
   }
   if (status === FAILED) throw decodeError(bytes.subarray(ANSWER_BYTES_MIN));
   try {

@@ -28,7 +28,7 @@ export class Redial {
     this.#schedule(delayMs);
   }
 
-  /** Dials now, with waits from the first again, unless a dial is under way or none is wanted. */
+  /** Dials now and resets the backoff, unless a dial is in flight or not needed. */
   hurry(): void {
     if (this.#stopped || this.#dialling) return;
     this.#failures = 0;

@@ -15,8 +15,8 @@ export interface LeaderAnnouncementsOptions {
 }
 
 /**
- * Who leads which group, told by the leaders themselves to all nodes they are connected to: when they are elected, and to each node that
- * connects. Soft state: what is lost is told again at the next connection or election.
+ * Leaders announce their groups to all peers after an election, and to each peer that connects. A lost announcement is
+ * repeated at the next connection or election.
  */
 export class LeaderAnnouncements {
   readonly #options: LeaderAnnouncementsOptions;
@@ -27,7 +27,7 @@ export class LeaderAnnouncements {
     this.#options = options;
   }
 
-  /** This node was elected. Elections of one turn are told together. */
+  /** Announces an election that this node won. Those of one turn are batched. */
   won(group: number, term: number): void {
     this.#won.set(group, term);
     if (this.#scheduled) return;
@@ -40,7 +40,7 @@ export class LeaderAnnouncements {
     });
   }
 
-  /** A node connected: it is told all that this node leads. */
+  /** Announces all led groups to a newly connected node. */
   connected(node: number): void {
     const led = this.#options.groups.led().map(({ group, term }) => ({ group, term }));
     if (led.length > 0) this.#tell(node, led);

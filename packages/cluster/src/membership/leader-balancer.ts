@@ -17,7 +17,7 @@ import type { ReplicaCommands } from './replica-commands.js';
 export interface BalancerTiming {
   /** Between two looks, and after a transfer. */
   readonly intervalMs: number;
-  /** Nobody's leadership is moved so soon after any group changed its leader: a failover is not fought. */
+  /** Balancing pauses this long after any leader change, so that it does not interfere with a failover. */
   readonly quietMs: number;
   /** How long a group is left alone after a failed transfer. */
   readonly penaltyMs: number;
@@ -35,7 +35,7 @@ export interface LeaderBalancerOptions {
   readonly commands: Pick<ReplicaCommands, 'transferLeadership'>;
 }
 
-/** Transfers under way at one time. */
+/** Maximum number of concurrent transfers. */
 const TRANSFERS_MAX = 2;
 /** A group whose leader moved by load keeps the new one for so long (ms). */
 const LOAD_REST_MS = 300_000;

@@ -28,13 +28,13 @@ export interface PinChange {
 }
 
 /**
- * Changes of the cluster's nodes. Every call goes to group 0's leader, wherever that is, and rejects with NotReady or NotLeader where
- * there is none, with a typed refusal that names the numbers, or with an unknown outcome.
+ * Changes the cluster's nodes through group 0's leader. Calls reject with NotReady or NotLeader if there is no leader,
+ * with a specific refusal, or with an unknown outcome.
  */
 export interface Members {
   /** Nodes as this node knows them; works without a leader. */
   list(): readonly Member[];
-  /** Reserves an id for a node to come. Rejects with NodeIdCollision where the id was ever used. */
+  /** Reserves an id for a new node. Rejects with NodeIdCollision if the id was ever used. */
   add(request?: { readonly nodeId?: number }, options?: WaitOptions): Promise<AddedMember>;
   /**
    * Moves a node's replicas to others and takes it out of the cluster; resolves when it is out. Leadership leaves first.
@@ -52,8 +52,8 @@ export interface Members {
    */
   keep(node: number, options?: WaitOptions): Promise<void>;
   /**
-   * Changes the keys that a node may show. Those that are added are believed from then on; connections that show a removed one are
-   * broken. At most 8 stay. Rejects with InvalidArgument for what is no key, an unknown node, and where none would be left.
+   * Pins and unpins a node's keys, up to 8. Connections that use an unpinned key are closed. Rejects with
+   * InvalidArgument for an invalid key or an unknown node, or if no key would remain.
    */
   pin(node: number, change: PinChange, options?: WaitOptions): Promise<void>;
 }

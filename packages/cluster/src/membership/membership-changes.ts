@@ -57,8 +57,8 @@ async function handOver(host: GroupHost, group: number, conf: ConfState, options
 }
 
 /**
- * A voter must not go that leaves the group to others of which too few are heard of. (The clock of an idle group stands only while all its
- * voters are there.)
+ * Refuses to remove a voter if the remaining active voters are not a quorum. A group only sleeps while all its voters
+ * are alive.
  */
 function checkQuorumLeft(host: GroupHost, group: number, { voters }: ConfState, node: number): void {
   if (!voters.includes(node)) return;

@@ -30,7 +30,7 @@ export const FORWARD_METADATA_PROPOSE: RequestKind<Uint8Array, MetadataProposed>
   name: 'forward to group 0',
 };
 
-/** What the asked node knows of the cluster, for one that is behind. Nothing of it can be taken back: it is what group 0 committed. */
+/** Requests a peer's metadata. It is committed state of group 0, so it is final. */
 export const METADATA_PULL: RequestKind<undefined, MetadataState> = {
   id: RequestId.MetadataPull,
   name: 'what is known of the cluster',
@@ -192,7 +192,7 @@ export type MemberCommand =
       readonly remove: readonly string[];
     };
 
-/** What a member command came to: the id that was reserved, and group 0's index of the decision. */
+/** The result of a member command: the reserved id, and its index in group 0. */
 export interface MemberDecision {
   readonly node: number;
   readonly index: number;

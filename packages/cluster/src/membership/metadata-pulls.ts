@@ -16,9 +16,8 @@ export interface MetadataPullsOptions {
 }
 
 /**
- * Keeps what this node knows of the cluster up to date where no replica of group 0 does: host heartbeats tell the versions of topology and
- * routing, and whoever is behind asks one that is ahead for all of it. That also helps a replica that group 0's leader cannot reach
- * because that leader is not known here yet.
+ * Pulls the metadata from a peer whose heartbeat shows newer versions. This serves nodes without a replica of group 0,
+ * and replicas that do not know its leader yet.
  */
 export class MetadataPulls {
   readonly #options: MetadataPullsOptions;
@@ -49,7 +48,7 @@ export class MetadataPulls {
       view.offer(await peers.call(node, METADATA_PULL, undefined));
       this.#behindSinceMs = undefined;
     } catch {
-      // The next heartbeat asks again; the failure was told as an event.
+      // The next heartbeat retries. The failure was reported as an event.
       this.#behindSinceMs ??= runtime.now();
     }
     this.#pulling = false;

@@ -21,9 +21,8 @@ export interface PlacementDriverOptions {
 const RETRY_MS = 300;
 
 /**
- * Brings groups to where they are to live, while this node leads group 0: each step goes to the group's own leader, one at a time a group,
- * all groups beside each other; what one group waits for holds up no other. Steps may be done twice: they are commands to be somewhere,
- * not to move. A new leader of group 0 goes on from what the log says.
+ * Moves groups towards their targets while this node leads group 0. Each step goes to the group's leader. Groups
+ * advance independently, one step at a time. Steps are idempotent, so a new leader of group 0 can resume from the log.
  */
 export class PlacementDriver {
   readonly #options: PlacementDriverOptions;
@@ -80,7 +79,8 @@ export class PlacementDriver {
       if (!this.#stopped && this.#options.metadata.acting) await this.#try(() => this.#step(step));
     }
     this.#busy.delete(group);
-    // At this group alone: two groups that kicked each other would do the same steps over and over, until group 0 has heard of them.
+    // Recheck only this group. Two groups that triggered each other would repeat their steps until group 0 learns of
+    // them.
     if (this.#again.delete(group) && !this.#stopped && this.#options.metadata.acting) this.#lookAt(group);
   }
 

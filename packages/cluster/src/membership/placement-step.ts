@@ -6,17 +6,14 @@ import { mayLeave } from './promotion-policy.js';
 export type PlacementStep =
   /** The node is to open a replica, then the group is to take it as a learner. */
   | { readonly kind: 'add-learner'; readonly group: number; readonly node: number; readonly open: boolean }
-  /**
-   * A learner is to have its replica open: one that was added while its node was joining may have come to the targets after the node had its
-   * answer, and then nobody told it.
-   */
+  /** Opens a learner's replica. A joining node misses this if it became a target after it received its answer. */
   | { readonly kind: 'open'; readonly group: number; readonly node: number }
   /** The group is to let the node go: a learner that is not wanted, or a voter once all that are wanted vote. */
   | { readonly kind: 'remove'; readonly group: number; readonly node: number };
 
 /**
- * What can be done now to bring a group from where its leader last reported it to be towards its target; what is missing there, its own
- * leader does, as promotions are. Pure. A node that is still joining opens its replicas itself, from the answer that it waits for.
+ * The next steps from a group's reported members towards its target. Pure. The group's leader promotes learners itself,
+ * and a joining node opens its own replicas.
  */
 export function placementSteps(state: MetadataState, group: number): readonly PlacementStep[] {
   const actual = state.routing.groups.get(group);
@@ -43,14 +40,14 @@ export function placementSteps(state: MetadataState, group: number): readonly Pl
   return steps;
 }
 
-/** Groups that a node that was just let in is to be a learner of, at least, before it is told so. */
+/** The groups that a joiner must be a member of before it gets its answer. */
 export function groupsToEnter(state: MetadataState, node: number): readonly number[] {
   return [...state.targets.values()]
     .filter((target) => target.voters.includes(node) || target.learners.includes(node))
     .map((target) => target.group);
 }
 
-/** Of these groups, those that the node has no part in yet, by their leaders' reports. */
+/** The groups among these that the node has not entered yet, according to their leaders. */
 export function groupsMissing(state: MetadataState, node: number): readonly number[] {
   return groupsToEnter(state, node).filter((group) => {
     const actual = state.routing.groups.get(group);

@@ -70,7 +70,7 @@ export interface LedGroup {
   readonly caughtUp: readonly number[];
 }
 
-/** The change that promotes a learner that has caught up; undefined: as things stand it stays what it is; `later`: once more voters are heard of. */
+/** The change that promotes a caught-up learner. Undefined: no promotion. `later`: once more voters are active. */
 export function promotionOf(
   state: MetadataState,
   led: LedGroup,

@@ -37,7 +37,7 @@ export class ReplicaKeeper {
     return [...this.#held.values()].toSorted((a, b) => a.group - b.group);
   }
 
-  /** Opens a replica at the word of group 0's leader; resolves when it will take messages. Does nothing where it is held. */
+  /** Opens a replica for group 0's leader, and resolves when it accepts messages. Idempotent. */
   open(replica: OpenReplica): Promise<void> {
     return this.#serially(async () => {
       const { group, incarnation, voters, learners, metadataIndex } = replica;
@@ -60,7 +60,7 @@ export class ReplicaKeeper {
     });
   }
 
-  /** What is known of the cluster moved on: replicas that this node has no part in any more are dropped. */
+  /** Drops the replicas that the current metadata no longer assigns to this node. */
   reconcile(): void {
     for (const group of this.#held.keys()) {
       if (this.#isOver(group)) this.#later(() => (this.#isOver(group) ? this.#drop(group) : Promise.resolve()));

@@ -6,7 +6,7 @@ import { APPLIED, type MetadataResult } from './metadata-result.js';
 import type { MetadataState } from './metadata-state.js';
 import { notReady } from '../refusals.js';
 
-/** Where a command stands in group 0's log. */
+/** A command's position in group 0's log. */
 export interface EntryPlace {
   readonly index: number;
   readonly term: number;

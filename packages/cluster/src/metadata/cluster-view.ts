@@ -1,6 +1,6 @@
 import { EMPTY_METADATA, type MetadataState } from './metadata-state.js';
 
-/** Whether two states say the same of the cluster: user commands move the index and nothing else. */
+/** Whether two states describe the same cluster. User commands only change the index. */
 export function sameKnowledge(a: MetadataState, b: MetadataState): boolean {
   return (
     a.clusterId === b.clusterId &&
@@ -10,7 +10,7 @@ export function sameKnowledge(a: MetadataState, b: MetadataState): boolean {
   );
 }
 
-/** Told after the view moved on in what it says of the cluster. Must not throw. */
+/** Called after the view has changed. Must not throw. */
 export type ViewListener = (state: MetadataState, previous: MetadataState) => void;
 
 /**
@@ -29,7 +29,7 @@ export class ClusterView {
     return this.#state;
   }
 
-  /** Takes in a state; one that is older, or of a cluster that is not founded yet, changes nothing. Returns whether it was taken. */
+  /** Adopts a state unless it is older or not founded yet. Returns whether it did. */
   offer(state: MetadataState): boolean {
     if (state.index <= this.#state.index || state.clusterId === undefined) return false;
     const previous = this.#state;
@@ -38,7 +38,7 @@ export class ClusterView {
     return true;
   }
 
-  /** Begins with what the catalog or a join answer says; nobody is told. */
+  /** Sets the initial state without notifying listeners. */
   begin(state: MetadataState): void {
     this.#state = state;
   }

@@ -1,4 +1,3 @@
-/** What happens to the cluster epoch. */
 export type EpochEvent =
   /** This node acquired group 0's leadership, and its bump was applied. */
   | { readonly name: 'epoch.bumped'; readonly epoch: number }

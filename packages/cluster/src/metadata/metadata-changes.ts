@@ -99,7 +99,7 @@ function activate(state: MetadataState, id: number, incarnation: string): Metada
   if (node.incarnation !== incarnation) throw refusal('incarnation', `node ${id} has another incarnation`);
   if (node.state !== 'joining') return state;
   const topology = withNodeState(state.topology, id, node.voter ? 'active' : 'learner');
-  // Others may have left since it was let in, and a node that is joining takes nobody's place.
+  // Others may have left since its admission, and a joining node does not replace them.
   return node.voter ? withPlacesTaken({ ...state, topology }, id, []) : { ...state, topology };
 }
 
@@ -211,7 +211,7 @@ function decommission(state: MetadataState, id: number): MetadataState {
   return { ...state, topology: withNodeState(state.topology, id, 'decommissioned') };
 }
 
-/** The same again changes nothing. A node with keys on record keeps one: without any, every certificate of the authority could speak for it. */
+/** Idempotent. A pinned node keeps at least one key, as otherwise any certificate of the authority could act as it. */
 function pin(state: MetadataState, change: TopologyChange & { readonly kind: 'pin' }): MetadataState {
   const node = memberOf(state.topology, change.node);
   const spkiPins = [...new Set([...node.spkiPins, ...change.add])].filter((key) => !change.remove.includes(key));

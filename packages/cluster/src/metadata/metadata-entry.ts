@@ -19,7 +19,7 @@ export type TopologyChange =
   | { readonly kind: 'admit'; readonly request: AdmissionRequest; readonly learnerOf: readonly number[] }
   /** A node that was let in serves. */
   | { readonly kind: 'activate'; readonly node: number; readonly incarnation: string }
-  /** Keeps an id for a node to come; 0: the next one. */
+  /** Reserves an id for a new node. 0 means the next free one. */
   | { readonly kind: 'reserve'; readonly node: number }
   /** A node is to be emptied, and taken out once it is. `reachable`: nodes that the proposer could reach, so that every replica decides alike. */
   | {

@@ -25,7 +25,7 @@ export interface MetadataLeadershipOptions {
 
 /** Wait before a first command that was refused is proposed again (ms). */
 const RETRY_MS = 50;
-/** Refusals after which the group never takes a command again in this life of the node: who asks on keeps a stopped process alive. */
+/** Errors that are permanent until a restart. Retrying would keep a stopped process alive. */
 const FINAL: ReadonlySet<ErrorCode> = new Set<ErrorCode>([
   'Shutdown',
   'GroupStopped',
@@ -35,8 +35,8 @@ const FINAL: ReadonlySet<ErrorCode> = new Set<ErrorCode>([
 ]);
 
 /**
- * What this node does as leader of group 0 before anything else: it commits an epoch bump as its first command, in the turn in which it
- * was elected, so that every later command of its term stands behind it; a founder then commits what it founds the cluster with.
+ * The first acts of group 0's leader. It proposes an epoch bump in the turn of its election, so that the bump precedes
+ * all other commands of its term. A founder then commits the initial state.
  */
 export class MetadataLeadership {
   readonly #options: MetadataLeadershipOptions;

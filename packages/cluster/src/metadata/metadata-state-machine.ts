@@ -7,7 +7,7 @@ import { decodeMetadataEntry } from './metadata-entry.js';
 import { encodeMetadataResult } from './metadata-result.js';
 import { decodeMetadataState, EMPTY_METADATA, encodeMetadataState, type MetadataState } from './metadata-state.js';
 
-/** Told of the state after each applied batch that changed it, and after a restored snapshot. Must not throw. */
+/** Called after each batch that changed the state, and after a restore. Must not throw. */
 export type MetadataListener = (state: MetadataState, previous: MetadataState) => void;
 
 const SNAPSHOT_VERSION = 1;

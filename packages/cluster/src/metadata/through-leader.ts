@@ -7,7 +7,7 @@ export interface LeaderFinder {
   readonly nodeId: number;
   /** The leader of a group, as far as it is known. */
   leaderOf(group: number): number | undefined;
-  /** What a redirect said; undefined: only that it was wrong. */
+  /** Records the leader named by a redirect. Undefined forgets the current one. */
   learnLeader(group: number, leader: number | undefined): void;
   /** Members linked with this node that may forward to the group's leader, the likeliest to be linked with it first. */
   forwarders(group: number): readonly number[];
@@ -19,8 +19,8 @@ export interface WaysToLeader<T> {
   /** On another node, if that leads; never further. */
   readonly there: (node: number) => Promise<T>;
   /**
-   * By way of a member that passes it on to the leader, one hop and no further. For what must not wait until this node and the leader are
-   * linked: what it says may be what links them, as where a node can be dialled now. Undefined: not at all.
+   * Sends the request through another member, with at most one hop. This is for requests that cannot wait for a link to
+   * the leader, such as a change of address. Undefined disables forwarding.
    */
   readonly forwarded?: ((node: number) => Promise<T>) | undefined;
 }
@@ -31,15 +31,14 @@ const HOPS_MAX = 2;
 /** Members that are asked to forward one thing: where several cannot, the next is not likelier. */
 const FORWARDERS_MAX = 3;
 
-/** What a member says that did not pass it on, or a leader that did not take it: another may. Of anything else the outcome is said, or unknown. */
+/** Errors that prove that the request had no effect, so another member can be tried. */
 const NOT_PASSED_ON: ReadonlySet<ErrorCode> = new Set(['Unreachable', 'NotReady', 'NotLeader']);
 
 /**
- * Does something on the leader of a group: here, on the node that leads it, or, where that is not linked with this one or unknown to it, by
- * way of a member that is. Does not wait through an election, and cannot loop.
+ * Runs a request on a group's leader: locally, directly, or through a member that can reach it. It neither waits for an
+ * election nor loops.
  *
- * @throws NotReady where no leader is known; NotLeader where the redirects did not end; Unreachable where nobody is linked with the leader;
- * what the leader says
+ * @throws NotReady if no leader is known; NotLeader after too many redirects; Unreachable; or the leader's error
  */
 export async function throughLeader<T>(finder: LeaderFinder, group: number, ways: WaysToLeader<T>): Promise<T> {
   for (let hop = 1; ; hop++) {

@@ -48,7 +48,6 @@ export function groupStatusOf(group: Group, expected: ConfState | undefined, vsh
   };
 }
 
-/** What waits in a group. */
 export function groupLoadOf({ id, requests, log }: Group): GroupLoad {
   return {
     group: id,

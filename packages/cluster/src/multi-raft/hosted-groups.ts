@@ -50,7 +50,7 @@ export interface HostedGroupsOptions {
   /** Without it redirects name the leader, and no address. */
   readonly addresses?: AddressBook;
   readonly observers?: readonly GroupObserver[];
-  /** Without it the cores make up nothing to be told. */
+  /** Without it, the cores create no trace events. */
   readonly trace?: GroupTraceSink;
   /**
    * Liveness of hosts. With it the clocks of idle groups stop, and the owner must call `hostSuspected`, `hostDead` and `hostAlive` at once.
@@ -102,7 +102,7 @@ export class HostedGroups {
         tickMs: options.tickMs ?? 50,
         random: () => options.runtime.random(),
         now: options.rules?.leaseReads === true ? wakingClock(options.runtime) : () => options.runtime.now(),
-        // A host that is taken for dead is forgotten as leader, and a clock that stands counts no lease.
+        // Followers forget a leader that seems dead, and a stopped clock cannot time a lease.
         hosts: options.rules?.leaseReads === true ? undefined : options.hosts,
       },
       options.observers ?? [],
@@ -204,7 +204,7 @@ export class HostedGroups {
     return this.#statusOf(this.#held(group));
   }
 
-  /** Of all groups held, by id. */
+  /** The statuses of all local groups, by id. */
   statuses(): GroupStatus[] {
     return this.groupIds().map((group) => this.status(group));
   }
@@ -293,7 +293,10 @@ export class HostedGroups {
     );
   }
 
-  /** Asks the leader, this node, to hand its leadership to `to`; resolves when another leader is known, rejects with Timeout, NotLeader, or InvalidArgument when `to` is no voter. */
+  /**
+   * Transfers this node's leadership to `to`, and resolves when another leader is known. Rejects with Timeout,
+   * NotLeader, or InvalidArgument if `to` is not a voter.
+   */
   transferLeadership(group: number, to: number, options: WaitOptions = {}): Promise<void> {
     const held = this.set.get(group);
     if (held === undefined) return Promise.reject(groupNotFound(group));

@@ -21,7 +21,7 @@ export class Observers implements Required<GroupObserver> {
     };
   }
 
-  /** Whether any of them wants to be told of every message. */
+  /** Whether any observer subscribes to messages. */
   get hearMessages(): boolean {
     for (const observer of this.#observers) {
       if (observer instanceof Observers ? observer.hearMessages : observer.messageLeaves !== undefined) return true;

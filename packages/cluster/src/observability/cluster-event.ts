@@ -33,10 +33,7 @@ export type NodeEvent =
   | { readonly name: 'storage.full'; readonly worker: number; readonly error: string }
   | { readonly name: 'storage.room'; readonly worker: number };
 
-/**
- * What a node tells while it works, as data: a name and its fields. A text for people is the listener's business.
- * Names and fields are stable; fields are only ever added.
- */
+/** A structured event of a node. Names and fields are stable, and fields are only ever added. */
 export type ClusterEvent =
   | GroupEvent
   | NodeEvent

@@ -46,12 +46,16 @@ const ROLES: readonly RoleName[] = ['follower', 'pre-candidate', 'candidate', 'l
 
 /** Counters of the loop without further labels. */
 const LOOP_COUNTERS = [
-  ['iterations', 'flotilla_raft_loop_iterations_total', 'Turns that the loop took.'],
+  ['iterations', 'flotilla_raft_loop_iterations_total', 'Iterations of the Raft loop.'],
   ['committedEntries', 'flotilla_raft_committed_entries_total', 'Entries that became committed here, all groups.'],
   ['appliedEntries', 'flotilla_raft_applied_entries_total', 'Entries given to state machines, all groups.'],
   ['framesReceived', 'flotilla_raft_frames_received_total', 'Batches of Raft messages received.'],
   ['framesSent', 'flotilla_raft_frames_sent_total', 'Batches of Raft messages sent.'],
-  ['framesRefused', 'flotilla_raft_frames_refused_total', 'Batches of Raft messages that no connection took.'],
+  [
+    'framesRefused',
+    'flotilla_raft_frames_refused_total',
+    'Batches of Raft messages dropped because no connection accepted them.',
+  ],
   ['bytesReceived', 'flotilla_raft_received_bytes_total', 'Bytes of Raft messages received.'],
   ['bytesSent', 'flotilla_raft_sent_bytes_total', 'Bytes of Raft messages sent.'],
   ['messagesReceived', 'flotilla_raft_messages_received_total', 'Raft messages received, all groups.'],

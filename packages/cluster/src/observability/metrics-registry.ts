@@ -40,10 +40,10 @@ interface Registration {
 export class MetricsRegistry implements Iterable<MetricFamily> {
   readonly #families = new Map<string, Registration>();
 
-  /** @throws InvalidArgument where the name is no metric name, or is taken by another type. */
+  /** @throws InvalidArgument if the name is invalid or used by another metric type */
   register(type: MetricType, name: string, help: string, read: MetricReader): void {
     if (!/^[a-z][a-z0-9_]*$/.test(name) || (type === 'counter') !== name.endsWith('_total')) {
-      throw invalid(`${name} is no name for a ${type}`);
+      throw invalid(`${name} is not a valid name for a ${type}`);
     }
     const known = this.#families.get(name);
     if (known !== undefined && known.type !== type) throw invalid(`${name} is a ${known.type} already`);

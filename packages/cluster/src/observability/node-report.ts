@@ -4,7 +4,6 @@ import type { LinkReport } from '../liveness/peer-link.js';
 import type { MetadataState } from '../metadata/metadata-state.js';
 import type { GroupReport, NodeStatus, PeerReport } from './node-status.js';
 
-/** What a node's status is put together from. */
 export interface NodeFacts {
   readonly id: number;
   readonly name: string;

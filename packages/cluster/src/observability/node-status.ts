@@ -21,6 +21,6 @@ export interface ReadinessCheck {
   readonly ok: boolean;
   /** It is well enough to serve, and needs a person's attention. */
   readonly warning?: boolean;
-  /** What was found, also when it is well. */
+  /** The finding, whether or not the check passed. */
   readonly detail: string;
 }

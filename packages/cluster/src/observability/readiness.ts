@@ -3,7 +3,6 @@ import type { LifecycleState } from '../lifecycle/lifecycle-state.js';
 import { lifecycleDetail } from './node-report.js';
 import type { ReadinessCheck } from './node-status.js';
 
-/** What readiness is judged by. */
 export interface ReadinessFacts {
   readonly lifecycle: LifecycleState;
   /** Why the loop stopped, or why the disk accepts no more data; undefined while both work. */

@@ -129,7 +129,7 @@ export class AppendQueue {
     write.compactTo = Math.max(write.compactTo, compactTo);
   }
 
-  /** Queues the removal of all that is held of a group; what was queued of it before is void, and nobody waits for it. */
+  /** Queues the removal of a group, and discards its queued writes. */
   addRemoval(group: number): void {
     const queue = this.#queue(group);
     Object.assign(this.#writeOf(queue), emptyWrite(), { removed: true });

@@ -1,6 +1,5 @@
 import type { FlotillaError } from '@flotilla/errors';
 
-/** What silence is told, and what it brings about. */
 export interface DiskSilenceParts {
   /** Whether the write in flight takes so long that the disk counts as hung. */
   isStalled(): boolean;
@@ -11,11 +10,9 @@ export interface DiskSilenceParts {
 }
 
 /**
- * Whether this node says nothing to its peers.
- *
- * A disk that hangs neither fails nor works: its node could keep leading by heartbeats, and acknowledge nothing. So it falls silent:
- * its peers elect another leader, and it steps down for want of a quorum. A disk that is full is as mute as one that hangs, and leadership
- * moves away the same way. All of it ends with the next write that lands.
+ * Silences a node whose disk hangs or is full. Otherwise it would keep leading by heartbeats without acknowledging
+ * anything. Its peers elect another leader, and it steps down because it lacks a quorum. The next successful write ends
+ * the silence.
  */
 export class DiskSilence {
   readonly #parts: DiskSilenceParts;

@@ -88,7 +88,7 @@ export class FrameIntake {
       metrics.errors.stale_incarnation++;
       return;
     }
-    // A snapshot comes by its own stream, behind its content; a message that says to come from a third node is a lie.
+    // Snapshots only arrive as streams, and a peer must not send in another node's name.
     if (message.type === MessageType.Snap || message.from !== node) {
       metrics.errors.refused_message++;
       return;

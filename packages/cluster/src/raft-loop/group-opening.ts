@@ -19,7 +19,6 @@ export interface RecoveryReport {
   readonly dropped: readonly number[];
 }
 
-/** What groups are opened from. */
 export interface OpeningPlaces {
   readonly groups: HostedGroups;
   readonly log: LogEngine;

@@ -6,11 +6,11 @@ import type { ConfChange, ConfChangeV2, ConfState } from '@flotilla/raft-core';
  */
 export interface LearnerPromotion {
   /**
-   * The change to propose. Undefined leaves the learner what it is, and the loop asks again after the next conf change, leadership change or
-   * `reconsider`; `later`: it asks again with the next tick, or the next that is heard.
+   * Returns the change to propose. After undefined, the loop asks again at the next conf change, leader change or
+   * `reconsider`. After `later`, it asks again at the next tick or message.
    *
-   * @param isHeard Whether this leader has heard of a member lately, as check-quorum has it; true of the leader itself
-   * @param caughtUp All learners that have caught up and are heard of; one that comes to be among them makes the loop ask again
+   * @param isHeard Whether a member is active according to check-quorum; true for the leader
+   * @param caughtUp All active learners that have caught up; a new one makes the loop ask again
    */
   promote(
     group: number,

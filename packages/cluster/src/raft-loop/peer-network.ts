@@ -22,7 +22,7 @@ export interface PeerNetwork extends SnapshotStreams {
 export interface PeerEvents {
   /** Raft frames of one turn. The bytes may be kept; they are not reused. */
   frames(node: number, frames: readonly Uint8Array[]): void;
-  /** A usable connection to the node exists where none was. */
+  /** A link to the node has become usable. */
   connected(node: number): void;
   /** The last usable connection broke: the node is reported unreachable to every group with that peer. */
   broken(node: number): void;

@@ -164,7 +164,7 @@ export class RaftLoop implements AsyncDisposable {
     return this.#silence.noRoom;
   }
 
-  /** Whether this node says nothing to its peers, since its disk hangs or is full. Whoever speaks for the node as a whole keeps silent too. */
+  /** Whether the node is silent because its disk hangs or is full. Host heartbeats must stop too. */
   get isSilent(): boolean {
     return this.#silence.isSilent;
   }

@@ -24,9 +24,9 @@ export function failedResult(error: FlotillaError): Uint8Array {
 }
 
 /**
- * What a group with sessions answered to a command: the result of its state machine, as a view.
+ * Unwraps the state machine's result from a session result, as a view.
  *
- * @throws SessionExpired, or another error that the group answered; UnexpectedResponse for bytes that are no such result.
+ * @throws SessionExpired or another error from the group; UnexpectedResponse for invalid bytes
  */
 export function decodeSessionResult(bytes: Uint8Array): Uint8Array {
   switch (bytes[0]) {

@@ -9,7 +9,7 @@ const MAGIC = new Uint8Array([0x66, 0x6c, 0x73, 0x01]);
 const RECORD_BYTES_MAX = 256 * 1024 * 1024;
 const PREFIX_BYTES = 4;
 
-/** What a snapshot holds beside the wrapped machine's own: the sessions, and the index of the last command. */
+/** The wrapper's part of a snapshot: the sessions and the last command's index. */
 export interface SessionState {
   readonly lastIndex: number;
   readonly sessions: readonly Session[];

@@ -123,7 +123,8 @@ export class SessionTable {
   acknowledge(session: Session, sequence: number): void {
     if (sequence <= session.acknowledged) return;
     session.acknowledged = sequence;
-    // Results stand in the order of the log, which is almost that of sequences: one behind a higher one goes when that goes.
+    // Results are in log order, which is nearly sequence order. One that is out of order is dropped with its
+    // predecessor.
     for (const stored of session.results.keys()) {
       if (stored > sequence) return;
       this.#forget(session, stored);
@@ -159,7 +160,7 @@ export class SessionTable {
     while (this.#bytes > bytesMax) this.#endOldest();
   }
 
-  /** Gives up the oldest result: a retry of its sequence, or of a lower one, is answered with SessionExpired. */
+  /** Evicts the oldest result. Retries of that or a lower sequence get SessionExpired. */
   #forgetOldest(session: Session): void {
     for (const sequence of session.results.keys()) {
       this.#forget(session, sequence);

@@ -20,7 +20,7 @@ export const DEFAULT_SNAPSHOT_POLICY: SnapshotPolicy = {
   keepBytes: 16 * 1024 * 1024,
 };
 
-/** The policy where so many groups share what the node may hold: together they stay below half of it, whatever each might hold alone. */
+/** Divides the node's budget among its groups, so that together they use less than half of it. */
 export function sharedPolicy(
   policy: SnapshotPolicy,
   nodeBytesMax: number,

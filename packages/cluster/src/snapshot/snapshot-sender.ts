@@ -47,7 +47,7 @@ export interface TransferEnd {
 
 interface Running {
   readonly group: number;
-  /** Of the leader that sends. */
+  /** The sending leader's term. */
   readonly term: number;
   readonly abort: AbortController;
   /** Index of the snapshot that is being read; undefined until then. */
@@ -183,12 +183,12 @@ export class SnapshotSender {
     }
   }
 
-  /** Gives up the transfers of a group. */
+  /** Aborts the transfers of a group. */
   drop(group: number): void {
     for (const running of this.#running.values()) if (running.group === group) running.abort.abort(transferAborted());
   }
 
-  /** Gives up all transfers; resolves when they have ended. */
+  /** Aborts all transfers, and resolves when they have ended. */
   async stop(): Promise<void> {
     for (const { abort } of this.#running.values()) abort.abort(transferAborted());
     await Promise.all(this.#ended);

@@ -12,7 +12,6 @@ import { overloaded } from './refusals.js';
 import type { Requester } from './requester.js';
 import type { Watches, WatchRequester } from './watches.js';
 
-/** What a client's connection is served with. */
 export interface ClientServices {
   readonly proposals: Proposals;
   readonly reads: Reads;
@@ -25,7 +24,7 @@ export interface ClientServices {
   closed(connection: ClientConnection): void;
 }
 
-/** One client's connection: takes its messages apart, and puts answers and events together. */
+/** One client's connection. Decodes its requests, and encodes answers and events. */
 export class ClientConnection implements Requester {
   readonly #connection: Connection;
   readonly #services: ClientServices;
@@ -73,7 +72,7 @@ export class ClientConnection implements Requester {
         readClientFrame(frame, this.#take);
       }
     } catch (error) {
-      // What follows a malformed message cannot be found: the connection is of no use any more.
+      // The next message cannot be located after a malformed one, so the connection is unusable.
       this.#connection.destroy(error instanceof Error ? error : new Error(String(error)));
     }
   }
@@ -180,7 +179,7 @@ export class ClientConnection implements Requester {
     this.#services.closed(this);
   }
 
-  /** Closes in good order. */
+  /** Closes gracefully. */
   close(): Promise<void> {
     this.#outbox.flush();
     return this.#connection.close();
@@ -235,7 +234,7 @@ class ConnectionWatch implements WatchRequester {
     this.progressDue(true);
   }
 
-  /** Tells the revision up to which the client has everything, where the watch does not lag and was to tell it. */
+  /** Sends a progress message if one was requested and the watch has caught up. */
   progressDue(asked: boolean = this.#message.progress): void {
     if (!asked || this.#watcher === undefined || this.#outbox.clogged) return;
     const revision = this.#watches.progress(this.#message.group, this.#watcher);
@@ -253,7 +252,7 @@ class ConnectionWatch implements WatchRequester {
     if (this.#progressWanted) this.wantProgress();
   }
 
-  /** The client wants it no more. */
+  /** The client cancelled the watch. */
   give(): void {
     this.given = true;
     const watcher = this.#watcher;

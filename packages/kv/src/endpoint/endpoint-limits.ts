@@ -1,4 +1,4 @@
-/** Bounds of the endpoint. What would exceed them is refused with `Overloaded`, and nothing of it is done. */
+/** Limits of the endpoint. A request that would exceed one is refused with `Overloaded` and has no effect. */
 export interface EndpointLimits {
   /** Requests of one connection without an answer. */
   readonly requestsInFlightMax: number;
@@ -10,15 +10,14 @@ export interface EndpointLimits {
   readonly scansMax: number;
   /** Keys that one step of a scan looks at. Other work has its turn between steps. */
   readonly scanStepKeys: number;
-  /** Events that one step of bringing watches up looks at. */
+  /** Events examined in one catch-up step. */
   readonly watchStepEvents: number;
   /** Time between two `watchProgress` of a watch that asked for them, in ms. */
   readonly progressIntervalMs: number;
-  /** Time that watches wait for a group without a leader until they end, so that their clients look elsewhere, in ms. */
+  /** Watches end after their group has had no leader for this long, so that clients try another node (ms). */
   readonly leaderlessMs: number;
 }
 
-/** Defaults of EndpointLimits. */
 export const DEFAULT_ENDPOINT_LIMITS: EndpointLimits = {
   requestsInFlightMax: 4_096,
   watchesMax: 4_096,

@@ -9,7 +9,9 @@ export interface GroupWatchSink extends WatchSink {
   caughtUp(revision: number): void;
 }
 
-/** The watches of one group on this node: gives them what is applied, and brings up those that lag in steps between other work. */
+/**
+ * The watches of one group on this node. Delivers applied changes, and lets lagging watches catch up in small steps.
+ */
 export class GroupWatches {
   readonly #hub: WatchHub;
   readonly #runtime: Runtime;
@@ -61,7 +63,7 @@ export class GroupWatches {
     return this.#hub.progress(watcher);
   }
 
-  /** Ends all watches with an error, and this with them. */
+  /** Ends all watches with an error, and stops. */
   end(error: FlotillaError): void {
     this.#silence();
     this.#catchingUp.clear();

@@ -19,7 +19,6 @@ export interface HistoryPolicy {
   readonly bytes: number;
 }
 
-/** Defaults of HistoryPolicy. */
 export const DEFAULT_HISTORY_POLICY: HistoryPolicy = { versions: 100_000, bytes: 16 * 1_048_576 };
 
 /** Compaction is due when the history is this many times what is to be kept. */
@@ -30,10 +29,10 @@ const QUOTA_SHARE = 1 / 8;
 const EXCEEDED_SHARE = 1 / 64;
 
 /**
- * Keeps the history of each group that this node leads within its policy, by proposing compactions like any client: the
- * state machine itself never compacts of its own accord, since replicas might be configured differently.
+ * Proposes compactions to keep the history of led groups within the policy. The state machine never compacts by itself,
+ * because replicas may be configured differently.
  *
- * On every replica it has compacted versions leave memory, also when nothing is written any more.
+ * On every replica, it also frees compacted versions while the group is idle.
  */
 export class HistoryKeeper implements ProposalSink {
   readonly #node: EndpointNode;
@@ -140,7 +139,7 @@ export class HistoryKeeper implements ProposalSink {
   }
 
   failed(slot: number, _error: FlotillaError): void {
-    // Whoever leads the group looks again at its next write.
+    // The leader tries again after its next write.
     this.#busy.delete(slot);
   }
 

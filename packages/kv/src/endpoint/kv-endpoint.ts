@@ -18,15 +18,14 @@ import { groupNotFound } from './refusals.js';
 import { RequestMeter } from './request-meter.js';
 import { Watches } from './watches.js';
 
-/** What an endpoint is made of. */
 export interface KvEndpointOptions {
   readonly node: EndpointNode;
-  /** The same that gave the node its state machines. */
+  /** The instance that provides the node's state machines. */
   readonly groups: KvGroups;
   readonly runtime: Runtime;
-  /** Bounds; what is not given has its default. */
+  /** Overrides of the default limits. */
   readonly limits?: Partial<EndpointLimits>;
-  /** How much history groups keep that this node leads; what is not given has its default. */
+  /** Overrides of the default history policy, for the groups that this node leads. */
   readonly history?: Partial<HistoryPolicy>;
   /**
    * Bytes of memory that the data of this node may take: above it, writes that add data are refused with QuotaExceeded. Left out, it follows
@@ -50,8 +49,7 @@ export interface EndpointStats {
 }
 
 /**
- * Serves the key-value protocol to clients of a node: takes the connections that the node hands over, proposes what they
- * write, reads and watches for them, and tells them where to go where this node is not the right one.
+ * Serves the key-value protocol on a node: writes, reads and watches. Redirects requests that belong to another node.
  */
 export class KvEndpoint implements AsyncDisposable {
   readonly #options: KvEndpointOptions;
@@ -149,7 +147,6 @@ export class KvEndpoint implements AsyncDisposable {
     else this.#connections.add(new ClientConnection(connection, this.#services));
   }
 
-  /** Numbers of now. */
   get stats(): EndpointStats {
     let watches = 0;
     for (const connection of this.#connections) watches += connection.watchCount;
@@ -173,7 +170,7 @@ export class KvEndpoint implements AsyncDisposable {
     ];
   }
 
-  /** Ends watches with Shutdown and closes the connections in good order; new ones are refused. Idempotent. */
+  /** Ends watches with Shutdown, closes connections gracefully and refuses new ones. Idempotent. */
   async stop(): Promise<void> {
     if (this.#stopped) return;
     this.#stopped = true;

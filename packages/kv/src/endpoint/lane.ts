@@ -17,7 +17,6 @@ import type { GroupExports } from './group-exports.js';
 import { quorumLost } from './refusals.js';
 import type { Watches } from './watches.js';
 
-/** What the request lane is served with. */
 export interface LaneServices {
   readonly node: EndpointNode;
   readonly groups: KvGroups;
@@ -27,7 +26,7 @@ export interface LaneServices {
   readonly hostStatus: () => Readonly<Record<string, unknown>>;
 }
 
-/** Answers a request of the request lane. Never rejects: what fails is an answer too. */
+/** Answers a request on the request lane. Never rejects: errors are encoded in the answer. */
 export async function serveLane(services: LaneServices, body: Uint8Array, signal: AbortSignal): Promise<Uint8Array> {
   try {
     if (isPing(body)) return encodeReply(new Uint8Array(0));

@@ -3,7 +3,7 @@ import type { FlotillaError } from '@flotilla/errors';
 import type { EndpointNode } from './endpoint-node.js';
 import { groupNotFound, notLeader, quorumLost } from './refusals.js';
 
-/** Who leads each group that this node holds, kept as it changes, so that asking costs nothing. */
+/** Caches the leader of each local group. */
 export class Leadership {
   readonly #node: EndpointNode;
   /** Leader of each group held; 0: unknown. */

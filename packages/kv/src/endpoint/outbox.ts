@@ -5,8 +5,8 @@ import { overloaded } from './refusals.js';
 const RESOLVED = Promise.resolve();
 
 /**
- * What a connection has to say: messages of a turn leave as one frame. A frame that the connection refuses waits here, in
- * order; while one waits, `clogged` asks others to hold back. A client that does not read is cut off.
+ * The outgoing messages of a connection. Messages of one turn are sent in one frame. Refused frames are queued, and
+ * `clogged` signals backpressure. A client that does not read is disconnected.
  */
 export class Outbox {
   readonly #connection: Connection;

@@ -53,7 +53,7 @@ export class Proposals implements ProposalSink {
     this.#node.submit(group, envelope, this, this.#waiting.put({ requester, id, begun, operation }));
   }
 
-  /** What a bad envelope would do is the same on every replica; it is refused here so that it costs no place in the log. */
+  /** Every replica would reject an invalid envelope. Refusing it here keeps it out of the log. */
   #check(group: number, bytes: Uint8Array): void {
     this.#operation = 'malformed';
     if (bytes.length > ENVELOPE_BYTES_MAX) throw overlong(bytes.length);

@@ -59,8 +59,8 @@ export interface ReadsOptions {
 }
 
 /**
- * Serves ranges. A linearizable one waits for the group's read index, which all reads of a turn share, and is then read
- * from the local store; a long one is done in steps between which other work has its turn.
+ * Serves range reads from the local store. Linearizable reads of one turn share a read index. Long reads run in steps,
+ * so that they do not block other work.
  */
 export class Reads implements ReadSink {
   readonly #options: ReadsOptions;
@@ -212,7 +212,7 @@ export class Reads implements ReadSink {
     this.#scheduleStep();
   }
 
-  /** The requester no longer wants an answer. Saves the rest of a long scan; a short one is not looked for. */
+  /** Cancels a long scan. Short reads run to completion. */
   cancel(requester: Requester, id: number): void {
     for (const scan of this.#scans) if (scan.requester === requester && scan.id === id) scan.cancelled = true;
   }

@@ -7,7 +7,7 @@ import type { EndpointNode } from './endpoint-node.js';
 /** A bound of the endpoint is reached. */
 export function overloaded(resource: string, limit: number): FlotillaError<'Overloaded'> {
   return new FlotillaError('Overloaded', {
-    message: `${resource}: the bound of ${limit} is reached; nothing was done, try again a little later`,
+    message: `${resource}: the limit of ${limit} is reached; nothing was done, try again a little later`,
     details: { resource, limit },
   });
 }
@@ -65,9 +65,9 @@ export function diskStuck(): FlotillaError<'NotReady'> {
 }
 
 /**
- * Refuses a command that was sent to another group than its keys live in.
+ * Refuses a command whose keys belong to another group.
  *
- * @throws {FlotillaError} WrongOwner with the owner as hint, VShardNotMapped, or InvalidArgument for a pinned keyspace.
+ * @throws {FlotillaError} WrongOwner with the owner as hint, VShardNotMapped, or InvalidArgument for a pinned keyspace
  */
 export function checkOwner(routing: RoutingTable, group: number, keyspace: number, vshard: number | undefined): void {
   const pinned = groupOfKeyspace(keyspace);

@@ -1,6 +1,6 @@
 import type { CommandAnswer } from '../protocol/operation.js';
 
-/** Where the answer to a request goes: a connection, or what is left of it. None of these throws. */
+/** Receives the answer to a request. Its methods never throw, even after the connection has closed. */
 export interface Requester {
   /** The connection is gone: nothing need be done for it any more. */
   readonly closed: boolean;

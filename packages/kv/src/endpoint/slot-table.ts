@@ -1,4 +1,4 @@
-/** Items under small numbers that are used again: what a completion names its caller by. */
+/** Stores items under small reusable numbers, by which completions identify their callers. */
 export class SlotTable<T> {
   readonly #items: (T | undefined)[] = [];
   readonly #free: number[] = [];

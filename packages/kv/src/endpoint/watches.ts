@@ -15,7 +15,7 @@ import { SlotTable } from './slot-table.js';
 
 /** Where the events of one watch go. */
 export interface WatchRequester extends GroupWatchSink {
-  /** The watch was given up before it began. */
+  /** The watch was cancelled before it started. */
   readonly given: boolean;
   /** The watch began: its first event has at least this revision. */
   started(watcher: Watcher, nextRevision: number): void;
@@ -38,9 +38,8 @@ export interface WatchesOptions {
 }
 
 /**
- * Begins and ends watches. A watch begins behind a read index, on whichever replica is asked: `from now` then means after
- * all that was acknowledged before. It ends when the group leaves this node or stays without a leader, so that its client
- * goes on elsewhere from the last revision it has.
+ * Starts and ends watches on any replica. A watch starts after a read index, so "from now" means after all acknowledged
+ * writes. It ends if the group leaves this node or stays leaderless, and the client resumes elsewhere.
  */
 export class Watches implements ReadSink {
   readonly #options: WatchesOptions;
@@ -121,7 +120,7 @@ export class Watches implements ReadSink {
     });
   }
 
-  /** Ends a watch at its owner's wish. */
+  /** Cancels a watch. */
   end(group: number, watcher: Watcher): void {
     const watches = this.#groups.get(group);
     if (watches === undefined) return;
@@ -141,7 +140,7 @@ export class Watches implements ReadSink {
     return this.#groups.get(group)?.progress(watcher);
   }
 
-  /** A group that stays without a leader can tell nothing new: after a while its watches end. */
+  /** Schedules the end of a group's watches while it has no leader. */
   leaderChanged(change: LeaderChange): void {
     const { runtime, limits, node } = this.#options;
     const { group, leader } = change;
@@ -166,7 +165,6 @@ export class Watches implements ReadSink {
     watches?.end(error);
   }
 
-  /** Ends all watches. */
   endAll(error: FlotillaError): void {
     for (const group of this.#groups.keys()) this.endGroup(group, error);
   }

@@ -13,21 +13,21 @@ const REPLY_ERROR = 1;
 /** An admin request is never longer. */
 const ADMIN_REQUEST_BYTES_MAX = 65_536;
 
-/** An operator's request. Any node takes any of them; those that change the cluster go to their leader by themselves. */
+/** An admin request. Any node accepts it, and forwards changes to the responsible leader. */
 export type AdminRequest =
   /** All that the asked node knows of itself; works without a leader. */
   | { readonly op: 'nodeStatus' }
   /** Nodes with their replicas, as the asked node knows them. */
   | { readonly op: 'membersList' }
-  /** Reserves an id for a node to come. */
+  /** Reserves an id for a new node. */
   | { readonly op: 'membersAdd'; readonly nodeId?: number }
   /** Takes a node out of the cluster; answered when it is out. */
   | { readonly op: 'membersRemove'; readonly node: number }
-  /** Puts one node in the place of another; answered when the old one is out. */
+  /** Replaces a node. Answered when the old one is removed. */
   | { readonly op: 'membersReplace'; readonly oldNode: number; readonly newNode: number }
   /** Calls off the removal of a node that is not out yet. */
   | { readonly op: 'membersKeep'; readonly node: number }
-  /** Puts keys on a node's record and takes others off it: SHA-256 of the SubjectPublicKeyInfo, 64 lower-case hexadecimal digits each. */
+  /** Pins and unpins keys of a node. A pin is the SHA-256 of the SubjectPublicKeyInfo in lower-case hex. */
   | {
       readonly op: 'membersPin';
       readonly node: number;
@@ -153,7 +153,7 @@ export function decodeLaneRequest(bytes: Uint8Array): LaneRequest {
 }
 
 function checkedAdminRequest(value: unknown): AdminRequest {
-  if (typeof value !== 'object' || value === null) throw malformed('a request that is no object');
+  if (typeof value !== 'object' || value === null) throw malformed('the request must be an object');
   const fields = value as Readonly<Record<string, unknown>>;
   const { op } = fields;
   switch (op) {
@@ -184,12 +184,12 @@ function id(fields: Readonly<Record<string, unknown>>, name: string): number {
   const value = fields[name];
   if (typeof value === 'number' && Number.isSafeInteger(value) && value >= 0) return value;
   throw new FlotillaError('InvalidArgument', {
-    message: `${name} must be a whole number from 0 on`,
-    details: { argument: name, reason: 'not a whole number from 0 on' },
+    message: `${name} must be an integer ≥ 0`,
+    details: { argument: name, reason: 'must be an integer ≥ 0' },
   });
 }
 
-/** More than any node ever has: what is above it is no mistake of an operator. */
+/** Far more pins than any legitimate request has. */
 const PINS_MAX = 64;
 
 function pins(fields: Readonly<Record<string, unknown>>, name: string): readonly string[] {

@@ -28,18 +28,18 @@ export const AnswerKind = {
   leaseList: 10,
 } as const;
 
-/** Used again and again: most answers are a few bytes, and a copy of so little costs much less than an array that is cut. */
+/** Reused, because copying a small answer is cheaper than allocating a writer for it. */
 const scratch = new ByteWriter(1_024);
 const SCRATCH_BYTES_MAX = 65_536;
 
-/** The bytes of what a command gave: its kind, the revision, then what the kind needs. */
+/** Encodes a command's result: kind, revision, then the fields of that kind. */
 export function encodeAnswer(answer: CommandAnswer): Uint8Array {
   scratch.reset();
   writeAnswer(scratch, answer);
   return scratch.length > SCRATCH_BYTES_MAX ? scratch.take() : scratch.copy();
 }
 
-/** Appends the bytes of what a command gave. */
+/** Appends a command's result. */
 export function writeAnswer(writer: ByteWriter, { revision, answer }: CommandAnswer): void {
   writer.u8(AnswerKind[answer.kind]);
   writer.varint(revision);
@@ -82,7 +82,7 @@ export function encodeErrorAnswer(error: unknown): Uint8Array {
   return bytes;
 }
 
-/** The error that an answer carries, or undefined where it is none. */
+/** The error in an answer, if any. */
 export function errorOfAnswer(bytes: Uint8Array): FlotillaError | undefined {
   return bytes[0] === AnswerKind.error ? decodeError(bytes.subarray(1, 1 + ENCODED_ERROR_BYTES_MAX)) : undefined;
 }
@@ -149,9 +149,9 @@ export function readKeyValue(reader: ByteReader): KeyValue {
 }
 
 /**
- * What a command gave; keys and values are views of `bytes`.
+ * Decodes a command's result. Keys and values are views of `bytes`.
  *
- * @throws {FlotillaError} the error that the answer carries, or MalformedFrame.
+ * @throws {FlotillaError} the error in the answer, or MalformedFrame
  */
 export function decodeAnswer(bytes: Uint8Array): CommandAnswer {
   const error = errorOfAnswer(bytes);

@@ -44,7 +44,7 @@ export interface ReadMessage {
   readonly command: Uint8Array;
 }
 
-/** The client waits no longer for the answer to `id`; none may come. What was proposed may still be applied. */
+/** Cancels the request `id`. It may stay unanswered, and a proposal may still be applied. */
 export interface CancelMessage {
   readonly kind: 'cancel';
   readonly id: number;
@@ -78,7 +78,7 @@ export interface ProgressMessage {
   readonly id: number;
 }
 
-/** What a client says. */
+/** A message from client to server. */
 export type ClientMessage =
   | ProposeMessage
   | ReadMessage
@@ -110,7 +110,7 @@ export interface WatchEventsMessage {
   readonly id: number;
   /** With these, all events up to and including this revision were sent. A watch that breaks goes on from `through` + 1. */
   readonly through: number;
-  /** The last events are of revision `through` + 1, of which more follow: hold them back until they are whole. */
+  /** The last events belong to the incomplete revision `through` + 1. Buffer them until it is complete. */
   readonly partial: boolean;
   readonly events: readonly WatchEvent[];
 }
@@ -129,7 +129,7 @@ export interface WatchEndedMessage {
   readonly error: FlotillaError;
 }
 
-/** What a server says. */
+/** A message from server to client. */
 export type ServerMessage =
   | AnswerMessage
   | WatchStartedMessage
@@ -179,7 +179,6 @@ class FrameWriter {
   }
 }
 
-/** Writes frames of a client's messages. */
 export class ClientFrameWriter extends FrameWriter {
   propose(id: number, group: number, envelope: Uint8Array): void {
     this.begin(ClientKind.propose, id);
@@ -224,7 +223,6 @@ export class ClientFrameWriter extends FrameWriter {
   }
 }
 
-/** Writes frames of a server's messages. */
 export class ServerFrameWriter extends FrameWriter {
   readonly #scratch = new ByteWriter(1_024);
 
@@ -277,10 +275,9 @@ export class ServerFrameWriter extends FrameWriter {
 }
 
 /**
- * Calls back with each message of a client's frame, in order. Bytes in messages are views of the frame. Messages before a
- * malformed one were already given.
+ * Calls `take` for each message of a client's frame, up to the first malformed one. Bytes are views of the frame.
  *
- * @throws {FlotillaError} MalformedFrame for what is no frame of this version, and what `take` throws.
+ * @throws {FlotillaError} MalformedFrame, or whatever `take` throws
  */
 export function readClientFrame(frame: Uint8Array, take: (message: ClientMessage) => void): void {
   readFrame(frame, (reader) => take(readClientMessage(reader)));

@@ -12,13 +12,13 @@ import { malformedAsFrame } from './command-codec.js';
 const MAP_VERSION = 1;
 const CLUSTER_ID_CHARACTERS = 32;
 
-/** Who led a group when last heard of. */
+/** The last known leader of a group. */
 export interface GroupLeader {
   readonly group: number;
   readonly node: number;
 }
 
-/** What a client needs to find its way: a node's view, and so possibly behind. */
+/** One node's view of the cluster, which clients use for routing. It may be stale. */
 export interface ClusterMap {
   /** The node that answered; 0: it has no id yet. */
   readonly nodeId: number;

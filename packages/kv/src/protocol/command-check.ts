@@ -14,13 +14,12 @@ import { toOneByteString } from './one-byte-string.js';
 import type { Command, Compare, Operation, PutOperation, TxnOperation } from './operation.js';
 
 /**
- * Refuses a command that no state would let through, by the rules and words of etcd: no key, a key or value that is too
- * long, `ignoreValue` together with a value, a lease that cannot exist, too many operations, a key written twice in one
- * branch of a transaction.
+ * Refuses commands that are invalid in every state, with etcd's rules and messages: an empty key, an oversized key or
+ * value, `ignoreValue` with a value, an impossible lease, too many operations, or a key written twice in one branch.
  *
- * Deterministic: every replica, the endpoint and the client come to the same answer.
+ * The check is deterministic, so clients, endpoints and replicas agree.
  *
- * @throws {FlotillaError} InvalidArgument or LimitExceeded.
+ * @throws {FlotillaError} InvalidArgument or LimitExceeded
  */
 export function checkCommand(command: Command, encodedBytes: number = 0): void {
   if (encodedBytes > REQUEST_BYTES_MAX) throw limitExceeded('request bytes', REQUEST_BYTES_MAX, encodedBytes);
@@ -84,7 +83,7 @@ function checkOperation(operation: Operation, operationsLeft: number): void {
   }
 }
 
-/** Refuses a range that is none: its key is empty or too long. An `end` at or before the key is an empty range, and no error. */
+/** Refuses a range whose key is empty or too long. An `end` at or before the key is a valid empty range. */
 export function checkRange(range: KeyRange): void {
   checkKey(range.key);
   if (range.end !== undefined && range.end.length > KEY_BYTES_MAX) {
@@ -198,7 +197,7 @@ function intervalOf(range: KeyRange): Interval {
   return { low, high: isOpenEnd(range.end) ? undefined : toOneByteString(range.end) };
 }
 
-/** A refusal for what the caller gave; `reason` in etcd's words where etcd has some. */
+/** An InvalidArgument error. `reason` uses etcd's wording if there is one. */
 export function invalidArgument(argument: string, reason: string): FlotillaError<'InvalidArgument'> {
   return new FlotillaError('InvalidArgument', {
     message: `${argument}: ${reason}; nothing was written`,

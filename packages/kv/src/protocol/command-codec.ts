@@ -64,7 +64,7 @@ const COMPARE_HAS_END = 1;
 /** A key that is too long is still read, up to this, so that it can be refused by its own error rather than as malformed. */
 const KEY_BYTES_READ_MAX = REQUEST_BYTES_MAX;
 
-/** Used again and again, so that a command costs one array of its own length. */
+/** Reused, so that encoding a command allocates only the result. */
 const scratch = new ByteWriter(1_024);
 const SCRATCH_BYTES_MAX = 65_536;
 
@@ -363,7 +363,7 @@ function readRange(reader: ByteReader): RangeOperation {
   };
 }
 
-/** Bytes that the smallest compare, and the smallest operation, take: more than can follow are refused unread. */
+/** Minimum sizes of a compare and an operation, used to reject impossible counts early. */
 const COMPARE_BYTES_MIN = 4;
 const OPERATION_BYTES_MIN = 3;
 

@@ -13,8 +13,8 @@ export interface GroupPosition {
 }
 
 /**
- * Where a scan or a watch over several groups stands. Groups count revisions for themselves, so it has one for each: a vector.
- * Users see it as an opaque string. A scan that is done can be given to a watch, which then begins just after what was read.
+ * The position of a scan or watch, with one revision per group. Users see an opaque string. The cursor of a finished
+ * scan starts a watch right after that scan.
  */
 export interface Cursor {
   /** CRC32C of the keyspace and range that it belongs to, so that it is refused for another. */
@@ -51,7 +51,7 @@ export function encodeCursor(cursor: Cursor): string {
   return toBase64Url(writer.view());
 }
 
-/** Reads a cursor. @throws {FlotillaError} CursorInvalid for what is none, or belongs to another scope */
+/** Decodes a cursor. @throws {FlotillaError} CursorInvalid if it is malformed or belongs to another scope */
 export function decodeCursor(text: string, scope: number): Cursor {
   const bytes = fromBase64Url(text);
   if (bytes.length < 4) throw invalid('it is too short');
@@ -93,27 +93,27 @@ function toBase64Url(bytes: Uint8Array): string {
 }
 
 function fromBase64Url(text: string): Uint8Array {
-  if (text.length % 4 === 1) throw invalid('its length cannot be');
+  if (text.length % 4 === 1) throw invalid('invalid length');
   const bytes = new Uint8Array(Math.floor((text.length * 3) / 4));
   let bits = 0;
   let held = 0;
   let at = 0;
   for (const character of text) {
     const digit = DIGITS.indexOf(character);
-    if (digit < 0) throw invalid('a character that none has');
+    if (digit < 0) throw invalid('invalid character');
     bits = ((bits << 6) | digit) & 0xffff;
     held += 6;
     if (held < 8) continue;
     held -= 8;
     bytes[at++] = (bits >> held) & 0xff;
   }
-  if (toBase64Url(bytes) !== text) throw invalid('bits at its end that none has');
+  if (toBase64Url(bytes) !== text) throw invalid('invalid trailing bits');
   return bytes;
 }
 
 function invalid(reason: string): FlotillaError<'CursorInvalid'> {
   return new FlotillaError('CursorInvalid', {
-    message: `not a cursor of this scan or watch: ${reason}; give it back as it was, or begin without one`,
+    message: `not a cursor of this scan or watch: ${reason}; pass it unchanged, or start without one`,
     details: { reason },
   });
 }

@@ -1,4 +1,4 @@
-/** The end of a range that has none: from its key on. The one byte 0, as etcd has it. */
+/** Marks a range without an upper bound: a single zero byte, as in etcd. */
 export const RANGE_END_OPEN: Uint8Array = new Uint8Array(1);
 
 /** A key, or the keys in [key, end). `end` absent: the key alone; {@link RANGE_END_OPEN}: from `key` on. */

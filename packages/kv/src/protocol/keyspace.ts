@@ -33,13 +33,13 @@ export function keyspaceOfKey(compositeKey: string): number {
   return keyspace;
 }
 
-/** @throws {FlotillaError} InvalidArgument where `keyspace` is no keyspace. */
+/** @throws {FlotillaError} InvalidArgument if `keyspace` is invalid */
 export function checkKeyspace(keyspace: number): void {
   if (Number.isSafeInteger(keyspace) && keyspace >= 0 && keyspace < KEYSPACE_MAX) {
     if (keyspace === SHARDED_KEYSPACE || keyspace % GROUP_SPAN !== 0) return;
   }
   throw new FlotillaError('InvalidArgument', {
-    message: `${keyspace} is no keyspace: 0, or a number below 2^44 whose lowest 20 bits name a data group`,
+    message: `invalid keyspace ${keyspace}: use 0, or a value below 2^44 whose low 20 bits are a data group id`,
     details: { argument: 'keyspace', reason: 'not a keyspace id' },
   });
 }

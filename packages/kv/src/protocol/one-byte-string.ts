@@ -1,6 +1,6 @@
 /**
- * Bytes as a string of one character a byte (code 0 to 255): compared by `<` it has the order of the bytes, and the engine
- * keeps it in one byte a character, on its own heap.
+ * Converts bytes to a string with one character per byte. Such strings sort like the bytes, and the engine stores them
+ * compactly on its heap.
  */
 export function toOneByteString(bytes: Uint8Array): string {
   const length = bytes.length;

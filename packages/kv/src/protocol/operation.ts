@@ -32,13 +32,13 @@ export interface RangeOperation extends KeyRange {
   readonly kind: 'range';
   /** Reads the state as of this revision; 0: as it is now. */
   readonly revision: number;
-  /** Most pairs in the answer, after sorting; 0: no limit. */
+  /** Maximum number of pairs, applied after sorting. 0: no limit. */
   readonly limit: number;
   readonly sortTarget: SortTarget;
   readonly sortOrder: SortOrder;
   /** Leaves values out. */
   readonly keysOnly: boolean;
-  /** Answers the count alone. */
+  /** Returns only the count. */
   readonly countOnly: boolean;
   /** `total`: all keys in the range, whatever limit and filters say; `returned`: those in the answer, so that a scan can stop early. */
   readonly count: 'total' | 'returned';
@@ -56,7 +56,7 @@ export interface PutOperation {
   readonly value: Uint8Array;
   /** Attaches the key to a lease; 0: to none, and detaches it from any. */
   readonly lease: number;
-  /** Answers the pair as it was before. */
+  /** Also returns the previous pair. */
   readonly prevKv: boolean;
   /** Keeps the present value, which must exist; `value` must be empty. */
   readonly ignoreValue: boolean;
@@ -65,13 +65,13 @@ export interface PutOperation {
 /** Deletes a key or a range. */
 export interface DeleteRangeOperation extends KeyRange {
   readonly kind: 'deleteRange';
-  /** Answers the pairs as they were before. */
+  /** Also returns the deleted pairs. */
   readonly prevKv: boolean;
 }
 
 /** What a compare looks at. */
 export type CompareTarget = 'version' | 'create' | 'mod' | 'value';
-/** How a compare relates what it finds to its operand. */
+/** The comparison operator of a condition. */
 export type CompareRelation = 'equal' | 'notEqual' | 'greater' | 'less';
 
 /**
@@ -96,7 +96,7 @@ export interface TxnOperation {
   readonly failure: readonly Operation[];
 }
 
-/** What may stand in a transaction. */
+/** An operation that a transaction can contain. */
 export type Operation = RangeOperation | PutOperation | DeleteRangeOperation | TxnOperation | LeaseGrantOperation;
 
 /** Drops history: afterwards no revision below `revision` can be read or watched. Concerns the whole group. */
@@ -117,17 +117,15 @@ export interface RangeAnswer {
   readonly kvs: readonly KeyValue[];
   /** See {@link RangeOperation.count}. */
   readonly count: number;
-  /** There is more in the range than the limit, or the size of one answer, let through. */
+  /** The answer was cut off by the limit or by its size. */
   readonly more: boolean;
 }
 
-/** Answer to a put. */
 export interface PutAnswer {
   readonly kind: 'put';
   readonly prevKv: KeyValue | undefined;
 }
 
-/** Answer to a delete. */
 export interface DeleteRangeAnswer {
   readonly kind: 'deleteRange';
   readonly deleted: number;
@@ -135,7 +133,6 @@ export interface DeleteRangeAnswer {
   readonly prevKvs: readonly KeyValue[];
 }
 
-/** Answer to a transaction. */
 export interface TxnAnswer {
   readonly kind: 'txn';
   /** The compares held, and `success` was done. */
@@ -144,22 +141,21 @@ export interface TxnAnswer {
   readonly answers: readonly OperationAnswer[];
 }
 
-/** Answer to what may stand in a transaction. */
+/** The result of an {@link Operation}. */
 export type OperationAnswer = RangeAnswer | PutAnswer | DeleteRangeAnswer | TxnAnswer | LeaseGrantAnswer;
 
-/** Answer to a compaction. */
 export interface CompactAnswer {
   readonly kind: 'compact';
 }
 
-/** What a command gave. */
+/** The result of a command. */
 export interface CommandAnswer {
   /** The group's revision after the command (etcd's header revision). */
   readonly revision: number;
   readonly answer: OperationAnswer | CompactAnswer | LeaseAnswer;
 }
 
-/** A range operation; what is not given is unlimited, unsorted, unfiltered and now. */
+/** Creates a range operation. By default it reads the current state without limit, sorting or filters. */
 export function rangeOperation(
   range: KeyRange,
   options: Partial<Omit<RangeOperation, 'kind' | 'key' | 'end'>> = {},
@@ -182,7 +178,7 @@ export function rangeOperation(
   };
 }
 
-/** A put operation; without a lease, and without the pair before, unless given. */
+/** Creates a put operation, by default without a lease or `prevKv`. */
 export function putOperation(
   key: Uint8Array,
   value: Uint8Array,
@@ -198,7 +194,7 @@ export function putOperation(
   };
 }
 
-/** A delete operation, without the pairs before unless given. */
+/** Creates a delete operation, by default without `prevKv`. */
 export function deleteRangeOperation(
   range: KeyRange,
   options: { readonly prevKv?: boolean } = {},

@@ -5,9 +5,9 @@ import type { KeyValue } from './operation.js';
 /** One change of one key. */
 export interface WatchEvent {
   readonly type: 'put' | 'delete';
-  /** As it is after the change; of a delete only `key` and `modRevision` tell something. */
+  /** The pair after the change. For a delete, only `key` and `modRevision` are meaningful. */
   readonly kv: KeyValue;
-  /** As it was as of the revision before, where the watch asked for it, the key existed, and that revision was not compacted. */
+  /** The previous pair, if it was requested, existed and is not compacted. */
   readonly prevKv: KeyValue | undefined;
 }
 

@@ -77,7 +77,7 @@ export class KvGroups {
     return [...this.#machines.keys()];
   }
 
-  /** Tells of each state machine that is made from now on, until the returned function is called. */
+  /** Calls the listener for each new state machine. Returns a function that unsubscribes. */
   onOpened(listener: (group: number, machine: KvStateMachine) => void): () => void {
     this.#listeners.add(listener);
     return () => this.#listeners.delete(listener);

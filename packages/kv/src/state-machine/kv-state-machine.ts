@@ -11,7 +11,7 @@ import { encodeSnapshot, SnapshotDecoder } from '../store/snapshot-codec.js';
 /** Versions that compaction may drop after each batch of commands, beyond twice the number of commands. */
 const COMPACTION_STEP = 4_096;
 
-/** What wants to know that the state of a group moved. Calls come from inside `apply` and `restore`: they must not throw. */
+/** Observes a group's state. It is called from inside `apply` and `restore`, and must not throw. */
 export interface KvStateListener {
   /** Commands were applied: the store may have new revisions. */
   applied(): void;
@@ -30,10 +30,10 @@ export interface StoreGuard {
 }
 
 /**
- * The key-value store as a replicated state machine: one of these holds all keys of one group, of all its keyspaces.
+ * The key-value store of one group, as a replicated state machine.
  *
- * A command that cannot be done, or is none, gives an error as its result, on all replicas the same. A command of a newer
- * version throws, which stops the group on this node: to pass over what others apply would split the replicas.
+ * A failed or malformed command has the same error result on all replicas. A command of a newer version throws and
+ * stops the group on this node, because skipping it would make the replicas diverge.
  */
 export class KvStateMachine implements StateMachine {
   #store = new KvStore();
@@ -54,7 +54,7 @@ export class KvStateMachine implements StateMachine {
     return this.#store.stats.bytes;
   }
 
-  /** Tells of changes until the returned function is called. */
+  /** Subscribes to changes. Returns a function that unsubscribes. */
   listen(listener: KvStateListener): () => void {
     this.#listeners.add(listener);
     return () => this.#listeners.delete(listener);

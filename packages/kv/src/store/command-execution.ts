@@ -34,10 +34,10 @@ import { RangeScan, UNCOMMITTED } from './range-scan.js';
 import type { Version } from './version.js';
 
 /**
- * Does a checked command to a store, wholly or not at all. Any writes make exactly one revision; without writes the
- * revision stays.
+ * Runs a validated command atomically. It creates one revision if it writes, and none otherwise.
  *
- * @throws {FlotillaError} InvalidArgument, LeaseExpired, LimitExceeded, Compacted or FutureRevision; nothing was written then.
+ * @throws {FlotillaError} InvalidArgument, LeaseExpired, LimitExceeded, Compacted or FutureRevision; nothing is written
+ * then
  */
 export function executeCommand(store: KvStore, command: Command): CommandAnswer {
   const { operation, keyspace } = command;
@@ -75,8 +75,8 @@ interface Path {
 }
 
 /**
- * One command under way: what it has read, written and answered so far, against its bounds. What counts is only what all
- * replicas see alike: never deleted keys, which compaction drops at times of its own.
+ * Tracks a running command against its limits. Deleted keys never count, because each replica drops them at a different
+ * time.
  */
 class Execution {
   readonly #store: KvStore;

@@ -9,7 +9,7 @@ import { Version, VERSION_BYTES, versionAt } from './version.js';
 /** Revisions that are skipped where a store may be behind what clients have seen: more than a cluster writes between two backups. */
 export const SKIPPED_REVISIONS = 1_000_000_000;
 
-/** Keeps what readers of `revision` and later see from being dropped, until it is released. */
+/** Protects the versions visible at `revision` and later from compaction. */
 export interface Pin {
   readonly revision: number;
 }
@@ -213,9 +213,9 @@ export class KvStore {
   }
 
   /**
-   * Gives up all revisions below `revision`: they can be neither read nor watched from now on.
+   * Makes all revisions below `revision` unavailable to reads and watches.
    *
-   * @throws {FlotillaError} Compacted where it was done already, at this revision or a higher one; FutureRevision above the store's.
+   * @throws {FlotillaError} Compacted if already compacted that far, FutureRevision above the current revision
    */
   compact(revision: number): void {
     if (revision <= this.#compactRevision) throw compacted(revision, this.#compactRevision);
@@ -261,7 +261,7 @@ export class KvStore {
     if (position > first) this.#history.dropBefore(position);
   }
 
-  /** `version` is below the compaction point: what it superseded goes, and so does itself where it is a delete. */
+  /** Drops the predecessors of a compacted version, and the version itself if it is a delete. */
   #settle(version: Version): void {
     const { prev } = version;
     if (prev !== undefined) {
@@ -287,7 +287,7 @@ export class KvStore {
     return pin;
   }
 
-  /** Gives up a pin; a second time does nothing. */
+  /** Releases a pin. Idempotent. */
   unpin(pin: Pin): void {
     const at = this.#pins.indexOf(pin);
     if (at >= 0) this.#pins.splice(at, 1);

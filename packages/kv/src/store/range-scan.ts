@@ -48,7 +48,7 @@ export class RangeScan {
     if (range.low >= range.high) this.#done = true;
   }
 
-  /** Keys found so far that exist at the revision: the same on all replicas, which the number of keys looked at is not. */
+  /** Live keys found so far. Unlike the number of visited keys, this is the same on all replicas. */
   get seen(): number {
     return this.#seen;
   }

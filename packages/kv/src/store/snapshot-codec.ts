@@ -20,9 +20,9 @@ const RECORD_DELETE = 3;
 const RECORD_LEASE = 4;
 
 const CHUNK_BYTES = 131_072;
-/** The writer begins with so much and grows: most snapshots of a small store are a fraction of a chunk. */
+/** Initial size of the writer. Snapshots of small stores need only a fraction of a chunk. */
 const WRITER_BYTES = 4_096;
-/** Keys looked at until a chunk is handed on, however little is in it. */
+/** A chunk is emitted after this many visited keys, even if it is small. */
 const VISITS_MAX = 16_384;
 /** A composite key is the user's key behind up to 7 bytes of keyspace. */
 const COMPOSITE_KEY_BYTES_MAX = KEY_BYTES_MAX + 8;
@@ -149,10 +149,9 @@ function baseOf(newest: Version, compactRevision: number): Version | undefined {
 const RECORD_BYTES_MAX = VALUE_BYTES_MAX + COMPOSITE_KEY_BYTES_MAX + 64;
 
 /**
- * Builds a store from the chunks of a snapshot, given one after the other. Nothing else changes: the store is the
- * caller's, once `finish` has returned it.
+ * Builds a new store from the chunks of a snapshot.
  *
- * `push` and `finish` throw FlotillaError StorageCorrupt for bytes that are no snapshot, IncompatibleVersion for a newer form.
+ * `push` and `finish` throw StorageCorrupt for invalid bytes, and IncompatibleVersion for a newer format.
  */
 export class SnapshotDecoder {
   readonly #store = new KvStore();
@@ -188,7 +187,7 @@ export class SnapshotDecoder {
       at = next;
     }
     this.#rest = at === bytes.length ? EMPTY : bytes.slice(at);
-    if (this.#rest.length > RECORD_BYTES_MAX) throw this.#corrupt('a record is longer than any can be');
+    if (this.#rest.length > RECORD_BYTES_MAX) throw this.#corrupt('a record exceeds the maximum length');
   }
 
   /** The store, once all chunks were given. */
@@ -215,7 +214,7 @@ export class SnapshotDecoder {
   }
 
   #readHead(reader: ByteReader): void {
-    if (reader.u32() !== MAGIC) throw this.#corrupt('it does not begin as one');
+    if (reader.u32() !== MAGIC) throw this.#corrupt('invalid header');
     const version = reader.u8();
     if (version !== SNAPSHOT_VERSION && version !== LEASE_SNAPSHOT_VERSION) {
       throw new FlotillaError('IncompatibleVersion', {
@@ -225,7 +224,8 @@ export class SnapshotDecoder {
     }
     this.#revision = reader.varint();
     this.#compactRevision = reader.varint();
-    if (this.#revision < 1 || this.#compactRevision > this.#revision) throw this.#corrupt('its revisions cannot be');
+    if (this.#revision < 1 || this.#compactRevision > this.#revision)
+      throw this.#corrupt('revision is below the compacted revision');
     this.#lastMod = this.#compactRevision;
     this.#state = version === LEASE_SNAPSHOT_VERSION ? 'leases' : 'base';
   }
@@ -243,7 +243,7 @@ export class SnapshotDecoder {
     const record = reader.u8();
     if (record === RECORD_END) {
       const records = reader.varint();
-      if (records !== this.#records) throw this.#corrupt(`${this.#records} records where it counts ${records}`);
+      if (records !== this.#records) throw this.#corrupt(`found ${this.#records} records, expected ${records}`);
       this.#state = 'checksum';
       return;
     }
@@ -257,8 +257,7 @@ export class SnapshotDecoder {
     const count = deleted ? 0 : reader.varint();
     const lease = deleted ? 0 : reader.varint();
     const value = deleted ? EMPTY : reader.bytes(VALUE_BYTES_MAX);
-    if (!deleted && (count < 1 || create < 1 || create > mod))
-      throw this.#corrupt('the numbers of a version cannot be');
+    if (!deleted && (count < 1 || create < 1 || create > mod)) throw this.#corrupt('a version has invalid revisions');
     if (record === RECORD_BASE) this.#checkBase(key, mod);
     else this.#checkHistory(mod);
     this.#records++;

@@ -3,7 +3,7 @@ import type { Version } from './version.js';
 const SLAB_BYTES = 65_536;
 /** Longer values get a slab of their own. */
 const SHARED_VALUE_BYTES_MAX = 8_192;
-/** A slab of which less than this part is in use is given up, and what lives there moves. */
+/** A slab whose used fraction falls below this is freed, and its values are moved. */
 const USED_MIN = 0.5;
 
 /** A block of memory that many small values share, or one large value. */

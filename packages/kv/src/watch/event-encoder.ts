@@ -4,7 +4,7 @@ import { keyValueOf } from '../store/key-value.js';
 import type { KvStore } from '../store/kv-store.js';
 import type { Version } from '../store/version.js';
 
-/** Encodes each event of a turn once for each of its two forms, with and without the pair before, however many watch it. */
+/** Caches the encoded events of a turn, with and without the previous pair, for all watchers. */
 export class EventEncoder {
   readonly #writer = new ByteWriter(1_024);
   readonly #plain = new Map<number, Uint8Array>();

@@ -86,9 +86,9 @@ export class Watcher {
 }
 
 /**
- * All watchers of one group on one node. Each gets the events of its range in the order in which they were written, each
- * once, none left out, those of one revision together; one that falls behind holds up nobody and holds no events: it goes on
- * from the history where it stopped, or ends when compaction has overtaken it.
+ * All watchers of one group on one node. Each receives the events of its range exactly once, in order, grouped by
+ * revision. A lagging watcher blocks nobody and buffers nothing: it resumes from the history, or ends if that was
+ * compacted.
  */
 export class WatchHub {
   #store: KvStore;
@@ -139,7 +139,7 @@ export class WatchHub {
     return watcher;
   }
 
-  /** Ends a watch at its owner's wish; the sink is not told. */
+  /** Cancels a watch. The sink is not notified. */
   remove(watcher: Watcher): void {
     if (watcher.state === 'synced') this.#index.delete(watcher);
     watcher.state = 'ended';
@@ -151,7 +151,7 @@ export class WatchHub {
     if (watcher.state === 'paused') this.#queue(watcher);
   }
 
-  /** The revision up to which the watcher has all events, where that is all there are; undefined while it lags. */
+  /** The current revision if the watcher has caught up, and undefined otherwise. */
   progress(watcher: Watcher): number | undefined {
     return watcher.state === 'synced' ? this.#store.revision : undefined;
   }
@@ -228,9 +228,9 @@ export class WatchHub {
   }
 
   /**
-   * Brings watchers that lag nearer to now, each in turn, looking at about `events` events of the history in all.
+   * Advances lagging watchers in turn, examining about `events` events in total.
    *
-   * @returns whether any is left that could go on.
+   * @returns whether any can advance further
    */
   catchUp(events: number): boolean {
     let left = events;
@@ -295,9 +295,8 @@ export class WatchHub {
   }
 
   /**
-   * The group's state was replaced by a snapshot's: watchers go on in the new history from the revision that they have, or
-   * end with Compacted where it does not reach back so far. One that was given a part of a revision ends with NotReady: its
-   * owner begins again after the last whole revision.
+   * Moves watchers to the history of a restored snapshot. They end with Compacted if it starts too late. A watcher in
+   * the middle of a revision ends with NotReady, and its owner restarts it after the last complete revision.
    */
   restored(store: KvStore): void {
     const before = this.#store;

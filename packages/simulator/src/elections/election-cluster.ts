@@ -6,11 +6,10 @@ import { MemoryFiles } from '@flotilla/storage/memory';
 import { MemoryNetwork } from '@flotilla/transport/memory';
 import type { ElectionSetup } from './election-setup.js';
 
-/** One election, as it went. */
 export interface ElectionTime {
   /**
-   * From the moment at which the followers' clocks were set for the last time, on average, until one of them led, ms: what the thesis's
-   * simulator measures, where all servers begin with fresh timers.
+   * Time from the followers' last timer reset (on average) to the next leader, in ms. This matches the thesis, whose
+   * servers start with fresh timers.
    */
   readonly fromLastHeartbeatMs: number;
   /** From the leader's crash, somewhere between two heartbeats, until another led, ms. */
@@ -23,7 +22,7 @@ export interface ElectionTime {
 const SEGMENT_BYTES = 32_768;
 /** Longest wait for anything, virtual ms. */
 const PATIENCE_MS = 120_000;
-/** Until a server that was started again is linked to all others: they dial within this, virtual ms. */
+/** All peers redial a restarted server within this time (virtual ms). */
 const REJOIN_MS = 450;
 
 class Server {
@@ -95,7 +94,7 @@ export class ElectionCluster {
   readonly members: ReadonlyMap<number, string>;
   readonly #servers: readonly Server[];
 
-  /** The servers of a setup; all chance comes from the seed. */
+  /** Creates the servers. The seed determines all randomness. */
   constructor(setup: ElectionSetup, seed: number | string) {
     this.setup = setup;
     this.world = new VirtualWorld({ seed });
@@ -105,10 +104,10 @@ export class ElectionCluster {
     this.#servers = ids.map((id) => new Server(this, id));
   }
 
-  /** Starts all servers but those that are down for good, and waits for a leader. */
+  /** Starts all servers except the permanently failed ones, and waits for a leader. */
   async start(): Promise<void> {
     const up = this.#servers.slice(0, this.setup.servers - this.setup.failed + 1);
-    // Not in one moment: their ticks would fall together.
+    // Stagger the starts, so that the ticks do not coincide.
     for (const server of up) {
       await this.world.advance(this.world.prng.float() * this.setup.tickMs);
       await this.world.settle(server.start());

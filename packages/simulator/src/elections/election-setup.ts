@@ -1,7 +1,7 @@
 import type { Delay } from '@flotilla/transport/memory';
 import { uniformDelay } from '@flotilla/transport/memory';
 
-/** Servers whose leader is killed again and again, and how long it takes until they have another. */
+/** The parameters of an election measurement. */
 export interface ElectionSetup {
   readonly name: string;
   readonly servers: number;
@@ -13,12 +13,12 @@ export interface ElectionSetup {
   readonly electionTimeoutMinMs: number;
   readonly heartbeatMs: number;
   readonly tickMs: number;
-  /** Off, as in the thesis, whose figures are without either: elections are what Raft's basic algorithm makes of them. */
+  /** Off for comparisons with the thesis, which measures the basic algorithm. */
   readonly preVote: boolean;
   readonly checkQuorum: boolean;
 }
 
-/** A figure of the thesis that a setup should come to. */
+/** A result from the thesis that a setup should reproduce. */
 export interface ElectionFigure {
   readonly setup: ElectionSetup;
   /** Mean time of an election, ms. */

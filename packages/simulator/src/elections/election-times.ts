@@ -1,7 +1,7 @@
 import { ElectionCluster, type ElectionTime } from './election-cluster.js';
 import { type ElectionFigure, type ElectionSetup, THESIS_FIGURES } from './election-setup.js';
 
-/** Elections between two fresh starts of all servers: chance of one start, such as the phases of their ticks, must not colour all. */
+/** All servers restart after this many elections, so that the tick phases of one start do not bias the result. */
 const ELECTIONS_PER_CLUSTER = 100;
 
 /** How long elections of one setup took. */
@@ -37,7 +37,7 @@ export class ElectionTimes {
     return (terms - this.count) / terms;
   }
 
-  /** The time within which this part of the elections, above 0 and at most 1, was over, ms. */
+  /** The election time at a quantile in (0, 1], in ms. */
   quantileMs(part: number): number {
     const place = Math.min(this.count, Math.max(1, Math.ceil(part * this.count)));
     return this.#sorted[place - 1] ?? 0;
@@ -65,7 +65,7 @@ export async function measureElections(
   return new ElectionTimes(setup, elections);
 }
 
-/** A figure of the thesis beside what the simulator came to. */
+/** A result from the thesis, and the simulator's measurement of it. */
 export interface ElectionComparison {
   readonly figure: ElectionFigure;
   readonly times: ElectionTimes;
@@ -75,10 +75,10 @@ export interface ElectionComparison {
   readonly agrees: boolean;
 }
 
-/** How far from a figure of the thesis still agrees with it. */
+/** The largest accepted relative deviation from the thesis. */
 const TOLERANCE = 0.1;
 
-/** Measures the elections of each figure of the thesis, and holds them beside it. */
+/** Measures each setup of the thesis and compares the results. */
 export async function compareWithThesis(count: number, seed: number | string): Promise<ElectionComparison[]> {
   const comparisons: ElectionComparison[] = [];
   for (const figure of THESIS_FIGURES) {

@@ -2,7 +2,6 @@ import type { Prng } from '@flotilla/runtime/virtual';
 import type { FaultAction } from './fault-action.js';
 import type { Fault, FaultScope } from './fault.js';
 
-/** How faults are drawn. */
 export interface DrawFaultsOptions {
   /** Kinds to draw from. */
   readonly faults: readonly Fault[];
@@ -12,23 +11,23 @@ export interface DrawFaultsOptions {
   readonly trustedClocks?: boolean;
 }
 
-/** Of all kinds, about so large a part is in play in one run: from a few kinds, each often, to nearly all. */
+/** Share of the fault kinds that are active in a run. */
 const SHARES = [0.08, 0.2, 0.4, 0.7];
-/** How much more often than usual, or less. */
+/** Multipliers of a fault's usual rate. */
 const RATES = [0.3, 1, 3];
-/** So many actions are in force at once, on average, at most: beyond that nothing is left that could serve, and nothing is found out. */
+/** Limit on the average number of simultaneous faults. With more, nothing is served and so nothing is tested. */
 const IN_FORCE = [1, 2, 4];
-/** What lasts at all lasts so long, in virtual ms. */
+/** Minimum duration of a lasting fault, in virtual ms. */
 const LASTS_MIN_MS = 50;
-/** So many actions a minute of virtual time at most, lest nothing but faults happen. */
+/** Limit on actions per virtual minute, so that clients still make progress. */
 const ACTIONS_PER_MINUTE_MAX = 240;
 
 /**
- * Draws the faults of a run, in the manner of swarm testing: a random part of all kinds, each with a random rate of its own, so that runs differ
- * in kind and not only in detail: what one kind of fault hides, a run without it shows.
+ * Draws the faults of a run by swarm testing: a random subset of kinds, each at a random rate. A bug that one kind
+ * hides shows up in a run without that kind.
  *
- * Every kind has chance of its own: a kind that is added changes nothing in the others' actions but their numbers, unless there are so many
- * that a random part of them must go, or that they must be shorter.
+ * Each kind has its own random stream. Adding a kind only renumbers the other actions, unless the limits drop or
+ * shorten some.
  */
 export function drawFaults(
   scope: FaultScope,
@@ -60,7 +59,7 @@ function timesOf(durationMs: number, gapMs: number, prng: Prng): number[] {
   return times.length > 0 ? times : [prng.integer(0, Math.max(1, Math.floor(durationMs)))];
 }
 
-/** The actions with shorter durations, where these together are longer than `totalMs`. */
+/** Shortens the actions if their durations add up to more than `totalMs`. */
 function bounded(actions: readonly Omit<FaultAction, 'number'>[], totalMs: number): Omit<FaultAction, 'number'>[] {
   const factor = totalMs / actions.reduce((sum, { durationMs }) => sum + durationMs, 0);
   if (!(factor < 1)) return [...actions];

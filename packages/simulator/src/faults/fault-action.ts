@@ -1,9 +1,9 @@
 /**
- * One fault of a plan: plain data, drawn from the seed before the run begins, so that a run with a subset of them is still a run of the same
- * seed. Each kind has its parameters in `amount` and `choice`; `target` names a machine, a link or a role that is looked up when it happens.
+ * One fault of a plan. It is plain data drawn before the run, so any subset of the actions can be replayed. `amount`
+ * and `choice` are its parameters, and `target` is resolved when it is injected.
  */
 export interface FaultAction {
-  /** Position in the plan, from 0 on: how a story names it. */
+  /** Zero-based position in the plan. Stories refer to it. */
   readonly number: number;
   /** Virtual ms since the faults began. */
   readonly atMs: number;
@@ -11,9 +11,9 @@ export interface FaultAction {
   readonly target: FaultTarget;
   /** How long until it is undone, in virtual ms; 0 where there is nothing to undo. */
   readonly durationMs: number;
-  /** How much, as the kind says; 0 where it needs none. */
+  /** The fault's magnitude, in a unit that depends on the kind. 0 if unused. */
   readonly amount: number;
-  /** In [0, 1): decides what is left to chance, so that dropping other actions of the plan does not change it. */
+  /** A random number in [0, 1), drawn in advance so that dropping other actions does not change it. */
   readonly choice: number;
 }
 

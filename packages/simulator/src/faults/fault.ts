@@ -15,19 +15,18 @@ export interface FaultScope {
 /** What a fault strikes. */
 export type FaultFamily = 'network' | 'disk' | 'clock' | 'process' | 'membership' | 'snapshot' | 'overload';
 
-/** One kind of fault. Stateless: what it must remember until it is undone lives in the world it was done to. */
+/** One kind of fault. It is stateless: anything needed to heal it is stored with the cluster. */
 export interface Fault {
   /** Kebab-case, such as `one-way-cut`. Counts, stories and plans name it so. */
   readonly kind: string;
   readonly family: FaultFamily;
-  /** How long it is, on average, from one occurrence to the next in a run in which the kind is in play, in virtual ms. */
+  /** Mean time between occurrences when this kind is active, in virtual ms. */
   readonly everyMs: number;
   /** Draws one occurrence; `number` and `atMs` are filled in by the plan. */
   draw(scope: FaultScope, prng: Prng): Omit<FaultAction, 'number' | 'atMs' | 'kind'>;
   /**
-   * Does it. Whoever brings about the effect counts it by `cluster.injected(kind)`, once for each action, when it first takes place and not
-   * when it was asked for: a sync that was to fail and was never called is no fault. A fault that cannot be done now (its target is
-   * down) does nothing.
+   * Injects the fault, or does nothing if that is impossible now. Call `cluster.injected(kind)` once per action, when
+   * it first has an effect: a failing sync that is never called does not count.
    */
   inject(cluster: SimulatedCluster, action: FaultAction): void | Promise<void>;
   /** Undoes it, after `durationMs` or when all faults stop. Idempotent. */

@@ -106,7 +106,7 @@ export const FAULTS: readonly Fault[] = [
   foreignPeer,
 ];
 
-/** The fault of a kind. @throws {RangeError} for a kind that there is not */
+/** @throws {RangeError} for an unknown kind */
 export function faultOf(kind: string): Fault {
   const fault = FAULTS.find((each) => each.kind === kind);
   if (fault === undefined)

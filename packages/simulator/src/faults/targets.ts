@@ -18,7 +18,7 @@ export function drawLeader(scope: FaultScope, prng: Prng): FaultTarget {
   return { kind: 'leader', group: prng.integer(0, scope.groups) };
 }
 
-/** A direction between two different machines; of a single machine to itself, which nothing can strike. */
+/** Draws a directed link. With only one machine, it is a loop that no fault affects. */
 export function drawLink(scope: FaultScope, prng: Prng): FaultTarget {
   const [from = '', to = from] = prng.shuffled(scope.nodes);
   return { kind: 'link', from, to };
@@ -36,7 +36,7 @@ export function struckMachine(cluster: SimulatedCluster, target: FaultTarget): S
   }
 }
 
-/** A number in [low, high) that is as often between x and 2x as between 2x and 4x, as times of faults should be. In whole units. */
+/** Draws a log-uniform integer in [low, high). */
 export function drawSpread(prng: Prng, low: number, high: number): number {
   let from = low;
   const octaves: number[] = [];
@@ -45,7 +45,7 @@ export function drawSpread(prng: Prng, low: number, high: number): number {
   return Math.floor(begin + prng.float() * (Math.min(begin * 2, high) - begin));
 }
 
-/** One of several things, by an action's own chance. */
+/** Picks an item with the action's random number. */
 export function chosen<T>(action: Pick<FaultAction, 'choice'>, items: readonly T[]): T | undefined {
   return items[Math.floor(action.choice * items.length)];
 }

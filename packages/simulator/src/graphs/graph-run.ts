@@ -10,12 +10,12 @@ import type { Workload } from '../workload/workload.js';
 import { SimulatedCluster } from '../world/simulated-cluster.js';
 import { dutyOf, type GraphDuty, type LinkGraph } from './link-graph.js';
 
-/** One graph, and who leads when it comes into force; undefined: nobody, since all had lost each other before. */
+/** A graph, and the leader at the time of the cut. Without a leader, all machines were isolated before. */
 export interface GraphCase {
   readonly graph: LinkGraph;
   readonly leader: string | undefined;
   readonly seed: number;
-  /** Pre-vote and check-quorum (default true): without them no graph obliges to anything but safety. */
+  /** Enables pre-vote and check-quorum (default true). Without them, only safety is checked. */
   readonly careful?: boolean;
   /** For how long the leaders are watched, in virtual ms (default 120,000). */
   readonly watchedMs?: number;
@@ -23,12 +23,11 @@ export interface GraphCase {
   readonly story?: boolean;
 }
 
-/** What came of one. */
 export interface GraphOutcome {
   readonly graph: LinkGraph;
   readonly leader: string | undefined;
   readonly duty: GraphDuty;
-  /** From when on, after the links were cut, every group had one leader, the same all the time, in virtual ms; undefined: not in time. */
+  /** Time from the cut until every group had a stable leader, in virtual ms. Undefined after a timeout. */
   readonly settledMs: number | undefined;
   /** How often after that any group's leader changed or was not there, while it was watched. */
   readonly changes: number;
@@ -43,7 +42,7 @@ export interface GraphOutcome {
 
 const TICK_MS = 50;
 const ELECTION_MS = 500;
-/** A leader must be there for good within so many election timeouts. */
+/** A stable leader must emerge within this many election timeouts. */
 const SETTLED_ELECTIONS = 10;
 /** Watched for so long after that; there must be fewer changes than minutes. */
 const WATCHED_MS = 120_000;
@@ -54,7 +53,7 @@ const START: Wait = { withinMs: 120_000, otherwise: 'stuck' };
 const SERVED: Wait = { withinMs: 20_000, otherwise: 'liveness' };
 const REST: Wait = { withinMs: 120_000, otherwise: 'stuck' };
 
-/** One cluster whose links are cut, for good, in one way. */
+/** Runs one cluster with a fixed set of cut links. */
 export class GraphRun {
   readonly #case: GraphCase;
   readonly #careful: boolean;
@@ -116,7 +115,7 @@ export class GraphRun {
     });
   }
 
-  /** Runs it all; resolves in every case. Once. */
+  /** Call once. Never rejects. */
   async run(): Promise<GraphOutcome> {
     try {
       await this.#start();
@@ -171,7 +170,7 @@ export class GraphRun {
     return group === undefined ? undefined : `group ${group} is not led by ${name}`;
   }
 
-  /** All lose each other until nobody leads, and meet again at the moment in which the links are cut. */
+  /** Isolates all machines until there is no leader. They reconnect when the graph is applied. */
   async #loseAll(): Promise<void> {
     const { network, names } = this.#cluster;
     for (const name of names) network.isolate(name);
@@ -257,7 +256,7 @@ export class GraphRun {
     return unrest(this.#cluster, [...this.#cluster.nodes.values()]);
   }
 
-  /** Who leads which group, by their own word. */
+  /** The machines that claim to lead each group. */
   #leaders(): string[] {
     return [...this.#cluster.nodes.values()].flatMap(({ name, running }) =>
       (running?.groupStatuses() ?? []).flatMap(({ group, role, term }) =>

@@ -1,10 +1,10 @@
-/** Who hears whom: machines n1, n2, … and the directions between them that are cut, for good. */
+/** Machines n1, n2, … and the directed links between them that are permanently cut. */
 export interface LinkGraph {
   /** What a table calls it. */
   readonly name: string;
   /** Machines. */
   readonly nodes: readonly string[];
-  /** From whom, and to whom, nothing gets. */
+  /** The cut links, as sender and receiver. */
   readonly cut: readonly (readonly [from: string, to: string])[];
 }
 
@@ -80,9 +80,7 @@ export const CLOUDFLARE: LinkGraph = symmetric(
   pairsOf(5).filter(([a, b]) => !(a === 1 && b === 5)),
 );
 
-/**
- * All symmetric graphs of five machines, one of each shape, in which some three hang together: 31 of the 34 shapes.
- */
+/** All symmetric five-node graphs with a component of at least three nodes, up to isomorphism: 31 of 34. */
 export function fiveNodeGraphs(): LinkGraph[] {
   const pairs = pairsOf(5);
   const seen = new Set<number>();
@@ -120,7 +118,7 @@ function symmetric(name: string, count: number, linked: readonly Pair[]): LinkGr
   return { name, nodes: machines(count), cut };
 }
 
-/** The least number of all that stand for the same shape. */
+/** The smallest encoding among all isomorphic graphs. */
 function shapeOf(set: number, pairs: readonly Pair[]): number {
   const place = new Map(pairs.map(([a, b], at) => [a * 10 + b, at]));
   let least = Number.POSITIVE_INFINITY;

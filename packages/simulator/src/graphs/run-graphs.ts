@@ -1,16 +1,15 @@
 import { type GraphCase, type GraphOutcome, GraphRun } from './graph-run.js';
 import { CLOUDFLARE, directedCuts, fiveNodeGraphs, HOWARD_ABRAHAM, type LinkGraph } from './link-graph.js';
 
-/** How graphs are run. */
 export interface RunGraphsOptions {
-  /** Decides all chance (default 1). */
+  /** Seeds all randomness (default 1). */
   readonly seed?: number;
   /**
-   * Who leads when the links are cut. `first` (the default): n1 of three machines, which stands for the others, since every cut has its like for each of
-   * them; of five machines, whose graphs are one of each shape, n1 and nobody. `all`: each machine, and nobody.
+   * The leader at the time of the cut. `first` (default): n1, which covers all three-node cases by symmetry; five-node
+   * graphs also run without a leader. `all`: each machine, and no leader.
    */
   readonly leaders?: 'first' | 'all';
-  /** Told of each outcome as it comes. */
+  /** Called with each outcome. */
   readonly onOutcome?: (outcome: GraphOutcome) => void;
 }
 
@@ -20,7 +19,6 @@ export function runLinkCuts(options: RunGraphsOptions = {}): Promise<readonly Gr
   return runAll(casesOf(directedCuts(), leaders, options.seed ?? 1), options);
 }
 
-/** Of `runFiveNodeGraphs`. */
 export interface RunFiveNodeGraphsOptions extends RunGraphsOptions {
   /** `named` (the default): those of Howard and Abraham, and of Cloudflare's outage; `all`: one of each shape that obliges to serve, too. */
   readonly graphs?: 'named' | 'all';

@@ -12,8 +12,8 @@ interface Acknowledged {
 }
 
 /**
- * What a client was told to be done is committed at that moment, with that content; it stays in the log or the snapshot of every later leader,
- * and is in the final state of all.
+ * An acknowledged write is committed with the same content. It stays in the log or snapshot of every later leader, and
+ * reaches every replica's final state.
  */
 export class AcknowledgedWritesPresent implements Invariant {
   readonly name = 'acknowledged-writes-present';

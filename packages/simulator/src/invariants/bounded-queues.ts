@@ -4,7 +4,7 @@ import type { ObservedCluster } from '../observation/observed-cluster.js';
 import type { ObservedMachine } from '../observation/observed-machine.js';
 import { type Invariant, violated } from './invariant.js';
 
-/** What may wait in a group of a node, and what its log may hold. */
+/** Limits on a replica's queues and log. */
 export interface QueueBounds {
   /** Proposals without an outcome (default 16,384, as a node's own). */
   readonly proposalsMax?: number;
@@ -15,8 +15,8 @@ export interface QueueBounds {
 }
 
 /**
- * Queues and memory are bounded: no more waits in a group than its limits allow, its log in memory is compacted when the one on the disk is, and
- * at rest nothing waits that nobody will ever answer.
+ * Queues stay within their limits, the in-memory log is compacted with the stored one, and no request is left pending
+ * at rest.
  */
 export class BoundedQueues implements Invariant {
   readonly name = 'bounded-queues';

@@ -3,8 +3,8 @@ import type { ObservedCluster } from '../observation/observed-cluster.js';
 import { type Invariant, violated } from './invariant.js';
 
 /**
- * The cluster epoch is another one for each acquisition of group 0's leadership, and the mark of a node never falls in a life. (A mark that
- * could not be saved before a crash may be lost: it is a fence, not a promise.)
+ * Each leadership of group 0 has its own cluster epoch, and a node's epoch never decreases while it runs. An unsaved
+ * epoch may be lost in a crash.
  */
 export class ClusterEpoch implements Invariant {
   readonly name = 'cluster-epoch';

@@ -6,9 +6,9 @@ import { halvesOf, holdersOf, list } from './election-safety.js';
 import { type Invariant, violated } from './invariant.js';
 
 /**
- * An index is committed by a leader, once an entry of that leader's own term is there (Raft paper, section 5.4.2: never an entry of an earlier
- * term by counting replicas, as in figure 8), and durable on a majority of its configuration, of both halves in a joint one. Counted from what
- * disks were seen to hold. Everybody else may only follow: no other replica says that more is committed than a leader said before.
+ * A leader commits an index only if the entry is from its own term (Raft paper, section 5.4.2, figure 8) and durable on
+ * a quorum, in both halves of a joint configuration. Durability is judged by the observed disks. No other replica
+ * commits further than a leader has.
  */
 export class CommitOnQuorum implements Invariant {
   readonly name = 'commit-on-quorum';

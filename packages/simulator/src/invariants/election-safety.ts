@@ -6,9 +6,8 @@ import type { ObservedReplica } from '../observation/observed-replica.js';
 import { type Invariant, violated } from './invariant.js';
 
 /**
- * At most one leader is elected in a term of a group (Raft paper, figure 3, Election Safety), and it is elected once: a process that died
- * and came back leads in a later term or not at all, for what it appended before is forgotten. Whoever leads has the durable votes of a
- * majority of its configuration, of both halves in a joint one.
+ * A term has at most one leader (Raft paper, figure 3, Election Safety), which is elected only once, even across
+ * restarts. It needs the durable votes of a quorum, in both halves of a joint configuration.
  */
 export class ElectionSafety implements Invariant {
   readonly name = 'election-safety';

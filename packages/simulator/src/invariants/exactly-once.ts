@@ -9,8 +9,8 @@ import { type Invariant, violated } from './invariant.js';
 const APPLIED = 0;
 
 /**
- * A command of a session is applied once, however often it stands in the log (thesis, section 6.3): whenever it comes again, it gets the result
- * that it had, or is refused. Only for applications whose commands are session envelopes, as those of the key-value store.
+ * A session's command is applied once, however often it is in the log (thesis, section 6.3). A duplicate gets the
+ * original result or is refused. Only for applications that use session envelopes.
  */
 export class ExactlyOnce implements Invariant {
   readonly name = 'exactly-once';

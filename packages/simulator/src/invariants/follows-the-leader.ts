@@ -5,9 +5,9 @@ import type { ObservedReplica } from '../observation/observed-replica.js';
 import { type Invariant, violated } from './invariant.js';
 
 /**
- * A follower changes its log and its commit index only on the word of a leader of its own term, and takes no more to be committed than that
- * word covers: no entry behind those of the append, though its log may have some (Raft paper, figure 2, AppendEntries, rules 1 and 5). What it
- * acknowledges to a leader is what that leader's log has; and a heartbeat names no more committed than its follower has made durable.
+ * A follower changes its log and commit index only for a leader of its term, and never commits beyond the append it
+ * received (Raft paper, figure 2, AppendEntries, rules 1 and 5). It acknowledges only entries of that leader's log. A
+ * heartbeat's commit index never exceeds the follower's durable log.
  */
 export class FollowsTheLeader implements Invariant {
   readonly name = 'follows-the-leader';
@@ -100,7 +100,7 @@ export class FollowsTheLeader implements Invariant {
   }
 }
 
-/** The highest index that a message says to be committed of what it shows its receiver to have. */
+/** The highest index that a message allows its receiver to commit. */
 function coveredBy({ type, index, entries, commit, snapshot }: Message): number {
   switch (type) {
     case MessageType.App:

@@ -4,8 +4,8 @@ import type { ObservedCluster } from '../observation/observed-cluster.js';
 import { type Invariant, violated } from './invariant.js';
 
 /**
- * No group stops by a throw of its core or of its state machine, but where its disk is damaged: the core's own checks find what is wrong with a
- * replica before anybody sees it from outside.
+ * No core or state machine throws, unless its disk is damaged. The core's assertions often find a bug before it is
+ * visible from outside.
  */
 export class GroupsKeepRunning implements Invariant {
   readonly name = 'groups-keep-running';

@@ -4,7 +4,7 @@ import type { ObservedCluster } from '../observation/observed-cluster.js';
 import type { Observer } from '../observation/observer.js';
 import type { Invariant } from './invariant.js';
 
-/** All invariants of a run over what is observed of it: each is told of what it hears, and of nothing else. */
+/** Dispatches each observation to the invariants that subscribe to it. */
 export class InvariantSet implements Observer {
   readonly cluster: ObservedCluster;
   readonly #invariants: readonly Invariant[];

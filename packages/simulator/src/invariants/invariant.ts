@@ -7,8 +7,8 @@ export interface Invariant {
   /** Kebab-case, such as `election-safety`. */
   readonly name: string;
   /**
-   * What `observe` needs to hear of: kinds of observation, and kinds of trace event. Without it, everything. Most observations concern few
-   * rules, and most of a run's time is spent here.
+   * The kinds of observation and trace event that `observe` needs (default: all). Filtering matters, because
+   * observations dominate the run time.
    */
   readonly hears?: readonly (ObservationKind | TraceKind)[];
   /** Incremental: after each observation, `cluster` being up to date with it. @throws {InvariantViolation} */
@@ -33,7 +33,7 @@ export class InvariantViolation extends Error {
   }
 }
 
-/** Says that a rule was broken. @throws {InvariantViolation} always */
+/** @throws {InvariantViolation} always */
 export function violated(invariant: string, message: string): never {
   throw new InvariantViolation(invariant, message);
 }

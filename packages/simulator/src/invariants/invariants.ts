@@ -34,7 +34,7 @@ import { StateMachineSafety } from './state-machine-safety.js';
 import { VotesForCompleteLogs } from './votes-for-complete-logs.js';
 import { YieldsToHigherTerms } from './yields-to-higher-terms.js';
 
-/** All rules that hold whatever runs on a cluster, made anew for each run: those that find a cause stand before those that find its effect. */
+/** Creates the application-independent invariants. Those that detect causes come before those that detect effects. */
 export const INVARIANTS: (bounds?: QueueBounds) => readonly Invariant[] = (bounds) => [
   new RestartFromDisk(),
   new RestartKeepsPromises(),

@@ -7,9 +7,8 @@ import type { ObservedReplica } from '../observation/observed-replica.js';
 import { type Invariant, violated } from './invariant.js';
 
 /**
- * If two logs hold an entry of the same index and term, they are the same in it and in all before it (Raft paper, figure 3, Log Matching):
- * whatever was seen once at an index and term, and the term before it, is the same wherever it is seen again, in memory, on its way to a
- * disk, and back from it after a restart. Terms never fall along a log.
+ * Two logs that share an index and term are identical up to there (Raft paper, figure 3, Log Matching). This is checked
+ * in memory, on writes, and after recovery. Terms never decrease along a log.
  */
 export class LogMatching implements Invariant {
   readonly name = 'log-matching';

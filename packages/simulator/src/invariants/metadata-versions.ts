@@ -3,7 +3,6 @@ import type { Observation, ObservationKind } from '../observation/observation.js
 import type { ObservedCluster } from '../observation/observed-cluster.js';
 import { type Invariant, violated } from './invariant.js';
 
-/** What a node knows of the cluster. */
 interface Versions {
   readonly index: number;
   readonly topology: number;

@@ -6,8 +6,8 @@ import type { ObservedReplica } from '../observation/observed-replica.js';
 import { type Invariant, violated } from './invariant.js';
 
 /**
- * The term of a replica never falls, and within a term its vote, once given, stays (Raft paper, figure 2): in memory through a life, and on
- * the disk through all of them. Asking for pre-votes moves neither (thesis, section 9.6).
+ * A replica's term never decreases, and its vote never changes within a term (Raft paper, figure 2), in memory or on
+ * disk. Pre-votes change neither (thesis, section 9.6).
  */
 export class MonotonicTermAndVote implements Invariant {
   readonly name = 'monotonic-term-and-vote';
@@ -75,7 +75,6 @@ export class MonotonicTermAndVote implements Invariant {
   }
 }
 
-/** A hard state as text. */
 export function text({ term, vote, commit }: HardState): string {
   return `term ${term}, vote ${who(vote)}, commit ${commit}`;
 }

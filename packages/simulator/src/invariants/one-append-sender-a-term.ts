@@ -10,8 +10,8 @@ interface Sender {
 }
 
 /**
- * Only one process sends what only a leader sends, in any one term of a group: entries, heartbeats, snapshots, the call to campaign at once
- * (the check that hashicorp/raft's fuzz tests make of their transport). It finds two leaders also where neither says that it leads.
+ * In each term, only one process sends leader messages: appends, heartbeats, snapshots and TimeoutNow. hashicorp/raft's
+ * fuzz tests check the same. This finds two leaders even if neither reports its role.
  */
 export class OneAppendSenderATerm implements Invariant {
   readonly name = 'one-append-sender-a-term';

@@ -7,9 +7,8 @@ import type { ObservedReplica } from '../observation/observed-replica.js';
 import { type Invariant, violated } from './invariant.js';
 
 /**
- * The configuration of a group is a function of its committed log: whoever applies the change at an index comes from the same configuration and
- * comes to the same one, and a snapshot carries the one in effect at its index. Each step leaves majorities that overlap: one voter at a time,
- * or into a joint configuration and out of it (thesis, sections 4.1 and 4.3).
+ * The committed log determines the configuration: all replicas make the same transition at an index, and a snapshot
+ * carries the configuration at its index. Consecutive quorums overlap (thesis, sections 4.1 and 4.3).
  */
 export class OneConfigurationHistory implements Invariant {
   readonly name = 'one-configuration-history';
@@ -43,7 +42,7 @@ export class OneConfigurationHistory implements Invariant {
     const { group } = replica;
     const change = `${replica.toString()} applied the change of membership at ${index}`;
     if (index > group.committed.lastIndex) violated(this.name, `${change}, which nobody committed`);
-    // What a group was founded with is in effect at once on its founders, and comes one by one to whoever replays the log.
+    // Founders apply the initial members at once. Replicas that replay the log add them one by one.
     if (index < group.foundingEntries) return;
     const known = group.configurations.madeAt(index);
     if (known !== undefined && !confStatesEqual(known.configuration, after)) {

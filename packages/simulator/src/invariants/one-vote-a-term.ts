@@ -4,8 +4,8 @@ import type { ObservedCluster } from '../observation/observed-cluster.js';
 import { type Invariant, violated } from './invariant.js';
 
 /**
- * A node gives its vote to one candidate a term, itself included when it campaigns, over all its lives (Raft paper, section 5.2): counted
- * where it matters, on the wire.
+ * A node votes for one candidate per term, including itself and across restarts (Raft paper, section 5.2). Votes are
+ * counted on the wire.
  */
 export class OneVoteATerm implements Invariant {
   readonly name = 'one-vote-a-term';

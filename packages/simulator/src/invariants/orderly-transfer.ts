@@ -5,8 +5,8 @@ import type { ObservedReplica } from '../observation/observed-replica.js';
 import { type Invariant, violated } from './invariant.js';
 
 /**
- * A leader that hands over leadership calls on nobody to campaign who has no vote, or has not all of its log durably; and it appends nothing
- * from the moment on in which it began (thesis, section 3.10).
+ * A leader transfers only to a voter that has its whole log durably, and appends nothing during the transfer (thesis,
+ * section 3.10).
  */
 export class OrderlyTransfer implements Invariant {
   readonly name = 'orderly-transfer';

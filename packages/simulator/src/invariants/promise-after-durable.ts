@@ -46,7 +46,7 @@ export class PromiseAfterDurable implements Invariant {
     if (image.hardState.term > term || index <= (image.snapshotMark?.index ?? 0)) return;
     const own = replica.log.termAt(index);
     if (index <= image.log.lastIndex && (own < 0 || image.holds(index, own))) return;
-    // In memory a later term, of which the disk need not know, has put another entry in the place of the one that is acknowledged.
+    // A later term has replaced the acknowledged entry in memory, but perhaps not yet on disk.
     const written = image.log.termAt(index);
     if (own > term && written >= 0 && written <= term) return;
     const what = `${replica.toString()} acknowledges entries up to ${index} in term ${term}`;

@@ -2,10 +2,7 @@ import type { Observation, ObservationKind } from '../observation/observation.js
 import type { ObservedCluster } from '../observation/observed-cluster.js';
 import { type Invariant, violated } from './invariant.js';
 
-/**
- * The latch of readiness flips once in a life: a node that was ready is ready until it fails or stops, and it does not become so while it is
- * still starting, before it founded, joined or found a cluster.
- */
+/** A node becomes ready once per life, after it has entered a cluster, and stays ready until it fails or stops. */
 export class ReadyOnce implements Invariant {
   readonly name = 'ready-once';
   readonly hears: readonly ObservationKind[] = ['cluster-event', 'node-started'];

@@ -9,14 +9,13 @@ import { type Invariant, violated } from './invariant.js';
 import { text } from './monotonic-term-and-vote.js';
 
 /**
- * A restart finds what was made durable, and of what was on its way to the disk a prefix of whole batches: nothing less, nothing else. And
- * what it finds is what its replicas go on with: a replica takes part with the term, the vote and the log that its disk holds. A disk that was
- * wiped holds nothing; one that was damaged is refused, or mended, before that.
+ * Recovery finds exactly the durable data plus a prefix of the in-flight batches. Replicas resume with that term, vote
+ * and log. A wiped disk is empty, and a damaged one is refused or repaired first.
  */
 export class RestartFromDisk implements Invariant {
   readonly name = 'restart-from-disk';
   readonly hears: readonly (TraceKind | ObservationKind)[] = ['recovered', 'message-leaves', TraceKind.NodeStarted];
-  /** Replicas that began with something else than their disk holds; one that is refused begins so too, but takes no part. */
+  /** Replicas whose initial state differs from their disk. This is allowed only if they never take part. */
   readonly #astray = new WeakMap<ObservedReplica, string>();
 
   observe(observation: Observation, { subject, machine }: ObservedCluster): void {

@@ -15,8 +15,8 @@ interface Promised {
 }
 
 /**
- * What a restart finds is not below what the node ever promised on the wire: not in an earlier term, and in the same term with the same vote.
- * A machine that was wiped is another node; a replica that was dropped promised nothing as the replica that takes its place.
+ * After a restart, term and vote are consistent with all messages the node has sent. A wiped machine or a dropped
+ * replica starts without promises.
  */
 export class RestartKeepsPromises implements Invariant {
   readonly name = 'restart-keeps-promises';

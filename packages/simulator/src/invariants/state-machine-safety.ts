@@ -7,9 +7,8 @@ import type { ObservedReplica } from '../observation/observed-replica.js';
 import { type Invariant, violated } from './invariant.js';
 
 /**
- * No two replicas ever hold different entries to be committed at an index, and none applies anything else there (Raft paper, figure 3, State
- * Machine Safety): over all replicas that ever were, those included that were removed, died or lost their disk. Commands are applied in order,
- * none twice in one life and none left out, and only once they are committed.
+ * No two replicas commit or apply different entries at an index (Raft paper, figure 3, State Machine Safety), including
+ * replicas that no longer exist. Committed commands are applied in order, without gaps, and once per life.
  */
 export class StateMachineSafety implements Invariant {
   readonly name = 'state-machine-safety';
@@ -35,7 +34,7 @@ export class StateMachineSafety implements Invariant {
     }
   }
 
-  /** What every log holds to be committed, and every disk too, is what was committed. */
+  /** Compares the committed part of every log and disk with the committed history. */
   check(cluster: ObservedCluster): void {
     for (const { replicas } of cluster.groups.values()) {
       for (const replica of replicas.values()) {

@@ -5,8 +5,8 @@ import type { ObservedReplica } from '../observation/observed-replica.js';
 import { type Invariant, violated } from './invariant.js';
 
 /**
- * Whoever hears of a later term is in it from then on (Raft paper, section 5.1), whether the word was a request or an answer. But pre-votes speak
- * of terms that have not begun, and a request for a vote is ignored as a whole while a leader was heard of (thesis, section 4.2.3).
+ * A replica adopts any higher term that it receives (Raft paper, section 5.1). The exceptions are pre-votes, and vote
+ * requests while its leader is active (thesis, section 4.2.3).
  */
 export class YieldsToHigherTerms implements Invariant {
   readonly name = 'yields-to-higher-terms';
@@ -15,7 +15,7 @@ export class YieldsToHigherTerms implements Invariant {
     TraceKind.MessageSent,
     TraceKind.VoteIgnoredInLease,
   ];
-  /** The word of a later term that a replica has just heard. */
+  /** The higher term that a replica has just received. */
   readonly #heard = new WeakMap<ObservedReplica, Message>();
 
   observe(observation: Observation, { subject }: ObservedCluster): void {

@@ -10,7 +10,7 @@ export interface Core {
   readonly outside: readonly string[];
 }
 
-/** How likely a machine that can be done without is left outside. */
+/** Probability that a dispensable machine is left out of the core. */
 const OUTSIDE_CHANCE = 0.85;
 
 /**
@@ -28,8 +28,8 @@ export function drawCore(observed: ObservedCluster, machines: readonly string[],
 }
 
 /**
- * Why these machines cannot do without the others, in words; undefined when they can. Of each group the two newest configurations count that
- * any replica came to: one that has not applied the newest one yet needs a majority of that before it.
+ * Explains why these machines lack a quorum, or returns undefined. The two newest configurations of each group count,
+ * since some replicas may not have applied the last one.
  */
 export function insufficiency(observed: ObservedCluster, machines: readonly string[]): string | undefined {
   const present = new Set<number>();

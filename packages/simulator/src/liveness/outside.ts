@@ -9,7 +9,7 @@ import type { Core } from './core.js';
 /** Messages to and from a machine that is too slow to count take between these (virtual ms). */
 const SLOW_MS = [3_000, 9_000] as const;
 
-/** What is wrong with a machine outside the core, for good. */
+/** The permanent fault of a machine outside the core. */
 type Breakage = 'down' | 'without-power' | 'isolated' | 'deaf' | 'mute' | 'paused' | 'slow' | 'hung-disk';
 
 const BREAKAGES: readonly Breakage[] = [
@@ -23,14 +23,14 @@ const BREAKAGES: readonly Breakage[] = [
   'hung-disk',
 ];
 
-/** Stands for what is done here to a machine among the numbers of faults, which begin at 0: one each, since what bears a number is undone by it. */
+/** An action number for each machine, distinct from those of the plan, so that its fault can be undone separately. */
 function outsideNumber(cluster: SimulatedCluster, name: string): number {
   return -1 - cluster.names.indexOf(name);
 }
 
 /**
- * Breaks all machines outside the core, each in a way of its own. They stay so until `mendAll`. Returns whether it takes a write until a group
- * notices: a leader whose disk hangs leads on while nobody wants anything written.
+ * Breaks each machine outside the core until `mendAll`. Returns whether groups need a write to notice: an idle leader
+ * with a hung disk keeps leading.
  */
 export function breakOutside(cluster: SimulatedCluster, core: Core, prng: Prng): boolean {
   let takesWrites = false;

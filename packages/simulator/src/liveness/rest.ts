@@ -54,8 +54,8 @@ function unrestOf(replicas: readonly Replica[], present: ReadonlySet<number>): s
 }
 
 /**
- * What still waits for an outcome on these machines, in words; undefined when nothing does. At rest that is so in most moments: readers of
- * watches and keepers of history ask now and then.
+ * Describes the pending requests on these machines, if any. At rest there are usually none, but watches and compactions
+ * cause some.
  */
 export function unanswered(machines: readonly SimulatedNode[]): string | undefined {
   for (const { name, running } of machines) {

@@ -7,9 +7,8 @@ import type { SimulatedNode } from '../world/simulated-node.js';
 const RETRY_MS = 200;
 
 /**
- * Asks every one of these machines for a linearizable read of every group that it holds, then one for a command of group 0, each as often as it
- * takes; resolves when all that succeeded. A replica that is dropped meanwhile is not asked further. Nothing is written before the reads: a
- * leader that committed nothing of its own term cannot answer.
+ * Retries until each machine has served a linearizable read of each of its groups, and group 0 has accepted a command.
+ * Dropped replicas are skipped. The reads come first, to expose a leader that has committed nothing in its term.
  */
 export async function serves(cluster: SimulatedCluster, machines: readonly SimulatedNode[]): Promise<void> {
   for (const { running } of machines) {

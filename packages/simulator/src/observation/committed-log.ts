@@ -1,9 +1,6 @@
-/**
- * What was committed in a group, index by index, as the first replica that said so had it. It only grows: whatever any replica, ever, says
- * to be committed must be the same.
- */
+/** The committed entries of a group, as first reported. It only grows, and all replicas must agree with it. */
 export class CommittedLog {
-  /** By index, from 1 on; 0 where it is not known. */
+  /** By one-based index. 0 if unknown. */
   readonly #terms: number[] = [0];
   /** By index: term of the replica that said so first. */
   readonly #saidIn: number[] = [0];
@@ -30,7 +27,7 @@ export class CommittedLog {
     this.#saidIn.push(saidIn);
   }
 
-  /** The term of an entry becomes known that was committed under a snapshot. */
+  /** Records the term of an entry that was only known through a snapshot. */
   learn(index: number, term: number): void {
     if (this.#terms[index] === 0 && term > 0) this.#terms[index] = term;
   }

@@ -22,7 +22,7 @@ export class ConfigurationHistory {
     return this.#records[this.#records.length - 1];
   }
 
-  /** That of the change at exactly `index`. */
+  /** The configuration created at exactly `index`. */
   madeAt(index: number): ConfigurationRecord | undefined {
     const record = this.inEffectAt(index);
     return record?.index === index ? record : undefined;

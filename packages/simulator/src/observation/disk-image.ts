@@ -4,7 +4,7 @@ import { EntryLog } from './entry-log.js';
 
 const NOTHING_VOTED: HardState = { term: 0, vote: 0, commit: 0 };
 
-/** What the disk of a machine durably holds of one group, put together from the batches that the log said were durable. */
+/** The durable state of one group on one disk, rebuilt from the completed batches. */
 export class DiskImage {
   readonly group: number;
   hardState: HardState = NOTHING_VOTED;
@@ -12,9 +12,9 @@ export class DiskImage {
   readonly log: EntryLog = new EntryLog();
   /** Something of the group was written; until then it holds what a group begins with. */
   isWritten = false;
-  /** Nothing is on the disk any more: the machine was wiped, or the replica dropped. What it held until then is still told. */
+  /** The machine was wiped or the replica dropped. The image keeps its last contents. */
   isGone = false;
-  /** What the same node held of the group before that was gone: what it promised then was a promise all the same. */
+  /** The image of the node's previous replica of this group, whose promises still count. */
   former: DiskImage | undefined = undefined;
 
   constructor(group: number) {
@@ -48,7 +48,7 @@ export class DiskImage {
     if (compactTo !== undefined) this.log.compact(compactTo);
   }
 
-  /** A restart found this, which takes the place of what was known. */
+  /** Replaces the image with what recovery found. */
   recovered({ hardState, snapshotMark, entries }: RecoveredGroup): void {
     this.isWritten = true;
     this.hardState = hardState;
@@ -60,7 +60,6 @@ export class DiskImage {
     this.log.append(entries);
   }
 
-  /** Another image with the same content. */
   copy(): DiskImage {
     const copy = new DiskImage(this.group);
     copy.isWritten = this.isWritten;

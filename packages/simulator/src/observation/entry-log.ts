@@ -37,7 +37,7 @@ export class EntryLog {
     return this.#entries[index - this.baseIndex - 1]?.term ?? -1;
   }
 
-  /** Appends; what stood at and after the first new index is gone. A gap before it is taken over as it is: all before it is then not known. */
+  /** Appends entries, replacing those at or after their first index. After a gap, all earlier entries are unknown. */
   append(entries: readonly Entry[]): void {
     const first = entries[0];
     if (first === undefined) return;
@@ -48,7 +48,7 @@ export class EntryLog {
     for (let at = 0; at < entries.length; at++) this.#entries.push(entries[at] as Entry);
   }
 
-  /** Everything is gone: what comes next stands after a snapshot at `index`. */
+  /** Empties the log, which then continues after a snapshot at `index`. */
   reset(index: number, term: number): void {
     this.baseIndex = index;
     this.baseTerm = term;
@@ -64,7 +64,7 @@ export class EntryLog {
     this.baseTerm = term;
   }
 
-  /** Becomes as `other` is. */
+  /** Replaces the contents with those of `other`. */
   copy(other: EntryLog): void {
     this.baseIndex = other.baseIndex;
     this.baseTerm = other.baseTerm;

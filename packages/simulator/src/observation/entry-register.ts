@@ -19,7 +19,7 @@ export class EntryRegister {
   readonly #first: (RegisteredEntry | undefined)[] = [];
   readonly #others = new Map<number, RegisteredEntry[]>();
 
-  /** Takes an entry down, unless one of its index and term was seen before. */
+  /** Records an entry, unless its index and term are already known. */
   register(entry: Entry, previousTerm: number): void {
     const { index, term } = entry;
     const known = this.find(index, term);
@@ -47,7 +47,7 @@ export function isCommand({ type, data }: Entry): boolean {
   return type === EntryType.Normal && data.length > 0;
 }
 
-/** Of an entry's kind and data: 32 bits, so that two different ones are taken for equal once in four billion. */
+/** A 32-bit digest of an entry's kind and data. */
 export function digestOf({ type, data }: Pick<Entry, 'type' | 'data'>): number {
   return crc32c(data, type);
 }

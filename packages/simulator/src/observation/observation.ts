@@ -14,10 +14,7 @@ export interface ReplicaId {
   readonly group: number;
 }
 
-/**
- * What was seen to happen, in the order in which it happened. Told synchronously, in the middle of whatever did it: who observes must not
- * call back into a node.
- */
+/** An event of a run. Events are delivered synchronously and in order, so observers must not call back into a node. */
 export type Observation =
   /** An event of the core, as it happened. */
   | { readonly kind: 'trace'; readonly replica: ReplicaId; readonly event: TraceEvent }
@@ -66,11 +63,10 @@ export type Observation =
   | { readonly kind: 'node-started'; readonly node: string; readonly life: number }
   | { readonly kind: 'node-ended'; readonly node: string; readonly life: number; readonly how: NodeEnd };
 
-/** Kinds of observation. */
 export type ObservationKind = Observation['kind'];
 
 /** The observation of one kind. */
 export type ObservationOf<K extends ObservationKind> = Extract<Observation, { readonly kind: K }>;
 
-/** How a life of a process ended. `power`: with all of its disk that was not synced; `wiped` says that its disk is empty from now on. */
+/** How a process ended. `power`: unsynced data may be lost. `wiped`: the disk is now empty. */
 export type NodeEnd = 'stopped' | 'killed' | 'power' | 'wiped';

@@ -7,9 +7,8 @@ import { ObservedReplica } from './observed-replica.js';
 import type { Observation, ObservationOf, ReplicaId } from './observation.js';
 
 /**
- * A cluster as it can be told from observations alone: every replica's term, vote, role, log, commit and applied index, every disk's
- * durable content, and what all of them together committed. It trusts nobody: what it holds of the past is never taken back by what a
- * replica says later, so that invariants can compare.
+ * The cluster as reconstructed from observations: each replica's state, each disk's durable contents, and the committed
+ * history. Later reports never overwrite that history, so invariants can compare them with it.
  */
 export class ObservedCluster {
   /** All machines by name, in the order in which they were first seen. */
@@ -23,7 +22,6 @@ export class ObservedCluster {
   /** The machine that it concerns. */
   machine: ObservedMachine | undefined = undefined;
 
-  /** Takes in what happened. */
   observe(observation: Observation): void {
     this.observations++;
     this.subject = undefined;
@@ -69,7 +67,7 @@ export class ObservedCluster {
     }
   }
 
-  /** The machine of that name, which comes to be known if it was not. */
+  /** Finds or creates a machine. */
   #machine(name: string): ObservedMachine {
     let machine = this.machines.get(name);
     if (machine === undefined) this.machines.set(name, (machine = new ObservedMachine(name)));
@@ -144,7 +142,7 @@ export class ObservedCluster {
     }
   }
 
-  /** A core begins with what its disk holds; how far it agrees is for an invariant to say. */
+  /** A core starts from its disk's contents. An invariant checks that they match. */
   #begins(replica: ObservedReplica, event: Extract<TraceEvent, { kind: typeof TraceKind.NodeStarted }>): void {
     const { machine, group } = replica;
     replica.nodeId = event.id;
@@ -168,7 +166,7 @@ export class ObservedCluster {
     replica.previousCommit = event.commit;
   }
 
-  /** What the first replica says to be committed is taken down; what later ones say is compared with it by an invariant. */
+  /** Records the first report of each commit. An invariant compares later ones with it. */
   #committed(replica: ObservedReplica, commit: number): void {
     const { committed } = replica.group;
     replica.previousCommit = replica.commit;
@@ -190,7 +188,7 @@ export class ObservedCluster {
     if (last !== undefined) replica.machineIndex = last.index;
   }
 
-  /** At a start this comes before the core says from where on it goes on, and then once more with that. */
+  /** At startup this is called twice: before and after the core reports its position. */
   #restored(id: ReplicaId): void {
     const replica = this.#subject(id);
     replica.previousMachineIndex = replica.machineIndex;
@@ -240,7 +238,7 @@ export class ObservedCluster {
 
   #handedOver({ node, batch }: ObservationOf<'append' | 'durable'>): void {
     const machine = this.#machine(node);
-    // One that found no room is handed over again.
+    // A batch is submitted again after a full disk.
     if (machine.inFlight.includes(batch)) machine.inFlight = machine.inFlight.filter((other) => other !== batch);
     machine.inFlight.push(batch);
     for (const write of batch) {
@@ -255,7 +253,7 @@ export class ObservedCluster {
 
   #durable({ node, batch }: ObservationOf<'append' | 'durable'>): void {
     const machine = this.#machine(node);
-    // Writes take effect first in, first out: one that is durable makes all before it so.
+    // Writes complete in order, so all earlier ones are durable too.
     const at = machine.inFlight.indexOf(batch);
     const done: readonly LogBatch[] = at < 0 ? [batch] : machine.inFlight.splice(0, at + 1);
     for (const each of done) for (const write of each) this.#written(machine, write);
@@ -318,7 +316,7 @@ export class ObservedCluster {
   }
 }
 
-/** What was first seen at an index and term is what whatever is seen there later is compared with. */
+/** Records entries as the reference for later observations of the same index and term. */
 function register({ group, log }: ObservedReplica, entries: readonly Entry[]): void {
   for (let at = 0; at < entries.length; at++) {
     const entry = entries[at] as Entry;

@@ -5,7 +5,7 @@ import type { DiskImage } from './disk-image.js';
 import { EntryRegister } from './entry-register.js';
 import type { ObservedReplica } from './observed-replica.js';
 
-/** What was seen of one group over all its replicas, those included that are gone. */
+/** Observations of all current and former replicas of a group. */
 export class ObservedGroup {
   readonly id: number;
   /** All entries that ever stood in a log. */
@@ -17,8 +17,8 @@ export class ObservedGroup {
   /** Replicas that are open, by name of their machine. */
   readonly replicas: Map<string, ObservedReplica> = new Map();
   /**
-   * The group's log begins with so many changes of membership that stood in it when it was founded, one for each founder: all of them were
-   * in effect at once on the founders, and one after the other wherever they are replayed. 0: not seen.
+   * The number of initial membership entries, one per founder, or 0 if not observed. Founders apply them at once, and
+   * other replicas one by one.
    */
   foundingEntries = 0;
 

@@ -4,8 +4,8 @@ import type { ObservedGroup } from './observed-group.js';
 import type { ObservedMachine } from './observed-machine.js';
 
 /**
- * One replica as it was seen from its opening on: what its core has in memory. Opened again, after a restart or after it was dropped, it is
- * another. Only `ObservedCluster` writes its fields.
+ * The observed in-memory state of one replica. Reopening a replica creates a new instance. Only `ObservedCluster`
+ * writes its fields.
  */
 export class ObservedReplica {
   readonly machine: ObservedMachine;
@@ -13,9 +13,9 @@ export class ObservedReplica {
   /** Of the process that holds it. */
   readonly life: number;
   nodeId: number;
-  /** Its core told where it begins. Until then the fields hold little. */
+  /** Whether the core has reported its initial state. Most fields are unset until then. */
   isStarted = false;
-  /** Why it takes no more part; undefined while it does. */
+  /** Why the replica stopped, if it did. */
   stopped: Error | undefined = undefined;
   term = 0;
   /** `term` before the present observation. */

@@ -2,7 +2,7 @@ import { toHex } from '@flotilla/bytes';
 import { isFlotillaError } from '@flotilla/errors';
 import { decodeSessionEnvelope, type SessionEnvelope } from '@flotilla/wire';
 
-/** The envelope around a command of an application with sessions; undefined for bytes that are none, which all replicas refuse alike. */
+/** Decodes a session envelope. Returns undefined for invalid bytes, which all replicas refuse. */
 export function envelopeOf(data: Uint8Array): SessionEnvelope | undefined {
   try {
     return decodeSessionEnvelope(data);

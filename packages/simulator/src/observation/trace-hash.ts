@@ -4,7 +4,7 @@ import type { Observer } from './observer.js';
 const PRIME_A = 0x9e37_79b1;
 const PRIME_B = 0x85eb_ca6b;
 
-/** Texts up to this length are remembered, so many of them. */
+/** Limits of the cache of short strings. */
 const SHORT_TEXT_MAX = 24;
 const TEXTS_MAX = 4_096;
 
@@ -31,10 +31,7 @@ export class TraceHash implements Observer {
     return this.#count;
   }
 
-  /**
-   * Takes in what happened. Left out is what only repeats something: figures that nodes were asked for, and messages that leave, which were
-   * traced when they were made.
-   */
+  /** Hashes an observation. Polled figures and outgoing messages are skipped, because they are redundant. */
   observe(observation: Observation): void {
     this.#count += 1;
     if (observation.kind === 'polled' || observation.kind === 'message-leaves') return;

@@ -8,7 +8,6 @@ export interface Bursts {
   readonly quietMs: number;
 }
 
-/** Draws how faults come. */
 export function drawBursts(prng: Prng): Bursts {
   return prng.pick([
     { burstMs: 10_000, quietMs: 0 },
@@ -18,14 +17,14 @@ export function drawBursts(prng: Prng): Bursts {
   ]);
 }
 
-/** How much of a time is burst, in virtual ms. */
+/** The part of a duration that falls within bursts, in virtual ms. */
 export function burstTime(totalMs: number, { burstMs, quietMs }: Bursts): number {
   const cycleMs = burstMs + quietMs;
   const whole = Math.floor(totalMs / cycleMs);
   return whole * burstMs + Math.min(burstMs, totalMs - whole * cycleMs);
 }
 
-/** When something happens that happens after so much time of bursts, in virtual ms. */
+/** Converts time spent in bursts to time since the start, in virtual ms. */
 export function timeInBursts(atMs: number, { burstMs, quietMs }: Bursts): number {
   return atMs + Math.floor(atMs / burstMs) * quietMs;
 }

@@ -15,7 +15,7 @@ import type {
 export interface PlanOverrides {
   readonly mode?: SimulationMode;
   readonly nodes?: number;
-  /** Kinds of fault, all in play, instead of a random part of all that there are. An empty list: none. */
+  /** Activates exactly these fault kinds instead of a random subset. An empty list means no faults. */
   readonly faults?: readonly string[];
   /** How long faults go on, in virtual ms. */
   readonly faultsMs?: number;
@@ -26,7 +26,7 @@ export interface PlanOverrides {
 /** One run in so many shows liveness. */
 const LIVENESS_ONE_IN = 4;
 
-/** Draws the plan of a seed. Every part has chance of its own, so that overriding one leaves the others as they are. */
+/** Draws the plan of a seed. Each part has its own random stream, so overriding one does not change the others. */
 export function drawPlan(seed: number, faults: readonly Fault[], overrides: PlanOverrides = {}): SimulationPlan {
   const prng = new Prng(`${seed}/plan`);
   const shape = prng.fork('shape');

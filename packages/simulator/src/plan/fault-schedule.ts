@@ -3,7 +3,7 @@ import type { Fault } from '../faults/fault.js';
 import type { FaultAction, FaultTarget } from '../faults/fault-action.js';
 import type { SimulatedCluster } from '../world/simulated-cluster.js';
 
-/** Does the actions of a plan to a cluster, each at its time, and undoes them. */
+/** Injects and heals the actions of a plan at their times. */
 export class FaultSchedule {
   readonly #cluster: SimulatedCluster;
   readonly #faults: ReadonlyMap<string, Fault>;
@@ -24,7 +24,7 @@ export class FaultSchedule {
     for (const action of this.#actions) this.#at(action.atMs, () => this.#inject(action));
   }
 
-  /** No more faults, and those that last are undone; resolves once they are. */
+  /** Stops injecting faults, and resolves when all active ones are healed. */
   async end(): Promise<void> {
     for (const timer of this.#timers) timer.cancel();
     this.#timers.clear();

@@ -16,7 +16,7 @@ export function delayOf(planned: PlannedDelay): Delay {
   }
 }
 
-/** The same as a function of a source of chance; undefined where there is no delay at all. */
+/** A function that draws the delay, or undefined if there is no delay. */
 export function drawerOf(planned: PlannedDelay): ((prng: Prng) => number) | undefined {
   if (planned.kind === 'none') return undefined;
   const delay = delayOf(planned);

@@ -66,7 +66,7 @@ export interface SimulationPlan {
   readonly latency: PlannedDelay;
   /** Of writes and syncs of a disk. */
   readonly diskLatency: PlannedDelay;
-  /** Clocks run fast or slow by so many millionths at most. */
+  /** Maximum clock drift, in parts per million. */
   readonly driftPpmMax: number;
   readonly workload: WorkloadPlan;
   /** How long faults go on, in virtual ms. */

@@ -3,7 +3,7 @@ import type { Observer } from '../observation/observer.js';
 import type { SimulatedNode } from '../world/simulated-node.js';
 import { stateDigest } from '../world/state-digest.js';
 
-/** Has the state of every replica of every data group on these machines observed, at the index that it has applied. */
+/** Emits a state digest for each data replica on these machines, at its applied index. */
 export async function digestStates(machines: readonly SimulatedNode[], observer: Observer): Promise<void> {
   for (const { name, life, running } of machines) {
     if (running === undefined) continue;

@@ -13,7 +13,7 @@ export interface Wait {
   readonly withinMs: number;
   /** Name of the violation when it takes longer. */
   readonly otherwise: 'stuck' | 'liveness';
-  /** Why it may take longer all the same, in words; undefined: it may not. */
+  /** Returns a reason why the timeout is acceptable, if there is one. */
   readonly excuse?: () => string | undefined;
 }
 
@@ -52,7 +52,7 @@ export class RunDriver {
     this.#judge.check();
   }
 
-  /** Until `why` has nothing to say any more. @throws {RunEnded | Excused} */
+  /** Advances time until `why` returns undefined. @throws {RunEnded | Excused} */
   async until(why: () => string | undefined, wait: Wait): Promise<void> {
     const endMs = this.#world.now() + wait.withinMs;
     for (let reason = why(); reason !== undefined; reason = why()) {
@@ -68,7 +68,7 @@ export class RunDriver {
     this.#judge.violated({ invariant: otherwise, message });
   }
 
-  /** Until the work is done; what it is refused by the cluster is a violation. @throws {RunEnded | Excused} */
+  /** Advances time until the work is done. A refusal by the cluster is a violation. @throws {RunEnded | Excused} */
   async settle(what: string, work: Promise<unknown>, wait: Wait): Promise<void> {
     const outcome: { isOver: boolean; error: unknown } = { isOver: false, error: undefined };
     work.then(

@@ -9,17 +9,16 @@ import type { Story } from '../story/story.js';
 import { ToldObservations } from '../story/told-observations.js';
 import type { Violation } from '../violation.js';
 
-/** Ends a run of which the judge keeps a violation. */
+/** Thrown to end a run after a violation was recorded. */
 export class RunEnded extends Error {
   override readonly name = 'RunEnded';
 }
 
-/** What a judge works with. */
 export interface RunJudgeOptions {
   readonly now: () => number;
   readonly story: Story;
   readonly invariants: readonly Invariant[];
-  /** Hears of all of it after the invariants; what it throws is judged as theirs is. */
+  /** Receives observations after the invariants. Its errors count as violations too. */
   readonly listener?: (observation: Observation) => void;
 }
 
@@ -65,7 +64,7 @@ export class RunJudge implements Observer {
     this.#checked(() => this.#invariants.check());
   }
 
-  /** What must hold at rest of a part of the machines that can do without the others. @throws {RunEnded} */
+  /** Checks the at-rest invariants on a set of machines with a quorum. @throws {RunEnded} */
   checkSettled(machines: readonly string[]): void {
     this.#checked(() => this.#invariants.settled(machines));
   }
@@ -80,7 +79,7 @@ export class RunJudge implements Observer {
     this.endIfViolated();
   }
 
-  /** Takes what was thrown somewhere in the run for what it is. */
+  /** Classifies and records an error thrown during the run. */
   caught(error: unknown): void {
     if (error instanceof RunEnded) return;
     if (error instanceof InvariantViolation) this.violated({ invariant: error.invariant, message: error.message });

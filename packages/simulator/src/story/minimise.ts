@@ -6,9 +6,9 @@ import type { SimulationResult } from '../simulation.js';
 export type PlanRunner = (plan: SimulationPlan, story: boolean) => Promise<SimulationResult>;
 
 /**
- * Looks for the fewest actions that still break the same rule, by leaving out halves, quarters and so on (delta debugging: Zeller and
- * Hildebrandt 2002), within so many runs; then runs what is left once more, with its story. Where that run does not break the rule, for it
- * hung on something outside the virtual world, the first result stays. What is summed up over runs is that of the first one.
+ * Finds a small set of actions that still breaks the same invariant (delta debugging: Zeller and Hildebrandt 2002), and
+ * replays it with a story. If the replay passes, the failure was not deterministic and the original result is kept.
+ * Totals always come from the original run.
  */
 export async function minimised(first: SimulationResult, run: PlanRunner, runsMax: number): Promise<SimulationResult> {
   const breaks = (result: SimulationResult): boolean => result.violation?.invariant === first.violation?.invariant;

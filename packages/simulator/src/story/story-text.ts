@@ -5,10 +5,10 @@ import type { StoryLine } from './story.js';
 const TIME_WIDTH = 12;
 const NODE_WIDTH = 6;
 const GROUP_WIDTH = 6;
-/** Lines before the last of a story that are shown: what led to a violation stands at its end. Faults are always shown. */
+/** Only this many final lines of a story are shown, plus all faults. */
 const LINES_MAX = 150;
 
-/** The story of a run in fixed columns (virtual ms, machine, group, what), and below it what was violated and how to see it again. */
+/** Formats a story as columns (virtual ms, machine, group, event), followed by the violation and the replay command. */
 export function storyText(result: SimulationResult): string {
   const { plan, violation, story } = result;
   const lines = [header(plan.nodes, result), row('ms', 'node', 'group', 'what')];

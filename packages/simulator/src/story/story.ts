@@ -1,4 +1,4 @@
-/** One line of a story: something that a reader who looks for the cause of a violation wants to see. */
+/** An event that helps to explain a violation. */
 export interface StoryLine {
   /** Virtual ms since the run began. */
   readonly atMs: number;
@@ -10,7 +10,6 @@ export interface StoryLine {
   readonly isFault?: boolean;
 }
 
-/** Where a line belongs. */
 export interface StoryPlace {
   readonly node?: string;
   readonly group?: number;
@@ -28,7 +27,7 @@ export class Story {
     this.#kept = options.kept;
   }
 
-  /** Whether lines are kept: whoever must compute a line may ask first. */
+  /** Whether lines are recorded. Check this before computing an expensive line. */
   get isKept(): boolean {
     return this.#kept;
   }

@@ -5,7 +5,7 @@ import type { Story } from './story.js';
 
 const ROLES: ReadonlyMap<number, string> = new Map(Object.entries(Role).map(([name, role]) => [role, name]));
 
-/** Puts into a story what a reader needs of what was observed: lives, roles, configurations, snapshots, stopped groups. */
+/** Adds the notable observations to a story: starts and stops, roles, configurations, snapshots and failed groups. */
 export class ToldObservations implements Observer {
   readonly #story: Story;
   /** Roles by machine and group, and configurations by group: each change is told once. */
@@ -64,7 +64,7 @@ export class ToldObservations implements Observer {
     this.#story.note(`voters ${voters.join(' ')}${outgoing}${learning} at ${change.index}`, replica);
   }
 
-  /** A follower that stays one in a new term says nothing; pre-candidates come and go. */
+  /** Skips followers that only change term, and pre-candidates. */
   #role(replica: ReplicaId, role: Role, term: number): void {
     if (role === Role.PreCandidate) return;
     const key = `${replica.node}/${replica.group}`;

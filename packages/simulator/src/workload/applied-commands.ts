@@ -32,8 +32,8 @@ export interface AppliedOperation {
 const APPLIED = 0;
 
 /**
- * All that the groups of the key-value store applied, each command as the first replica that did: what became of every operation, whatever
- * its client was told, and the content of every revision, computed a second time. What a command answered must be what it computes.
+ * Replays each applied command on a reference store and compares the answers. This yields the true outcome of every
+ * operation and the contents of every revision.
  */
 export class AppliedCommands {
   readonly #now: () => number;
@@ -61,7 +61,7 @@ export class AppliedCommands {
     return [...this.#stores.values()].sort((left, right) => left.group - right.group);
   }
 
-  /** What became of an operation; undefined where it was not applied. */
+  /** The outcome of an operation, or undefined if it was not applied. */
   find(operation: number): AppliedOperation | undefined {
     return this.#operations.get(operation);
   }
@@ -86,7 +86,7 @@ export class AppliedCommands {
     }
   }
 
-  /** The command that an entry carries out; undefined where it carries out none: a session's own business, a repetition, a refusal. */
+  /** The command that an entry executes. Undefined for session management, duplicates and refusals. */
   #taken(group: number, data: Uint8Array, result: Uint8Array): Command | undefined {
     const envelope = envelopeOf(data);
     if (envelope?.kind === 'bare') return result[0] === APPLIED ? decodeCommand(envelope.command) : undefined;

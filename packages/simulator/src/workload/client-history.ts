@@ -10,12 +10,12 @@ export type ClientOutput = KeyValueOutput<string>;
 
 /** An operation that a client began. */
 export interface ClientOperation {
-  /** Unique in the run; what is written says so. */
+  /** Unique within the run, and embedded in the written data. */
   readonly number: number;
   readonly process: string;
   readonly input: ClientInput;
   readonly callAt: number;
-  /** `unmarked`: a write that the log does not tell from others. */
+  /** `unmarked`: a write that cannot be identified in the log. */
   readonly kind: 'read' | 'write' | 'unmarked';
   outcome: ClientOutcome;
 }
@@ -35,15 +35,15 @@ export interface OutcomeCounts {
 }
 
 /**
- * All that clients of the key-value store asked and were told, at the instants at which they did and were: each event has one of its own, so
- * that what happened at the same virtual time still has its order.
+ * The calls and results of all clients. Each event has a unique instant, so events at the same virtual time stay
+ * ordered.
  */
 export class ClientHistory {
   readonly #operations: ClientOperation[] = [];
   #instant = 0;
   #number = 0;
 
-  /** An instant after all before. */
+  /** Returns a new instant, later than all previous ones. */
   now(): number {
     return ++this.#instant;
   }
@@ -88,10 +88,10 @@ export class ClientHistory {
   }
 
   /**
-   * What the checker is to explain. Of a write with an unknown outcome the logs tell, once the cluster is at rest, whether it was applied: if
-   * it was, it took effect before a replica was seen to apply it; else it never will. Only writes that the logs cannot tell from others stay
-   * indeterminate.
-   * @throws {InvariantViolation} when a failure that was said to be definite was applied
+   * The history for the checker. Once the cluster is at rest, the logs resolve unknown outcomes: such a write either
+   * took effect before it was first seen applied, or never will. Only unmarked writes stay indeterminate.
+   *
+   * @throws {InvariantViolation} if a write with a definite failure was applied
    */
   settled(applied: AppliedCommands): History<ClientInput, ClientOutput> {
     const history: Operation<ClientInput, ClientOutput>[] = [];

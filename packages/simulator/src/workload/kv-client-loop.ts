@@ -9,7 +9,7 @@ import { mark, markedValue, meaning } from './operation-mark.js';
 
 /** A value that is written again and again. */
 const SHARED = 'shared';
-/** Lists that grow beyond it are begun anew. */
+/** Longer lists are reset. */
 const LIST_MAX = 160;
 /** More than a sector of a disk. */
 const LARGE_BYTES = 6_000;
@@ -22,7 +22,6 @@ export interface Pace {
   readonly pauseMs: number;
 }
 
-/** What a loop works with. */
 export interface LoopOptions {
   readonly client: FlotillaClient;
   /** Its name in the history. */
@@ -37,7 +36,7 @@ interface Limits {
   readonly signal?: AbortSignal;
 }
 
-/** One sequential user of a client: does one operation after the other, of all kinds, and writes down what it was told. */
+/** Runs random operations sequentially on a client, and records the results. */
 export class KvClientLoop {
   readonly #run: KvRun;
   readonly #client: FlotillaClient;
@@ -72,7 +71,7 @@ export class KvClientLoop {
     }
   }
 
-  /** Whoever operates in bursts does so when all the others do. */
+  /** All bursting loops burst at the same time. */
   #pause(): Promise<void> {
     const { burst, pauseMs } = this.#pace;
     if (burst === 1) return delay(this.#runtime, this.#prng.integer(1, 2 * pauseMs));
@@ -139,7 +138,7 @@ export class KvClientLoop {
     );
   }
 
-  /** Not in a transaction: the log does not say whose it is. */
+  /** Deletes without a transaction, so the log cannot attribute the command. */
   async #deletePlainly(key: string): Promise<void> {
     const { history } = this.#run;
     const operation = history.begin(this.#process, history.nextNumber(), { type: 'delete', key }, 'unmarked');
@@ -147,7 +146,7 @@ export class KvClientLoop {
     if (result !== undefined) history.answered(operation, result.deleted > 0);
   }
 
-  /** Adds to the list that the key was last seen to hold, if it still does by its revision. */
+  /** Appends to the key's list if its revision is unchanged since the last read. */
   async #append(key: string): Promise<void> {
     const known = this.#known.get(key);
     const before = known === undefined ? '' : meaning(known.text());
@@ -158,7 +157,7 @@ export class KvClientLoop {
     await this.#compareAndSet(key, number, { condition, from: known === undefined ? null : before, value });
   }
 
-  /** Puts another value in place of the one that the key was last seen to hold, if it still does. */
+  /** Replaces the key's value if it is unchanged since the last read. */
   async #replace(key: string): Promise<void> {
     const known = this.#known.get(key);
     const number = this.#run.history.nextNumber();
@@ -193,7 +192,7 @@ export class KvClientLoop {
     const [first] = result?.results ?? [];
     if (first?.kind === 'put') this.#known.delete(key);
     if (first?.kind !== 'range') return;
-    // Whoever was refused saw why.
+    // A failed transaction has read the current value.
     this.#saw(key, first.kvs[0], callAt);
   }
 
@@ -265,7 +264,7 @@ export class KvClientLoop {
     this.#run.ranged(prefix, result.kvs, result.revisions, floors);
   }
 
-  /** What some replica has applied, however old: whole revisions that were. */
+  /** A stale read may be arbitrarily old, but must show a complete revision. */
   async #readStale(): Promise<void> {
     const prefix = this.#prng.pick([PAIR_PREFIX, KEY_PREFIX]);
     const result = await this.#ask((limits) => this.#client.range({ prefix }, { ...limits, consistency: 'stale' }));
@@ -311,7 +310,7 @@ export class KvClientLoop {
     if (revision > 1) await this.#ask((limits) => this.#client.compact({ group, revision }, limits));
   }
 
-  /** Something was read beside: it counts as a read of its own, at some instant since `callAt`. */
+  /** Records a read that was part of another operation, which started at `callAt`. */
   #saw(key: string, pair: KeyValuePair | undefined, callAt: number): void {
     const { history } = this.#run;
     this.#known.set(key, pair);

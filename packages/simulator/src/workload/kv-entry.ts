@@ -2,8 +2,7 @@ import { type Command, decodeAnswer, encodeCommand, SHARDED_KEYSPACE } from '@fl
 import { encodeSessionEnvelope } from '@flotilla/wire';
 
 /**
- * What a node is given to propose an operation of the key-value store that no client asked for: a command without a session. The workload's own
- * checks take it in as they do what clients asked for.
+ * Encodes an operation without a session, to propose directly on a node. The workload checks it like any other command.
  */
 export function kvEntry(operation: Command['operation']): Uint8Array {
   return encodeSessionEnvelope({ kind: 'bare', command: encodeCommand({ keyspace: SHARDED_KEYSPACE, operation }) });

@@ -8,11 +8,10 @@ import { AppliedCommands } from './applied-commands.js';
 import { ClientHistory, type ClientOperation } from './client-history.js';
 import { isSamePair } from './reference-store.js';
 
-/** Keys that clients contend for begin so. */
+/** Prefix of the contended keys. */
 export const KEY_PREFIX = 'key ';
 /** Two keys of one hash tag that are always written together. */
 export const PAIR_PREFIX = '{pair}';
-/** The two keys. */
 export const PAIR: readonly [string, string] = [`${PAIR_PREFIX}a`, `${PAIR_PREFIX}b`];
 
 /** For each group, the highest revision that anybody was told of. */
@@ -47,7 +46,7 @@ export class KvRun {
     return this.#groups.get(key);
   }
 
-  /** Keeps what a client found to be broken: it ends the run at its check, wherever it was found. */
+  /** Records a violation that a client found. It ends the run at the next check. */
   found(error: unknown): void {
     const violation = error instanceof Error ? error : new Error(String(error));
     this.#violation ??= violation;
@@ -60,7 +59,9 @@ export class KvRun {
   }
 
   /**
-   * A write was acknowledged: it is in the log with the answer that the client was given, above all that was acknowledged before it began.
+   * Checks that an acknowledged write is in the log with the same answer, after all writes acknowledged before it
+   * began.
+   *
    * @throws {InvariantViolation}
    */
   acknowledged(operation: ClientOperation, key: string, { group, revision }: WriteResult, floors: Floors): void {
@@ -74,13 +75,13 @@ export class KvRun {
       violated('acknowledged-write', `${what} was applied at revision ${applied.revision} of group ${applied.group}`);
     }
     const floor = floors.get(group) ?? 0;
-    // What changes nothing has the revision that it finds.
+    // A command that changes nothing keeps the current revision.
     if (revision < floor) violated('revision-order', `${what} began when revision ${floor} was acknowledged`);
     const { index, term, command } = applied;
     this.cluster.observer.observe({ kind: 'acknowledged', group, index, term, command });
   }
 
-  /** A pair was read: somebody wrote it so. @throws {InvariantViolation} */
+  /** Checks that a pair that was read was really written. @throws {InvariantViolation} */
   seen(pair: KeyValuePair | undefined): void {
     if (pair === undefined || this.applied.stores.some((store) => store.wrote(pair))) return;
     violated(
@@ -90,8 +91,10 @@ export class KvRun {
   }
 
   /**
-   * A range was read: it is exactly what its groups held at the revisions that it names, which are applied, and, of a linearizable read, not
-   * below any that was acknowledged before it began. @throws {InvariantViolation}
+   * Checks a range against the groups' contents at its revisions. A linearizable read must also include all earlier
+   * acknowledged writes.
+   *
+   * @throws {InvariantViolation}
    */
   ranged(
     prefix: string,
@@ -126,7 +129,6 @@ export class KvRun {
   }
 }
 
-/** A client with its name. */
 export interface NamedClient {
   readonly name: string;
   readonly client: FlotillaClient;

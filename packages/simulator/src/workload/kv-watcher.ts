@@ -10,12 +10,12 @@ import type { KeyVersion } from './reference-store.js';
 /** All keys that clients contend for, of all groups; or one of them, from its first revision. */
 export type WatchedKeys = { readonly kind: 'all' } | { readonly kind: 'one'; readonly key: string };
 
-/** How long a watch that is at rest may take to have given everything, in virtual ms. */
+/** Time allowed for a watch to catch up at rest, in virtual ms. */
 const COMPLETE_MS = 60_000;
 
 /**
- * Follows keys through one watch after the other, each from where the last one ended, and holds what they give against what was applied: every
- * change of every group once, in order, none left out, whole revisions only.
+ * Runs a chain of watches, each resuming the last. Checks that they deliver every applied change once, in order, and in
+ * whole revisions.
  */
 export class KvWatcher {
   readonly #run: KvRun;
@@ -59,10 +59,7 @@ export class KvWatcher {
     }
   }
 
-  /**
-   * Once the cluster is at rest: waits until everything was given, and ends.
-   * @throws {InvariantViolation} when that does not come about
-   */
+  /** Waits until all events are delivered, then stops. Call it at rest. @throws {InvariantViolation} on timeout */
   async finish(): Promise<void> {
     const end = this.#runtime.now() + COMPLETE_MS;
     for (let missing = this.#missing(); missing !== undefined; missing = this.#missing()) {
@@ -111,12 +108,12 @@ export class KvWatcher {
     return this.#client.watch(selector, this.#beginning === 'first' ? { ...options, startRevision: 1 } : options);
   }
 
-  /** A watch from now on has begun: it must give what is applied from now on, and may give what was before. */
+  /** A watch without a start revision must deliver all later changes, and may deliver earlier ones. */
   async #begin(watch: Watch): Promise<void> {
     try {
       await watch.started;
     } catch (error) {
-      // The iteration ends with the same.
+      // The iterator throws the same error.
       if (!isFlotillaError(error)) this.#run.found(error);
       return;
     }
@@ -134,7 +131,7 @@ export class KvWatcher {
     this.#givenAtCursor = new Map(this.#given);
   }
 
-  /** What is still to be given was compacted. */
+  /** Handles the compaction of undelivered events. */
   #forget(): void {
     this.#cursor = undefined;
     this.#beginning = 'now';
@@ -149,7 +146,7 @@ export class KvWatcher {
     if (revision < from) violated('watch', `${what} revision ${from} was given before`);
     const wanted: KeyVersion[] = [];
     let at = this.#passed.get(group) ?? 0;
-    // A watch that begins anew may begin before what was passed.
+    // A new watch may start before the changes already checked.
     if (at > 0 && (store.events[at - 1]?.revision ?? 0) > from) at = 0;
     for (; at < store.events.length; at++) {
       const event = store.events[at];
@@ -164,7 +161,10 @@ export class KvWatcher {
     violated('watch', `${what} gave [${given}] after revision ${from}, where there is [${due.join(' ')}]`);
   }
 
-  /** Where a watch without a cursor begins; one from now on before its first event, or with what it says to have given, but not after what it must give. */
+  /**
+   * Infers where a watch without a cursor started, from its first batch. That may not be after the first event it must
+   * deliver.
+   */
   #begins(group: number, revision: number, events: readonly WatchedEvent[]): number {
     if (this.#beginning === 'first') return 0;
     const first = events[0]?.kv.modRevision;

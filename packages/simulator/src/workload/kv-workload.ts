@@ -11,7 +11,7 @@ import { KvWatcher } from './kv-watcher.js';
 import { type CheckedKeys, checkKeys } from './linearizable-keys.js';
 import type { Workload, WorkloadContext } from './workload.js';
 
-/** Operations of a probe have so long: they are to succeed in the end. */
+/** Probes must eventually succeed, so their timeout is long. */
 const PROBE_TIMEOUT_MS = 60_000;
 /** Operations that a client does at once: clients that contend find more than clients that take turns. */
 const BURSTS = [1, 1, 4, 12];
@@ -23,9 +23,9 @@ const LOCK_CLIENTS = 3;
 const LOCK_TIMEOUT_MS = 2_000;
 
 /**
- * Clients of the key-value store: some with sessions, some without, some that know one node of the cluster at first, each with one or two
- * loops that put, read, compare, delete, range and compact, and with watches beside. What they were told is checked while they run against
- * what replicas applied, and at the end by the linearizability checker.
+ * The key-value clients of a run. They vary in sessions and initial endpoints, and each runs one or two loops of
+ * operations plus watches. Results are compared with the applied commands during the run, and checked for
+ * linearizability at its end.
  */
 export class KvWorkload implements Workload {
   readonly #context: WorkloadContext;
@@ -83,7 +83,7 @@ export class KvWorkload implements Workload {
       ...(prng.chance(0.5) ? { endpoints: [prng.pick(cluster.endpoints)] } : {}),
     });
     const loops = prng.integer(1, 3);
-    // The plan speaks of clients: two loops of one share its pace.
+    // The plan's rate is per client, so its loops share it.
     const pace = { burst: this.#burst, pauseMs: loops * plan.pauseMs };
     for (let loop = 1; loop <= loops; loop++) {
       const process = `client${number}.${loop}`;

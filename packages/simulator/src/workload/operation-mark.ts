@@ -4,21 +4,21 @@ import type { Command } from '@flotilla/kv/protocol';
 
 /** Above every revision, so that a comparison with it tells nothing. */
 const MARK_BASE = 2 ** 40;
-/** Ends the meaning part of a value; what follows only makes it longer. */
+/** Separates the content of a value from its padding. */
 const PADDING = '~';
 
-/** A condition that always holds, and by which a transaction's operation is known again in the log. */
+/** An always-true condition that identifies a transaction in the log. */
 export function mark(key: string, operation: number): CompareSpec {
   return compare(key, 'mod', '<', MARK_BASE + operation);
 }
 
-/** A value that no other operation writes, of at least `bytes` bytes; `before` is what it goes on from. */
+/** A unique value of at least `bytes` bytes that extends `before`. */
 export function markedValue(operation: number, bytes: number, before = ''): string {
   const text = before === '' ? String(operation) : `${before},${operation}`;
   return bytes > text.length ? text.padEnd(bytes, PADDING) : text;
 }
 
-/** What a value says, without what makes it longer. */
+/** A value without its padding. */
 export function meaning(value: string): string {
   const end = value.indexOf(PADDING);
   return end < 0 ? value : value.slice(0, end);

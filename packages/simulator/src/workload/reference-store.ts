@@ -23,8 +23,7 @@ export interface KeyVersion {
 type Changes = Map<string, KeyValue | undefined>;
 
 /**
- * The keys of one group as they must be, in the plainest way: every version of every key is kept in a list. It shares no code with the store
- * that it judges.
+ * A minimal model of one group's store, which lists every version of every key. It shares no code with the real store.
  */
 export class ReferenceStore {
   readonly group: number;

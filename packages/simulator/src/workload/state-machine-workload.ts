@@ -7,7 +7,7 @@ import { InvariantViolation } from '../invariants/invariant.js';
 import type { StateMachineSubjectOptions } from './state-machine-subject.js';
 import type { Workload, WorkloadContext } from './workload.js';
 
-/** A client waits so long for an answer, then does not know the outcome (virtual ms). */
+/** After this time without an answer, the outcome is unknown (virtual ms). */
 const ANSWER_MS = 3_000;
 /** A client that is refused tries elsewhere, this often. */
 const ATTEMPTS_MAX = 40;
@@ -56,7 +56,7 @@ export class StateMachineWorkload<Machine extends StateMachine, State, Input, Ou
       await delay(this.#runtime, prng.integer(1, 2 * plan.pauseMs));
       const group = prng.pick(cluster.groups.slice(1));
       const isKnown = await this.#operate(process, group, this.#options.draw(prng), prng);
-      // Whoever does not know what came of its last call is a new process from now on.
+      // After an unknown outcome, the client continues as a new process of the history.
       if (!isKnown) process = ++this.#processes;
     }
   }
@@ -104,7 +104,7 @@ export class StateMachineWorkload<Machine extends StateMachine, State, Input, Ou
     return withDeadline(this.#runtime, { ms: ANSWER_MS, expired }, work);
   }
 
-  /** Any node that holds the group, its leader as often as not; undefined while none does. */
+  /** Picks a node that holds the group, if any. Half of the time it picks the leader. */
   #replica(group: number, prng: Prng): ClusterNode | undefined {
     const { cluster } = this.#context;
     const leader = cluster.leader(group)?.running;
@@ -129,7 +129,7 @@ export class StateMachineWorkload<Machine extends StateMachine, State, Input, Ou
     }
   }
 
-  /** Whether an operation succeeded; one that did not may be made again, for it counts as another one. */
+  /** Whether the operation succeeded. A retry counts as a new operation. */
   async #isDone(group: number, input: Input, prng: Prng): Promise<boolean> {
     const before = this.#acknowledged;
     await this.#operate(++this.#processes, group, input, prng);

@@ -5,10 +5,10 @@ import type { WorkloadPlan } from '../plan/simulation-plan.js';
 import type { Application } from '../world/application.js';
 import type { SimulatedCluster } from '../world/simulated-cluster.js';
 
-/** What is put to the test: an application on the nodes, and clients that use it. */
+/** The system under test: an application on the nodes, and its clients. */
 export interface Subject {
   readonly application: Application;
-  /** Rules of this application alone, made anew for each run. */
+  /** Creates the application's own invariants for a run. */
   readonly invariants?: () => readonly Invariant[];
   /** Clients of one run. */
   workload(context: WorkloadContext): Workload;
@@ -18,7 +18,7 @@ export interface Subject {
 export interface WorkloadContext {
   readonly cluster: SimulatedCluster;
   readonly plan: WorkloadPlan;
-  /** Chance of the clients alone. */
+  /** The clients' random stream. */
   readonly prng: Prng;
 }
 
@@ -28,16 +28,15 @@ export interface Workload {
   readonly operations: number;
   /** Histories for which the checker came to no verdict within its budget; known after `check`. */
   readonly undecided: number;
-  /** Hears of all that happens in the cluster, in the midst of it: it may compare and keep, no more. @throws {InvariantViolation} */
+  /** Receives each observation synchronously. It must only compare and record. @throws {InvariantViolation} */
   observe?(observation: Observation): void;
   /** Clients begin; resolves once they are connected. */
   start(): Promise<void>;
-  /** Clients begin nothing more; resolves once every operation has an outcome, be it an unknown one. */
+  /** Stops starting operations, and resolves once all have ended. */
   stop(): Promise<void>;
   /** Writes and reads once in every group, through ordinary clients; resolves when all that succeeded. Called after `stop`. */
   probe(): Promise<void>;
-  /** What must hold of all that clients saw, once the cluster is at rest. @throws {InvariantViolation} */
+  /** Checks the clients' history once the cluster is at rest. @throws {InvariantViolation} */
   check(): void | Promise<void>;
-  /** Closes clients. */
   close(): Promise<void>;
 }

@@ -3,7 +3,7 @@ import type { Runtime } from '@flotilla/runtime';
 
 /** What runs on the nodes of a simulated cluster. */
 export interface Application {
-  /** Its part in one life of a node's process, made before the node starts. */
+  /** Creates the instance for one life of a process, before its node starts. */
   open(life: ApplicationLife): ApplicationInstance;
 }
 
@@ -20,6 +20,6 @@ export interface ApplicationInstance {
   stateMachine(group: number): StateMachine;
   /** The node listens. */
   started?(node: ClusterNode): void;
-  /** Before the node stops in good order; not called when its process dies. */
+  /** Called before a graceful stop, but not when the process dies. */
   stop?(): Promise<void>;
 }

@@ -3,7 +3,7 @@ import { FlotillaError } from '@flotilla/errors';
 import { withDeadline } from '@flotilla/runtime';
 import type { SimulatedCluster } from './simulated-cluster.js';
 
-/** A call of an operator is given up after so long: the node that was asked may be gone, and then it never answers (virtual ms). */
+/** Timeout of an admin call, since a dead node never answers (virtual ms). */
 const CALL_TIMEOUT_MS = 30_000;
 
 /** What an operator asks of a cluster, through whichever node is ready. Each call rejects with NotReady while none is. */

@@ -9,7 +9,6 @@ import { ObservedLog } from './observed-log.js';
 import { observeStateMachine } from './observed-state-machine.js';
 import type { SimulatedDisk } from './simulated-disk.js';
 
-/** What one life of a node's process is made of. */
 export interface NodeLifeOptions {
   readonly name: string;
   /** On the network. */
@@ -22,7 +21,7 @@ export interface NodeLifeOptions {
   readonly config: ClusterNodeConfig;
   readonly application: Application;
   readonly observer: Observer;
-  /** It failed: it could not start, or it gave up later. Told at most once, and never after `end`. */
+  /** Called if the node fails to start or fails later. At most once, and never after `end`. */
   readonly onFailed: (error: FlotillaError) => void;
 }
 
@@ -45,12 +44,12 @@ export class NodeLife {
     this.#options = options;
   }
 
-  /** The node, from the moment on in which it listens. */
+  /** The node, once it listens. */
   get node(): ClusterNode | undefined {
     return this.#node;
   }
 
-  /** Why it could not start, or gave up. */
+  /** Why the node failed. */
   get failure(): FlotillaError | undefined {
     return this.#failure;
   }
@@ -152,7 +151,7 @@ export class NodeLife {
     this.#options.onFailed(error);
   }
 
-  /** Stops the node in good order. */
+  /** Stops the node gracefully. */
   async stop(): Promise<void> {
     await this.#instance?.stop?.();
     await this.#node?.stop();

@@ -7,8 +7,8 @@ import { stateDigest } from './state-digest.js';
 const DIGEST_EVERY = 64;
 
 /**
- * Lets an observer see what a state machine applies and restores, and digests of its state now and then. The machine stays the object that it
- * is, for the node looks for its class.
+ * Reports a state machine's applies, restores and periodic digests to an observer. It patches the object instead of
+ * wrapping it, because the node checks its class.
  */
 export function observeStateMachine(
   machine: StateMachine,

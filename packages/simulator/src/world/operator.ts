@@ -3,12 +3,12 @@ import type { NodeInfo } from '@flotilla/routing';
 import type { SimulatedCluster } from './simulated-cluster.js';
 import type { SimulatedNode } from './simulated-node.js';
 
-/** A supervisor starts a process again after so long (virtual ms). */
+/** Delay before a supervisor restarts a process (virtual ms). */
 const RESTART_MS = 1_000;
 /** How often the operator looks whether a replacement can go on (virtual ms). */
 const LOOK_MS = 500;
 
-/** Errors that a process ends with although nothing is lost: it is started again over its disk. */
+/** Errors after which the process is restarted with the same disk. */
 const RESTARTED: ReadonlySet<string> = new Set([
   'StorageFailed',
   'StorageFull',
@@ -23,12 +23,12 @@ const RESTARTED: ReadonlySet<string> = new Set([
   'Aborted',
 ]);
 
-/** Errors that say that a disk is not as its process left it. Of a disk that no fault has touched they are violations. */
+/** Errors that report a damaged disk. They are violations unless a fault damaged it. */
 const CORRUPT: ReadonlySet<string> = new Set(['StorageCorrupt', 'IncompatibleVersion']);
 
 /**
- * What supervisors and operators of a real cluster do: a process that ended is started again; a machine whose disk is corrupt gets an empty
- * one, joins under a new id, and takes the place of the node that it was; a node that was removed joins as a new one.
+ * Acts as supervisor and operator. It restarts processes, replaces nodes with corrupt disks, and lets removed nodes
+ * rejoin as new ones.
  */
 export class Operator {
   readonly #cluster: SimulatedCluster;
@@ -99,7 +99,7 @@ export class Operator {
     return this.#cluster;
   }
 
-  /** A little later, unless the life that failed is over by then: another one may have failed too, and is looked after by itself. */
+  /** Acts after a delay, unless the failed process has ended by then. A later failure is handled separately. */
   #unlessOver(node: SimulatedNode, then: () => void): void {
     const { life } = node;
     this.#later(RESTART_MS, () => {
@@ -154,7 +154,7 @@ export class Operator {
     });
   }
 
-  /** One step on the way of a wiped machine: as soon as its new node is active, the old ones give their places to it. */
+  /** Advances the replacement of a wiped machine: once its new node is active, it replaces the former ones. */
   #advance(name: string): void {
     const { cluster } = this;
     const fresh = cluster.node(name).nodeId;

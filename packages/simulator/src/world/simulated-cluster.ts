@@ -13,27 +13,27 @@ import { Operator } from './operator.js';
 import { SimulatedDisk } from './simulated-disk.js';
 import { addressOf, SimulatedNode } from './simulated-node.js';
 
-/** How a simulated cluster is made. */
+/** Options for `SimulatedCluster`. */
 export interface SimulatedClusterOptions {
   readonly world: VirtualWorld;
-  /** Decides all chance of network, disks, clocks and faults. */
+  /** Seeds the randomness of network, disks, clocks and faults. */
   readonly seed: number | string;
   /** Machines at the start: n1, n2, … */
   readonly nodes: number;
-  /** What all nodes are told beside addresses, seeds and names. */
+  /** Configuration shared by all nodes, without addresses, seeds and names. */
   readonly config: Partial<ClusterNodeConfig>;
   /** Size at which a log begins a new segment, in bytes. */
   readonly segmentBytes: number;
-  /** Of messages, in ms. */
+  /** Message latency, in ms. */
   readonly latency: Delay;
-  /** Of calls of a disk, in ms; undefined: they complete at once. */
+  /** Latency of disk calls, in ms. Undefined: none. */
   readonly diskLatencyMs: ((call: FilesCall, prng: Prng) => number) | undefined;
   /** Clocks of a machine. */
   readonly clock: (name: string) => VirtualRuntimeOptions;
   readonly application: Application;
   readonly observer: Observer;
   readonly story: Story;
-  /** Something went wrong that is no fault of the run: a throw, a failure without a cause. */
+  /** Called for an error that no injected fault explains. */
   readonly onCrash: (error: Error, place: { readonly node?: string }) => void;
 }
 
@@ -41,11 +41,11 @@ export interface SimulatedClusterOptions {
 export class SimulatedCluster {
   readonly world: VirtualWorld;
   readonly network: MemoryNetwork;
-  /** Chance of whatever concerns no single fault, such as which machine is struck. */
+  /** The random stream for choices that belong to no single fault. */
   readonly prng: Prng;
   readonly observer: Observer;
   readonly story: Story;
-  /** Clock of whoever acts on the cluster from outside: faults, operators. */
+  /** The runtime of external actors: faults and operators. */
   readonly director: VirtualRuntime;
   /** Brings back what failed. */
   readonly operator: Operator;
@@ -80,12 +80,12 @@ export class SimulatedCluster {
     for (const name of names) this.addMachine(name);
   }
 
-  /** All machines by name, in order of making. */
+  /** All machines by name, in order of creation. */
   get nodes(): ReadonlyMap<string, SimulatedNode> {
     return this.#nodes;
   }
 
-  /** Names of all machines, in order of making. */
+  /** The names of all machines, in order of creation. */
   get names(): readonly string[] {
     return [...this.#nodes.keys()];
   }
@@ -195,7 +195,7 @@ export class SimulatedCluster {
     await node.start();
   }
 
-  /** The machine that leads a group, by its own word, in the highest term where more than one says so. */
+  /** The machine that claims to lead a group in the highest term. */
   leader(group: number): SimulatedNode | undefined {
     let leader: SimulatedNode | undefined;
     let highest = -1;
@@ -209,7 +209,6 @@ export class SimulatedCluster {
     return leader;
   }
 
-  /** Its name. */
   leaderOf(group: number): string | undefined {
     return this.leader(group)?.name;
   }
@@ -228,7 +227,7 @@ export class SimulatedCluster {
     return undefined;
   }
 
-  /** Work that nobody waits for. What the cluster refuses is a line of the story; any other error ends the run as a violation. */
+  /** Runs work in the background. Refusals go into the story, and other errors are violations. */
   background(what: string, work: Promise<unknown>): void {
     work.catch((error: unknown) => {
       if (isFlotillaError(error) && error.code !== 'Internal')
@@ -237,12 +236,12 @@ export class SimulatedCluster {
     });
   }
 
-  /** The place of a machine that had lost its disk is filled. */
+  /** Reports that the node of a lost disk has been replaced. */
   recovered(name: string): void {
     for (const listener of this.#recoveries) listener(name);
   }
 
-  /** Tells of machines whose place is filled again. */
+  /** Subscribes to `recovered`. */
   onRecovered(listener: (name: string) => void): void {
     this.#recoveries.push(listener);
   }

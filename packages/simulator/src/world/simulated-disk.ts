@@ -12,19 +12,19 @@ export interface SimulatedDiskOptions {
   readonly latencyMs: ((call: FilesCall, prng: Prng) => number) | undefined;
 }
 
-/** Something that is wrong with a disk: asked at every call, until it is taken away. */
+/** A disk fault. It is consulted on every call until it is removed. */
 export interface DiskTrouble {
-  /** Whose it is, so that it can be taken away: the number of a fault's action. */
+  /** The number of the action that owns this fault. */
   readonly holder: number;
-  /** What the call is to suffer; undefined: nothing of this. */
+  /** The fault to apply to a call, if any. */
   fault?(call: FilesCall): FilesFault | undefined;
   /** What all files together may take, in bytes. */
   readonly capacityBytes?: number;
   /** Every write takes new space, as on btrfs and ZFS. */
   readonly copiesOnWrite?: boolean;
-  /** Told of every write that is refused for want of space. */
+  /** Called for each write that is refused because the disk is full. */
   refused?(path: string): void;
-  /** Told when it is taken away. */
+  /** Called when the fault is removed. */
   ended?(): void;
 }
 
@@ -42,7 +42,7 @@ const REMEMBERED_WRITES_MAX = 64;
 
 /** The disk of one machine, through all lives of the process on it. */
 export class SimulatedDisk {
-  /** Asked at every call of the process that runs, before any trouble; stays through its deaths. */
+  /** Consulted on every call, before any trouble. Survives restarts. */
   onCall: ((call: FilesCall) => FilesFault | undefined) | undefined;
   /** A fault changed what it holds, since it was last empty: only then may its process find it corrupt. */
   isDamaged = false;
@@ -109,13 +109,13 @@ export class SimulatedDisk {
     if (this.#writes.length > REMEMBERED_WRITES_MAX) this.#writes.shift();
   }
 
-  /** Something is wrong from now on. */
+  /** Adds a fault. */
   trouble(trouble: DiskTrouble): void {
     this.#troubles.push(trouble);
     this.#limit();
   }
 
-  /** Nothing of what the holder brought is wrong any more. */
+  /** Removes all faults of a holder. */
   relieve(holder: number): void {
     const over = this.#troubles.filter((trouble) => trouble.holder === holder);
     this.#troubles = this.#troubles.filter((trouble) => trouble.holder !== holder);
@@ -136,13 +136,13 @@ export class SimulatedDisk {
     return Math.min(Number.POSITIVE_INFINITY, ...this.#troubles.flatMap(({ capacityBytes }) => capacityBytes ?? []));
   }
 
-  /** Resolves in a turn of the process that runs now, after `ms` of its time; never, where it is gone before that, or there is none. */
+  /** Resolves in the current process after `ms` of its time. Never resolves if there is no process or it dies first. */
   later(ms: number): Promise<void> {
     const runtime = this.#runtime;
     return new Promise((resolve) => runtime?.setTimer(ms, resolve));
   }
 
-  /** The process that opened it is gone, or all of the machine: nothing that it still does reaches the disk. */
+  /** Ends the process or cuts the power. No later call of that process reaches the disk. */
   crash(survival: Survival): void {
     this.#files = this.#files.crash(survival);
     this.#storage = undefined;

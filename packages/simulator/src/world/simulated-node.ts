@@ -9,7 +9,6 @@ import type { Application } from './application.js';
 import { NodeLife } from './node-life.js';
 import type { SimulatedDisk } from './simulated-disk.js';
 
-/** What a machine is made of. */
 export interface SimulatedNodeOptions {
   /** All that is observed of it bears this name. */
   readonly name: string;
@@ -18,7 +17,7 @@ export interface SimulatedNodeOptions {
   readonly world: VirtualWorld;
   readonly network: MemoryNetwork;
   readonly disk: SimulatedDisk;
-  /** Of its next life. */
+  /** The configuration for the next start. */
   readonly config: () => ClusterNodeConfig;
   /** Its clocks: the same through all its lives. */
   readonly clock: VirtualRuntimeOptions;
@@ -71,14 +70,14 @@ export class SimulatedNode {
     return this.#paused;
   }
 
-  /** Where the process stands: `failed` when it could not start, or gave up, and has not ended. */
+  /** The state of the process. `failed`: the node has failed, but the process has not ended. */
   get state(): SimulatedNodeState {
     if (this.#life === undefined) return 'down';
     if (this.#life.failure !== undefined) return 'failed';
     return this.#life.node === undefined ? 'starting' : 'running';
   }
 
-  /** Clock, turns and chance of the process that runs; undefined while there is none. */
+  /** The runtime of the running process, if any. */
   get runtime(): VirtualRuntime | undefined {
     return this.#life?.runtime;
   }
@@ -111,7 +110,7 @@ export class SimulatedNode {
     return this.#life?.node;
   }
 
-  /** Why the process that runs gave up. */
+  /** Why the running node failed. */
   get failure(): FlotillaError | undefined {
     return this.#life?.failure;
   }
@@ -141,7 +140,7 @@ export class SimulatedNode {
     await life.start();
   }
 
-  /** Stops the node in good order; does nothing while it is down, paused, or still starting. Resolves when it is down. */
+  /** Stops the node gracefully. Does nothing while it is down, paused or starting. */
   async stop(): Promise<void> {
     const life = this.#life;
     if (life?.node === undefined || this.#paused) return;
@@ -153,7 +152,7 @@ export class SimulatedNode {
     await this.#stopping;
   }
 
-  /** The process dies and the machine stays: peers are told so by its system, and the disk has all that was written. */
+  /** Kills the process. Peers see its connections close, and all writes survive. */
   kill(): void {
     this.#end('killed', () => {
       this.#options.network.crash(this.#options.host);
@@ -161,7 +160,7 @@ export class SimulatedNode {
     });
   }
 
-  /** The machine loses its power: peers hear nothing unless told otherwise, and of what was not synced the disk has what `survival` says. */
+  /** Cuts the power. By default peers are not notified. `survival` decides which unsynced data remains. */
   powerCut(survival: Survival, options: { readonly peers?: 'reset' | 'silence' } = {}): void {
     this.#end('power', () => {
       this.#options.network.crash(this.#options.host, { peers: options.peers ?? 'silence' });
@@ -169,7 +168,7 @@ export class SimulatedNode {
     });
   }
 
-  /** The process dies, and its disk is replaced by an empty one: the node that it was is lost. */
+  /** Kills the process and empties its disk. */
   wipe(): void {
     this.kill();
     this.disk.wipe();
@@ -188,14 +187,13 @@ export class SimulatedNode {
     effect();
   }
 
-  /** The process stands still; its connections stay. Its clock goes on, or stands still with it, as that of a virtual machine does. */
+  /** Pauses the process and keeps its connections. Its clock either continues or stops too. */
   pause(clock: 'goes-on' | 'stands-still' = 'goes-on'): void {
     if (this.#life === undefined || this.#paused) return;
     this.#paused = true;
     this.#life.runtime.pause({ clock });
   }
 
-  /** Ends a pause. */
   resume(): void {
     if (this.#life === undefined || !this.#paused) return;
     this.#paused = false;

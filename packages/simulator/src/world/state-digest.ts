@@ -4,7 +4,8 @@ const FNV_OFFSET = 0x811c_9dc5;
 const FNV_PRIME = 0x0100_0193;
 
 /**
- * A digest (FNV-1a: a CRC would be blind to bytes that end in a CRC of their own) of the state of a state machine at this moment: of the bytes of its snapshot. The state is pinned at once; the digest comes later, within microtasks where the machine needs no more.
+ * Digests a snapshot of the current state, which is pinned synchronously. It uses FNV-1a, because a CRC is constant
+ * over bytes that end in their own CRC.
  */
 export async function stateDigest(machine: StateMachine): Promise<number> {
   const pinned = machine.snapshot();

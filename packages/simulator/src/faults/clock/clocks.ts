@@ -4,7 +4,7 @@ import type { Fault } from '../fault.js';
 import { faultsInForce } from '../in-force/faults-in-force.js';
 import { drawMachine, drawSpread, struckMachine } from '../targets.js';
 
-/** A fifth, in millionths: beyond any clock that is not broken. */
+/** 20 %, which is more than any working clock drifts. */
 const DRIFT_PPM_MAX = 200_000;
 const STROBE_MS = 200;
 
@@ -103,7 +103,7 @@ export const clockStrobe: Fault = {
   heal: (cluster, action) => faultsInForce(cluster).undo(action),
 };
 
-/** Moves the wall clock of the process that runs; what it returns moves it back, if that process still runs. */
+/** Shifts the wall clock of the running process. Returns a function that shifts it back if that process still runs. */
 function stepWallClock(node: SimulatedNode, ms: number): (() => void) | undefined {
   const { runtime } = node;
   if (runtime === undefined) return undefined;

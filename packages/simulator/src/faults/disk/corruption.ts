@@ -15,14 +15,14 @@ const SECTOR_BYTES = 512;
 const EVERY_MS = 25_000;
 
 /**
- * One bit of one file turns. The machine goes on, and starts again when the action ends: then the damage must be found, or have done no harm.
+ * Flips one bit in one file. The process restarts when the action ends, and the damage must then be detected or
+ * harmless.
  */
 export const bitFlip: Fault = rot('bit-flip', 'flip', flipBit);
 
 /**
- * A sector of a file is what it was before it was last written, although that write was durable, and so was a later one behind it. Never the
- * last of a file, nor the header of a segment, which was once free: a disk that forgets its end forgets what it has promised, and
- * nobody can tell.
+ * Reverts a sector to its previous contents, although a later write is durable too. It spares the last sector of a file
+ * and segment headers, because nothing could detect that loss.
  */
 export const staleSector: Fault = rot('stale-sector', 'stale', bringBack);
 
@@ -77,10 +77,10 @@ export const garbledWrite: Fault = {
 };
 
 /**
- * A fault that changes what a disk holds, behind everybody's back.
+ * Creates a fault that silently changes a disk's contents.
  *
- * @param chance Names the chance of its own by which it chooses what to change
- * @param spoil What is wrong now; undefined: there was nothing to damage
+ * @param chance Names the random stream that chooses what to change
+ * @param spoil Returns the damage, or undefined if there was nothing to damage
  */
 function rot(
   kind: string,
@@ -138,7 +138,7 @@ function lookAgain(cluster: SimulatedCluster, node: SimulatedNode): void {
   startAgain(cluster, node.name);
 }
 
-/** Turns one bit of a file that is not being written anew under another name. */
+/** Flips one bit of a file that is not temporary. */
 function flipBit(disk: SimulatedDisk, prng: Prng): DamagedBytes | undefined {
   const { files } = disk;
   const paths = files.paths().filter((path) => !isAside(path) && (files.peek(path)?.length ?? 0) > 0);
@@ -156,7 +156,7 @@ function flipBit(disk: SimulatedDisk, prng: Prng): DamagedBytes | undefined {
   return { path, position, bytes };
 }
 
-/** A file that is renamed once it is whole: damage in it would move on with it, unseen. */
+/** Whether this is a temporary file. Damage to it could not be tracked across its rename. */
 function isAside(path: string): boolean {
   return path.endsWith('.new') || (path.includes('snapshots/') && !path.endsWith('.snapshot'));
 }

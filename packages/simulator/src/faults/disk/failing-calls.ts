@@ -8,7 +8,7 @@ const SECTOR_BYTES = 512;
 /** A write fails, and nothing of it is on the disk. */
 export const failingWrite: Fault = failing('failing-write', ({ operation }) => operation === 'writeAt');
 
-/** A write of several sectors fails after some of them were written: whole ones, as the contract of files says of what a disk may leave. */
+/** A write fails after some whole sectors were written, as the file contract allows. */
 export const shortWrite: Fault = failing(
   'short-write',
   ({ operation, length }) => operation === 'writeAt' && length >= 2 * SECTOR_BYTES,
@@ -18,7 +18,7 @@ export const shortWrite: Fault = failing(
   },
 );
 
-/** A sync fails, once: what it should have made durable is taken for clean, so that later ones that succeed prove nothing. */
+/** One sync fails and marks its data as clean, so later successful syncs prove nothing. */
 export const failingSync: Fault = failing(
   'failing-sync',
   ({ operation }) => operation === 'sync' || operation === 'syncFolder',
@@ -30,7 +30,7 @@ export const failingOpen: Fault = failing('failing-open', ({ operation }) => ope
 /** A read fails. */
 export const failingRead: Fault = failing('failing-read', ({ operation }) => operation === 'readAt');
 
-/** One call, the `amount`th of those that are meant, fails; the rest succeed, until the action is undone, which takes back a failure that never came. */
+/** Fails the `amount`th matching call. Healing cancels the failure if it has not happened yet. */
 function failing(
   kind: string,
   isMeant: (call: FilesCall) => boolean,

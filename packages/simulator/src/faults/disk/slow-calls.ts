@@ -31,7 +31,7 @@ export const slowDisk: Fault = {
   heal: (cluster, action) => faultsInForce(cluster).undo(action),
 };
 
-/** What should become durable does not: writes and syncs do not return, until the disk comes back, or the process is gone. */
+/** Writes and syncs hang until the fault is healed or the process ends. */
 export const hangingSync: Fault = {
   kind: 'hanging-sync',
   family: 'disk',
@@ -53,7 +53,7 @@ export const hangingSync: Fault = {
         if (operation !== 'writeAt' && operation !== 'sync' && operation !== 'syncFolder') return undefined;
         faultsInForce(cluster).tookEffect(action);
         const until = new Promise<void>((resolve) => waiting.push(resolve));
-        // What the disk answers is heard in a turn of the process, which may be paused by then, or gone.
+        // The completion runs in the process, which may be paused or dead by then.
         return { kind: 'wait', until: until.then(() => disk.later(0)) };
       },
       ended: () => {

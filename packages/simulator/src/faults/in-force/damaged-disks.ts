@@ -12,20 +12,18 @@ export interface DamagedBytes {
 }
 
 interface Damage {
-  /** From which life of its process on it would be found. */
+  /** The first life of the process that could detect the damage. */
   readonly life: number;
   /** In files that a start does not read to the end. */
   readonly unread: readonly DamagedBytes[];
 }
 
 /**
- * The fault atlas: which disks hold something else than their process believes. Raft promises to survive the loss of a minority of disks, and
- * so no more than one is damaged or lost at a time; and only as far as the storage can tell the damage from what it wrote, since a disk
- * that silently forgets what it has confirmed is outside of what any replica can answer for.
+ * Tracks damaged disks. Raft only survives the loss of a minority, so at most one disk is damaged or lost at a time,
+ * and only in ways that storage can detect.
  *
- * A machine is whole again when a later life of its process found nothing wrong and serves, or when the operator gave it an empty disk and
- * its place in all groups was filled. A snapshot is read only when it is sent or restored: as long as the damaged bytes of one are there,
- * the machine is damaged.
+ * A machine is healthy again once a restarted process serves without finding damage, or once it has been replaced in
+ * all groups. A damaged snapshot counts for as long as it exists, because it is only read when sent or restored.
  */
 export class DamagedDisks {
   readonly #cluster: SimulatedCluster;
@@ -48,7 +46,7 @@ export class DamagedDisks {
     return this.#cluster.operator.canLose(machine);
   }
 
-  /** The disk is damaged; the next life of its process must find it, or serve rightly. `bytes`: what is wrong, where that is known. */
+  /** Records damage, with its `bytes` if known. The next process must either detect it or serve correctly. */
   note(machine: string, bytes?: DamagedBytes): void {
     const { life, disk } = this.#cluster.node(machine);
     const before = this.#damaged.get(machine)?.unread ?? [];

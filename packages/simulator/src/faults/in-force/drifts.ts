@@ -5,7 +5,7 @@ interface Drift {
   readonly ppm: number;
 }
 
-/** Drifts that faults gave to clocks: the last one holds, and when none is left, the clock's own. */
+/** Clock drifts caused by faults. The latest applies; without any, the clock has its natural drift. */
 export class Drifts {
   readonly #cluster: SimulatedCluster;
   readonly #own = new Map<string, number>();

@@ -5,9 +5,8 @@ import { Drifts } from './drifts.js';
 import { Holds } from './holds.js';
 import { LinkFaults } from './link-faults.js';
 
-/** What faults did to one cluster and is not undone yet. */
+/** The active faults of one cluster. */
 export class FaultsInForce {
-  /** Of the links between machines. */
   readonly links: LinkFaults;
   /** Machines kept down. */
   readonly downs: Holds = new Holds();
@@ -36,7 +35,7 @@ export class FaultsInForce {
     this.#cluster.injected(action.kind);
   }
 
-  /** Keeps what undoes an action that no one else remembers. What an action of that number left before is undone first. */
+  /** Registers the function that undoes an action. An earlier one for the same action runs first. */
   undoLater(action: Pick<FaultAction, 'number'>, undo: () => void): void {
     this.undo(action);
     this.#undo.set(action.number, undo);

@@ -1,4 +1,4 @@
-/** Which machines are held in some state, and by which actions: the state ends for a machine when nobody holds it any more. */
+/** Tracks which actions keep a machine in some state. The state ends when the last action releases it. */
 export class Holds {
   readonly #held = new Map<number, Set<string>>();
 
@@ -9,7 +9,7 @@ export class Holds {
     this.#held.set(action, machines);
   }
 
-  /** The action holds nothing any more. Returns those of its machines that nobody else holds. */
+  /** Releases an action's machines, and returns those that no other action holds. */
   release(action: number): string[] {
     const machines = this.#held.get(action) ?? new Set();
     this.#held.delete(action);

@@ -18,7 +18,6 @@ interface HeldLinkFault extends LinkFault {
   readonly action: FaultAction;
 }
 
-/** Of a machine, by an action. */
 interface Isolation {
   readonly action: number;
   lost(): void;
@@ -34,8 +33,8 @@ const EFFECTS: Readonly<Record<'lost' | 'held' | 'stalled' | 'broken' | 'throttl
 };
 
 /**
- * What is wrong with the links between machines, and whose fault it is: several actions may strike one link, and what one of them did
- * ends with it, not with the first that ends. Of latencies and losses the last one holds, of bandwidths the least.
+ * The active link faults, by action, so that overlapping faults end independently. The latest latency and loss apply,
+ * and the lowest bandwidth.
  */
 export class LinkFaults {
   readonly #network: MemoryNetwork;
@@ -49,7 +48,7 @@ export class LinkFaults {
     network.onInjected = (effect, from, to) => this.#injected(effect, from, to);
   }
 
-  /** Something is wrong with links from now on. */
+  /** Applies faults to links. */
   strike(action: FaultAction, faults: readonly LinkFault[]): void {
     for (const fault of faults) {
       if (fault.from === fault.to) continue;
@@ -69,7 +68,7 @@ export class LinkFaults {
     this.#network.isolate(machine);
   }
 
-  /** Nothing of what the action did is wrong any more. */
+  /** Removes all of an action's faults. */
   lift(action: Pick<FaultAction, 'number'>): void {
     for (const [machine, isolations] of this.#isolations) {
       const left = isolations.filter((isolation) => isolation.action !== action.number);
@@ -87,7 +86,7 @@ export class LinkFaults {
     }
   }
 
-  /** Lets what is held up on one link go, although the rest of the action stays: for links that are released in an order of their own. */
+  /** Unclogs one link, and leaves the rest of the action active. */
   liftOne(action: Pick<FaultAction, 'number'>, from: string, to: string): void {
     const key = keyOf(from, to);
     const held = this.#faults.get(key);
@@ -107,7 +106,7 @@ export class LinkFaults {
   #rejoin(machine: string): void {
     this.#isolations.delete(machine);
     this.#network.rejoin(machine);
-    // That healed the links which others hold cut, too.
+    // This also healed links that other actions still cut.
     for (const other of this.#isolations.keys()) this.#network.isolate(other);
     for (const held of this.#faults.values()) {
       const cut = held.find((fault) => fault.cut === true);

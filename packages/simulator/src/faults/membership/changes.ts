@@ -6,9 +6,9 @@ import type { Fault } from '../fault.js';
 import { faultsInForce } from '../in-force/faults-in-force.js';
 import { chosen, drawLeader, drawMachine, drawSpread, struckMachine } from '../targets.js';
 
-/** So many machines may come in addition to those of the beginning. */
+/** Maximum number of machines added during a run. */
 const MORE_MACHINES_MAX = 2;
-/** Below so many members none is removed: groups of three could no longer have their voters. */
+/** Removals must leave enough members for groups of three voters. */
 const MEMBERS_LEFT_MIN = 3;
 const LOOK_MS = 250;
 const LOOKS_MAX = 160;
@@ -52,7 +52,7 @@ export const shortVisit: Fault = {
   heal: (cluster, action) => faultsInForce(cluster).undo(action),
 };
 
-/** A member is taken out of the cluster; it finds that out, and joins anew under another id, with an empty disk. */
+/** Removes a member, which then rejoins with an empty disk and a new id. */
 export const remove: Fault = {
   kind: 'remove',
   family: 'membership',
@@ -159,24 +159,24 @@ function removeStruck(cluster: SimulatedCluster, action: FaultAction): void {
   if (id === undefined || !cluster.operator.isIdle) return;
   const removed = (async () => {
     await makeRoom(cluster);
-    // Whoever is asked may be the one that goes, and then never answers.
+    // The node that is asked may be the one being removed, and may never answer.
     cluster.background(`removal of node ${id}`, cluster.admin.members.remove(id));
     if (await comesTrue(cluster, () => isOut(cluster, id))) faultsInForce(cluster).tookEffect(action);
   })();
   cluster.background(`removal of node ${id}`, removed);
 }
 
-/** A member may go only where as many as a group needs stay: where there are no more than that, another machine joins first. */
+/** Adds a machine first if a removal would leave too few members. */
 async function makeRoom(cluster: SimulatedCluster): Promise<void> {
   if (activeMembers(cluster) > MEMBERS_LEFT_MIN) return;
   const node = newMachine(cluster);
   if (node === undefined) return;
   await startNew(node);
-  // Whoever is asked must have heard of it.
+  // The node that is asked must already know the new member.
   await comesTrue(cluster, () => activeMembers(cluster) > MEMBERS_LEFT_MIN);
 }
 
-/** Resolves with true as soon as it is so, and with false where it takes too long. */
+/** Resolves to true once the condition holds, or to false after a timeout. */
 async function comesTrue(cluster: SimulatedCluster, condition: () => boolean): Promise<boolean> {
   for (let looks = 0; looks < LOOKS_MAX; looks++) {
     if (condition()) return true;

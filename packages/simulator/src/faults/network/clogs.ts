@@ -7,7 +7,7 @@ import { drawSpread } from '../targets.js';
 import { drawSlowLinks, slowLinks } from './delays.js';
 import { linkFault } from './link-fault.js';
 
-/** What arrives over some links waits, and then comes all at once: nothing is lost. */
+/** Holds back the messages of some links, then delivers them all at once. */
 export const clog: Fault = linkFault({
   kind: 'clog',
   everyMs: 5_000,
@@ -58,7 +58,7 @@ function swizzledLinks(cluster: SimulatedCluster, { target }: FaultAction): Link
   return machines.flatMap((from) => cluster.names.flatMap((to) => (from === to ? [] : [{ from, to }])));
 }
 
-/** Another order that every link has another place in, as far as there are others: every second one first, then turned by chance. */
+/** Reorders the links: every second one first, then rotated by a random amount. */
 function rotated<T>(items: readonly T[], chance: number): T[] {
   const mixed = [...items.filter((_, at) => at % 2 === 1), ...items.filter((_, at) => at % 2 === 0)];
   const turn = Math.floor(chance * mixed.length);

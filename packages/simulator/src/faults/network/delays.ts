@@ -25,7 +25,7 @@ export const heavyTailedDelays: Fault = delayFault('heavy-tailed-delay', [1, 10]
   heavyTailedDelay(ms, 1_000 * ms),
 );
 
-/** Links of little bandwidth: what is sent waits for what was sent before it. */
+/** Limits the bandwidth of links, so that messages queue. */
 export const lowBandwidth: Fault = linkFault({
   kind: 'low-bandwidth',
   everyMs: 12_000,

@@ -6,14 +6,13 @@ import { faultsInForce } from '../in-force/faults-in-force.js';
 import type { LinkFault } from '../in-force/link-faults.js';
 import { drawSpread } from '../targets.js';
 
-/** What makes one kind of fault of links. */
 export interface LinkFaultKind {
   readonly kind: string;
   readonly everyMs: number;
-  /** How long it lasts, in virtual ms: from, and below. */
+  /** Minimum and exclusive maximum duration, in virtual ms. */
   readonly lastsMs: readonly [number, number];
   target(scope: FaultScope, prng: Prng): FaultTarget;
-  /** How much, as the kind says; left out: it needs none. */
+  /** Draws the fault's magnitude, if it has one. */
   amount?(prng: Prng): number;
   /** Which links are struck, and how; none where it cannot be done now. */
   links(cluster: SimulatedCluster, action: FaultAction): readonly LinkFault[];

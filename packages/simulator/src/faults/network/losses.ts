@@ -7,9 +7,7 @@ import { linkFault } from './link-fault.js';
 
 const LASTS_MS = [500, 30_000] as const;
 
-/**
- * Links that lose messages. A connection does not lose any: it sends them again, and all that is behind them waits.
- */
+/** Packet loss. Connections retransmit, which delays all later messages. */
 export const loss: Fault = linkFault({
   kind: 'loss',
   everyMs: 10_000,
@@ -34,8 +32,8 @@ export const breakingConnections: Fault = linkFault({
 export const connectionReset: Fault = breaking('connection-reset', 'dropped');
 
 /**
- * All connections between two machines break, and what was on its way arrives later than what the one that dialled sends over a new
- * connection: frames in another order, and, where the sender repeats itself, twice.
+ * Resets all connections between two machines, and delivers their in-flight frames after those of a new connection.
+ * This reorders frames, and duplicates resent ones.
  */
 export const reorderingReset: Fault = breaking('reordering-reset', 'delivered');
 

@@ -18,7 +18,7 @@ export const symmetricPartition: Fault = linkFault({
   links: (_cluster, { target }) => (target.kind === 'split' ? between(target.sides) : []),
 });
 
-/** One direction between two machines: the one hears, and is not heard. */
+/** Cuts one direction between two machines. */
 export const oneWayCut: Fault = linkFault({
   kind: 'one-way-cut',
   everyMs: 4_000,
@@ -27,7 +27,7 @@ export const oneWayCut: Fault = linkFault({
   links: (_cluster, { target }) => (target.kind === 'link' ? [{ from: target.from, to: target.to, cut: true }] : []),
 });
 
-/** A machine that is heard by all and hears nobody: a leader so struck must step down (check-quorum). */
+/** A machine can send but not receive. Such a leader must step down (check-quorum). */
 export const deafNode: Fault = linkFault({
   kind: 'deaf-node',
   everyMs: 10_000,
@@ -39,7 +39,7 @@ export const deafNode: Fault = linkFault({
   },
 });
 
-/** A machine that hears all and is heard by nobody. */
+/** A machine can receive but not send. */
 export const muteNode: Fault = linkFault({
   kind: 'mute-node',
   everyMs: 10_000,
@@ -91,7 +91,7 @@ export const partialPartition: Fault = linkFault({
   },
 });
 
-/** One machine without any link, to clients neither. */
+/** Cuts one machine off from all peers and clients. */
 export const isolation: Fault = {
   kind: 'isolation',
   family: 'network',

@@ -18,7 +18,7 @@ const DIAL_TIMEOUT_MS = 10_000;
 const CLUSTER_ID_DIGITS = 32;
 const INCARNATION_DIGITS = 16;
 
-/** Somebody who speaks no protocol at all: random bytes, messages far too long, the beginning of a handshake and then anything. */
+/** A stranger sends garbage: random bytes, oversized messages, or a broken handshake. */
 export const garbageFrames: Fault = {
   kind: 'garbage-frames',
   family: 'overload',
@@ -41,7 +41,7 @@ export const garbageFrames: Fault = {
   heal: (cluster, action) => faultsInForce(cluster).undo(action),
 };
 
-/** Many connections of which none ever says a word. */
+/** Opens many connections that stay silent. */
 export const connectionFlood: Fault = {
   kind: 'connection-flood',
   family: 'overload',
@@ -135,7 +135,7 @@ function letIn(cluster: SimulatedCluster, connection: Connection, { nodeId, clus
   cluster.crashed(new Error(`a stranger was let in as a peer: ${who}`));
 }
 
-/** Whether the other side said no, and not the network. */
+/** Whether the error came from the peer rather than the network. */
 function isRefusal(error: unknown): boolean {
   return isFlotillaError(error) && ['WrongCluster', 'UnknownIncarnation', 'Unauthorized'].includes(error.code);
 }
@@ -162,7 +162,7 @@ function connect(
   });
 }
 
-/** Anything; sometimes with the beginning of something that makes sense, to get a little further. */
+/** Random bytes, sometimes with a valid prefix so that they get further into the parser. */
 function garbage(prng: Prng): Uint8Array {
   switch (prng.integer(0, 4)) {
     case 0:

@@ -83,7 +83,7 @@ export const tornWrite: Fault = {
   heal: recover,
 };
 
-/** The machine loses its power in the middle of the call that `when` is true of, in whichever life of its process that comes. */
+/** Cuts the power during the first disk call that matches `when`, even after a restart. */
 export function crashAt(
   cluster: SimulatedCluster,
   action: FaultAction,

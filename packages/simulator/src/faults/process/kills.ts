@@ -8,7 +8,7 @@ import { bringUp, takeAllDown, takeDown } from './machines-down.js';
 /** From a quick restart to an absence in which logs are compacted. */
 const DOWN_MS = [100, 30_000] as const;
 
-/** The process dies; its system tells the peers, and its disk has all that it wrote. It starts again later. */
+/** Kills the process and restarts it later. Peers see the connections close, and all writes survive. */
 export const kill: Fault = {
   kind: 'kill',
   family: 'process',
@@ -23,7 +23,7 @@ export const kill: Fault = {
   heal: bringUp,
 };
 
-/** The machine loses its power: peers hear nothing, and of what was not synced any part survives, sector by sector. */
+/** Cuts the power. Peers are not notified, and each unsynced sector may or may not survive. */
 export const powerCut: Fault = {
   kind: 'power-cut',
   family: 'process',
@@ -39,10 +39,7 @@ export const powerCut: Fault = {
   heal: bringUp,
 };
 
-/**
- * The machine is gone without a word, for longer than peers keep a silent connection, while its power comes back only later: half-open
- * connections, found out by traffic.
- */
+/** The machine vanishes for longer than the peers' idle timeout, which leaves half-open connections. */
 export const halfOpen: Fault = {
   kind: 'half-open',
   family: 'process',
@@ -88,10 +85,7 @@ export const killAll: Fault = {
   heal: bringUp,
 };
 
-/**
- * What a power cut leaves of what was not synced, by the action's own chance: nothing, all, or any part. `amount` 0: nothing; 1: all; else
- * any.
- */
+/** Which unsynced data survives a power cut. `amount` 0: none; 1: all; otherwise a random part. */
 export function survivalOf({ amount, choice, number }: FaultAction, machine: number = 0): Survival {
   if (amount === 0) return 'none';
   if (amount === 1) return 'all';

@@ -2,19 +2,16 @@ import type { Fault } from '../fault.js';
 import { faultsInForce } from '../in-force/faults-in-force.js';
 import { drawMachine, drawSpread, struckMachine } from '../targets.js';
 
-/** The process stands still while its clock goes on, as one that was stopped by a signal: it wakes in a later world. */
+/** Pauses the process while its clock keeps running, like SIGSTOP. */
 export const pause: Fault = pausing('pause', 'goes-on', 5_000);
 
-/**
- * The machine sleeps, and its monotonic clock with it, as that of a virtual machine that is suspended: when it wakes, it does not know that
- * time has passed.
- */
+/** Pauses the process and its monotonic clock, like a suspended virtual machine. */
 export const suspend: Fault = pausing('suspend', 'stands-still', 10_000);
 
 function pausing(kind: string, clock: 'goes-on' | 'stands-still', everyMs: number): Fault {
   return {
     kind,
-    // What sleeps without its clock's knowing is a fault of the clock to all who trust it.
+    // A stopped clock counts as a clock fault.
     family: clock === 'goes-on' ? 'process' : 'clock',
     everyMs,
     draw: (scope, prng) => ({

@@ -6,7 +6,7 @@ import { faultsInForce } from '../in-force/faults-in-force.js';
 import { drawMachine, drawSpread, struckMachine } from '../targets.js';
 import { startAgain } from './machines-down.js';
 
-/** A node stops in good order and starts again. */
+/** Restarts a node gracefully. */
 export const restart: Fault = {
   kind: 'restart',
   family: 'process',
@@ -42,7 +42,7 @@ export const earlierRelease: Fault = {
   heal: (cluster, action) => faultsInForce(cluster).undo(action),
 };
 
-/** All nodes stop in good order and start again, one after the other, as for an upgrade. */
+/** Restarts all nodes gracefully, one at a time, as in an upgrade. */
 export const rollingRestart: Fault = {
   kind: 'rolling-restart',
   family: 'process',

@@ -3,8 +3,8 @@ import { faultsInForce } from '../in-force/faults-in-force.js';
 import { drawMachine, struckMachine } from '../targets.js';
 
 /**
- * A machine loses its disk for good: the node that it was must never vote again, and the one that it becomes joins under a new id and takes the
- * old one's place. Only where no other disk is damaged or lost.
+ * A machine loses its disk. Its old node must never vote again, and is replaced under a new id. Skipped while another
+ * disk is damaged or lost.
  */
 export const wipe: Fault = {
   kind: 'wipe',

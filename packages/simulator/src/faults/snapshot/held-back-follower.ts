@@ -7,10 +7,7 @@ import { drawSpread, struckMachine } from '../targets.js';
 
 const LOOK_MS = 100;
 
-/**
- * A follower is cut off until its leader has compacted its log beyond what the follower has, and then let go: it must be brought up by a
- * snapshot. Where that takes too long, it is let go anyway.
- */
+/** Isolates a follower until it needs a snapshot to catch up, or until a timeout. */
 export const heldBackFollower: Fault = {
   kind: 'held-back-follower',
   family: 'snapshot',

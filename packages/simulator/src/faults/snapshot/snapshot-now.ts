@@ -5,7 +5,7 @@ import { drawMachine, struckMachine } from '../targets.js';
 /** Between two snapshots close together, at most, in virtual ms. */
 const APART_MS = 40;
 
-/** A node takes a snapshot of a group although none is due, and another one right after: followers may be on their way with the first. */
+/** Forces two snapshots in quick succession, so that the first may still be in transfer. */
 export const snapshotNow: Fault = {
   kind: 'snapshot-now',
   family: 'snapshot',

@@ -1,4 +1,5 @@
 import type { FlotillaClient } from '@flotilla/client';
+import { record } from '@flotilla/errors';
 import { systemRuntime } from '@flotilla/runtime/system';
 import type { PeerProof } from '@flotilla/transport';
 import { webSocketTransport } from '@flotilla/transport-ws/browser';
@@ -15,10 +16,12 @@ export interface ConnectOptions extends ConnectedClientOptions {
 }
 
 /** Connects to a cluster by the WebSocket of the web. Rejects with InvalidConfig for bad options, and as `FlotillaClient.connect` does. */
-export function connect(
+export async function connect(
   endpoints: string | readonly string[],
-  { proof, ...options }: ConnectOptions = {},
+  given: ConnectOptions = {},
 ): Promise<FlotillaClient> {
+  record('options', given);
+  const { proof, ...options } = given;
   const { runtime = systemRuntime } = options;
   const newTransports = () => [webSocketTransport({ runtime, ...(proof === undefined ? {} : { proof }) })];
   return connectBy(newTransports, endpoints, options, ['proof']);

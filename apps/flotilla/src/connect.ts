@@ -1,4 +1,5 @@
 import type { FlotillaClient } from '@flotilla/client';
+import { checkOptions, FLAG } from '@flotilla/errors';
 import { transportsOf } from '@flotilla/server';
 import { connectBy, type ConnectedClientOptions } from './connect-by.js';
 import { type Credentials, readCredentials } from './credentials.js';
@@ -18,8 +19,10 @@ export interface ConnectOptions extends ConnectedClientOptions {
  */
 export async function connect(
   endpoints: string | readonly string[],
-  { tls, allowPlain = false, ...options }: ConnectOptions = {},
+  given: ConnectOptions = {},
 ): Promise<FlotillaClient> {
+  checkOptions(given, { allowPlain: FLAG });
+  const { tls, allowPlain = false, ...options } = given;
   const credentials = tls === undefined ? undefined : await readCredentials(tls);
   const newTransports = () => transportsOf({ tls: credentials, allowPlain });
   return connectBy(newTransports, endpoints, options, ['tls', 'allowPlain']);

@@ -1,10 +1,10 @@
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { FlotillaError } from '@flotilla/errors';
+import { check, FlotillaError, record, TEXT } from '@flotilla/errors';
 
 /** Certificates in PEM: contents of files, not their names. */
 export interface Credentials {
-  /** Certificate of the cluster's authority. No other authority is believed. */
+  /** Certificate of the cluster's authority. No other authority is trusted. */
   readonly ca: string;
   /** This side's own certificate. */
   readonly cert: string;
@@ -18,7 +18,11 @@ export interface Credentials {
  * @throws {FlotillaError} InvalidConfig if a file is missing
  */
 export async function readCredentials(given: string | Credentials): Promise<Credentials> {
-  if (typeof given !== 'string') return given;
+  if (typeof given !== 'string') {
+    const parts = record('tls', given);
+    for (const name of ['ca', 'cert', 'key']) check(`tls.${name}`, parts[name], TEXT);
+    return given;
+  }
   const read = async (name: string): Promise<string> => {
     const path = join(given, name);
     return await readFile(path, 'utf8').catch((cause: unknown) => {

@@ -1,4 +1,5 @@
 import { RaftNode, type RaftNodeOptions, type StateMachine } from '@flotilla/cluster';
+import { check, checkOptions, FLAG, PATH, record } from '@flotilla/errors';
 import { systemRuntime } from '@flotilla/runtime/system';
 import { transportsOf } from '@flotilla/server';
 import { openNodeStorage } from '@flotilla/storage-node';
@@ -30,6 +31,10 @@ export interface ReplicateOptions extends Omit<
  * Rejects with InvalidArgument, InvalidConfig, AddressInUse, StorageLocked, StorageCorrupt, StorageFailed or IncompatibleVersion.
  */
 export async function replicate(options: ReplicateOptions): Promise<RaftNode> {
+  check('folder', record('options', options)['folder'], PATH);
+  checkOptions(options, { allowPlain: FLAG });
+  record('members', options.members);
+  record('machine', options.machine);
   const { members, folder, machine, tls, allowPlain = false, ...rest } = options;
   const credentials = tls === undefined ? undefined : await readCredentials(tls);
   const storage = await openNodeStorage({ folder, runtime: rest.runtime ?? systemRuntime });

@@ -76,7 +76,7 @@ export function clientSettings(options: ClientOptions): ClientSettings {
   }
   const limits = { ...DEFAULT_CLIENT_LIMITS, ...options.limits };
   for (const [key, value] of Object.entries(limits)) {
-    if (!Object.hasOwn(DEFAULT_CLIENT_LIMITS, key)) throw invalid(`limits.${key}`, 'there is no such limit');
+    if (!Object.hasOwn(DEFAULT_CLIENT_LIMITS, key)) throw invalid(`limits.${key}`, 'is not a known limit');
     required(`limits.${key}`, value, POSITIVE);
   }
   const requestTimeoutMs = options.requestTimeoutMs ?? 10_000;

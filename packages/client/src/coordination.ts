@@ -1,3 +1,4 @@
+import { checkOptionNames, WHOLE } from '@flotilla/errors';
 import { LEASE_TTL_MS_MAX, LEASE_TTL_MS_MIN } from '@flotilla/kv/protocol';
 import type { KeyValueClient } from './client-face.js';
 import type { ClusterView } from './cluster-view/cluster-view.js';
@@ -12,7 +13,7 @@ import {
   type Rules,
   TEXT,
 } from './data/arguments.js';
-import type { KeySelector } from './data/key-selector.js';
+import { type KeySelector, rangeOf } from './data/key-selector.js';
 import type { CallOptions, KeyCallOptions } from './data/requests.js';
 import { momentOf } from './lease/held-lease.js';
 import { KeptLeases } from './lease/kept-leases.js';
@@ -39,6 +40,7 @@ const RULES: Rules = {
   },
   shared: FLAG,
 };
+const OPTION_NAMES = [...Object.keys(RULES), 'key', 'value'];
 
 /** What processes agree on by a cluster: who holds a lock, who leads, who is there. All of it stands on leases. */
 export class Coordination implements Leases {
@@ -65,7 +67,7 @@ export class Coordination implements Leases {
   }
 
   async grant(options: LeaseOptions = {}): Promise<{ readonly id: number; readonly ttlMs: number }> {
-    checkOptions(options, RULES);
+    checkLeaseOptions(options);
     const { keyspace = 0, ttlMs = TTL_MS_DEFAULT, key } = options;
     if (keyspace === 0 && key === undefined) {
       throw badArgument('key', 'be given in keyspace 0, where a lease belongs to keys of one hash tag', key);
@@ -79,7 +81,9 @@ export class Coordination implements Leases {
     return ttlMs;
   }
 
-  revoke(id: number, options: KeyCallOptions = {}): Promise<void> {
+  async revoke(id: number, options: KeyCallOptions = {}): Promise<void> {
+    check('lease', id, WHOLE);
+    checkOptions(options, RULES);
     return this.#calls.revoke(options.keyspace ?? 0, id, options);
   }
 
@@ -98,6 +102,7 @@ export class Coordination implements Leases {
 
   #groupOf(id: number, options: KeyCallOptions): number {
     checkOptions(options, RULES);
+    check('lease', id, WHOLE);
     const group = this.#calls.groupOf(options.keyspace ?? 0, id);
     if (group === undefined) throw badArgument('lease', 'be the id of a lease', id);
     return group;
@@ -129,7 +134,7 @@ export class Coordination implements Leases {
   // Presence
 
   async register(key: BytesLike, value: BytesLike, options: RegisterOptions = {}): Promise<Registration> {
-    checkOptions(options, RULES);
+    checkLeaseOptions(options);
     const { keyspace = 0, ttlMs = TTL_MS_DEFAULT } = options;
     const parts = { calls: this.#calls, kept: this.#kept, keyspace, key: bytesOf(key, 'key').slice(), ttlMs };
     return KeptRegistration.start(parts, bytesOf(value, 'value').slice(), options);
@@ -140,6 +145,7 @@ export class Coordination implements Leases {
     options: Omit<KeyCallOptions, keyof CallOptions> & Pick<CallOptions, 'signal'> = {},
   ): LiveView {
     checkOptions(options, RULES);
+    rangeOf(selector);
     return new LivePairs(this.#client, selector, options);
   }
 
@@ -152,7 +158,13 @@ export class Coordination implements Leases {
 function requestOf(kind: QueueKind, name: string, options: LockOptions): LockRequest {
   check('name', name, TEXT);
   if (name === '') throw badArgument('name', 'not be empty', name);
-  checkOptions(options, RULES);
+  checkLeaseOptions(options);
   const { keyspace = 0, shared = false, ttlMs = TTL_MS_DEFAULT, value = '' } = options;
   return { keys: new LockKeys(kind, name), keyspace, shared, ttlMs, value: bytesOf(value, 'value') };
+}
+
+/** A misspelt `ttlMs` must not silently become the default. */
+function checkLeaseOptions(options: unknown): void {
+  checkOptionNames(options, OPTION_NAMES);
+  checkOptions(options, RULES);
 }

@@ -1,5 +1,5 @@
 import type { VirtualRuntime } from '@flotilla/runtime/virtual';
-import { describe, expect, test } from 'vitest';
+import { describe, expect, test, vi } from 'vitest';
 import type { FlotillaClient, Lock } from '../src/index.js';
 import { RealCluster } from './real-cluster.js';
 
@@ -108,6 +108,46 @@ describe('locks', () => {
     await cluster.world.runUntil(() => seen !== undefined);
     expect(seen).toBe(true);
     expect(() => lock.signal.throwIfAborted()).toThrow('LeaseExpired');
+  });
+
+  test.each([false, true])('a waiter whose lease was revoked does not get the lock (shared: %s)', async (shared) => {
+    const cluster = await start(11);
+    const client = await cluster.connect();
+    const first = await cluster.settle(client.lock('job'));
+    const holders: string[] = [];
+    const revoked = client.lock('job', { shared, ttlMs: 60_000 }).then(() => holders.push('revoked'));
+    await cluster.world.advance(200);
+    for (const { id } of await cluster.settle(client.leases.list())) {
+      if (id !== first.lease) await cluster.settle(client.leases.revoke(id));
+    }
+    const next = client.lock('job').then((lock) => (holders.push('next'), lock));
+    await cluster.world.advance(200);
+    await cluster.settle(first.release());
+    await cluster.world.advance(1_000);
+    expect(holders).toEqual(['next']);
+    await cluster.settle((await next).release());
+    await cluster.settle(revoked);
+  });
+
+  test('a waiter does not poll for a lock that is older than the history', async () => {
+    const cluster = await start(12);
+    const client = await cluster.connect();
+    const keyspace = 1;
+    const first = await cluster.settle(client.lock('job', { keyspace }));
+    await cluster.settle(client.put('other', '1', { keyspace }));
+    const { revision } = await cluster.settle(client.put('other', '2', { keyspace }));
+    await cluster.settle(client.compact({ keyspace, revision }));
+    const watch = vi.spyOn(client, 'watch');
+    const next = client.lock('job', { keyspace });
+    await cluster.world.advance(1_000);
+    expect(watch.mock.calls.length).toBe(1);
+    await cluster.settle(first.release());
+    await cluster.settle(next);
+  });
+
+  test('refuse a misspelt option', async () => {
+    const client = await (await start(13)).connect();
+    await expect(client.lock('job', { ttl: 5_000 } as never)).rejects.toThrow(/ttlMs.*got "ttl"/);
   });
 
   test('names may have any characters, and do not meet', async () => {

@@ -1,4 +1,4 @@
-import { FlotillaError } from '@flotilla/errors';
+import { check, FlotillaError, FUNCTION, LIST, record, WHOLE } from '@flotilla/errors';
 import {
   canonicalAddress,
   type ClusterTopology,
@@ -8,6 +8,7 @@ import {
 } from '@flotilla/routing';
 import type { SnapshotMark } from '@flotilla/storage';
 import type { Connection } from '@flotilla/transport';
+import { checkProposal, checkWait } from './argument-checks.js';
 import { finishStaged } from './bootstrap/finish-staged.js';
 import { NodeCatalog, type NodeRecord } from './bootstrap/node-catalog.js';
 import { type CheckedClusterConfig, checkClusterConfig } from './cluster-config.js';
@@ -83,9 +84,12 @@ export class ClusterNode implements AsyncDisposable {
    * IncompatibleVersion
    */
   static async start(options: ClusterNodeOptions): Promise<ClusterNode> {
+    record('options', options);
     const parts = nodeParts(options);
     let life: NodeLife | undefined;
     try {
+      check('transports', options.transports, LIST);
+      check('stateMachine', options.stateMachine, FUNCTION);
       const config = checkClusterConfig(options.config, canonicalAddress);
       const catalog = new NodeCatalog(parts.catalog);
       const record = await finishStaged(catalog, parts.snapshots, await catalog.load());
@@ -262,6 +266,7 @@ export class ClusterNode implements AsyncDisposable {
    * Rejects with GroupNotFound, NotLeader, Overloaded, LimitExceeded, ProposalDropped, NotReady (definite), or with an unknown outcome.
    */
   async proposeToGroup(group: number, command: Uint8Array, options?: WaitOptions): Promise<Proposed> {
+    checkProposal(command, options);
     if (group === METADATA_GROUP) throw notForMetadata();
     return this.#groups().proposeToGroup(group, command, options);
   }
@@ -278,11 +283,13 @@ export class ClusterNode implements AsyncDisposable {
 
   /** Resolves with the read index once this node has applied it: what its state machine then shows is linearizable. */
   async readIndex(group: number, options?: WaitOptions): Promise<number> {
+    checkWait(options);
     return this.#groups().readIndex(group, options);
   }
 
   /** Resolves when `index` is applied on this node (`reached`), or the group was dropped (`gone`). */
   async waitApplied(group: number, index: number, options?: WaitOptions): Promise<'reached' | 'gone'> {
+    checkWait(options);
     return this.#groups().waitApplied(group, index, options);
   }
 
@@ -315,6 +322,7 @@ export class ClusterNode implements AsyncDisposable {
   get metadata(): MetadataFace {
     return {
       propose: async (command, options) => {
+        checkProposal(command, options);
         const { index, term, value } = await this.#life
           .requireMember()
           .control.metadata.propose({ kind: 'user', command }, options);
@@ -330,6 +338,9 @@ export class ClusterNode implements AsyncDisposable {
 
   /** Hands the leadership of a group to one of its voters, through its present leader; resolves when it leads. */
   async transfer(group: number, to: number, options: WaitOptions = {}): Promise<void> {
+    check('group', group, WHOLE);
+    check('to', to, WHOLE);
+    checkWait(options);
     return this.#life.requireMember().control.transfer(group, to, options);
   }
 

@@ -1,8 +1,9 @@
-import { FlotillaError, toFlotillaError } from '@flotilla/errors';
+import { check, FlotillaError, FUNCTION, LIST, record, toFlotillaError } from '@flotilla/errors';
 import type { Runtime } from '@flotilla/runtime';
 import { systemRuntime } from '@flotilla/runtime/system';
 import type { NodeStorage } from '@flotilla/storage';
 import type { Transport } from '@flotilla/transport';
+import { checkProposal, checkWait } from './argument-checks.js';
 import { LogGuard } from './bootstrap/log-guard.js';
 import type { Proposed } from './group/completion-sink.js';
 import type { GroupObserver, GroupTraceSink } from './group/group-observer.js';
@@ -74,6 +75,9 @@ export class MultiRaft implements AsyncDisposable {
   constructor(options: MultiRaftOptions) {
     checkStandaloneOptions(options, ['groupOfVshard']);
     ownAddress(options.id, options.members);
+    record('storage', options.storage);
+    check('transports', options.transports, LIST);
+    check('stateMachine', options.stateMachine, FUNCTION);
     this.id = options.id;
     this.#options = options;
     this.#members = new Map(options.members);
@@ -145,6 +149,7 @@ export class MultiRaft implements AsyncDisposable {
    */
   async addGroup(group: number, voters: readonly number[]): Promise<void> {
     checkGroup(group);
+    check('voters', voters, LIST);
     for (const voter of voters) checkNodeId('voters', voter);
     if (!voters.includes(this.id)) throw invalidArgument('voters', `must include this node, ${this.id}`);
     const founders = [...new Set(voters)].sort((a, b) => a - b);
@@ -178,6 +183,8 @@ export class MultiRaft implements AsyncDisposable {
     changes: readonly MemberChange[],
     options: WaitOptions = {},
   ): Promise<ConfChanged> {
+    check('changes', changes, LIST);
+    checkWait(options);
     return this.#parts().host.groups.proposeConfChange(group, confChangeOf(changes), options);
   }
 
@@ -188,6 +195,7 @@ export class MultiRaft implements AsyncDisposable {
    * Rejects with GroupNotFound, Timeout, Overloaded, LimitExceeded, InvalidArgument, ProposalOutcomeUnknown, ConnectionClosed, Aborted or Shutdown.
    */
   async propose(group: number, command: Uint8Array, options: ProposeOptions = {}): Promise<Proposed> {
+    checkProposal(command, options);
     return this.#parts().host.propose(group, command, options);
   }
 
@@ -204,16 +212,19 @@ export class MultiRaft implements AsyncDisposable {
 
   /** Resolves once a read of this node's state machine is linearizable: it shows all that was acknowledged before the call. Works on followers too. */
   async read(group: number, options: WaitOptions = {}): Promise<number> {
+    checkWait(options);
     return this.#parts().host.groups.readIndex(group, options);
   }
 
   /** Resolves with the id of the group's leader once this node knows one. Rejects with GroupNotFound, Aborted or Shutdown. */
   async whenLeader(group: number, options: WaitOptions = {}): Promise<number> {
+    checkWait(options);
     return this.#parts().host.whenLeader(group, options.signal);
   }
 
   /** Hands the leadership of a group, which this node must have, to another voter. Rejects with NotLeader, Timeout or InvalidArgument. */
   async transferLeadership(group: number, to: number, options: WaitOptions = {}): Promise<void> {
+    checkWait(options);
     await this.#parts().host.groups.transferLeadership(group, to, options);
   }
 

@@ -1,4 +1,4 @@
-import { FlotillaError } from '@flotilla/errors';
+import { FlotillaError, shown } from '@flotilla/errors';
 
 /** @throws InvalidConfig naming the option and what is wrong with it */
 export function refuseOption(key: string, reason: string): never {
@@ -42,8 +42,4 @@ export function integerOption(
 /** @throws InvalidConfig unless the value is true or false */
 export function booleanOption(key: string, value: unknown): boolean {
   return typeof value === 'boolean' ? value : refuseOption(key, `must be true or false, got ${shown(value)}`);
-}
-
-function shown(value: unknown): string {
-  return typeof value === 'string' ? JSON.stringify(value) : String(value);
 }

@@ -3,6 +3,7 @@ import type { Runtime } from '@flotilla/runtime';
 import { systemRuntime } from '@flotilla/runtime/system';
 import type { LogEngine, NodeStorage, SnapshotStore } from '@flotilla/storage';
 import type { Transport } from '@flotilla/transport';
+import { checkProposal, checkStateMachine, checkWait } from './argument-checks.js';
 import type { GroupObserver, GroupTraceSink } from './group/group-observer.js';
 import type { GroupLimits, GroupRules, GroupTiming } from './group/group-options.js';
 import type { GroupStatus } from './group/group-status.js';
@@ -86,6 +87,7 @@ export class RaftNode implements AsyncDisposable {
     checkStandaloneOptions(options, ['transport', 'log', 'snapshots']);
     ownAddress(options.id, options.members);
     checkParts(options);
+    checkStateMachine('stateMachine', options.stateMachine);
     this.id = options.id;
     this.#options = options;
   }
@@ -141,12 +143,14 @@ export class RaftNode implements AsyncDisposable {
    * says whether the command may still be applied.
    */
   async propose(command: Uint8Array, options: ProposeOptions = {}): Promise<Submitted> {
+    checkProposal(command, options);
     const { index, term, result } = await this.#running().propose(GROUP, command, options);
     return { index, term, result };
   }
 
   /** Resolves with the id of the leader once this node knows one. Rejects with NotReady, Aborted or Shutdown. */
   async whenLeader(options: WaitOptions = {}): Promise<number> {
+    checkWait(options);
     return this.#running().whenLeader(GROUP, options.signal);
   }
 
@@ -156,17 +160,20 @@ export class RaftNode implements AsyncDisposable {
    * with ProposalOutcomeUnknown, Aborted or Shutdown (unknown).
    */
   async submit(command: Uint8Array, options: WaitOptions = {}): Promise<Submitted> {
+    checkProposal(command, options);
     const { index, term, result } = await this.#running().groups.proposeToGroup(GROUP, command, options);
     return { index, term, result };
   }
 
   /** Resolves once a read of this node's state machine is linearizable: it shows all that was acknowledged before the call. Works on followers too. Resolves with the read index. */
   async read(options: WaitOptions = {}): Promise<number> {
+    checkWait(options);
     return this.#running().groups.readIndex(GROUP, options);
   }
 
   /** Hands leadership, which this node must have, to another member. Rejects with NotLeader, Timeout or InvalidArgument. */
   async transferLeadership(to: number, options: WaitOptions = {}): Promise<void> {
+    checkWait(options);
     await this.#running().groups.transferLeadership(GROUP, to, options);
   }
 

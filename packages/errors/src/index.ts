@@ -1,3 +1,4 @@
+export * from './argument-rules.js';
 export { type DetailKind, type DetailKinds, ERROR_CODES, type ErrorCodeInfo, isErrorCode } from './error-codes.js';
 export {
   type ErrorCode,

@@ -1,3 +1,4 @@
+import { systemRuntime } from '@flotilla/runtime/system';
 import { get } from 'idb-keyval';
 import type { Runtime } from '@flotilla/runtime';
 import { type LogEngine, type NodeStorage, openStorage } from '@flotilla/storage';
@@ -34,7 +35,8 @@ export interface IndexedDbOptions {
 export interface OpenBrowserStorageOptions {
   /** Name of the database. Each node needs its own. */
   readonly name: string;
-  readonly runtime: Pick<Runtime, 'now' | 'randomBytes' | 'setTimer'>;
+  /** Default: the system's runtime. */
+  readonly runtime?: Pick<Runtime, 'now' | 'randomBytes' | 'setTimer'>;
   /** Where the log is stored (default IndexedDB). An existing database keeps its kind. */
   readonly log?: IndexedDbOptions | OpfsOptions;
 }
@@ -51,7 +53,7 @@ const AGE_MS_DEFAULT = 60_000;
  * @throws StorageLocked, StorageCorrupt, IncompatibleVersion, StorageFull, StorageFailed
  */
 export async function openBrowserStorage(options: OpenBrowserStorageOptions): Promise<NodeStorage> {
-  const { name, runtime } = options;
+  const { name, runtime = systemRuntime } = options;
   const database = await StrictDatabase.open(name, runtime);
   try {
     const files = await DatabaseFiles.open(database, { tree: 'files', contents: new ChunkContents(database) });
@@ -113,7 +115,7 @@ class BrowserStorage implements NodeStorage {
 
   async #openLog(worker: number): Promise<LogEngine> {
     await this.#begin(worker, `${this.#database.name}/log-${worker}`);
-    const { log = { kind: 'indexeddb' }, runtime } = this.#options;
+    const { log = { kind: 'indexeddb' }, runtime = systemRuntime } = this.#options;
     const database = this.#database;
     if (log.kind === 'indexeddb') return new IndexedDbLogEngine({ ...log, database, worker });
     const { poolFiles = POOL_FILES_DEFAULT, segmentBytes = SEGMENT_BYTES_DEFAULT, ageMs = AGE_MS_DEFAULT } = log;

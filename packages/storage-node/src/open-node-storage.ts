@@ -1,6 +1,8 @@
 import { statfs } from 'node:fs/promises';
 import { resolve } from 'node:path';
+import { check, record, TEXT } from '@flotilla/errors';
 import type { Runtime } from '@flotilla/runtime';
+import { systemRuntime } from '@flotilla/runtime/system';
 import { type Durability, type NodeStorage, openStorage } from '@flotilla/storage';
 import { storageError } from './node-error.js';
 import { nodeFiles, type NodeFilesOptions } from './node-files.js';
@@ -12,7 +14,8 @@ const MEMORY_FILE_SYSTEMS: ReadonlySet<number> = new Set([0x0102_1994, 0x8584_58
 export interface OpenNodeStorageOptions {
   /** The node's own folder, created if missing. */
   readonly folder: string;
-  readonly runtime: Pick<Runtime, 'now' | 'randomBytes'>;
+  /** Default: the system's runtime. */
+  readonly runtime?: Pick<Runtime, 'now' | 'randomBytes'>;
   /** Size of a log segment in bytes, a multiple of 512 (default 16 MiB). */
   readonly segmentBytes?: number;
   /** See {@link NodeFilesOptions.dataSync}. */
@@ -27,13 +30,14 @@ export interface OpenNodeStorageOptions {
  * StorageFailed
  */
 export async function openNodeStorage(options: OpenNodeStorageOptions): Promise<NodeStorage> {
+  check('folder', record('options', options)['folder'], TEXT);
   const folder = resolve(options.folder);
   await nodeFiles(folder).makeFolder('.');
   const files = nodeFiles(folder, {
     durability: await durabilityOf(folder),
     ...(options.dataSync === undefined ? {} : { dataSync: options.dataSync }),
   });
-  const { runtime, segmentBytes } = options;
+  const { runtime = systemRuntime, segmentBytes } = options;
   return openStorage({ files, runtime, ...(segmentBytes === undefined ? {} : { segmentBytes }) });
 }
 

@@ -1,5 +1,6 @@
 import { utf8Decode, utf8Encode } from '@flotilla/bytes';
 import type { Runtime } from '@flotilla/runtime';
+import { systemRuntime } from '@flotilla/runtime/system';
 import type { Catalog } from './catalog.js';
 import { FileCatalog } from './catalog/file-catalog.js';
 import type { Durability } from './durability.js';
@@ -17,7 +18,8 @@ const LOG_NAME = /^log-\d+$/;
 /** Options for `openStorage`. */
 export interface OpenStorageOptions {
   readonly files: Files;
-  readonly runtime: Pick<Runtime, 'now' | 'randomBytes'>;
+  /** Default: the system's runtime. */
+  readonly runtime?: Pick<Runtime, 'now' | 'randomBytes'>;
   /** The folder for everything; by default the root of `files`. */
   readonly folder?: string;
   /** See {@link FileLogEngineOptions.segmentBytes}. */
@@ -49,7 +51,7 @@ export interface NodeStorage extends AsyncDisposable {
  * @throws StorageLocked, StorageCorrupt, IncompatibleVersion, StorageFailed
  */
 export async function openStorage(options: OpenStorageOptions): Promise<NodeStorage> {
-  const { files, runtime } = options;
+  const { files, runtime = systemRuntime } = options;
   const folder = options.folder ?? '.';
   await files.makeFolder(folder);
   const lock = await files.lock(folder);
@@ -118,7 +120,7 @@ class FileStorage implements NodeStorage {
   }
 
   async #openLog(worker: number): Promise<LogEngine> {
-    const { files, folder, runtime, segmentBytes } = this.#options;
+    const { files, folder, runtime = systemRuntime, segmentBytes } = this.#options;
     const name = `log-${worker}`;
     const id = (await this.#identity.load()).get(name);
     return FileLogEngine.open({

@@ -1,7 +1,7 @@
 import { utf8Encode } from '@flotilla/bytes';
 import { FlotillaClient } from '@flotilla/client';
 import type { ClusterEvent, ClusterNode, ClusterNodeConfig } from '@flotilla/cluster';
-import { FlotillaError } from '@flotilla/errors';
+import { badArgument, checkOptionNames, checkOptions, FlotillaError, FUNCTION, isBytes } from '@flotilla/errors';
 import { groupOfVshard, vshardOfKey } from '@flotilla/routing';
 import { delay, type Runtime } from '@flotilla/runtime';
 import { systemRuntime } from '@flotilla/runtime/system';
@@ -45,6 +45,8 @@ export class LocalCluster implements AsyncDisposable {
   #client: FlotillaClient | undefined;
 
   private constructor(options: LocalClusterOptions) {
+    checkOptionNames(options, ['nodes', 'config', 'runtime', 'network', 'disk', 'onEvent']);
+    checkOptions(options, { disk: FUNCTION, onEvent: FUNCTION });
     this.#options = options;
     this.#runtime = options.runtime ?? systemRuntime;
     this.network = options.network ?? new MemoryNetwork({ runtime: this.#runtime });
@@ -100,6 +102,7 @@ export class LocalCluster implements AsyncDisposable {
 
   /** The node that leads the group of a key. Waits until there is one. @throws {FlotillaError} Timeout */
   async leader(key: string | Uint8Array): Promise<string> {
+    if (typeof key !== 'string' && !isBytes(key)) throw badArgument('key', 'be a string or a Uint8Array', key);
     const vshard = vshardOfKey(typeof key === 'string' ? utf8Encode(key) : key);
     let found: string | undefined;
     await this.until('electing a leader', () => {

@@ -1,5 +1,6 @@
 import { toHex } from '@flotilla/bytes';
 import type { Runtime, Timer } from '@flotilla/runtime';
+import { systemRuntime } from '@flotilla/runtime/system';
 import { abortError, shutdown } from '@flotilla/transport/multiplex';
 import { type BroadcastMessage, broadcastMessage } from './broadcast-message.js';
 import { addressInUse, unreachable } from './errors.js';
@@ -16,7 +17,8 @@ interface ChannelLike {
 
 /** Options for `broadcastRendezvous`. */
 export interface BroadcastOptions {
-  readonly runtime: Runtime;
+  /** Default: the system's runtime. */
+  readonly runtime?: Runtime;
   /** Name of the BroadcastChannel. Contexts with the same name and origin find each other (default `flotilla`). */
   readonly channel?: string;
   /** A claim of a name is valid if no context denies it within this time (default 300 ms). */
@@ -35,7 +37,7 @@ const ID_BYTES = 8;
  * others. Use it for a few tabs, not for high throughput. A closed tab sends no notification; its connections end when
  * keep-alive finds them silent.
  */
-export function broadcastRendezvous(options: BroadcastOptions): PortRendezvous {
+export function broadcastRendezvous(options: BroadcastOptions = {}): PortRendezvous {
   return new BroadcastRendezvous(options);
 }
 
@@ -58,7 +60,7 @@ class BroadcastRendezvous implements PortRendezvous {
   #open = true;
 
   constructor(options: BroadcastOptions) {
-    const { runtime, channel = 'flotilla' } = options;
+    const { runtime = systemRuntime, channel = 'flotilla' } = options;
     this.#runtime = runtime;
     this.#claimMs = options.claimMs ?? CLAIM_MS_DEFAULT;
     this.#answerMs = options.answerMs ?? ANSWER_MS_DEFAULT;

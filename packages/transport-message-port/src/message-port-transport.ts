@@ -27,7 +27,8 @@ import type { PortListening, PortRendezvous } from './rendezvous.js';
 
 /** Options for `messagePortTransport`. */
 export interface MessagePortTransportOptions {
-  readonly runtime: Runtime;
+  /** Default: the system's runtime. */
+  readonly runtime?: Runtime;
   /** Finds listeners by name: `hubRendezvous` or `broadcastRendezvous`. Closed together with the transport. */
   readonly rendezvous: PortRendezvous;
   readonly limits?: Partial<TransportLimits>;

@@ -1,4 +1,5 @@
 import type { Runtime, Timer } from '@flotilla/runtime';
+import { systemRuntime } from '@flotilla/runtime/system';
 import { type ControlMessage, controlMessage } from './control-message.js';
 import { newPortPair, type PortLike, type PortMessage } from './port.js';
 
@@ -31,8 +32,8 @@ export class PortHub {
   readonly #links = new Set<LinkSide>();
   #attached = 0;
 
-  constructor(options: { readonly runtime: Runtime }) {
-    this.#runtime = options.runtime;
+  constructor(options: { readonly runtime?: Runtime } = {}) {
+    this.#runtime = options.runtime ?? systemRuntime;
   }
 
   /** Creates a link for another context. Listeners see its name (default `link-<number>`) when it dials. */

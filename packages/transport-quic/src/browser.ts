@@ -14,7 +14,7 @@ export type { QuicTransport } from './transport.js';
  *
  * @throws {FlotillaError} InvalidConfig
  */
-export function quicTransport(options: QuicTransportOptions): QuicTransport {
+export function quicTransport(options: QuicTransportOptions = {}): QuicTransport {
   if (options.tls !== undefined) {
     throw invalidConfig('tls', 'must be omitted in pages: the browser manages certificates');
   }

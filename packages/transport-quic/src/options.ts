@@ -38,7 +38,8 @@ export type CertificateHashes = readonly Uint8Array[];
 
 /** Options for `quicTransport`. */
 export interface QuicTransportOptions {
-  readonly runtime: Runtime;
+  /** Default: the system's runtime. */
+  readonly runtime?: Runtime;
   readonly limits?: Partial<TransportLimits>;
   /**
    * How half-open connections are detected (default: probed after 1 s of silence, broken after three more intervals).

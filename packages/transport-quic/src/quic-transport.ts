@@ -16,7 +16,7 @@ import type { QuicTransport } from './transport.js';
  *
  * @throws {FlotillaError} InvalidConfig
  */
-export function quicTransport(options: QuicTransportOptions): QuicTransport {
+export function quicTransport(options: QuicTransportOptions = {}): QuicTransport {
   return new NodeTransport(checkedOptions(options), options.tls);
 }
 

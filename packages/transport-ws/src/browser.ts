@@ -28,7 +28,7 @@ declare const WebSocket: new (url: string, protocols: readonly string[]) => WebS
  *
  * @throws {FlotillaError} InvalidConfig
  */
-export function webSocketTransport(options: WebSocketTransportOptions): WebSocketTransport {
+export function webSocketTransport(options: WebSocketTransportOptions = {}): WebSocketTransport {
   if (options.tls !== undefined) {
     throw invalidConfig('tls', 'must be omitted in pages: the browser manages certificates');
   }

@@ -37,7 +37,8 @@ export type PlainOffLoopback = 'i-know-this-is-insecure';
 
 /** Options for `webSocketTransport`. */
 export interface WebSocketTransportOptions {
-  readonly runtime: Runtime;
+  /** Default: the system's runtime. */
+  readonly runtime?: Runtime;
   readonly limits?: Partial<TransportLimits>;
   /**
    * How half-open connections are detected (default: probed after 5 s of silence, broken after three more intervals).

@@ -15,7 +15,7 @@ import type { WebSocketTransport } from './transport.js';
  *
  * @throws {FlotillaError} InvalidConfig
  */
-export function webSocketTransport(options: WebSocketTransportOptions): WebSocketTransport {
+export function webSocketTransport(options: WebSocketTransportOptions = {}): WebSocketTransport {
   return new NodeTransport(checkedOptions(options), options);
 }
 

@@ -34,7 +34,7 @@ export function transportLimits(given: Partial<TransportLimits> = {}): Transport
     );
   }
   if (limits.frameBytesMax > 1024 * MIB)
-    throw invalid('frameBytesMax', 'must be at most 1 GiB, got ${limits.frameBytesMax}');
+    throw invalid('frameBytesMax', `must be at most 1 GiB, got ${limits.frameBytesMax}`);
   return limits;
 }
 

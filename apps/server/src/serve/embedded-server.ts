@@ -1,8 +1,9 @@
 import { join, resolve } from 'node:path';
 import type { ClusterNode, ClusterNodeConfig } from '@flotilla/cluster';
+import { check, checkOptions, FLAG, FUNCTION, LIST, oneOf, PATH, record, type Rules, WHOLE } from '@flotilla/errors';
 import { systemRuntime } from '@flotilla/runtime/system';
 import { CleanupStack } from '../cleanup-stack.js';
-import { createLogger, type LogLevel } from '../log/logger.js';
+import { createLogger, LOG_LEVELS, type LogLevel } from '../log/logger.js';
 import { memoryStatus } from './data-memory.js';
 import { judgeNode } from './judge-config.js';
 import type { ServeConfig } from './node-config.js';
@@ -42,6 +43,15 @@ export interface EmbeddedServer extends AsyncDisposable {
 }
 
 const TLS_RELOAD_MS = 60_000;
+/** The node checks the other options. */
+const RULES: Rules = {
+  tls: PATH,
+  allowPlain: FLAG,
+  allowedOrigins: LIST,
+  quotaBytes: WHOLE,
+  log: FUNCTION,
+  logLevel: oneOf(...LOG_LEVELS),
+};
 
 /**
  * Runs a server inside this program. Resolves once it listens, which is before the cluster has its founders together: await `ready` for that. It
@@ -50,6 +60,8 @@ const TLS_RELOAD_MS = 60_000;
  * @throws {FlotillaError} StorageLocked, StorageCorrupt, StorageFailed, StorageFull, InvalidConfig, AddressInUse, IncompatibleVersion
  */
 export async function serve(options: ServeOptions): Promise<EmbeddedServer> {
+  check('folder', record('options', options)['folder'], PATH);
+  checkOptions(options, RULES);
   const config = embeddedConfig(options);
   judgeNode(config);
   const started = systemRuntime.now();

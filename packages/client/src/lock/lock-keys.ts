@@ -1,12 +1,12 @@
 import { utf8Encode } from '@flotilla/bytes';
 import { type KeyRange, prefixRange, type RangeOperation, rangeOperation } from '@flotilla/kv/protocol';
 
-/** What a queue is for; the names of locks and of elections do not meet. */
+/** Locks and elections have separate names. */
 export type QueueKind = 'lock' | 'elect';
 
 /**
- * The keys of a queue: one for each who holds the lock or waits for it, attached to a lease of its own. Who came first has the lowest create revision. All
- * have one hash tag, so that one vShard orders them. Writers and readers are two ranges, since readers wait for writers only.
+ * The keys of a queue: one per holder or waiter, each with its own lease, ordered by create revision. They share a hash
+ * tag, so that one vShard orders them. Writers and readers have separate ranges, since readers only wait for writers.
  */
 export class LockKeys {
   readonly #prefix: string;
@@ -16,7 +16,7 @@ export class LockKeys {
     this.#prefix = `{${kind}/${name.replace(/[%}]/g, encodeURIComponent)}}/`;
   }
 
-  /** The key of the one who has this lease. */
+  /** The key that belongs to a lease. */
   own(shared: boolean, lease: number): Uint8Array {
     return utf8Encode(`${this.#prefix}${shared ? 'r' : 'w'}/${lease}`);
   }
@@ -26,15 +26,14 @@ export class LockKeys {
     return prefixRange(utf8Encode(`${this.#prefix}w/`));
   }
 
-  /** Those whom one waits for if they came before. */
+  /** The keys that block a later request. */
   before(shared: boolean): KeyRange {
     return shared ? this.writers : prefixRange(utf8Encode(this.#prefix));
   }
 
-  /** Reads the last one who came before `revision` (0: now) and must leave first. */
-  lastBefore(shared: boolean, revision: number): RangeOperation {
+  /** Reads the key that a newcomer must wait for. */
+  last(shared: boolean): RangeOperation {
     return rangeOperation(this.before(shared), {
-      maxCreateRevision: revision === 0 ? 0 : revision - 1,
       sortTarget: 'create',
       sortOrder: 'descend',
       limit: 1,

@@ -8,14 +8,12 @@ import type { KeptLeases } from '../lease/kept-leases.js';
 import type { LeaseCalls } from '../lease/lease-calls.js';
 import type { LockKeys } from './lock-keys.js';
 
-/** What a queue works with. */
 export interface LockQueueOptions {
   readonly client: KeyValueClient;
   readonly calls: LeaseCalls;
   readonly kept: KeptLeases;
 }
 
-/** Who wants a lock, and how. */
 export interface LockRequest {
   readonly keys: LockKeys;
   readonly keyspace: number;
@@ -30,13 +28,16 @@ export interface Place {
   readonly key: Uint8Array;
   /** Create revision of the key: the order of the queue, and the fencing token. */
   readonly revision: number;
-  /** Who must leave first; undefined: nobody, the lock is held. */
+  /** The key to wait for. Undefined if the lock is held. */
   readonly before: KeyValue | undefined;
 }
 
+/** The key to wait for, and the revision at which it was read. */
+type Predecessor = Pick<Place, 'before' | 'revision'>;
+
 /**
- * Takes locks in the order in which they were asked for. Each who waits watches only the one just before, so that a lock that is released wakes one.
- * Entering the queue, with a new lease, is one write; leaving it, by ending the lease, is another.
+ * Grants locks in order of arrival. Each waiter watches only its predecessor, so a release wakes one waiter. Entering
+ * the queue with a new lease is one write, and leaving it by ending the lease is another.
  */
 export class LockQueue {
   readonly #options: LockQueueOptions;
@@ -87,7 +88,7 @@ export class LockQueue {
     const key = keys.own(shared, id);
     const success: Operation[] = [
       { kind: 'leaseGrant', lease: id, ttlMs },
-      keys.lastBefore(shared, 0),
+      keys.last(shared),
       putOperation(key, value, { lease: id }),
     ];
     const sent = momentOf(kept.runtime);
@@ -107,19 +108,17 @@ export class LockQueue {
     }
   }
 
-  /** Waits until nobody is before this place. False: the place was lost, since the lease was. */
+  /** Waits until this place is first. Resolves to false if its lease was lost. */
   async #comesFirst(request: LockRequest, place: Place, signal: AbortSignal): Promise<boolean> {
-    const { lease, revision } = place;
+    const { lease } = place;
     if (lease.signal.aborted) return false;
     const end = new AbortController();
     const forget = [onAbort(signal, () => end.abort(signal.reason)), onAbort(lease.signal, () => end.abort())];
     try {
-      for (
-        let { before } = place;
-        before !== undefined;
-        before = await this.#lastBefore(request, revision, end.signal)
-      ) {
-        await this.#leaves(request.keyspace, before, end.signal);
+      let seen: Predecessor = place;
+      while (seen.before !== undefined) {
+        await this.#leaves(request.keyspace, seen.before.key, seen.revision, end.signal);
+        seen = await this.#lastBefore(request, place, end.signal);
       }
       return !lease.signal.aborted;
     } catch (error) {
@@ -131,33 +130,35 @@ export class LockQueue {
     }
   }
 
-  async #lastBefore(
-    { keys, keyspace, shared }: LockRequest,
-    revision: number,
-    signal: AbortSignal,
-  ): Promise<KeyValue | undefined> {
+  /** Also checks the own key: a waiter whose lease was revoked must not take the lock along with the next one. */
+  async #lastBefore({ keys, keyspace, shared }: LockRequest, place: Place, signal: AbortSignal): Promise<Predecessor> {
+    const { client } = this.#options;
     const { key, end } = keys.before(shared);
-    const { sortTarget, sortOrder, maxCreateRevision, limit } = keys.lastBefore(shared, revision);
-    const options = { keyspace, sortTarget, sortOrder, maxCreateRevision, limit, keysOnly: true, signal };
-    const { kvs } = await this.#options.client.range({ key, end: end as Uint8Array }, options);
-    return kvs[0];
+    const options = { keyspace, keysOnly: true, signal };
+    const { kvs, revisions } = await client.range(
+      { key, end: end as Uint8Array },
+      { ...options, sortTarget: 'create', sortOrder: 'descend', maxCreateRevision: place.revision, limit: 2 },
+    );
+    // A reader's key is outside the range of the writers that it waits for.
+    const own = shared ? await client.get(place.key, options) : kvs[0];
+    if (own?.createRevision !== place.revision) place.lease.lose('the cluster has ended it');
+    return { before: kvs[shared ? 0 : 1], revision: revisions[0]?.revision ?? place.revision };
   }
 
-  /** Resolves when a key is gone, or may be. */
-  async #leaves(keyspace: number, { key, modRevision }: KeyValue, signal: AbortSignal): Promise<void> {
-    const options = { keyspace, startRevision: modRevision + 1, filters: ['put'], signal } as const;
+  /** Resolves when a key that existed at `revision` is gone, or may be. */
+  async #leaves(keyspace: number, key: Uint8Array, revision: number, signal: AbortSignal): Promise<void> {
+    const options = { keyspace, startRevision: revision + 1, filters: ['put'], signal } as const;
     const watch = this.#options.client.watch(key, options);
     try {
       for await (const { events } of watch) if (events.length > 0) return;
     } catch (error) {
-      // The key was deleted so long ago that nobody remembers: the next look tells.
+      // The deletion may have been compacted. The next read tells.
       if (!isFlotillaError(error, 'Compacted')) throw error;
     }
     if (signal.aborted) throw signal.reason;
   }
 }
 
-/** What a single call of a queue obeys. */
 export interface CallRules {
   readonly signal?: AbortSignal;
   readonly timeoutMs?: number;

@@ -1,4 +1,4 @@
-import { FlotillaError } from '@flotilla/errors';
+import { badArgument, BYTES, FlotillaError } from '@flotilla/errors';
 import {
   type ConfChange,
   type ConfChangeRefusal,
@@ -106,6 +106,8 @@ export class GroupRequests {
     const refusal = this.#host.refusal() ?? this.#unlessLeader() ?? this.#host.proposalRefusal();
     if (refusal !== undefined) return refusal;
     const limits = this.#limits;
+    // The log would refuse it, and that would stop the whole node.
+    if (!BYTES.holds(command)) return badArgument('command', BYTES.must, command);
     if (command.length === 0) {
       return new FlotillaError('InvalidArgument', {
         message: "a command must have at least one byte: empty entries are the leader's own",

@@ -1,4 +1,4 @@
-import { FlotillaError } from '@flotilla/errors';
+import { check, checkOptions, FlotillaError, WHOLE } from '@flotilla/errors';
 import { METADATA_GROUP, nodesInState } from '@flotilla/routing';
 import { decideDeparture } from './departure.js';
 import { checkDrainLevel, keepNode } from './drain-changes.js';
@@ -65,6 +65,7 @@ export class MemberCommands implements Members {
   }
 
   async add(request: { readonly nodeId?: number } = {}, options: WaitOptions = {}): Promise<AddedMember> {
+    checkOptions(request, { nodeId: WHOLE });
     const { node } = await this.#options.decisions.decide({ kind: 'add', node: request.nodeId ?? 0 }, options);
     const { clusterId, topology, routing } = this.#options.view.state;
     const metadata = routing.groups.get(METADATA_GROUP);
@@ -73,22 +74,27 @@ export class MemberCommands implements Members {
   }
 
   async remove(node: number, options: WaitOptions = {}): Promise<void> {
+    check('node', node, WHOLE);
     await this.#options.decisions.decide({ kind: 'remove', node }, options);
     await this.#untilOut(node, options.signal);
   }
 
   async replace(oldNode: number, newNode: number, options: WaitOptions = {}): Promise<void> {
+    check('oldNode', oldNode, WHOLE);
+    check('newNode', newNode, WHOLE);
     await this.#options.decisions.decide({ kind: 'replace', node: oldNode, replacement: newNode }, options);
     await this.#untilOut(oldNode, options.signal);
   }
 
   async keep(node: number, options: WaitOptions = {}): Promise<void> {
+    check('node', node, WHOLE);
     // A leader of an earlier release would not know the command.
     checkDrainLevel(this.#options.view.state);
     await this.#options.decisions.decide({ kind: 'keep', node }, options);
   }
 
   async pin(node: number, { add = [], remove = [] }: PinChange, options: WaitOptions = {}): Promise<void> {
+    check('node', node, WHOLE);
     for (const key of [...add, ...remove]) checkPin(key);
     await this.#options.decisions.decide({ kind: 'pin', node, add, remove }, options);
   }

@@ -1,9 +1,14 @@
 import { crc32c, toHex, utf8Encode } from '@flotilla/bytes';
-import { FlotillaError } from '@flotilla/errors';
+import { badArgument, check, FlotillaError, record, shown, TEXT } from '@flotilla/errors';
 
 /** The address of `id` among the members. @throws InvalidArgument if an id is not a positive safe integer, or `id` is not a member */
 export function ownAddress(id: number, members: ReadonlyMap<number, string>): string {
-  for (const member of members.keys()) checkNodeId('members', member);
+  if (typeof record('members', members)['get'] !== 'function') throw badArgument('members', 'be a Map', members);
+  for (const [member, url] of members) {
+    checkNodeId('members', member);
+    check(`members[${member}]`, url, TEXT);
+  }
+  checkNodeId('id', id);
   const address = members.get(id);
   if (address === undefined) throw invalidArgument('id', `node ${id} is not among the members`);
   return address;
@@ -12,7 +17,7 @@ export function ownAddress(id: number, members: ReadonlyMap<number, string>): st
 /** @throws InvalidArgument */
 export function checkNodeId(argument: string, id: number): void {
   if (Number.isSafeInteger(id) && id >= 1) return;
-  throw invalidArgument(argument, `a node id must be an integer ≥ 1, got ${String(id)}`);
+  throw invalidArgument(argument, `a node id must be an integer ≥ 1, got ${shown(id)}`);
 }
 
 /** A cluster id made from the member ids: the same on all members, whatever the order in which they list each other. */

@@ -1,3 +1,4 @@
+import { record } from '@flotilla/errors';
 import { DEFAULT_GROUP_LIMITS, DEFAULT_GROUP_RULES, DEFAULT_GROUP_TIMING } from '../group/group-options.js';
 import { booleanOption, integerOption, knownOptions, refuseOption } from '../option-checks.js';
 import { DEFAULT_SNAPSHOT_OPTIONS } from '../snapshot/snapshot-options.js';
@@ -32,7 +33,7 @@ const SHARED_OPTIONS: readonly string[] = [
  * @throws InvalidConfig
  */
 export function checkStandaloneOptions(options: Settings, more: readonly string[]): void {
-  knownOptions('', options, [...SHARED_OPTIONS, ...more]);
+  knownOptions('', record('options', options), [...SHARED_OPTIONS, ...more]);
   const { tickMs, timing, rules, limits, snapshotting } = options;
   if (tickMs !== undefined) integerOption('tickMs', tickMs, 1);
   checkEach('timing.', timing, DEFAULT_GROUP_TIMING, (key, value) => integerOption(key, value, 1));

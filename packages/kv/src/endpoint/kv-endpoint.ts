@@ -1,6 +1,7 @@
 import { FlotillaError } from '@flotilla/errors';
 import type { MetricFamily, MetricSample } from '@flotilla/cluster';
 import type { Runtime } from '@flotilla/runtime';
+import { systemRuntime } from '@flotilla/runtime/system';
 import type { Connection } from '@flotilla/transport';
 import type { KvGroups } from '../state-machine/kv-groups.js';
 import { ClientConnection, type ClientServices } from './client-connection.js';
@@ -22,7 +23,8 @@ export interface KvEndpointOptions {
   readonly node: EndpointNode;
   /** The instance that provides the node's state machines. */
   readonly groups: KvGroups;
-  readonly runtime: Runtime;
+  /** Default: the system's runtime. */
+  readonly runtime?: Runtime;
   /** Overrides of the default limits. */
   readonly limits?: Partial<EndpointLimits>;
   /** Overrides of the default history policy, for the groups that this node leads. */
@@ -69,7 +71,7 @@ export class KvEndpoint implements AsyncDisposable {
 
   /** Begins to serve at once. */
   constructor(options: KvEndpointOptions) {
-    const { node, groups, runtime } = options;
+    const { node, groups, runtime = systemRuntime } = options;
     const limits: EndpointLimits = { ...DEFAULT_ENDPOINT_LIMITS, ...options.limits };
     this.#options = options;
     this.#leadership = new Leadership(node);

@@ -127,7 +127,7 @@ function parsePort(text: string, port: string | undefined, local: boolean): numb
 
 function badAddress(text: string, reason: string): FlotillaError<'InvalidArgument'> {
   return new FlotillaError('InvalidArgument', {
-    message: `${JSON.stringify(text)} is no address: ${reason}. Give a URL such as ws://127.0.0.1:7001`,
+    message: `${JSON.stringify(text)} is not an address: ${reason}. Give a URL such as ws://127.0.0.1:7001`,
     details: { argument: 'address', reason },
   });
 }

@@ -1,6 +1,7 @@
 import { ByteWriter, toHex } from '@flotilla/bytes';
 import { type FlotillaError, isFlotillaError } from '@flotilla/errors';
 import type { Runtime } from '@flotilla/runtime';
+import { systemRuntime } from '@flotilla/runtime/system';
 import type { Durability } from '../durability.js';
 import { type Files, type FolderLock, SECTOR_BYTES } from '../files.js';
 import { LogShape } from '../log/log-shape.js';
@@ -36,7 +37,7 @@ export interface FileLogEngineOptions {
   /** The log's own folder, created if missing, and locked. */
   readonly folder: string;
   /** Creates the id of a new log. */
-  readonly runtime: Pick<Runtime, 'randomBytes'>;
+  readonly runtime?: Pick<Runtime, 'randomBytes'>;
   /**
    * Size of a segment file: a multiple of 512, at least 4096 (default 16 MiB). A larger batch gets a larger segment.
    */
@@ -93,7 +94,7 @@ export class FileLogEngine implements LogEngine {
     this.durability = options.files.durability;
     this.#files = options.files;
     this.#folder = options.folder;
-    this.#runtime = options.runtime;
+    this.#runtime = options.runtime ?? systemRuntime;
     this.#segmentBytes = segmentBytes;
     this.#expectedId = options.logId;
     this.#onLogId = options.onLogId;

@@ -1,6 +1,7 @@
 import { crc32c, equals } from '@flotilla/bytes';
 import { isFlotillaError } from '@flotilla/errors';
 import type { Runtime } from '@flotilla/runtime';
+import { systemRuntime } from '@flotilla/runtime/system';
 import type { Files } from '../files.js';
 import type { SnapshotMark } from '../log-engine.js';
 import type { SnapshotStore, SnapshotWriter, StoredSnapshot } from '../snapshot-store.js';
@@ -18,7 +19,7 @@ export interface FileSnapshotStoreOptions {
   /** The store's own folder, created if missing. The caller must have locked it or a parent folder. */
   readonly folder: string;
   /** Measures the age of partials. */
-  readonly runtime: Pick<Runtime, 'now'>;
+  readonly runtime?: Pick<Runtime, 'now'>;
 }
 
 /** Snapshots as files. Each is written under a temporary name, synced and renamed. See docs/disk-format.md. */
@@ -36,7 +37,7 @@ export class FileSnapshotStore implements SnapshotStore {
   private constructor(options: FileSnapshotStoreOptions) {
     this.#files = options.files;
     this.#folder = options.folder;
-    this.#runtime = options.runtime;
+    this.#runtime = options.runtime ?? systemRuntime;
   }
 
   /**
@@ -45,13 +46,13 @@ export class FileSnapshotStore implements SnapshotStore {
    * @throws StorageCorrupt, IncompatibleVersion, StorageFailed
    */
   static async open(options: FileSnapshotStoreOptions): Promise<FileSnapshotStore> {
-    const { files, folder, runtime } = options;
+    const { files, folder } = options;
     const store = new FileSnapshotStore(options);
     await files.makeFolder(folder);
     // A process that died may have left a file name that is only in the kernel's cache.
     await files.syncFolder(folder);
     for (const name of await files.list(folder)) {
-      if (PARTIAL.test(name)) store.#partials.set(name, runtime.now());
+      if (PARTIAL.test(name)) store.#partials.set(name, store.#runtime.now());
       if (COMPLETE.test(name)) store.#complete.set(name, await readTitle(files, `${folder}/${name}`, name));
     }
     return store;

@@ -6,8 +6,8 @@ import type { Delay } from './delay.js';
 
 /** Options for `MemoryNetwork`. */
 export interface MemoryNetworkOptions {
-  /** The runtime whose clock, timers and turns deliver the messages: virtual or real. */
-  readonly runtime: Runtime;
+  /** The runtime whose clock, timers and turns deliver the messages (default: the system's). */
+  readonly runtime?: Runtime;
   /** Seed for all delays and losses (default: drawn from the runtime). */
   readonly seed?: number | string;
   /** The latency between any two nodes, until changed by `setLatency` (default 0). */

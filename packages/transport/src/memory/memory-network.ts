@@ -1,5 +1,6 @@
 import { FlotillaError } from '@flotilla/errors';
 import type { Runtime } from '@flotilla/runtime';
+import { systemRuntime } from '@flotilla/runtime/system';
 import { Prng } from '@flotilla/runtime/virtual';
 import { formatAddress, parseAddress, type ParsedAddress } from '../address/address.js';
 import { transportLimits } from '../limits.js';
@@ -38,9 +39,9 @@ export class MemoryNetwork {
    */
   onInjected: ((effect: NetworkEffect, from: string, to: string) => void) | undefined;
 
-  constructor(options: MemoryNetworkOptions) {
-    this.#runtime = options.runtime;
-    this.#links = new LinkTable(new Prng(options.seed ?? options.runtime.random()), options.latency ?? 0);
+  constructor(options: MemoryNetworkOptions = {}) {
+    this.#runtime = options.runtime ?? systemRuntime;
+    this.#links = new LinkTable(new Prng(options.seed ?? this.#runtime.random()), options.latency ?? 0);
     this.#limits = options.limits ?? {};
     this.#carrier = new NetworkCarrier(this.#runtime, (effect, from, to) => this.#inject(effect, from, to));
   }

@@ -1,5 +1,6 @@
 import { FlotillaError } from '@flotilla/errors';
 import type { Runtime } from '@flotilla/runtime';
+import { systemRuntime } from '@flotilla/runtime/system';
 import { transportLimits } from '../limits.js';
 import { type TransportEvent, transportMetrics } from '../observe.js';
 import type { TransportLimits } from '../transport.js';
@@ -7,7 +8,8 @@ import type { KeepAlive, MultiplexOptions } from './options.js';
 
 /** Options that all carriers have in common. */
 export interface CarrierOptions {
-  readonly runtime: Runtime;
+  /** Default: the system's runtime. */
+  readonly runtime?: Runtime;
   readonly limits?: Partial<TransportLimits>;
   /** How half-open connections are detected. */
   readonly keepAlive?: KeepAlive | 'off';
@@ -26,7 +28,7 @@ export function multiplexOptions(options: CarrierOptions, keepAliveDefault: Keep
     throw invalidConfig('keepAlive', "must be 'off', or have an intervalMs and a missedMax above 0");
   }
   return {
-    runtime: options.runtime,
+    runtime: options.runtime ?? systemRuntime,
     limits: transportLimits(options.limits),
     keepAlive: keepAlive === 'off' ? undefined : keepAlive,
     metrics: transportMetrics(),

@@ -1,9 +1,9 @@
-import { ERROR_CODES } from './error-codes.js';
+import { ERROR_SHAPES } from './error-codes.js';
 
 /** `definite`: the command was not applied and never will be. `unknown`: it may have been applied. */
 export type Outcome = 'definite' | 'unknown';
 
-/** Every error code with its typed details. To add a code, extend this interface, `ERROR_CODES` and docs/errors.md. */
+/** Every error code with its typed details. To add a code, extend this interface, `ERROR_SHAPES` and docs/errors.md. */
 export interface ErrorDetails {
   NotLeader: { readonly group: number; readonly leader?: number; readonly address?: string };
   WrongOwner: { readonly vshard: number; readonly hint?: number };
@@ -85,7 +85,7 @@ export class FlotillaError<C extends ErrorCode = ErrorCode> extends Error {
     super(`${code}: ${options.message}`, options.cause === undefined ? undefined : { cause: options.cause });
     this.code = code;
     this.details = options.details;
-    this.outcome = options.outcome ?? ERROR_CODES[code].outcome;
+    this.outcome = options.outcome ?? ERROR_SHAPES[code].outcome;
   }
 }
 

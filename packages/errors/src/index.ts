@@ -1,5 +1,6 @@
 export * from './argument-rules.js';
-export { type DetailKind, type DetailKinds, ERROR_CODES, type ErrorCodeInfo, isErrorCode } from './error-codes.js';
+export { type DetailKind, type DetailKinds, isErrorCode } from './error-codes.js';
+export { ERROR_CODES, type ErrorCodeInfo } from './error-meanings.js';
 export {
   type ErrorCode,
   type ErrorDetails,

@@ -1,4 +1,4 @@
-import { type DetailKind, ERROR_CODES, isErrorCode } from './error-codes.js';
+import { type DetailKind, ERROR_SHAPES, isErrorCode } from './error-codes.js';
 import { type ErrorCode, type ErrorDetails, FlotillaError, isFlotillaError, type Outcome } from './flotilla-error.js';
 
 /** Maximum size of an encoded error, in bytes. It must fit into the refusal of a handshake. */
@@ -42,7 +42,7 @@ export function encodeError(error: unknown, bytesMax: number = ENCODED_ERROR_BYT
 /** Cuts the texts of the error to their limits divided by `divisor`: JSON can take six bytes for one character. */
 function wireError(error: FlotillaError, divisor: number): WireError {
   const details: Record<string, string | number> = {};
-  const kinds: Readonly<Record<string, DetailKind>> = ERROR_CODES[error.code].details;
+  const kinds: Readonly<Record<string, DetailKind>> = ERROR_SHAPES[error.code].details;
   const given = error.details as Readonly<Record<string, unknown>>;
   for (const key of Object.keys(kinds)) {
     const value = given[key];
@@ -122,7 +122,7 @@ function checkedDetails<C extends ErrorCode>(
   code: C,
   given: Readonly<Record<string, unknown>>,
 ): ErrorDetails[C] | undefined {
-  const kinds: Readonly<Record<string, DetailKind>> = ERROR_CODES[code].details;
+  const kinds: Readonly<Record<string, DetailKind>> = ERROR_SHAPES[code].details;
   const details: Record<string, string | number> = {};
   for (const [key, kind] of Object.entries(kinds)) {
     const value = Object.hasOwn(given, key) ? given[key] : undefined;

@@ -64,7 +64,7 @@ export class LevelRaiser {
     const isComplete = seeds.every((seed) => members.some(({ addresses }) => addresses.includes(seed)));
     const { level } = levelOutlook(topology, levelMax, (node) => peers.understoodLevelOf(node));
     if (!isComplete || level <= present) return;
-    await metadata.propose({ kind: 'level', level, nodes: topology.nodes.size }).catch(() => undefined);
+    await this.#commit(level);
   }
 
   stop(): void {
@@ -96,6 +96,12 @@ export class LevelRaiser {
     const isSteady = this.#found.epoch === epoch && this.#found.level === level;
     this.#found = { epoch, level };
     if (!isSteady || level === 1 || (level === present && this.#committedIn === epoch)) return;
+    await this.#commit(level);
+  }
+
+  async #commit(level: number): Promise<void> {
+    const { metadata } = this.#options;
+    const { epoch, topology } = metadata.state;
     try {
       await metadata.propose({ kind: 'level', level, nodes: topology.nodes.size });
       this.#committedIn = epoch;

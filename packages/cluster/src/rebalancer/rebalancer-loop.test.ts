@@ -2,6 +2,7 @@ import { type VirtualRuntime, VirtualWorld } from '@flotilla/runtime/virtual';
 import { EMPTY_TOPOLOGY, initialRoutingTable, type PlannedMove, withNode } from '@flotilla/routing';
 import { describe, expect, test } from 'vitest';
 import { targetsOf } from '../metadata/apply-metadata.js';
+import { placed } from '../metadata/metadata-changes.js';
 import { EMPTY_METADATA, type MetadataState } from '../metadata/metadata-state.js';
 import type { NodeLoad } from './node-load.js';
 import { RebalancerLoop, type RebalancerLoopOptions } from './rebalancer-loop.js';
@@ -219,4 +220,13 @@ describe('what a sweep does', () => {
     ]);
     expect(sweeps.loop.metrics.failures).toBe(2);
   });
+});
+
+test('a sweep whose plan is stale when it reaches the log is skipped, and does not count as a failure', async () => {
+  const stale = { kind: 'placement', topologyVersion: 0, routingVersion: 0, targets: [], kept: 0 } as const;
+  const { loop, world } = new Sweeps({ dispatcher: { dispatch: async (_, state) => void placed(state, stale) } });
+  const sweep = loop.sweepOnce();
+  await world.advance(1);
+  expect(await sweep).toMatchObject({ outcome: 'skipped', remark: 'the cluster changed during the sweep' });
+  expect(loop.metrics.failures).toBe(0);
 });

@@ -1,4 +1,4 @@
-import { FlotillaError, toFlotillaError } from '@flotilla/errors';
+import { FlotillaError, isFlotillaError, toFlotillaError } from '@flotilla/errors';
 import type { Runtime } from '@flotilla/runtime';
 import type { LeaderBalancer } from '../membership/leader-balancer.js';
 import type { MetadataAuthority } from '../membership/metadata-group.js';
@@ -188,8 +188,12 @@ export class RebalancerLoop {
     for (const { group, reason } of moves) if (reason === 'load') this.#coolingUntilMs.set(group, untilMs);
   }
 
-  #failed({ message }: FlotillaError): SweepReport {
-    return this.#report('failed', message);
+  #failed(error: FlotillaError): SweepReport {
+    // Every step of an earlier move makes a plan stale, and kicks the next sweep. That is not a failure.
+    const isStale = isFlotillaError(error, 'InvalidArgument') && error.details.argument.endsWith('Version');
+    return isStale
+      ? this.#report('skipped', 'the cluster changed during the sweep')
+      : this.#report('failed', error.message);
   }
 
   #report(outcome: SweepReport['outcome'], remark: string, moves: SweepReport['moves'] = []): SweepReport {

@@ -55,3 +55,4 @@ export {
   type RunGraphsOptions,
   runLinkCuts,
 } from './graphs/run-graphs.js';
+export { type HeartbeatCost, measureHeartbeats } from './heartbeats/heartbeat-cost.js';

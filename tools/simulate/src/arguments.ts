@@ -43,3 +43,13 @@ export function extent(text: string): 'named' | 'all' {
   if (text === 'named' || text === 'all') return text;
   throw new InvalidArgumentError('Expected named or all.');
 }
+
+/** The most servers that a cluster admits. */
+const SERVERS_MAX = 64;
+
+/** `5,20,50`: numbers of servers. */
+export function clusterSizes(text: string): readonly number[] {
+  const sizes = text.split(',').map(wholeNumber);
+  if (sizes.every((size) => size >= 1 && size <= SERVERS_MAX)) return sizes;
+  throw new InvalidArgumentError(`Expected numbers from 1 to ${SERVERS_MAX}.`);
+}

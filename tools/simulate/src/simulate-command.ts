@@ -1,10 +1,19 @@
 import { type PlanOverrides, type SeedRange, simulate, type SimulationResult, storyText } from '@flotilla/simulator';
 import { Command } from 'commander';
 import { systemRuntime } from '@flotilla/runtime/system';
-import { actionNumbers, extent, faultKinds, mode, positiveNumber, seedRange, wholeNumber } from './arguments.js';
+import {
+  actionNumbers,
+  clusterSizes,
+  extent,
+  faultKinds,
+  mode,
+  positiveNumber,
+  seedRange,
+  wholeNumber,
+} from './arguments.js';
 import { onUnhandledRejection } from './unhandled.js';
 import { row, violationText } from './report.js';
-import { studyElections, studyGraphs } from './studies.js';
+import { studyElections, studyGraphs, studyHeartbeats } from './studies.js';
 import { missedFaults } from './verdict.js';
 
 const MS_PER_MINUTE = 60_000;
@@ -26,6 +35,7 @@ interface SimulateFlags extends PlanFlags {
   readonly minimiseRuns?: number;
   readonly graphs?: 'named' | 'all' | true;
   readonly elections?: number;
+  readonly heartbeats?: readonly number[];
 }
 
 /** Adds the options that change plans. */
@@ -76,16 +86,22 @@ export function simulateCommand(): Command {
       '--elections <count>',
       'instead of seeds: simulate this many elections for each figure of the Raft thesis',
       wholeNumber,
+    )
+    .option(
+      '--heartbeats <sizes>',
+      'instead of seeds: count what idle clusters send, such as 5,20,50 servers',
+      clusterSizes,
     );
   return withPlanFlags(command).action(runSimulate);
 }
 
 async function runSimulate(flags: SimulateFlags, command: Command): Promise<void> {
   checkTogether(flags, command);
-  const { graphs, elections, seed } = flags;
+  const { graphs, elections, heartbeats, seed } = flags;
   if (graphs !== undefined) process.exitCode = await studyGraphs(graphs === 'all' ? 'all' : 'named', seed ?? 1);
   if (elections !== undefined) process.exitCode ||= await studyElections(elections, seed ?? 1);
-  if (graphs === undefined && elections === undefined) await runSeeds(flags);
+  if (heartbeats !== undefined) await studyHeartbeats(heartbeats, seed ?? 1);
+  if (graphs === undefined && elections === undefined && heartbeats === undefined) await runSeeds(flags);
 }
 
 async function runSeeds(flags: SimulateFlags): Promise<void> {

@@ -3,6 +3,7 @@ import {
   type ElectionComparison,
   graphSummary,
   graphTable,
+  measureHeartbeats,
   runFiveNodeGraphs,
   runLinkCuts,
 } from '@flotilla/simulator';
@@ -28,6 +29,18 @@ export async function studyElections(count: number, seed: number): Promise<numbe
   const comparisons = await compareWithThesis(count, seed);
   for (const comparison of comparisons) process.stdout.write(`${electionRow(comparison)}\n`);
   return comparisons.every(({ agrees }) => agrees) ? 0 : 1;
+}
+
+/** Prints what idle clusters of these sizes send. */
+export async function studyHeartbeats(sizes: readonly number[], seed: number): Promise<void> {
+  for (const nodes of sizes) {
+    const { connections, messagesPerSecond, bytesPerSecond } = await measureHeartbeats(nodes, seed);
+    const sent = (senders: number): string =>
+      `${Math.round(messagesPerSecond / senders)} messages/s, ${(bytesPerSecond / senders / 1_000).toFixed(1)} kB/s`;
+    process.stdout.write(
+      `servers ${nodes} | connections ${connections} | each sends ${sent(nodes)} | all send ${sent(1)}\n`,
+    );
+  }
 }
 
 function electionRow({ figure, times, meanDeviation, agrees }: ElectionComparison): string {

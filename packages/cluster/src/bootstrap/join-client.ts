@@ -36,6 +36,7 @@ const PERMANENT: ReadonlySet<ErrorCode> = new Set([
   'InvalidArgument',
   'InvalidConfig',
   'JoinRejected',
+  'LimitExceeded',
 ]);
 
 /** Failures of an address that may be this node's alone: a member may still be linked with who is there. */

@@ -1,3 +1,4 @@
+import type { NodeInfo } from '@flotilla/routing';
 import { VirtualWorld } from '@flotilla/runtime/virtual';
 import { WIRE_VERSIONS } from '@flotilla/wire';
 import { expect, test } from 'vitest';
@@ -5,6 +6,7 @@ import type { Requester } from '../liveness/requester.js';
 import { ClusterView } from '../metadata/cluster-view.js';
 import { EMPTY_METADATA } from '../metadata/metadata-state.js';
 import { JoinServer } from './join-server.js';
+import { NODES_MAX, SERVERS_MAX } from './node-limits.js';
 
 const request = {
   node: {
@@ -65,4 +67,55 @@ test('a leader that only dials is named without an address: a member is to forwa
     details: { leader: 2 },
     message: expect.stringContaining('cannot be dialled'),
   });
+});
+
+const SERVER = { voter: true };
+const PAGE = { voter: false };
+
+/** Asks the leader of `count` equal nodes to let one in. Resolves to `proposed`, or to the message of the refusal. */
+function leaderOf(count: number, kind: Partial<NodeInfo>): (id: number, kind: Partial<NodeInfo>) => Promise<string> {
+  const nodeOf = (id: number, of: Partial<NodeInfo>): NodeInfo => ({
+    ...request.node,
+    id,
+    state: 'active',
+    incarnation: id.toString(16).padStart(16, '0'),
+    ...of,
+  });
+  const nodes = new Map(Array.from({ length: count }, (_, at) => [at + 1, nodeOf(at + 1, kind)]));
+  const server = new JoinServer({
+    runtime: new VirtualWorld().createRuntime(),
+    view: new ClusterView({ ...EMPTY_METADATA, topology: { ...EMPTY_METADATA.topology, nodes } }),
+    notReady: () => undefined,
+    acting: () => true,
+    leader: () => undefined,
+    propose: () => Promise.reject(new Error('proposed')),
+    passOn: () => Promise.reject(new Error('nothing is to be passed on')),
+    place: () => undefined,
+  });
+  return (id, of) =>
+    server.join({ ...request, node: nodeOf(id, of) }, from('ws://10.0.0.9:50000'), signal).then(
+      () => 'admitted',
+      (error: Error) => error.message,
+    );
+}
+
+test('a cluster full of servers refuses another before the log, and still takes pages and servers that it knows', async () => {
+  const join = leaderOf(SERVERS_MAX, SERVER);
+  expect(await join(5000, SERVER)).toContain('the cluster has 64 servers');
+  expect(await join(5000, PAGE)).toBe('proposed');
+  expect(await join(7, SERVER)).toBe('proposed');
+});
+
+test('of two joiners that ask for the last place at once, one is proposed; if that fails, the place is free', async () => {
+  const join = leaderOf(SERVERS_MAX - 1, SERVER);
+  expect(await Promise.all([join(5000, SERVER), join(5001, SERVER)])).toEqual([
+    'proposed',
+    expect.stringContaining('the limit is 64'),
+  ]);
+  expect(await join(5001, SERVER)).toBe('proposed');
+});
+
+test('pages count as nodes, and nodes that have left do not count', async () => {
+  expect(await leaderOf(NODES_MAX, PAGE)(5000, PAGE)).toContain('the cluster has 1024 nodes');
+  expect(await leaderOf(NODES_MAX, { ...SERVER, state: 'decommissioned' })(5000, SERVER)).toBe('proposed');
 });

@@ -13,6 +13,7 @@ import { leaderUnknown } from '../metadata/through-leader.js';
 import type { MetadataOutcome } from '../metadata/metadata-result.js';
 import type { WaitOptions } from '../multi-raft/hosted-groups.js';
 import type { ForwardedJoin, JoinAnswer, JoinRequest } from './join-request.js';
+import { checkNodeLimits, type CountedNode } from './node-limits.js';
 import { aborted, notReady } from '../refusals.js';
 import { untilSeen } from '../until-seen.js';
 
@@ -44,12 +45,13 @@ export const FORWARDED_JOIN_TIMEOUT_MS = 6_500;
  */
 export class JoinServer {
   readonly #options: JoinServerOptions;
+  readonly #proposed = new Set<CountedNode>();
 
   constructor(options: JoinServerOptions) {
     this.#options = options;
   }
 
-  /** @throws NotReady, NotLeader (with an address to ask), IncompatibleVersion, Unauthorized, UnknownIncarnation, NodeIdCollision, InvalidArgument, Timeout */
+  /** @throws NotReady, NotLeader (with an address to ask), IncompatibleVersion, Unauthorized, UnknownIncarnation, NodeIdCollision, InvalidArgument, LimitExceeded, Timeout */
   async join(request: JoinRequest, from: Requester, signal: AbortSignal): Promise<JoinAnswer> {
     this.#checkReady();
     if (!this.#options.acting()) throw this.#redirect(from.remote.address);
@@ -81,13 +83,16 @@ export class JoinServer {
 
   async #admit({ request, spkiPins }: ForwardedJoin, signal: AbortSignal): Promise<JoinAnswer> {
     const { view, propose, place } = this.#options;
+    const joiner = { ...request.node, spkiPins };
+    checkNodeLimits(view.state.topology, this.#proposed, joiner);
+    this.#proposed.add(joiner);
     const { node } = await propose(
       {
         kind: 'topology',
-        change: { kind: 'admit', request: { ...request.node, spkiPins }, learnerOf: request.learnerOf },
+        change: { kind: 'admit', request: joiner, learnerOf: request.learnerOf },
       },
       { signal },
-    );
+    ).finally(() => this.#proposed.delete(joiner));
     place();
     await this.#untilPlaced(node, signal);
     return { node, metadata: view.state };

@@ -51,6 +51,11 @@ export class MemoryNetwork {
     return this.#injected;
   }
 
+  /** The transports that a node has now, for their metrics. */
+  transportsOf(node: string): readonly MemoryTransport[] {
+    return [...(this.#transports.get(nodeName(node)) ?? [])];
+  }
+
   /**
    * Creates a node's transport with the scheme `mem:`. It can listen on `mem://<node>` and `mem://<node>:<port>`. A
    * crashed node is running again once it has a new transport.

@@ -1,0 +1,37 @@
+import { FlotillaError } from '@flotilla/errors';
+import type { ClusterTopology, NodeInfo } from '@flotilla/routing';
+
+/** Each server exchanges heartbeats with every other node, so their cost grows with the square of this number. */
+export const SERVERS_MAX = 64;
+/** Includes learners without an address, such as pages, which cannot connect to each other. */
+export const NODES_MAX = 1024;
+
+/** What the limits read of a node. */
+export type CountedNode = Pick<NodeInfo, 'incarnation' | 'voter' | 'addresses'>;
+
+/**
+ * Refuses a new node of a full cluster. The leader asks this before it proposes: `apply` must decide alike in all
+ * releases. A node that is known always passes, also in a cluster that grew beyond the limits before they existed.
+ *
+ * @param proposed Joiners whose admission is proposed and not applied yet
+ * @throws {FlotillaError} LimitExceeded
+ */
+export function checkNodeLimits(topology: ClusterTopology, proposed: Iterable<CountedNode>, joiner: CountedNode): void {
+  const members = [...topology.nodes.values()].filter(({ state }) => state !== 'decommissioned');
+  const nodes = new Map([...members, ...proposed].map((node) => [node.incarnation, node]));
+  if (nodes.has(joiner.incarnation)) return;
+  if (isServer(joiner)) checkRoom('servers', [...nodes.values()].filter(isServer).length, SERVERS_MAX);
+  checkRoom('nodes', nodes.size, NODES_MAX);
+}
+
+function isServer({ voter, addresses }: CountedNode): boolean {
+  return voter || addresses.length > 0;
+}
+
+function checkRoom(what: string, count: number, maximum: number): void {
+  if (count < maximum) return;
+  throw new FlotillaError('LimitExceeded', {
+    message: `the cluster has ${count} ${what}, and the limit is ${maximum}. Take one out first (members remove)`,
+    details: { limit: `${what} of a cluster`, maximum, actual: count + 1 },
+  });
+}

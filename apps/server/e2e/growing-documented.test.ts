@@ -38,6 +38,10 @@ test('docs/growing.md spreads the data of three servers over six, and takes one 
   expect(await type(look)).toMatch(/a copy of group \d goes from node \d to node \d/);
   expect(await type(dryRun)).toMatch(/moves: placement is even|would go/);
 
+  const [watch] = await commandsOf('growing.md', 'Watch it');
+  expect(await type(watch)).toMatch(/\d\/6 nodes up.*WRITES\/S.*placement is even/s);
+  expect(JSON.parse(await type('flotilla rebalance log --json'))).toBeInstanceOf(Array);
+
   const [remove = ''] = await commandsOf('growing.md', 'Take a server out');
   const six = (await client.admin.members.list()).find(({ addresses }) => addresses[0]?.endsWith('6'))?.id ?? 0;
   await type(remove.replace('remove 6', `remove ${six}`));

@@ -1,7 +1,14 @@
 export type { AdminClient, MembersAdmin, NodeAnswer } from './admin/admin-face.js';
 export { type AdminOptions, FlotillaAdmin } from './admin/flotilla-admin.js';
 export { groupsOf } from './admin/group-summaries.js';
-export type { GroupReport, GroupSummary, NodeReport, PeerReport } from './admin/node-report.js';
+export type {
+  GroupReport,
+  GroupSummary,
+  MoveReport,
+  NodeReport,
+  OtherGroupReport,
+  PeerReport,
+} from './admin/node-report.js';
 export type { KeyValueClient } from './client-face.js';
 export { CLIENT_OPTION_NAMES, type ClientLimits, type ClientOptions, DEFAULT_CLIENT_LIMITS } from './client-options.js';
 export { FlotillaClient } from './flotilla-client.js';

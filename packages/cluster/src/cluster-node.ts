@@ -389,6 +389,8 @@ export class ClusterNode implements AsyncDisposable {
       hostEpoch: this.#life.hostEpoch,
       metadata: this.#life.view.state,
       groups: this.groupStatuses(),
+      loads: this.groupLoads(),
+      leaderOf: (group) => this.leaderHint(group)?.node,
       links: this.#life.links.report(),
       levelHeldBackBy: this.#life.member?.levelHeldBackBy() ?? [],
     });

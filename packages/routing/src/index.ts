@@ -8,7 +8,7 @@ export {
   sortedAddresses,
 } from './address/address.js';
 export { type DeparturePlanInput, planDeparture } from './placement/departure-plan.js';
-export { hasQuorum, isOnItsWay } from './placement/group-progress.js';
+export { hasQuorum, isOnItsWay, isSettled } from './placement/group-progress.js';
 export type { GroupTarget } from './placement/group-target.js';
 export {
   type InitialPlacement,

@@ -39,4 +39,4 @@ export {
   type SnapshotStreamAnswer,
   type SnapshotStreamHeader,
 } from './snapshot-stream/snapshot-stream.js';
-export type { GroupReport, NodeReport, PeerReport } from './status/node-report.js';
+export type { GroupReport, MoveReport, NodeReport, OtherGroupReport, PeerReport } from './status/node-report.js';

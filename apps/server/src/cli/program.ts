@@ -15,6 +15,7 @@ import { recoverCommand } from '../commands/recover.js';
 import { restoreCommand } from '../commands/restore.js';
 import { serveCommand } from '../commands/serve.js';
 import { statusCommand } from '../commands/status.js';
+import { topCommand } from '../commands/top.js';
 import { transferCommand } from '../commands/transfer.js';
 import { ExitCode } from '../errors/exit-code.js';
 import { endWithTheReader } from '../output/closed-pipes.js';
@@ -38,6 +39,7 @@ export async function runProgram(args: readonly string[]): Promise<ExitCode> {
     electCommand(),
     leaseCommand(),
     statusCommand(),
+    topCommand(),
     healthCommand(),
     groupsCommand(),
     membersCommand(),

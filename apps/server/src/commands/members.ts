@@ -14,10 +14,8 @@ import { wholeNumber } from '../cli/whole-number.js';
 import { NotFound } from '../errors/not-found.js';
 import { numberRanges } from '../output/number-ranges.js';
 import { json, line } from '../output/print.js';
-import { progressBar } from '../output/progress.js';
+import { withProgress } from '../output/progress.js';
 import { table } from '../output/table.js';
-
-const LOOK_MS = 250;
 
 /** `flotilla members`: the cluster's nodes, and changes of them. */
 export function membersCommand(): Command {
@@ -167,27 +165,8 @@ function invalid(argument: string, reason: string): FlotillaError<'InvalidArgume
 
 /** Shows progress as the number of groups in which the node no longer votes. */
 async function followed(client: FlotillaClient, title: string, leaving: number, work: Promise<void>): Promise<void> {
-  const bar = progressBar(title);
-  let total = 0;
-  const look = async (): Promise<void> => {
+  await withProgress(title, work, async () => {
     const member = (await client.admin.members.list()).find((one) => one.id === leaving);
-    const left = (member?.voterOf.length ?? 0) + (member?.learnerOf.length ?? 0);
-    total = Math.max(total, left);
-    bar.at(total - left, total);
-  };
-  let done = false;
-  const end = (): void => {
-    done = true;
-  };
-  work.then(end, end);
-  try {
-    while (!done) {
-      // Progress is optional: the next poll tries again.
-      await look().catch(() => undefined);
-      await Promise.race([work.then(end, end), new Promise((wake) => setTimeout(wake, LOOK_MS))]);
-    }
-    await work;
-  } finally {
-    bar.end();
-  }
+    return (member?.voterOf.length ?? 0) + (member?.learnerOf.length ?? 0);
+  });
 }

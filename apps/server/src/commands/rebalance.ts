@@ -1,6 +1,7 @@
 import type { RebalanceReport } from '@flotilla/client';
-import { Command } from 'commander';
-import { addConnectionOptions, type ConnectionOptions, withClient } from '../cli/connection.js';
+import { Command, Option } from 'commander';
+import { addConnectionOptions, type ConnectionOptions, givenTimeout, withClient } from '../cli/connection.js';
+import { untilEven } from '../moves/until-even.js';
 import { json, line } from '../output/print.js';
 import { table } from '../output/table.js';
 
@@ -11,9 +12,14 @@ export function rebalanceCommand(): Command {
       'look now at how data and load are spread over the nodes, and move copies; they go on moving afterwards',
     )
     .option('--dry-run', 'only say what would move')
-    .action(async (options: ConnectionOptions & { readonly dryRun?: true }) => {
+    .addOption(new Option('--wait', 'go on until placement is even, with a progress bar').conflicts('dryRun'))
+    .action(async (options: ConnectionOptions & { readonly dryRun?: true; readonly wait?: true }, command: Command) => {
       const { dryRun = false, timeoutMs } = options;
-      const report = await withClient(options, async ({ admin }) => await admin.rebalance({ dryRun, timeoutMs }));
+      const report = await withClient(options, async (client) =>
+        options.wait === true
+          ? await untilEven(client, givenTimeout(command))
+          : await client.admin.rebalance({ dryRun, timeoutMs }),
+      );
       if (options.json === true) json(report);
       else for (const text of textsOf(report)) line(text);
       if (report.outcome === 'failed') process.exitCode = 1;
@@ -24,7 +30,9 @@ export function rebalanceCommand(): Command {
 function logCommand(): Command {
   return addConnectionOptions(new Command('log'))
     .description('what the rebalancer did lately, and why it did nothing')
-    .action(async (options: ConnectionOptions) => {
+    .action(async (_: unknown, command: Command) => {
+      // `rebalance` has the same options, and takes them first.
+      const options = command.optsWithGlobals<ConnectionOptions>();
       const { timeoutMs } = options;
       const reports = await withClient(options, async ({ admin }) => await admin.rebalanceLog({ timeoutMs }));
       if (options.json === true) json(reports);

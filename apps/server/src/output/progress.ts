@@ -1,5 +1,7 @@
 import { Presets, SingleBar } from 'cli-progress';
 
+const LOOK_MS = 250;
+
 /** How far a long piece of work is. */
 export interface Progress {
   /** `done` of `total`; the total may change. */
@@ -11,7 +13,14 @@ export interface Progress {
 export function progressBar(title: string): Progress {
   if (!process.stderr.isTTY) return { at: () => undefined, end: () => undefined };
   const bar = new SingleBar(
-    { format: `${title} {bar} {value}/{total}`, stream: process.stderr, clearOnComplete: true, hideCursor: true },
+    // The terminal's modes stay as they are: Ctrl-C may end the process at any moment.
+    {
+      format: `${title} {bar} {value}/{total}`,
+      stream: process.stderr,
+      clearOnComplete: true,
+      hideCursor: false,
+      linewrap: true,
+    },
     Presets.shades_classic,
   );
   let started = false;
@@ -26,4 +35,28 @@ export function progressBar(title: string): Progress {
       if (started) bar.stop();
     },
   };
+}
+
+/** Shows a bar while the work lasts. `stepsLeft` is asked again and again; its highest answer is the total. */
+export async function withProgress<T>(title: string, work: Promise<T>, stepsLeft: () => Promise<number>): Promise<T> {
+  if (!process.stderr.isTTY) return await work;
+  const bar = progressBar(title);
+  let total = 0;
+  let isOver = false;
+  const look = async (): Promise<void> => {
+    // The bar is a courtesy: what cannot be had now is asked for again.
+    const left = await stepsLeft().catch(() => undefined);
+    if (isOver) return;
+    total = Math.max(total, left ?? 0);
+    if (left !== undefined && total > 0) bar.at(total - left, total);
+    timer = setTimeout(() => void look(), LOOK_MS);
+  };
+  let timer = setTimeout(() => void look(), 0);
+  try {
+    return await work;
+  } finally {
+    isOver = true;
+    clearTimeout(timer);
+    bar.end();
+  }
 }

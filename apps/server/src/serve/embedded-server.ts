@@ -78,6 +78,7 @@ export async function serve(options: ServeOptions): Promise<EmbeddedServer> {
     dataFolder: config.dataFolder,
     dataFolderProblem: folder.problem ?? null,
     uptimeMs: Math.round(systemRuntime.now() - started),
+    busyMs: systemRuntime.busyMs?.() || null,
     certificate: keeper?.status() ?? null,
     memory: memoryStatus(groups),
   }));

@@ -13,6 +13,8 @@ export interface HostStatus {
   /** What happened to it while the server runs; null: it is there. */
   readonly dataFolderProblem: string | null;
   readonly uptimeMs: number;
+  /** Time in which its thread was not idle; null if the runtime does not measure it. */
+  readonly busyMs: number | null;
   /** The certificate that it shows; null without TLS. */
   readonly certificate: CertificateStatus | null;
   readonly memory: MemoryStatus;

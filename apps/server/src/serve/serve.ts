@@ -69,6 +69,7 @@ export async function startServer(
     dataFolder: config.dataFolder,
     dataFolderProblem: folder.problem ?? null,
     uptimeMs: Math.round(systemRuntime.now() - started),
+    busyMs: systemRuntime.busyMs?.() || null,
     certificate: keeper?.status() ?? null,
     memory: memoryStatus(groups),
   });

@@ -1,6 +1,6 @@
-import type { GroupReport, NodeReport as StatusReport, PeerReport } from '@flotilla/wire';
+import type { GroupReport, MoveReport, NodeReport as StatusReport, OtherGroupReport, PeerReport } from '@flotilla/wire';
 
-export type { GroupReport, PeerReport };
+export type { GroupReport, MoveReport, OtherGroupReport, PeerReport };
 
 /** The status of a node, with what its host adds (a process id, an HTTP address). */
 export interface NodeReport extends StatusReport {

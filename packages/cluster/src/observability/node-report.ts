@@ -1,7 +1,11 @@
+import { vshardCounts } from '@flotilla/routing';
+import type { OtherGroupReport } from '@flotilla/wire';
+import type { GroupLoad } from '../group/group-load.js';
 import type { GroupStatus } from '../group/group-status.js';
 import type { LifecycleState } from '../lifecycle/lifecycle-state.js';
 import type { LinkReport } from '../liveness/peer-link.js';
 import type { MetadataState } from '../metadata/metadata-state.js';
+import { moveReports } from './move-reports.js';
 import type { GroupReport, NodeStatus, PeerReport } from './node-status.js';
 
 export interface NodeFacts {
@@ -15,6 +19,8 @@ export interface NodeFacts {
   readonly hostEpoch: number;
   readonly metadata: MetadataState;
   readonly groups: readonly GroupStatus[];
+  readonly loads: readonly GroupLoad[];
+  readonly leaderOf: (group: number) => number | undefined;
   readonly links: readonly LinkReport[];
   readonly levelHeldBackBy: readonly number[];
 }
@@ -22,6 +28,7 @@ export interface NodeFacts {
 /** The status of a node as plain data. */
 export function nodeStatusOf(facts: NodeFacts): NodeStatus {
   const { metadata, lifecycle } = facts;
+  const reads = new Map(facts.loads.map(({ group, readsTotal }) => [group, readsTotal]));
   return {
     id: facts.id,
     name: facts.name,
@@ -38,8 +45,10 @@ export function nodeStatusOf(facts: NodeFacts): NodeStatus {
     replicationFactor: metadata.replicationFactor,
     clusterLevel: metadata.level,
     levelHeldBackBy: facts.levelHeldBackBy,
-    groups: facts.groups.map(groupReport),
+    groups: facts.groups.map((status) => ({ ...groupReport(status), readsTotal: reads.get(status.group) ?? 0 })),
     peers: peerReports(facts),
+    otherGroups: otherGroupReports(facts),
+    moves: moveReports(metadata),
   };
 }
 
@@ -77,6 +86,20 @@ function groupReport(status: GroupStatus): GroupReport {
     quiescent: status.quiescent,
     stopped: status.stopped ?? null,
   };
+}
+
+function otherGroupReports({ metadata: { routing }, groups, leaderOf }: NodeFacts): OtherGroupReport[] {
+  const held = new Set(groups.map(({ group }) => group));
+  const counts = vshardCounts(routing);
+  return [...routing.groups.values()]
+    .filter(({ group }) => !held.has(group))
+    .map(({ group, voters, learners }) => ({
+      group,
+      leader: leaderOf(group) ?? 0,
+      voters,
+      learners,
+      vshardCount: counts.get(group) ?? 0,
+    }));
 }
 
 function peerReports({ id, metadata, links }: NodeFacts): PeerReport[] {

@@ -12,7 +12,10 @@ export interface GroupProgressInput {
 }
 
 /** Whether a group lives where it is to live. One that has two voters for another reason keeps them. */
-export function isSettled({ table, replicationFactor }: GroupProgressInput, target: GroupPlacement): boolean {
+export function isSettled(
+  { table, replicationFactor }: Omit<GroupProgressInput, 'reachable'>,
+  target: GroupPlacement,
+): boolean {
   const voters = table.groups.get(target.group)?.voters ?? [];
   const atRest = votersAtRest(target.group, target.voters.length, replicationFactor);
   return voters.length >= atRest && voters.every((voter) => target.voters.includes(voter));

@@ -19,6 +19,22 @@ export interface GroupReport {
   readonly quiescent: boolean;
   /** Why the group stopped; null while it runs. */
   readonly stopped: string | null;
+  /** Linearizable reads that this replica was asked for since it was opened. Missing in reports of the first release. */
+  readonly readsTotal?: number | undefined;
+}
+
+/** A group that the reporting node does not hold, as the node last heard of it. */
+export type OtherGroupReport = Pick<GroupReport, 'group' | 'leader' | 'voters' | 'learners' | 'vshardCount'>;
+
+/** A group whose voters are not yet those that group 0 has chosen for it. */
+export interface MoveReport {
+  readonly group: number;
+  /** Voters that leave the group. */
+  readonly from: readonly number[];
+  /** Nodes that do not vote yet, and will. */
+  readonly to: readonly number[];
+  /** `starting`: a new node is not a learner yet. `copying`: the new nodes catch up. `leaving`: the old ones go. */
+  readonly phase: 'starting' | 'copying' | 'leaving';
 }
 
 /** Another node as the reporting node sees it. */
@@ -63,4 +79,8 @@ export interface NodeReport {
   readonly levelHeldBackBy?: readonly number[] | undefined;
   readonly groups: readonly GroupReport[];
   readonly peers: readonly PeerReport[];
+  /** Missing in reports of the first release. */
+  readonly otherGroups?: readonly OtherGroupReport[] | undefined;
+  /** Moves in the whole cluster, as of `metadataIndex`. Missing in reports of the first release. */
+  readonly moves?: readonly MoveReport[] | undefined;
 }

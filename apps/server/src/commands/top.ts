@@ -1,0 +1,56 @@
+import type { FlotillaClient } from '@flotilla/client';
+import { delay } from '@flotilla/runtime';
+import { systemRuntime } from '@flotilla/runtime/system';
+import { Command } from 'commander';
+import { addConnectionOptions, type ConnectionOptions, interruption, withClient } from '../cli/connection.js';
+import { wholeNumber } from '../cli/whole-number.js';
+import { json, line, readerKeepsUp } from '../output/print.js';
+import { Screen } from '../top/screen.js';
+import { type TopFigures, topFigures } from '../top/top-figures.js';
+import { takeSample } from '../top/top-sample.js';
+import { topLines } from '../top/top-text.js';
+
+interface TopOptions extends ConnectionOptions {
+  readonly intervalMs: number;
+  readonly count?: number;
+}
+
+/** `flotilla top`: nodes, groups, load and moves, live in a terminal and once elsewhere. */
+export function topCommand(): Command {
+  return addConnectionOptions(new Command('top'))
+    .description('show nodes, groups, load and moves live; q ends it. Prints once without a terminal or with --json')
+    .option('--interval-ms <ms>', 'time over which rates are measured', wholeNumber(100, 3_600_000), 1_000)
+    .option('--count <times>', 'print so many times; 0: until interrupted', wholeNumber(0, Number.MAX_SAFE_INTEGER))
+    .action(async (options: TopOptions) => {
+      const isLive = process.stdout.isTTY && options.json !== true && options.count === undefined;
+      await withClient(options, async (client) => await (isLive ? showLive : print)(client, options));
+    });
+}
+
+async function showLive(client: FlotillaClient, { intervalMs }: TopOptions): Promise<void> {
+  using screen = new Screen();
+  for await (const figures of measure(client, intervalMs, AbortSignal.any([screen.quit, interruption()]))) {
+    screen.show((rows) => topLines(figures, rows));
+  }
+}
+
+async function print(client: FlotillaClient, options: TopOptions): Promise<void> {
+  let printed = 0;
+  for await (const figures of measure(client, options.intervalMs, interruption())) {
+    if (options.json === true) json({ at: new Date().toISOString(), ...figures });
+    else line(`${printed === 0 ? '' : '\n'}${topLines(figures).join('\n')}`);
+    if (++printed === (options.count ?? 1)) return;
+    await readerKeepsUp();
+  }
+}
+
+async function* measure({ admin }: FlotillaClient, intervalMs: number, signal: AbortSignal): AsyncIterable<TopFigures> {
+  let before = await takeSample(admin);
+  for (;;) {
+    await delay(systemRuntime, intervalMs, signal).catch(() => undefined);
+    if (signal.aborted) return;
+    const now = await takeSample(admin);
+    yield topFigures(before, now);
+    before = now;
+  }
+}

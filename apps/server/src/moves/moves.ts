@@ -1,0 +1,24 @@
+import { groupsOf, type MoveReport, type NodeAnswer, type NodeReport } from '@flotilla/client';
+
+/** The report of the node that knows the latest decisions of group 0. */
+export function newestReport(answers: readonly NodeAnswer[]): NodeReport | undefined {
+  return answers
+    .flatMap((answer) => (answer.reachable && answer.report.moves !== undefined ? [answer.report] : []))
+    .toSorted((a, b) => b.metadataIndex - a.metadataIndex)[0];
+}
+
+/** The groups that move now. */
+export function movesOf(answers: readonly NodeAnswer[]): readonly MoveReport[] {
+  return newestReport(answers)?.moves ?? [];
+}
+
+/** Estimates how many replicas must still move until placement is even. The rebalancer plans only a few at a time. */
+export function movesLeft(answers: readonly NodeAnswer[], homes: readonly number[]): number {
+  const voters = groupsOf(answers).flatMap((summary) => (summary.group === 0 ? [] : summary.voters));
+  const share = Math.floor(voters.length / homes.length);
+  const missing = homes.map((home) => Math.max(0, share - voters.filter((voter) => voter === home).length));
+  return Math.max(
+    movesOf(answers).length,
+    missing.reduce((sum, count) => sum + count, 0),
+  );
+}

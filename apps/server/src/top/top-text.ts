@@ -1,0 +1,70 @@
+import { byteSize } from '../output/byte-size.js';
+import { textOf } from '../output/bytes-text.js';
+import { toned } from '../output/colour.js';
+import { table } from '../output/table.js';
+import type { Load, TopFigures, TopGroup, TopNode } from './top-figures.js';
+
+const LOAD_TITLES = ['WRITES/S', 'READS/S', 'KEYS', 'SIZE'];
+
+/** The figures for people, in at most `rows` lines. Groups come last and the busiest first, so quiet ones are cut. */
+export function topLines(figures: TopFigures, rows: number = Number.POSITIVE_INFINITY): readonly string[] {
+  const { nodes, groups, moves } = figures;
+  const moveRows = moves.map(({ group, from, to, phase }) => [
+    `group ${group}`,
+    from.join(' ') || '-',
+    to.join(' ') || '-',
+    phase,
+  ]);
+  const parts = [
+    `${summary(figures)}\n`,
+    table(['ID', 'NAME', 'STATE', 'LEADS/HOLDS', 'BUSY', ...LOAD_TITLES], nodes.map(nodeRow)),
+    ...(moves.length === 0 ? [] : [table(['MOVING', 'FROM', 'TO', 'PHASE'], moveRows)]),
+    table(
+      ['GROUP', 'LEADER', 'VOTERS', 'VSHARDS', 'TRAILS BY', ...LOAD_TITLES],
+      groups.toSorted(byUrgency).map(groupRow),
+    ),
+  ];
+  const lines = parts.join('\n').trimEnd().split('\n');
+  if (lines.length <= rows) return lines;
+  return [...lines.slice(0, rows - 1), `… ${lines.length - rows + 1} more lines: flotilla top --count 1`];
+}
+
+function summary({ nodes, groups, moves }: TopFigures): string {
+  const up = nodes.filter(({ state }) => state !== 'unreachable').length;
+  const led = groups.filter(({ leader }) => leader !== null).length;
+  const total = (field: keyof Load): number => groups.reduce((sum, group) => sum + group[field], 0);
+  return [
+    toned(`${up}/${nodes.length} nodes up`, up === nodes.length ? 'good' : 'bad'),
+    toned(`${led}/${groups.length} groups led`, led === groups.length && led > 0 ? 'good' : 'bad'),
+    `${moves.length} moving`,
+    `${total('writesPerSecond')} writes/s`,
+    `${total('readsPerSecond')} reads/s`,
+  ].join(', ');
+}
+
+function nodeRow(node: TopNode): (string | number)[] {
+  const { id, name, state, leads, holds, busy } = node;
+  return [
+    id === 0 ? '?' : id,
+    // A name may hold what a terminal obeys.
+    textOf(new TextEncoder().encode(name)),
+    toned(state, state === 'ready' ? 'good' : 'bad'),
+    `${leads}/${holds}`,
+    busy === null ? '-' : `${Math.round(100 * busy)}%`,
+    ...(state === 'unreachable' ? LOAD_TITLES.map(() => '-') : loadCells(node)),
+  ];
+}
+
+function groupRow(row: TopGroup): (string | number)[] {
+  const { group, leader, voters, vshardCount, lag } = row;
+  return [group, leader ?? toned('none', 'bad'), voters.join(' '), vshardCount, lag, ...loadCells(row)];
+}
+
+function loadCells({ writesPerSecond, readsPerSecond, keys, bytes }: Load): (string | number)[] {
+  return [writesPerSecond, readsPerSecond, keys, byteSize(bytes)];
+}
+
+function byUrgency(a: TopGroup, b: TopGroup): number {
+  const requests = (group: TopGroup): number => group.writesPerSecond + group.readsPerSecond;
+  return Number(b.leader === null) - Number(a.leader === null) || requests(b) - requests(a);
+}

@@ -66,7 +66,7 @@ const CLUSTER_FOLDERS = [
   'bootstrap',
   'standalone',
   'refounding',
-  'migration',
+  'split',
   'rebalancer',
   'observability',
 ];

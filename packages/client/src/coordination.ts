@@ -1,7 +1,6 @@
 import { checkOptionNames, WHOLE } from '@flotilla/errors';
 import { LEASE_TTL_MS_MAX, LEASE_TTL_MS_MIN } from '@flotilla/kv/protocol';
 import type { KeyValueClient } from './client-face.js';
-import type { ClusterView } from './cluster-view/cluster-view.js';
 import {
   badArgument,
   type BytesLike,
@@ -45,14 +44,12 @@ const OPTION_NAMES = [...Object.keys(RULES), 'key', 'value'];
 /** What processes agree on by a cluster: who holds a lock, who leads, who is there. All of it stands on leases. */
 export class Coordination implements Leases {
   readonly #client: KeyValueClient;
-  readonly #view: ClusterView;
   readonly #calls: LeaseCalls;
   readonly #kept: KeptLeases;
   readonly #queue: LockQueue;
 
   constructor(client: KeyValueClient, parts: LeaseCallsOptions) {
     this.#client = client;
-    this.#view = parts.view;
     this.#calls = new LeaseCalls(parts);
     this.#kept = new KeptLeases(this.#calls, parts.runtime);
     this.#queue = new LockQueue({ client, calls: this.#calls, kept: this.#kept });
@@ -88,16 +85,14 @@ export class Coordination implements Leases {
   }
 
   async get(id: number, options: KeyCallOptions = {}): Promise<LeaseInfo | undefined> {
-    const [info] = await this.#calls.list(options.keyspace ?? 0, this.#groupOf(id, options), id, options);
+    this.#groupOf(id, options);
+    const [info] = await this.#calls.list(options.keyspace ?? 0, id, options);
     return info;
   }
 
   async list(options: KeyCallOptions = {}): Promise<readonly LeaseInfo[]> {
     checkOptions(options, RULES);
-    const { keyspace = 0 } = options;
-    const groups = keyspace === 0 ? this.#view.dataGroups() : [this.#groupOf(0, options)];
-    const lists = await Promise.all(groups.map((group) => this.#calls.list(keyspace, group, 0, options)));
-    return lists.flat();
+    return this.#calls.list(options.keyspace ?? 0, 0, options);
   }
 
   #groupOf(id: number, options: KeyCallOptions): number {

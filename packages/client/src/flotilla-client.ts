@@ -1,6 +1,6 @@
 import { compare } from '@flotilla/bytes';
 import { type FlotillaError, toFlotillaError } from '@flotilla/errors';
-import { canonicalAddress, METADATA_GROUP, vshardOfKey } from '@flotilla/routing';
+import { canonicalAddress, vshardOfKey } from '@flotilla/routing';
 import {
   type Command,
   cursorScope,
@@ -41,7 +41,7 @@ import { type ClusterLayout, exportGroup, type ExportOptions, type GroupPage } f
 import { type KeySelector, rangeOf } from './data/key-selector.js';
 import { COMPACT_RULES, DELETE_RULES, GET_RULES, PUT_RULES } from './data/option-rules.js';
 import { KeyValuePair } from './data/key-value-pair.js';
-import { RangeReader, spreadOf } from './data/range-reader.js';
+import { RangeReader } from './data/range-reader.js';
 import type {
   CallOptions,
   CompactTarget,
@@ -54,6 +54,7 @@ import type {
   TxnSpec,
 } from './data/requests.js';
 import type { DeleteResult, PutResult, RangeResult, TxnResult, WriteResult } from './data/results.js';
+import { acrossSplits, spreadOf } from './data/spread.js';
 import { TxnBuilder } from './data/txn-builder.js';
 import type { Lease, LeaseOptions, Leases } from './lease/lease-face.js';
 import type { ElectOptions, Leader, Leadership, Lock, LockOptions, TryLockOptions } from './lock/lock-face.js';
@@ -201,9 +202,9 @@ export class FlotillaClient implements KeyValueClient {
     const keyspace = options?.keyspace ?? 0;
     const command: Command = { keyspace, operation: deleteRangeOperation(range, options) };
     const { destinations } = spreadOf(this.#parts.view, keyspace, range);
-    const parts = await all(
-      destinations.map((to) => this.#caller.write<GroupDelete>('delete', command, to, options, readDelete)),
-    );
+    const send = (to: Destination): Promise<GroupDelete> =>
+      this.#caller.write('delete', command, to, options, readDelete);
+    const parts = await acrossSplits(this.#parts.view, destinations, send, all);
     const prevKvs = parts.flatMap(({ answer }) => answer.prevKvs.map((kv) => new KeyValuePair(kv)));
     return {
       deleted: parts.reduce((sum, { answer }) => sum + answer.deleted, 0),
@@ -251,9 +252,8 @@ export class FlotillaClient implements KeyValueClient {
 
   /** Where data lives: what a backup needs beside the data itself. */
   get layout(): ClusterLayout {
-    const { routing } = this.#parts.view;
-    const groups = [...(routing?.groups.keys() ?? [])].filter((group) => group !== METADATA_GROUP);
-    return { groups, vshards: routing?.vshards ?? [] };
+    const { view } = this.#parts;
+    return { groups: view.dataGroups(), vshards: view.routing?.vshards ?? [] };
   }
 
   /** Reads the whole content of a data group at one revision, of all keyspaces, page by page. See `exportGroup`. */

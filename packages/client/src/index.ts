@@ -36,4 +36,12 @@ export type { Lease, LeaseInfo, LeaseOptions, Leases } from './lease/lease-face.
 export type { ElectOptions, Leader, Leadership, Lock, LockOptions, TryLockOptions } from './lock/lock-face.js';
 export type { LiveView, Registration, RegisterOptions } from './presence/presence-face.js';
 export type { ConnectedWatch, Watch, WatchBatch, WatchedEvent, WatchOptions } from './watch/watch-face.js';
-export type { AddedMemberReport, Consistency, MemberReport, RebalanceReport, StoreReport } from '@flotilla/kv/protocol';
+export type {
+  AddedMemberReport,
+  Consistency,
+  MemberReport,
+  MigrationReport,
+  RebalanceReport,
+  SplitReport,
+  StoreReport,
+} from '@flotilla/kv/protocol';

@@ -67,6 +67,10 @@ export interface ClusterNodeConfig {
   readonly replaceDeadAfterMs?: number;
   /** Between two looks at where replicas are and how busy the nodes are (default 30,000 ms); 0: replicas move only if `rebalance` is called. */
   readonly rebalanceIntervalMs?: number;
+  /** The rebalancer splits a group that takes more memory than this (default 256 MiB); 0: never. */
+  readonly splitBytes?: number;
+  /** The rebalancer splits a group with more requests than this, if that relieves its leader (default 2,000); 0: never. */
+  readonly splitRequestsPerSecond?: number;
   /**
    * The highest cluster level that this node takes part in (default: the newest of its release). A lower one holds the whole cluster back, so that
    * its nodes can still return to an earlier release. A cluster above it refuses the node.
@@ -135,6 +139,11 @@ export const CLUSTER_SETTINGS: SettingsFor<ClusterNodeConfig> = {
   rebalanceIntervalMs: integer('between looks at how data and load are spread; 0: nothing moves by itself', {
     min: 0,
     default: 30_000,
+  }),
+  splitBytes: integer('split a group that takes more memory than this; 0: never', { min: 0, default: 268_435_456 }),
+  splitRequestsPerSecond: integer('split a group with more requests than this, if that relieves its leader; 0: never', {
+    min: 0,
+    default: 2_000,
   }),
   maxClusterLevel: integer('hold the cluster at this level, so that its nodes can return to an earlier release', {
     min: 1,

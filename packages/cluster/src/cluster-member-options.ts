@@ -10,6 +10,7 @@ import type { HeldGroup } from './membership/group-host.js';
 import type { ClusterEpoch } from './metadata/cluster-epoch.js';
 import type { ClusterView } from './metadata/cluster-view.js';
 import type { ClusterEventListener } from './observability/cluster-event.js';
+import type { ClientTraffic } from './rebalancer/client-traffic.js';
 import type { ReplaceRebalancerParts } from './rebalancer/rebalancer.js';
 import type { StateMachine } from './state-machine.js';
 
@@ -34,6 +35,7 @@ export interface ClusterMemberOptions {
   readonly observers: GroupObserver;
   readonly trace: GroupTraceSink | undefined;
   readonly rebalancerParts: ReplaceRebalancerParts | undefined;
+  readonly traffic: ClientTraffic;
   readonly onEvent: ClusterEventListener;
   /** This node serves: group 0 applied something here, or it holds no replica of it. Also called when the cluster changes afterwards. */
   readonly ready: () => void;

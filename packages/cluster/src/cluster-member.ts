@@ -52,7 +52,7 @@ export class ClusterMember {
     });
     const replica = new MetadataReplica(view, options.metadataStateMachine);
     const data = memberDataPlane(options, peers, replica);
-    const { groups } = data;
+    const { groups, firstSnapshots } = data;
     this.#expiry = new SessionExpiry({ groups, runtime });
     const replicas = new ReplicaKeeper({
       host: groups,
@@ -61,7 +61,7 @@ export class ClusterMember {
       save: (changed) => this.#saving(options.catalog.saveGroups(changed)),
       failed: (error) => this.#catalogFailed(error),
     });
-    this.control = new ControlPlane({ ...options, replica, groups, replicas, peers, stopping });
+    this.control = new ControlPlane({ ...options, replica, groups, firstSnapshots, replicas, peers, stopping });
     this.peers = peers;
     this.data = data;
     this.replicas = replicas;

@@ -27,10 +27,12 @@ import type { HostedGroups, WaitOptions } from './multi-raft/hosted-groups.js';
 import { NodeLife } from './node-life.js';
 import { registerClusterMetrics } from './observability/cluster-metrics.js';
 import type { GroupLoad } from './group/group-load.js';
+import type { PendingSplit } from './metadata/metadata-state.js';
 import { MetricsRegistry } from './observability/metrics-registry.js';
 import { nodeStatusOf } from './observability/node-report.js';
 import type { NodeStatus, ReadinessCheck } from './observability/node-status.js';
 import { readinessChecks } from './observability/readiness.js';
+import type { MigrationResult, SplitOptions, SplitResult } from './rebalancer/manual-moves.js';
 import type { SweepOptions } from './rebalancer/rebalancer-loop.js';
 import type { SweepReport } from './rebalancer/sweep-report.js';
 import type { StateMachine } from './state-machine.js';
@@ -164,6 +166,11 @@ export class ClusterNode implements AsyncDisposable {
     return this.#life.view.state.routing;
   }
 
+  /** Splits that have begun and not ended. A child serves its vShards before the routing names it. */
+  pendingSplits(): readonly PendingSplit[] {
+    return this.#life.view.state.splits;
+  }
+
   /** Calls back after topology, routing or placement changed here, until the returned function is called. */
   watchMetadata(listener: () => void): () => void {
     return this.#life.view.watch(listener);
@@ -274,11 +281,17 @@ export class ClusterNode implements AsyncDisposable {
   /** Proposes to the group that owns the vShard. Can also reject with VShardNotMapped. */
   async proposeToVshard(vshard: number, command: Uint8Array, options?: WaitOptions): Promise<Proposed> {
     const group = groupOfVshard(this.routing(), vshard);
+    this.countRequest(vshard);
     if (group !== undefined) return this.proposeToGroup(group, command, options);
     throw new FlotillaError('VShardNotMapped', {
       message: `vShard ${vshard} belongs to no group that this node knows of`,
       details: { vshard },
     });
+  }
+
+  /** Counts a request for a vShard, so that the rebalancer can split a busy group. `proposeToVshard` does it itself. */
+  countRequest(vshard: number): void {
+    this.#life.traffic.count(vshard);
   }
 
   /** Resolves with the read index once this node has applied it: what its state machine then shows is linearizable. */
@@ -353,6 +366,19 @@ export class ClusterNode implements AsyncDisposable {
     if (report !== undefined) return report;
     const from = 'the leader of group 0';
     throw new FlotillaError('UnexpectedResponse', { message: `${from} answered without a report`, details: { from } });
+  }
+
+  /**
+   * Splits vShards off into a new group on the same voters; resolves when the split has ended. Rejects with
+   * InvalidArgument, with NotReady while the group moves or splits, or as `rebalance` does.
+   */
+  async split(group: number, options: SplitOptions = {}): Promise<SplitResult> {
+    return this.#life.requireMember().control.moves.split(group, options);
+  }
+
+  /** Gives a vShard a group of its own, and moves one of its replicas to a node. Rejects as `split` does. */
+  async migrate(vshard: number, node: number, wait: WaitOptions = {}): Promise<MigrationResult> {
+    return this.#life.requireMember().control.migrate(vshard, node, wait);
   }
 
   /** What the last sweeps of the rebalancer did, oldest first, as group 0's leader remembers them. Rejects as `rebalance` does. */

@@ -32,6 +32,10 @@ import { throughLeader } from './metadata/through-leader.js';
 import type { HostedGroups, WaitOptions } from './multi-raft/hosted-groups.js';
 import type { ClusterEventListener } from './observability/cluster-event.js';
 import { confChangeEvent } from './observability/conf-change-event.js';
+import type { FirstSnapshots } from './raft-loop/first-snapshots.js';
+import type { ClientTraffic } from './rebalancer/client-traffic.js';
+import { ManualMoves, type MigrationResult } from './rebalancer/manual-moves.js';
+import { SplitDriver } from './split/split-driver.js';
 
 /** Election timeouts between two looks at the cluster levels that the members understand. */
 const LEVEL_LOOK_ELECTIONS = 30;
@@ -49,6 +53,8 @@ export interface ControlPlaneOptions {
   readonly replica: MetadataReplica;
   readonly groups: HostedGroups;
   readonly replicas: ReplicaKeeper;
+  readonly firstSnapshots: FirstSnapshots;
+  readonly traffic: ClientTraffic;
   readonly peers: Peers;
   readonly rebalancerParts: ReplaceRebalancerParts | undefined;
   readonly onEvent: ClusterEventListener;
@@ -70,6 +76,7 @@ export class ControlPlane implements GroupObserver {
   readonly members: MemberCommands;
   readonly placement: PlacementDriver;
   readonly rebalancer: Rebalancer;
+  readonly moves: ManualMoves;
   readonly announcements: LeaderAnnouncements;
   /** Members without memory for more data. */
   readonly fullMembers: FullMembers;
@@ -80,6 +87,7 @@ export class ControlPlane implements GroupObserver {
   readonly #balancer: LeaderBalancer;
   readonly #levels: LevelRaiser;
   readonly #strays: StrayRemoval;
+  readonly #splits: SplitDriver;
   readonly #introduction: Introduction;
   #handingOver = false;
 
@@ -125,6 +133,7 @@ export class ControlPlane implements GroupObserver {
       peers,
       groups,
       balancer: this.#balancer,
+      traffic: options.traffic,
       replaceParts: options.rebalancerParts,
       onEvent,
     });
@@ -145,6 +154,8 @@ export class ControlPlane implements GroupObserver {
 
     // On every node
     this.members = new MemberCommands({ view, leaders, decisions });
+    this.moves = new ManualMoves({ view, metadata, leaders, loads: this.rebalancer.loads, stopping });
+    this.#splits = new SplitDriver({ ...options, metadata });
     this.#reports = new MembershipReports(runtime, groups, metadata);
     this.announcements = new LeaderAnnouncements({
       runtime,
@@ -171,6 +182,7 @@ export class ControlPlane implements GroupObserver {
     this.#balancer.start();
     this.rebalancer.start(this.#options.stopping);
     this.#levels.start();
+    this.#splits.start();
   }
 
   stop(): void {
@@ -189,6 +201,14 @@ export class ControlPlane implements GroupObserver {
     const { peers } = this.#options;
     const transferFrom = (node: number): Promise<void> => this.commands.transferLeadership(node, group, to, wait);
     return throughLeader(this.leaders, group, { here: () => transferFrom(peers.nodeId), there: transferFrom });
+  }
+
+  /** Moves a vShard to a node, then its leadership. */
+  async migrate(vshard: number, node: number, wait: WaitOptions): Promise<MigrationResult> {
+    const result = await this.moves.migrate(vshard, node, wait);
+    // The data has moved even if this fails, as it may during an election. The leader balance has the last word anyway.
+    await this.transfer(result.group, node, wait).catch(() => undefined);
+    return result;
   }
 
   /** Moves all leadership off this node, which is about to stop. Never rejects; takes at most `timeoutMs`. */

@@ -2,6 +2,7 @@ import type { FlotillaError } from '@flotilla/errors';
 import type { LogEngine, LogEngineStats, SnapshotMark, SnapshotStore } from '@flotilla/storage';
 import type { GroupSpec } from './multi-raft/group-spec.js';
 import type { HostedGroups } from './multi-raft/hosted-groups.js';
+import type { FirstSnapshots } from './raft-loop/first-snapshots.js';
 import type { RecoveryReport } from './raft-loop/group-opening.js';
 import type { LoopMetrics } from './raft-loop/loop-metrics.js';
 import type { RaftLoopOptions } from './raft-loop/raft-loop-options.js';
@@ -23,6 +24,7 @@ export interface DataPlaneOptions extends Omit<RaftLoopOptions, 'snapshots'> {
  */
 export class DataPlane implements AsyncDisposable {
   readonly groups: HostedGroups;
+  readonly firstSnapshots: FirstSnapshots;
   readonly #loop: RaftLoop;
 
   constructor(options: DataPlaneOptions) {
@@ -33,6 +35,7 @@ export class DataPlane implements AsyncDisposable {
       ...loop,
       snapshots: new SnapshotKeeper({ runtime, peers, store, options: snapshotting }),
     });
+    this.firstSnapshots = this.#loop.firstSnapshots();
   }
 
   /** Counters of the loop. */

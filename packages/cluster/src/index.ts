@@ -59,8 +59,11 @@ export { restoreCluster, type RestoreClusterOptions } from './refounding/restore
 export type { StoppedNode } from './refounding/stopped-node.js';
 export { RaftNode, type RaftNodeOptions, type RaftNodeStatus, type Submitted } from './raft-node.js';
 export { SessionExpiry, type SessionExpiryOptions } from './session/session-expiry.js';
+export type { PendingSplit } from './metadata/metadata-state.js';
+export { decodeSplitCommand, type SplitCommand } from './session/split-command.js';
 export type { ElectionGate } from './rebalancer/election-gate.js';
 export type { LoadProvider } from './rebalancer/load-provider.js';
+export type { MigrationResult, SplitOptions, SplitResult } from './rebalancer/manual-moves.js';
 export type { MoveDispatcher } from './rebalancer/move-dispatcher.js';
 export type { GroupTotals, NodeLoad } from './rebalancer/node-load.js';
 export {
@@ -70,6 +73,7 @@ export {
   type SweepOptions,
 } from './rebalancer/rebalancer-loop.js';
 export type { RebalancerParts, ReplaceRebalancerParts } from './rebalancer/rebalancer.js';
+export type { PlannedSplit, SplitThresholds } from './rebalancer/split-plan.js';
 export type { SweepReport } from './rebalancer/sweep-report.js';
 export { decodeSessionResult } from './session/session-result.js';
 export { SessionStateMachine } from './session/session-state-machine.js';

@@ -2,7 +2,7 @@ import { toHex } from '@flotilla/bytes';
 import { type FlotillaError, isFlotillaError, toFlotillaError } from '@flotilla/errors';
 import type { LogEngine } from '@flotilla/storage';
 import type { Connection } from '@flotilla/transport';
-import { FrameKind, frameKind } from '@flotilla/wire';
+import { decodeHello, FrameKind, frameKind } from '@flotilla/wire';
 import { ClusterEntry, type Membership, memberCount } from './bootstrap/cluster-entry.js';
 import { FORWARD_JOIN, JOIN } from './bootstrap/join-request.js';
 import type { NodeCatalog, NodeRecord } from './bootstrap/node-catalog.js';
@@ -21,6 +21,7 @@ import { Observers } from './multi-raft/observers.js';
 import type { ClusterEvent } from './observability/cluster-event.js';
 import { EventCounts } from './observability/cluster-metrics.js';
 import { lifecycleDetail } from './observability/node-report.js';
+import { ClientTraffic } from './rebalancer/client-traffic.js';
 import { nodeStops, notReady } from './refusals.js';
 
 /** A member that is not known here is asked for no longer than this (ms). */
@@ -29,6 +30,7 @@ const INCARNATION_BYTES = 8;
 
 /** Runs a node from startup through membership to shutdown. */
 export class NodeLife {
+  readonly traffic: ClientTraffic;
   readonly #options: NodeParts;
   readonly config: CheckedClusterConfig;
   readonly #catalog: NodeCatalog;
@@ -57,6 +59,7 @@ export class NodeLife {
   constructor(options: NodeParts, config: CheckedClusterConfig, catalog: NodeCatalog, record: NodeRecord) {
     const { runtime } = options;
     this.#options = options;
+    this.traffic = new ClientTraffic(options.runtime);
     this.observers = new Observers(options.observers ?? []);
     this.config = config;
     this.#catalog = catalog;
@@ -205,6 +208,7 @@ export class NodeLife {
       observers: this.observers,
       trace: this.#options.trace,
       rebalancerParts: this.#options.rebalancerParts,
+      traffic: this.traffic,
       onEvent: (event) => this.#tell(event),
       ready: () => this.lifecycle.to({ phase: 'ready', nodes: memberCount(this.view.state) }),
       failed: (error) => void this.#fail(error),
@@ -285,6 +289,7 @@ export class NodeLife {
   }
 
   #client(connection: Connection): void {
+    this.traffic.connected(decodeHello(connection.remoteHello));
     if (this.#acceptClient !== undefined) this.#acceptClient(connection);
     else connection.destroy(this.#notMember());
   }

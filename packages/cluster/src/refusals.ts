@@ -18,3 +18,8 @@ export function aborted(what: string, signal: AbortSignal | undefined): Flotilla
     cause: signal?.reason,
   });
 }
+
+/** The argument is wrong; `reason` is the whole message. */
+export function invalidArgument(argument: string, reason: string): FlotillaError<'InvalidArgument'> {
+  return new FlotillaError('InvalidArgument', { message: reason, details: { argument, reason } });
+}

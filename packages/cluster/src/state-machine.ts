@@ -1,4 +1,5 @@
 import type { FlotillaError } from '@flotilla/errors';
+import type { Split } from '@flotilla/routing';
 
 /** One committed command, as a state machine sees it. Conf changes and empty entries are never among them. */
 export interface Command {
@@ -36,6 +37,12 @@ export interface StateMachine {
   readonly bytes?: number;
   /** Pins the state as of the last applied command; streaming happens later. */
   snapshot(): PinnedSnapshot;
+  /**
+   * Removes these vShards from the state and returns their state in the form that `restore` reads. The result may be read
+   * more than once. Called between two commands, on every replica at the same index. Optional: a group can be split only
+   * if its state machine has `fork` and is wrapped in a `SessionStateMachine`.
+   */
+  fork?(split: Split): PinnedSnapshot;
   /** Builds the state of a snapshot aside and swaps it in when the stream has ended; a throw leaves the old state. */
   restore(chunks: AsyncIterable<Uint8Array>): Promise<void>;
 }

@@ -13,7 +13,9 @@ export {
   encodeReply,
   type LaneRequest,
   type MemberReport,
+  type MigrationReport,
   type RebalanceReport,
+  type SplitReport,
   type StoreReport,
 } from './protocol/admin.js';
 export {

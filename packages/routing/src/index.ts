@@ -69,6 +69,9 @@ export {
   withGroupRemoved,
   withVshardMoved,
 } from './routing-table/routing-table.js';
+export { leavingHalf } from './split/halves.js';
+export { childrenOf, lineageOf, parentOf, type Split, withChild, withSplitRouted } from './split/lineage.js';
+export { NO_SPLITS, readSplit, SplitHistory, writeSplit } from './split/split-history.js';
 export { type Admission, type AdmissionRequest, decideAdmission } from './topology/admission.js';
 export { decodeNodeInfo, decodeTopology, encodeNodeInfo, encodeTopology } from './topology/topology-codec.js';
 export {

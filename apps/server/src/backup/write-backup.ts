@@ -1,5 +1,5 @@
 import type { FlotillaClient } from '@flotilla/client';
-import { FlotillaError } from '@flotilla/errors';
+import { FlotillaError, isFlotillaError } from '@flotilla/errors';
 import { type BackupHead, BackupWriter } from '@flotilla/kv/backup';
 import { readStoredPairs } from '@flotilla/kv/protocol';
 import type { AsideFile } from '../files/aside-file.js';
@@ -20,7 +20,22 @@ export interface WriteBackupOptions {
 }
 
 /** Writes the whole content of a cluster into a file, one group after the other, in memory for one page. */
-export async function writeBackup({ client, file, ...options }: WriteBackupOptions): Promise<BackupSummary> {
+export async function writeBackup(options: WriteBackupOptions): Promise<BackupSummary> {
+  const { client, file } = options;
+  // A split moves keys to a group that the head does not list, so the backup starts again.
+  for (;;) {
+    const { length } = client.layout.groups;
+    try {
+      const summary = await writeGroups(options);
+      if (client.layout.groups.length === length) return summary;
+    } catch (error) {
+      if (!isFlotillaError(error, 'WrongOwner')) throw error;
+    }
+    await file.cut(0);
+  }
+}
+
+async function writeGroups({ client, file, ...options }: WriteBackupOptions): Promise<BackupSummary> {
   const { groups, vshards } = client.layout;
   const replicationFactor = await replicationFactorOf(client);
   const { clusterId } = client;

@@ -10,10 +10,12 @@ import { kvCommand } from '../commands/kv.js';
 import { leaseCommand } from '../commands/lease.js';
 import { lockCommand } from '../commands/lock.js';
 import { membersCommand } from '../commands/members.js';
+import { migrateCommand } from '../commands/migrate.js';
 import { rebalanceCommand } from '../commands/rebalance.js';
 import { recoverCommand } from '../commands/recover.js';
 import { restoreCommand } from '../commands/restore.js';
 import { serveCommand } from '../commands/serve.js';
+import { splitCommand } from '../commands/split.js';
 import { statusCommand } from '../commands/status.js';
 import { topCommand } from '../commands/top.js';
 import { transferCommand } from '../commands/transfer.js';
@@ -45,6 +47,8 @@ export async function runProgram(args: readonly string[]): Promise<ExitCode> {
     membersCommand(),
     transferCommand(),
     rebalanceCommand(),
+    splitCommand(),
+    migrateCommand(),
     certCommand(),
     backupCommand(),
     restoreCommand(),

@@ -58,7 +58,11 @@ const REASONS: Readonly<Record<string, string>> = {
 };
 
 /** What a sweep did, a line for each move, and why it did no more. */
-function textsOf({ outcome, remark, moves }: RebalanceReport): readonly string[] {
+function textsOf({ outcome, remark, moves, split }: RebalanceReport): readonly string[] {
+  if (split !== undefined) {
+    const why = split.reason === 'size' ? 'it is too large' : 'it is too busy for one leader';
+    return [`group ${split.group} ${outcome === 'planned' ? 'would be' : 'is'} split: ${why}`];
+  }
   const verb = outcome === 'planned' ? 'would go' : 'goes';
   const moved = moves.map(({ group, from, to, reason }) => {
     const way = from === undefined ? `to node ${to}` : `from node ${from} to node ${to}`;

@@ -1,5 +1,12 @@
 import type { FlotillaError } from '@flotilla/errors';
-import type { AddedMemberReport, MemberReport, RebalanceReport, StoreReport } from '@flotilla/kv/protocol';
+import type {
+  AddedMemberReport,
+  MemberReport,
+  MigrationReport,
+  RebalanceReport,
+  SplitReport,
+  StoreReport,
+} from '@flotilla/kv/protocol';
 import type { CallOptions } from '../data/requests.js';
 import type { GroupSummary, NodeReport } from './node-report.js';
 
@@ -52,6 +59,10 @@ export interface AdminClient {
   rebalance(options?: CallOptions & { readonly dryRun?: boolean }): Promise<RebalanceReport>;
   /** What the last sweeps of the rebalancer did, oldest first, as the leader of group 0 remembers them. */
   rebalanceLog(options?: CallOptions): Promise<readonly RebalanceReport[]>;
+  /** Splits vShards off into a new group, by default half of them; resolves when the split has ended. */
+  split(group: number, options?: CallOptions & { readonly vshards?: readonly number[] }): Promise<SplitReport>;
+  /** Gives a vShard a group of its own, and moves one of its replicas to a node; resolves when it is there. */
+  migrate(vshard: number, node: number, options?: CallOptions): Promise<MigrationReport>;
   /** Sizes and revisions of the stores of the node at one endpoint. */
   stores(endpoint: string, options?: CallOptions): Promise<readonly StoreReport[]>;
 }

@@ -1,4 +1,11 @@
-import type { AddedMemberReport, MemberReport, RebalanceReport, StoreReport } from '@flotilla/kv/protocol';
+import type {
+  AddedMemberReport,
+  MemberReport,
+  MigrationReport,
+  RebalanceReport,
+  SplitReport,
+  StoreReport,
+} from '@flotilla/kv/protocol';
 import { unexpectedResponse } from '../client-errors.js';
 import type { NodeReport } from './node-report.js';
 
@@ -68,6 +75,22 @@ export function rebalanceReport(from: string, value: unknown): RebalanceReport {
 /** Several of them. @throws {FlotillaError} UnexpectedResponse */
 export function rebalanceReports(from: string, value: unknown): readonly RebalanceReport[] {
   return array(from, value).map((report) => rebalanceReport(from, report));
+}
+
+/** @throws {FlotillaError} UnexpectedResponse */
+export function splitReport(from: string, value: unknown): SplitReport {
+  const fields = record(from, value);
+  number(from, fields, 'child');
+  list(from, fields, 'vshards');
+  return value as SplitReport;
+}
+
+/** @throws {FlotillaError} UnexpectedResponse */
+export function migrationReport(from: string, value: unknown): MigrationReport {
+  const fields = record(from, value);
+  number(from, fields, 'group');
+  list(from, fields, 'voters');
+  return value as MigrationReport;
 }
 
 /** The stores of a node. @throws {FlotillaError} UnexpectedResponse */

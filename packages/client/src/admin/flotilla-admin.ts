@@ -5,7 +5,9 @@ import {
   decodeJsonReply,
   encodeAdminRequest,
   type MemberReport,
+  type MigrationReport,
   type RebalanceReport,
+  type SplitReport,
   type StoreReport,
 } from '@flotilla/kv/protocol';
 import { canonicalAddress } from '@flotilla/routing';
@@ -23,9 +25,11 @@ import type { AdminClient, MembersAdmin, NodeAnswer } from './admin-face.js';
 import {
   addedMember,
   memberReports,
+  migrationReport,
   nodeReport,
   rebalanceReport,
   rebalanceReports,
+  splitReport,
   storeReports,
 } from './checked-reports.js';
 import { groupsOf } from './group-summaries.js';
@@ -203,6 +207,20 @@ export class FlotillaAdmin implements AdminClient, AsyncDisposable {
     );
   }
 
+  async split(
+    group: number,
+    options: CallOptions & { readonly vshards?: readonly number[] } = {},
+  ): Promise<SplitReport> {
+    const { vshards, ...call } = record('options', options) as typeof options;
+    if (vshards !== undefined) check('vshards', vshards, LIST);
+    const request: AdminRequest = vshards === undefined ? { op: 'split', group } : { op: 'split', group, vshards };
+    return this.#change('splitting a group', request, call, splitReport);
+  }
+
+  migrate(vshard: number, node: number, options?: CallOptions): Promise<MigrationReport> {
+    return this.#change('migrating a vShard', { op: 'migrate', vshard, node }, options, migrationReport);
+  }
+
   /** Closes the connections. Do not call this on `client.admin`: close the client instead. */
   close(): Promise<void> {
     return this.#parts.links.close(clientClosed('asking', 'unknown'));
@@ -233,7 +251,7 @@ export class FlotillaAdmin implements AdminClient, AsyncDisposable {
     checkIds(request);
     checkOptions(options, CALL_RULES);
     const timeoutMs = options?.timeoutMs ?? MEMBERS_TIMEOUT_MS;
-    const repeatable = request.op !== 'membersAdd';
+    const repeatable = request.op !== 'membersAdd' && request.op !== 'split';
     const { signal } = options ?? {};
     return this.#ask({ name, request, harmless: false, repeatable, timeoutMs, signal, read, leaving });
   }

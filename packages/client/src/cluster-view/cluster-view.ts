@@ -1,6 +1,6 @@
 import { FlotillaError } from '@flotilla/errors';
 import { type ClusterMap, decodeClusterMap, decodeReply, encodeMapRequest } from '@flotilla/kv/protocol';
-import { type ClusterTopology, groupOfVshard, type NodeInfo, type RoutingTable } from '@flotilla/routing';
+import { childrenOf, type ClusterTopology, groupOfVshard, type NodeInfo, type RoutingTable } from '@flotilla/routing';
 import { type Runtime, type Timer, withDeadline } from '@flotilla/runtime';
 import { enterCluster } from '../connection/client-handshake.js';
 import type { NodeLink } from '../connection/node-link.js';
@@ -79,6 +79,11 @@ export class ClusterView {
     const owners = new Set(this.#map?.routing.vshards);
     owners.delete(0);
     return [...owners].sort((a, b) => a - b);
+  }
+
+  /** The groups that were split from a group, oldest first. */
+  childrenOf(group: number): number[] {
+    return this.#map === undefined ? [] : childrenOf(this.#map.routing, group);
   }
 
   /** A node of the topology. */

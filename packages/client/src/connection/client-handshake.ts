@@ -6,6 +6,7 @@ import {
   encodeHello,
   encodeRefusal,
   isLaterIncarnation,
+  levelCapabilities,
   WIRE_VERSIONS,
 } from '@flotilla/wire';
 
@@ -30,7 +31,8 @@ export function clientHandshake(client: Belonging): Handshake {
         clusterEpoch: 0,
         hostEpoch: 0,
         addresses: [],
-        capabilities: [],
+        // Level 2: this client follows splits.
+        capabilities: levelCapabilities(2),
       }),
     verify: (bytes, remote) => {
       enterCluster(client, decodeHello(bytes).clusterId, remote.address);

@@ -13,6 +13,8 @@ export interface Destination {
   readonly group: number;
   /** The node to ask first, where any may answer; 0 or undefined: any. */
   readonly near?: number;
+  /** For all vShards of a group: how many of its splits are known. After another split, the call fails with WrongOwner. */
+  readonly splits?: number | undefined;
 }
 
 /** Gives commands to the engine, each as one promise. */
@@ -54,12 +56,12 @@ export class Caller {
     kind: 'read' | 'write',
     operation: string,
     command: Command,
-    { vshard, group, near = 0 }: Destination,
+    { vshard, group, near = 0, splits }: Destination,
     consistency: Consistency,
     options: CallOptions | undefined,
     read: AnswerReader,
   ): Promise<T> {
-    const bytes = encodeCommand(command);
+    const bytes = encodeCommand(splits === undefined ? command : { ...command, splits });
     checkCommand(command, bytes.length);
     const timeoutMs = options?.timeoutMs ?? this.#timeoutMs;
     return new Promise<T>((resolve, reject: (error: FlotillaError) => void) => {
@@ -71,6 +73,7 @@ export class Caller {
         group,
         consistency,
         near,
+        splits,
         read,
         deadline: this.#runtime.now() + timeoutMs,
         timeoutMs,

@@ -13,6 +13,7 @@ import type { ClusterView } from '../cluster-view/cluster-view.js';
 import { backoffMs, RETRY_BACKOFF } from '../connection/backoff.js';
 import type { NodeLink } from '../connection/node-link.js';
 import type { CallOptions } from './requests.js';
+import { splitOff } from './spread.js';
 
 /** Options for `exportGroup`. */
 export interface ExportOptions extends CallOptions {
@@ -54,7 +55,7 @@ const FROM_START = new Uint8Array(0);
 
 /**
  * Reads the whole content of a group at one revision, page by page. It stays with one replica while that answers, and goes on at another at the same
- * revision. Throws GroupNotFound, or Timeout, with the last failure, where a page did not come within the time of a request.
+ * revision. Throws GroupNotFound, WrongOwner if the group was split meanwhile, or Timeout, with the last failure, where a page did not come within the time of a request.
  */
 export async function* exportGroup(
   parts: GroupExportParts,
@@ -82,6 +83,7 @@ class Replicas {
   readonly #parts: GroupExportParts;
   readonly #group: number;
   readonly #options: ExportOptions;
+  readonly #splits: number;
   /** The one that answered last. */
   #link: NodeLink | undefined;
 
@@ -89,12 +91,13 @@ class Replicas {
     this.#parts = parts;
     this.#group = group;
     this.#options = options;
+    this.#splits = parts.view.childrenOf(group).length;
   }
 
   /** A page, from whichever replica has it. */
   page(revision: number, from: Uint8Array): Promise<ExportPage | 'compacted'> {
     const { runtime, requestTimeoutMs, waitsFor } = this.#parts;
-    const stale = this.#isStale;
+    const request = { group: this.#group, revision, from, stale: this.#isStale, splits: this.#splits };
     const { signal, timeoutMs: ms = requestTimeoutMs } = this.#options;
     let last: FlotillaError | undefined;
     const expired = (): FlotillaError => timedOut(`reading group ${this.#group}`, ms, 'definite', last);
@@ -103,13 +106,14 @@ class Replicas {
         const link = this.#next();
         try {
           if (link !== undefined) {
-            const page = await this.#ask(link, { group: this.#group, revision, from, stale }, round, inner);
+            const page = await this.#ask(link, request, round, inner);
             waitsFor(undefined);
             return page;
           }
         } catch (error) {
           last = toFlotillaError(error);
-          if (inner.aborted) throw last;
+          const isSplit = last.code === 'WrongOwner' && splitOff(this.#parts.view, request).length > 0;
+          if (inner.aborted || isSplit) throw last;
           if (last.code === 'Compacted') return 'compacted';
           if (last.code === 'MalformedFrame') last = tooOld(last);
           waitsFor(last);

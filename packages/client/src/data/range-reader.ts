@@ -6,14 +6,11 @@ import {
   cursorScope,
   decodeCursor,
   encodeCursor,
-  groupOfKeyspace,
-  GROUP_WIDE_VSHARD,
   KEY_BYTES_MAX,
   type KeyRange,
   type KeyValue,
   prefixEnd,
   type RangeOperation,
-  vshardOfRange,
 } from '@flotilla/kv/protocol';
 import { unexpectedResponse } from '../client-errors.js';
 import type { ClusterView } from '../cluster-view/cluster-view.js';
@@ -27,27 +24,11 @@ import { type KeySelector, rangeOf } from './key-selector.js';
 import { RANGE_RULES, SCAN_RULES } from './option-rules.js';
 import type { RangeOptions, ScanOptions } from './requests.js';
 import type { RangeResult } from './results.js';
+import { acrossSplits, positionOf, type Spread, spreadOf } from './spread.js';
 
 const PAGE_LIMIT_DEFAULT = 1_000;
 const BUFFERED_PAIRS_DEFAULT = 4_096;
 const ZERO = Uint8Array.of(0);
-
-/** Where a range has to be read: in one place, or in every group. */
-export interface Spread {
-  readonly destinations: readonly Destination[];
-  /** One place holds all of it. */
-  readonly single: boolean;
-}
-
-/** The places that hold the keys of a range. */
-export function spreadOf(view: ClusterView, keyspace: number, range: KeyRange): Spread {
-  const pinned = groupOfKeyspace(keyspace);
-  if (pinned !== undefined) return { destinations: [{ vshard: GROUP_WIDE_VSHARD, group: pinned }], single: true };
-  const vshard = vshardOfRange(range);
-  if (vshard !== undefined) return { destinations: [{ vshard, group: 0 }], single: true };
-  const destinations = view.dataGroups().map((group) => ({ vshard: GROUP_WIDE_VSHARD, group }));
-  return { destinations, single: destinations.length === 1 };
-}
 
 /** Where a page begins: what is left of the range, and the revisions that its groups are read at. */
 interface PageStart {
@@ -84,15 +65,13 @@ export class RangeReader {
       limit: options.countOnly === true ? 0 : limit,
       count: 'total',
     });
+    if (parts.length > 1) refuseRevisions(options);
     const { kvs, more } = mergeRanges(
       parts,
       pairOrder(options.sortTarget ?? 'key', options.sortOrder ?? 'none'),
       limit,
     );
-    const revisions = parts.map(({ group, revision }) => ({
-      group,
-      revision: start.revisions.get(group) ?? ((options.revision ?? 0) || revision),
-    }));
+    const revisions = parts.map(({ group, revision }) => ({ group, revision }));
     return {
       kvs: kvs.map((kv) => new KeyValuePair(kv)),
       count: parts.reduce((sum, { answer }) => sum + answer.count, 0),
@@ -112,13 +91,13 @@ export class RangeReader {
     overrides: Partial<RangeOperation>,
   ): Promise<GroupRange[]> {
     const consistency = options.consistency ?? 'linearizable';
-    const parts = spread.destinations.map((to) => {
-      const group = to.group === 0 ? this.#view.groupOf(to.vshard) : to.group;
-      const revision = (group === undefined ? undefined : start.revisions.get(group)) ?? options.revision ?? 0;
+    const parts = await acrossSplits(this.#view, spread.destinations, async (to) => {
+      const revision = positionOf(this.#view, start.revisions, to.group) ?? options.revision ?? 0;
       const operation = rangeOperationOf(start.range, options, { ...overrides, revision });
-      return this.#read('range', { keyspace, operation }, to, consistency, options);
+      const part = await this.#read('range', { keyspace, operation }, to, consistency, options);
+      return revision === 0 ? part : { ...part, revision };
     });
-    return (await Promise.all(parts)).sort((a, b) => a.group - b.group);
+    return parts.sort((a, b) => a.group - b.group);
   }
 
   #read(
@@ -150,7 +129,7 @@ export class RangeReader {
     const descending = options.sortOrder === 'descend';
     const buffered = options.bufferedPairsMax ?? BUFFERED_PAIRS_DEFAULT;
     const limit = Math.max(1, Math.floor(buffered / destinations.length));
-    const fetch = (to: Destination, range: KeyRange, revision: number): Promise<GroupRange> => {
+    const fetch = async (to: Destination, range: KeyRange, revision: number): Promise<ScanPage> => {
       const operation = rangeOperationOf(
         range,
         {
@@ -161,23 +140,34 @@ export class RangeReader {
         },
         { count: 'returned' },
       );
-      return this.#read('scan', { keyspace, operation }, to, options.consistency ?? 'linearizable', options);
+      const part = await this.#read(
+        'scan',
+        { keyspace, operation },
+        to,
+        options.consistency ?? 'linearizable',
+        options,
+      );
+      return new ScanPage(to, part, revision);
     };
-    const groups = await Promise.all(
-      destinations.map(async (to) => {
-        const at = start.revisions.get(to.group === 0 ? (this.#view.groupOf(to.vshard) ?? 0) : to.group) ?? 0;
-        const part = await fetch(to, start.range, at);
-        return new GroupScan(part, at === 0 ? part.revision : at, (range, revision, near) =>
-          fetch({ ...to, near }, range, revision),
-        );
-      }),
+    const pages = new Set(
+      await acrossSplits(this.#view, destinations, (to) =>
+        fetch(to, start.range, positionOf(this.#view, start.revisions, to.group) ?? 0),
+      ),
     );
     const order = pairOrder('key', options.sortOrder ?? 'none');
     for (;;) {
-      let best: GroupScan | undefined;
-      for (const group of groups) {
-        if (group.head === undefined && group.hasMore) await group.advance(start.range, descending);
-        if (group.head !== undefined && (best?.head === undefined || order(group.head, best.head) < 0)) best = group;
+      let best: ScanPage | undefined;
+      // The loop also visits the pages that it adds.
+      for (const page of pages) {
+        if (page.head !== undefined) {
+          if (best?.head === undefined || order(page.head, best.head) < 0) best = page;
+          continue;
+        }
+        pages.delete(page);
+        const rest = page.rest(start.range, descending);
+        if (rest === undefined) continue;
+        for (const next of await acrossSplits(this.#view, [page.to], (to) => fetch(to, rest, page.revision)))
+          pages.add(next);
       }
       const kv = best?.take();
       if (kv === undefined) return;
@@ -186,29 +176,24 @@ export class RangeReader {
   }
 }
 
-/** Gets a page, first from the node `near`: what it has shown it still has, while others may be behind. */
-type FetchPage = (range: KeyRange, revision: number, near: number) => Promise<GroupRange>;
-
-/** One group's share of a scan: the page that is being read, and how to get the next one. */
-class GroupScan {
-  readonly #revision: number;
-  readonly #fetch: FetchPage;
-  #part: GroupRange;
+/** One page of one group's share of a scan. */
+class ScanPage {
+  /** Where the next page is. The same node is asked first: it has the revision, while others may be behind. */
+  readonly to: Destination;
+  readonly revision: number;
+  readonly #part: GroupRange;
   #at = 0;
 
-  constructor(part: GroupRange, revision: number, fetch: FetchPage) {
+  /** @param revision The revision that was asked for; 0: the newest */
+  constructor(to: Destination, part: GroupRange, revision: number) {
+    this.to = { ...to, near: part.node };
+    this.revision = revision === 0 ? part.revision : revision;
     this.#part = part;
-    this.#revision = revision;
-    this.#fetch = fetch;
   }
 
   /** The next pair; undefined: the page is used up. */
   get head(): KeyValue | undefined {
     return this.#part.answer.kvs[this.#at];
-  }
-
-  get hasMore(): boolean {
-    return this.#part.answer.more;
   }
 
   take(): KeyValue | undefined {
@@ -217,14 +202,13 @@ class GroupScan {
     return kv;
   }
 
-  /** Fetches the next page at the same revision. */
-  async advance(range: KeyRange, descending: boolean): Promise<void> {
-    const last = this.#part.answer.kvs.at(-1);
-    if (last === undefined) {
-      throw unexpectedResponse(`group ${this.#part.group}`, new Error('an empty page that has more'), 'definite');
-    }
-    this.#part = await this.#fetch(behind(range, last.key, descending), this.#revision, this.#part.node);
-    this.#at = 0;
+  /** What is left of the range after this page; undefined: nothing. */
+  rest(range: KeyRange, descending: boolean): KeyRange | undefined {
+    const { group, answer } = this.#part;
+    if (!answer.more) return undefined;
+    const last = answer.kvs.at(-1);
+    if (last !== undefined) return behind(range, last.key, descending);
+    throw unexpectedResponse(`group ${group}`, new Error('an empty page that has more'), 'definite');
   }
 }
 

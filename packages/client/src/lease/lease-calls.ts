@@ -14,6 +14,7 @@ import type { ClusterView } from '../cluster-view/cluster-view.js';
 import type { Caller, Destination } from '../data/call.js';
 import type { CallOptions } from '../data/requests.js';
 import { otherKind } from '../data/answers.js';
+import { acrossSplits, wholeGroup } from '../data/spread.js';
 import type { LeaseInfo } from './lease-face.js';
 
 /** What requests about leases need of a client. */
@@ -93,13 +94,24 @@ export class LeaseCalls {
       if (answer.kind !== 'leaseKeepAlive') throw otherKind(answer, 'keep-alive');
       return answer.ttlMs;
     };
-    return this.#caller.read('keeping leases alive', command, groupWide(group), 'linearizable', options, read);
+    // One lease follows its vShard through a split. A batch fails with WrongOwner, and the caller regroups it.
+    const isBatch = keyspace === 0 && leases.length > 1;
+    const to = isBatch ? wholeGroup(this.#view, group) : destinationOf(keyspace, leases[0] ?? 0);
+    return this.#caller.read('keeping leases alive', command, to, 'linearizable', options, read);
   }
 
-  /** Reads one lease with its keys, or all of a group (`lease` 0). */
-  list(keyspace: number, group: number, lease: number, options?: CallOptions): Promise<readonly LeaseInfo[]> {
+  /** Reads one lease with its keys, or all of a keyspace (`lease` 0). */
+  async list(keyspace: number, lease: number, options?: CallOptions): Promise<readonly LeaseInfo[]> {
+    const view = this.#view;
+    const isSpread = keyspace === 0 && lease === 0;
+    const places = isSpread
+      ? view.dataGroups().map((group) => wholeGroup(view, group))
+      : [destinationOf(keyspace, lease)];
+    return (await acrossSplits(view, places, (to) => this.#list(keyspace, to, lease, options))).flat();
+  }
+
+  #list(keyspace: number, to: Destination, lease: number, options?: CallOptions): Promise<readonly LeaseInfo[]> {
     const command = { keyspace, operation: { kind: 'leaseList', lease } } as const;
-    const to = lease === 0 ? groupWide(group) : destinationOf(keyspace, lease);
     return this.#caller.read('listing leases', command, to, 'linearizable', options, ({ answer }) => {
       if (answer.kind !== 'leaseList') throw otherKind(answer, 'list of leases');
       const { keys } = answer;

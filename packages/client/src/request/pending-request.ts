@@ -32,6 +32,8 @@ export interface RequestSpec {
   readonly consistency: Consistency;
   /** The node to ask first, which gave the page before; 0: any. */
   readonly near: number;
+  /** See `Destination.splits`. */
+  readonly splits: number | undefined;
   readonly read: AnswerReader;
   /** By the runtime's clock, in ms. */
   readonly deadline: number;
@@ -50,6 +52,8 @@ export class PendingRequest implements LinkRequest {
   link: NodeLink | undefined = undefined;
   /** The group that the present or last attempt is for. */
   group = 0;
+  /** The group to which the vShard was split off, if a refusal named one; else 0. */
+  hint = 0;
   /** The node that the present or last attempt went to; 0: not known which one it was. */
   asked = 0;
   /** How the present attempt reads: a replica that is behind the wanted revision leaves the question to the leader. */

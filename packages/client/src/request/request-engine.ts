@@ -1,4 +1,4 @@
-import { decodeError, type FlotillaError, type Outcome } from '@flotilla/errors';
+import { decodeError, type FlotillaError, isFlotillaError, type Outcome } from '@flotilla/errors';
 import { answerOf, type ClientFrameWriter, decodeAnswer, errorOfAnswer } from '@flotilla/kv/protocol';
 import { onAbort, type Runtime } from '@flotilla/runtime';
 import {
@@ -148,8 +148,9 @@ export class RequestEngine implements RequestOwner {
     request.retryTimer = undefined;
     this.#leaderless.delete(request);
     const { spec } = request;
-    const group = spec.group === 0 ? this.#view.groupOf(spec.vshard) : spec.group;
-    if (group === undefined) return this.#failed(request, notMapped(spec.vshard), false);
+    // A vShard only moves to groups with higher ids.
+    const group = spec.group === 0 ? Math.max(this.#view.groupOf(spec.vshard) ?? 0, request.hint) : spec.group;
+    if (group === 0) return this.#failed(request, notMapped(spec.vshard), false);
     request.group = group;
     if (spec.kind === 'write' && this.#settings.sessions === 'on' && !this.#enterSession(request)) return;
     const link = this.#route(request);
@@ -208,6 +209,7 @@ export class RequestEngine implements RequestOwner {
       group: first.group,
       consistency: 'linearizable',
       near: 0,
+      splits: undefined,
       read: () => undefined,
       deadline: Infinity,
       timeoutMs: Infinity,
@@ -253,6 +255,7 @@ export class RequestEngine implements RequestOwner {
       const inner = answerOf(body);
       if (request.spec.kind === 'register') return this.#settle(request, undefined);
       const refusal = errorOfAnswer(inner);
+      if (refusal?.code === 'WrongOwner') return this.#failed(request, refusal, true);
       if (refusal !== undefined) return this.#giveUp(request, refusal);
       this.#settle(request, request.spec.read(decodeAnswer(inner), request.group, request.asked));
     } catch (error) {
@@ -271,6 +274,7 @@ export class RequestEngine implements RequestOwner {
     if (request.lastError?.code !== 'QuorumLost' || !isVague(error)) request.lastError = error;
     const unknown = sent && error.outcome === 'unknown' && request.spec.kind === 'write';
     if (error.code === 'SessionExpired' && request.session !== undefined) return this.#sessionExpired(request, error);
+    if (isFlotillaError(error, 'WrongOwner')) return this.#wrongOwner(request, error);
     if (unknown) request.uncertain = true;
     const isBehind = error.code === 'FutureRevision' && request.consistency === 'stale';
     request.consistency = isBehind ? 'linearizable' : request.spec.consistency;
@@ -286,6 +290,17 @@ export class RequestEngine implements RequestOwner {
     const refusal = kind === 'broken' ? this.#view.refusal() : undefined;
     if (refusal !== undefined) return this.#giveUp(request, withOutcome(refusal, this.#outcome(request)));
     this.#retryLater(request, kind === 'busy');
+  }
+
+  /** A request for one vShard follows the hint. One for a whole group ends when the map shows the new parts. */
+  #wrongOwner(request: PendingRequest, error: FlotillaError<'WrongOwner'>): void {
+    const { group, splits = Infinity } = request.spec;
+    if (this.#view.childrenOf(group).length > splits) return this.#giveUp(request, error);
+    this.#view.refresh();
+    const { hint = 0 } = error.details;
+    if (group !== 0 || hint <= request.group) return this.#retryLater(request, false);
+    request.hint = hint;
+    this.#attempt(request);
   }
 
   /** The node fell silent: whatever may be repeated goes elsewhere. */

@@ -6,6 +6,7 @@ import { backoffMs, WATCH_BACKOFF } from '../connection/backoff.js';
 import type { LinkWatch, WatchReply } from '../connection/link-traffic.js';
 import type { NodeLink } from '../connection/node-link.js';
 import type { Destination } from '../data/call.js';
+import { splitOff, wholeGroup } from '../data/spread.js';
 import { failureKind } from '../request/retry-rules.js';
 
 /** What a watch asks for, of every group. */
@@ -28,6 +29,8 @@ export interface GroupWatchOwner {
   events(watch: GroupWatch, through: number, events: readonly WatchEvent[]): void;
   /** Nothing happened up to and including `through`. */
   progress(watch: GroupWatch, through: number): void;
+  /** A part of the group was split off. It must be watched from `startRevision` on. */
+  forked(watch: GroupWatch, child: Destination, startRevision: number): void;
   /** The watch cannot go on. */
   failed(error: FlotillaError): void;
   /** `isConnected` may have changed. */
@@ -67,11 +70,13 @@ export class GroupWatch implements LinkWatch {
   #failures = 0;
   #state: 'idle' | 'running' | 'paused' | 'ended' = 'idle';
   #begun = false;
+  #to: Destination;
 
   constructor(options: GroupWatchOptions) {
     this.#options = options;
     this.#nextRevision = options.startRevision;
     this.group = options.to.group;
+    this.#to = options.to;
   }
 
   /** The last fully delivered revision, or 0 before the start. */
@@ -113,6 +118,8 @@ export class GroupWatch implements LinkWatch {
   }
 
   #open(): void {
+    this.#followSplits();
+    if (this.#state !== 'running') return;
     const { view, to, runtime } = this.#options;
     const group = to.group === 0 ? view.groupOf(to.vshard) : to.group;
     if (group === undefined) return this.#retryLater();
@@ -127,6 +134,14 @@ export class GroupWatch implements LinkWatch {
       this.#retryLater();
     });
     link.watch(this);
+  }
+
+  /** A replica serves this watch only up to a split that it does not know, so the children continue where it stands. */
+  #followSplits(): void {
+    const { view, owner } = this.#options;
+    const children = splitOff(view, this.#to);
+    if (children.length > 0) this.#to = wholeGroup(view, this.group);
+    for (const child of children) owner.forked(this, child, this.#nextRevision);
   }
 
   #retryLater(): void {
@@ -148,7 +163,8 @@ export class GroupWatch implements LinkWatch {
 
   begin(id: number): WatchMessage {
     const { spec } = this.#options;
-    return { kind: 'watch', id, group: this.group, ...spec, startRevision: this.#nextRevision, progress: true };
+    const { splits = 0 } = this.#to;
+    return { kind: 'watch', id, group: this.group, ...spec, splits, startRevision: this.#nextRevision, progress: true };
   }
 
   received(message: WatchReply): void {
@@ -191,9 +207,7 @@ export class GroupWatch implements LinkWatch {
   }
 
   #ended(error: FlotillaError): void {
-    // Revisions differ between groups, so the watch cannot resume there.
-    const moved = error.code === 'WrongOwner' && this.#nextRevision > 0;
-    if (moved || failureKind(error) === 'refused') return this.#options.owner.failed(error);
+    if (failureKind(error) === 'refused') return this.#options.owner.failed(error);
     this.lost(error);
   }
 

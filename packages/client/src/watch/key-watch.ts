@@ -4,10 +4,11 @@ import type { Runtime } from '@flotilla/runtime';
 import { aborted, clientClosed } from '../client-errors.js';
 import type { ClusterView } from '../cluster-view/cluster-view.js';
 import { badArgument, checkOptions } from '../data/arguments.js';
+import type { Destination } from '../data/call.js';
 import { type KeySelector, rangeOf } from '../data/key-selector.js';
 import { KeyValuePair, pairOf } from '../data/key-value-pair.js';
 import { WATCH_RULES } from '../data/option-rules.js';
-import { spreadOf } from '../data/range-reader.js';
+import { positionOf, spreadOf } from '../data/spread.js';
 import { GroupWatch, type GroupWatchOwner } from './group-watch.js';
 import type { ConnectedWatch, WatchBatch, WatchedEvent, WatchOptions } from './watch-face.js';
 
@@ -24,7 +25,8 @@ export interface KeyWatchOptions {
 
 interface Queued {
   readonly batch: WatchBatch;
-  readonly source: GroupWatch;
+  /** The watch that received it, and those that were split from that one since. */
+  readonly sources: GroupWatch[];
   readonly bytes: number;
 }
 
@@ -44,7 +46,7 @@ export class KeyWatch implements ConnectedWatch {
   readonly #options: KeyWatchOptions;
   readonly #given: WatchOptions;
   readonly #scope: number;
-  readonly #groups: readonly GroupWatch[];
+  readonly #groups: GroupWatch[];
   /** The last revision of each group that the reader was given. */
   readonly #positions = new Map<GroupWatch, number>();
   readonly #queued = new Map<GroupWatch, number>();
@@ -90,12 +92,16 @@ export class KeyWatch implements ConnectedWatch {
       began: (watch) => this.#began(watch),
       events: (watch, through, events) => this.#received(watch, through, events),
       progress: (watch, through) => this.#progressed(watch, through),
+      forked: (parent, to, next) => {
+        // A cursor may know of a split before this client does.
+        const known = this.#positions.has(parent) || starts === undefined ? next : startOf(view, starts, to);
+        this.#forked(parent, new GroupWatch({ owner, view, runtime, spec, to, startRevision: known }));
+      },
       failed: (error) => this.#finish(error),
       connectionChanged: () => this.#connectionChanged(),
     };
     this.#groups = destinations.map((to) => {
-      const group = to.group === 0 ? view.groupOf(to.vshard) : to.group;
-      const start = starts === undefined ? startRevision : startOf(starts, group);
+      const start = starts === undefined ? startRevision : startOf(view, starts, to);
       return new GroupWatch({ owner, view, runtime, spec, to, startRevision: start });
     });
     const { promise, resolve, reject } = Promise.withResolvers<void>();
@@ -154,8 +160,19 @@ export class KeyWatch implements ConnectedWatch {
 
   // What the groups say
 
+  /** The child inherits the reader's position, and the queued batches of its parent move that position on. */
+  #forked(parent: GroupWatch, child: GroupWatch): void {
+    const position = this.#positions.get(parent);
+    if (position !== undefined) this.#positions.set(child, position);
+    for (const { sources } of this.#queue) if (sources.includes(parent)) sources.push(child);
+    this.#queued.set(child, this.#queued.get(parent) ?? 0);
+    this.#groups.push(child);
+    this.#connectionChanged();
+    if (this.#end === undefined) child.run();
+  }
+
   #began(watch: GroupWatch): void {
-    this.#positions.set(watch, watch.through);
+    if (!this.#positions.has(watch)) this.#positions.set(watch, watch.through);
     if (this.#positions.size === this.#groups.length) this.#begin.resolve();
   }
 
@@ -192,7 +209,7 @@ export class KeyWatch implements ConnectedWatch {
       this.#positions.set(source, batch.revision);
       return reader.resolve({ done: false, value: batch });
     }
-    this.#queue.push({ batch, source, bytes });
+    this.#queue.push({ batch, sources: [source], bytes });
     this.#queued.set(source, (this.#queued.get(source) ?? 0) + 1);
     this.#events += Math.max(1, batch.events.length);
     this.#bytes += bytes;
@@ -211,9 +228,11 @@ export class KeyWatch implements ConnectedWatch {
     return new Promise((resolve, reject) => this.#readers.push({ resolve, reject }));
   }
 
-  #give({ batch, source, bytes }: Queued): Turn {
-    this.#positions.set(source, batch.revision);
-    this.#queued.set(source, (this.#queued.get(source) ?? 1) - 1);
+  #give({ batch, sources, bytes }: Queued): Turn {
+    for (const source of sources) {
+      this.#positions.set(source, batch.revision);
+      this.#queued.set(source, (this.#queued.get(source) ?? 1) - 1);
+    }
     this.#events -= Math.max(1, batch.events.length);
     this.#bytes -= bytes;
     const { eventsMax, bytesMax } = this.#options;
@@ -268,7 +287,7 @@ function cursorStarts(cursor: string | undefined, scope: number): ReadonlyMap<nu
   return new Map(positions.map(({ group, revision }) => [group, revision]));
 }
 
-/** A group that the cursor does not name is watched from its beginning. */
-function startOf(starts: ReadonlyMap<number, number>, group: number | undefined): number {
-  return ((group === undefined ? undefined : starts.get(group)) ?? 0) + 1;
+/** Of a group that the cursor does not name everything is wanted. */
+function startOf(view: ClusterView, starts: ReadonlyMap<number, number>, to: Destination): number {
+  return (positionOf(view, starts, to.group) ?? 0) + 1;
 }

@@ -28,6 +28,7 @@ export function foundCluster(options: FoundingOptions): MetadataState {
     topology: withNode(EMPTY_TOPOLOGY, node),
     routing,
     targets: targetsOf(routing),
+    splits: [],
     level: EMPTY_METADATA.level,
   };
 }

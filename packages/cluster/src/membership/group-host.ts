@@ -28,7 +28,7 @@ export interface GroupHost {
 /** A replica that this node holds, as its catalog lists it. */
 export interface HeldGroup {
   readonly group: number;
-  /** Group 0's index of the group's creation; 0 at bootstrap. */
+  /** As in the routing table. */
   readonly incarnation: number;
   /** First voters, where this node founded the group; undefined where it joined it. */
   readonly founders: readonly number[] | undefined;

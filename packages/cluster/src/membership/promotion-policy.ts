@@ -9,6 +9,7 @@ import { isSteadyVoterCount, METADATA_GROUP, votersMax } from '@flotilla/routing
 import type { Peers } from '../liveness/peers.js';
 import type { ClusterView } from '../metadata/cluster-view.js';
 import type { MetadataState } from '../metadata/metadata-state.js';
+import { isSplitting } from '../metadata/split-changes.js';
 import type { LearnerPromotion } from '../raft-loop/learner-promotion.js';
 import type { MembershipEvent } from './membership-event.js';
 import { isQuorumHeard } from './quorum-kept.js';
@@ -78,7 +79,7 @@ export function promotionOf(
 ): ConfChange | ConfChangeV2 | 'later' | undefined {
   const { group, leader, conf, isHeard } = led;
   const target = state.targets.get(group);
-  if (target === undefined || !isWanted(state, group, learner)) return undefined;
+  if (target === undefined || !isWanted(state, group, learner) || isSplitting(state, group)) return undefined;
   if (conf.votersOutgoing.length > 0 || conf.voters.includes(learner)) return undefined;
   const leaving = conf.voters.filter((voter) => !target.voters.includes(voter));
   if (leaving.length === 0) return growth(state, led, learner);

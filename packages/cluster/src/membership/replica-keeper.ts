@@ -1,4 +1,6 @@
 import type { ClusterView } from '../metadata/cluster-view.js';
+import type { GroupSpec } from '../multi-raft/group-spec.js';
+import type { FirstSnapshot, FirstSnapshots } from '../raft-loop/first-snapshots.js';
 import type { GroupHost, HeldGroup } from './group-host.js';
 import type { OpenReplica } from './membership-requests.js';
 import { belongsTo } from './placement-step.js';
@@ -47,6 +49,19 @@ export class ReplicaKeeper {
       if (known !== undefined) await this.#drop(group);
       await this.#change(group, { group, incarnation, founders: undefined, established: false });
       this.#options.host.addGroupAsLearner(group, voters, learners, { incarnation });
+    });
+  }
+
+  /**
+   * Opens a replica from its first snapshot, unless one is held. A restart drops a snapshot that the catalog does not
+   * list, and opens one that it lists.
+   */
+  found(spec: GroupSpec, first: FirstSnapshot, disk: FirstSnapshots): Promise<void> {
+    return this.#serially(async () => {
+      if (this.#held.has(spec.group)) return;
+      const stored = await disk.write(spec.group, first);
+      await this.#change(spec.group, { ...spec, established: false });
+      await disk.open(spec, stored);
     });
   }
 

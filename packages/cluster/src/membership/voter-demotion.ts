@@ -2,6 +2,7 @@ import { ConfChangeType } from '@flotilla/raft-core';
 import { isSteadyVoterCount } from '@flotilla/routing';
 import type { Peers } from '../liveness/peers.js';
 import type { MetadataState } from '../metadata/metadata-state.js';
+import { isSplitting } from '../metadata/split-changes.js';
 import type { GroupHost } from './group-host.js';
 import type { LedGroup } from './promotion-policy.js';
 import { isQuorumHeard } from './quorum-kept.js';
@@ -19,7 +20,7 @@ export function demotionOf(state: MetadataState, led: Omit<LedGroup, 'caughtUp'>
   const { group, leader, conf, isHeard } = led;
   const target = state.targets.get(group);
   const { voters, votersOutgoing } = conf;
-  if (votersOutgoing.length > 0 || voters.length < VOTERS_MIN) return undefined;
+  if (votersOutgoing.length > 0 || voters.length < VOTERS_MIN || isSplitting(state, group)) return undefined;
   if (isSteadyVoterCount(voters.length, state.replicationFactor)) return undefined;
   const isWanted = (node: number): boolean => target?.voters.includes(node) === true;
   if (!voters.every(isWanted) || conf.learners.some((learner) => isWanted(learner) && isHeard(learner)))

@@ -5,6 +5,7 @@ import type { MetadataEntry } from './metadata-entry.js';
 import { APPLIED, type MetadataResult } from './metadata-result.js';
 import type { MetadataState } from './metadata-state.js';
 import { notReady } from '../refusals.js';
+import { applySplitEntry } from './split-changes.js';
 
 /** A command's position in group 0's log. */
 export interface EntryPlace {
@@ -46,6 +47,11 @@ function applied(state: MetadataState, entry: MetadataEntry, place: EntryPlace):
     case 'placement':
       mustBeFounded(state);
       return { state: placed(state, entry), result: APPLIED };
+    case 'split-begin':
+    case 'split-route':
+    case 'split-end':
+      mustBeFounded(state);
+      return applySplitEntry(state, entry);
     case 'batch': {
       mustBeFounded(state);
       let next = state;

@@ -14,6 +14,9 @@ export function entryRefusal(entry: MetadataEntry): FlotillaError | undefined {
       return entry.level > CLUSTER_LEVEL ? laterLevel(entry.level) : undefined;
     case 'departure':
     case 'placement':
+    case 'split-begin':
+    case 'split-route':
+    case 'split-end':
     case 'found':
     case 'epoch-bump':
     case 'user':

@@ -12,6 +12,7 @@ import {
   type RoutingTable,
 } from '@flotilla/routing';
 import { readIds, writeIds } from './id-list.js';
+import type { SplitEntry } from './split-changes.js';
 
 /** A change of the nodes. */
 export type TopologyChange =
@@ -52,6 +53,7 @@ export type ClusterChange =
 /** One command of group 0. */
 export type MetadataEntry =
   | ClusterChange
+  | SplitEntry
   /** The first command of a cluster after its first epoch bump: what its founder starts with. */
   | {
       readonly kind: 'found';
@@ -110,6 +112,9 @@ const Kind = {
   User: 7,
   Departure: 8,
   Placement: 9,
+  SplitBegin: 10,
+  SplitRoute: 11,
+  SplitEnd: 12,
 } as const;
 const Topology = { Admit: 1, Activate: 2, Reserve: 3, Drain: 4, Decommission: 5, Pin: 6 } as const;
 const Routing = { MoveVshard: 1 } as const;
@@ -162,6 +167,16 @@ export function encodeMetadataEntry(entry: MetadataEntry): Uint8Array {
       writeTargets(writer, entry.targets);
       writer.varint(entry.kept);
       break;
+    case 'split-begin':
+      writer.u8(Kind.SplitBegin);
+      writer.varint(entry.parent);
+      writeIds(writer, entry.vshards);
+      break;
+    case 'split-route':
+    case 'split-end':
+      writer.u8(entry.kind === 'split-route' ? Kind.SplitRoute : Kind.SplitEnd);
+      writer.varint(entry.child);
+      break;
     case 'batch':
       writer.u8(Kind.Batch);
       writer.varint(entry.changes.length);
@@ -199,7 +214,7 @@ export function decodeMetadataEntry(bytes: Uint8Array): MetadataEntry {
 }
 
 function versionOf({ kind }: MetadataEntry): number {
-  return kind === 'departure' || kind === 'placement' ? VERSION : FIRST_VERSION;
+  return kind === 'departure' || kind === 'placement' || kind.startsWith('split-') ? VERSION : FIRST_VERSION;
 }
 
 function readEntry(reader: ByteReader): MetadataEntry {
@@ -221,6 +236,12 @@ function readEntry(reader: ByteReader): MetadataEntry {
     }
     case Kind.User:
       return { kind: 'user', command: reader.bytes() };
+    case Kind.SplitBegin:
+      return { kind: 'split-begin', parent: reader.varint(), vshards: readIds(reader) };
+    case Kind.SplitRoute:
+      return { kind: 'split-route', child: reader.varint() };
+    case Kind.SplitEnd:
+      return { kind: 'split-end', child: reader.varint() };
     case Kind.Departure: {
       const node = reader.varint();
       const topologyVersion = reader.varint();

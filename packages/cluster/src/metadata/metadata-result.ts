@@ -3,7 +3,7 @@ import { decodeError, encodeError, FlotillaError } from '@flotilla/errors';
 
 /** The result of a command of group 0. A refused command has an error instead, and leaves the state unchanged. */
 export interface MetadataResult {
-  /** The id that an admission or reservation gave; else 0. */
+  /** The id that an admission, a reservation or a split gave; else 0. */
   readonly node: number;
   /** What the applier of user commands returned; else empty. */
   readonly value: Uint8Array;

@@ -9,9 +9,17 @@ import {
   encodeRoutingTable,
   encodeTopology,
   type GroupPlacement,
+  readSplit,
   type RoutingTable,
+  type Split,
+  writeSplit,
 } from '@flotilla/routing';
 import { readIds, writeIds } from './id-list.js';
+
+/** A split that has begun and not ended. It cannot be cancelled. */
+export interface PendingSplit extends Split {
+  readonly parent: number;
+}
 
 /** What group 0 knows of the cluster. Immutable: every command makes the next one. */
 export interface MetadataState {
@@ -32,6 +40,8 @@ export interface MetadataState {
   readonly targets: ReadonlyMap<number, GroupPlacement>;
   /** The cluster level: what needs a higher one must not be written yet. It never falls. `apply` must not depend on it. */
   readonly level: number;
+  /** Oldest first. A group takes part in at most one. */
+  readonly splits: readonly PendingSplit[];
 }
 
 /** The state before the first command. */
@@ -45,11 +55,12 @@ export const EMPTY_METADATA: MetadataState = {
   routing: EMPTY_ROUTING_TABLE,
   targets: new Map(),
   level: 1,
+  splits: [],
 };
 
 /** The format that every release reads. It has no room for a level, so it is written while the cluster is at the first one. */
 const FIRST_VERSION = 1;
-/** Version 1 with the level behind it. */
+/** Version 1, followed by the level and the pending splits. */
 const VERSION = 2;
 const CLUSTER_ID_BYTES = 16;
 const TARGET_BYTES_MIN = 4;
@@ -57,7 +68,7 @@ const TARGET_BYTES_MIN = 4;
 /** The byte form of the state: in snapshots, in the catalog, and in what is pushed to nodes outside of group 0. */
 export function encodeMetadataState(state: MetadataState): Uint8Array {
   const writer = new ByteWriter(2048);
-  const version = state.level === EMPTY_METADATA.level ? FIRST_VERSION : VERSION;
+  const version = state.level === EMPTY_METADATA.level && state.splits.length === 0 ? FIRST_VERSION : VERSION;
   writer.u8(version);
   writer.varint(state.index);
   writer.boolean(state.clusterId !== undefined);
@@ -74,7 +85,13 @@ export function encodeMetadataState(state: MetadataState): Uint8Array {
     writeIds(writer, voters);
     writeIds(writer, learners);
   }
-  if (version !== FIRST_VERSION) writer.varint(state.level);
+  if (version === FIRST_VERSION) return writer.take();
+  writer.varint(state.level);
+  writer.varint(state.splits.length);
+  for (const split of state.splits) {
+    writer.varint(split.parent);
+    writeSplit(writer, split);
+  }
   return writer.take();
 }
 
@@ -93,13 +110,18 @@ export function decodeMetadataState(bytes: Uint8Array): MetadataState {
     const routing = decodeRoutingTable(reader.bytes());
     const targets = readTargets(reader, routing);
     const level = version === FIRST_VERSION ? EMPTY_METADATA.level : reader.varint();
+    const splits = version === FIRST_VERSION ? [] : readPendingSplits(reader);
     reader.end();
-    return { index, clusterId, replicationFactor, epoch, epochTerm, topology, routing, targets, level };
+    return { index, clusterId, replicationFactor, epoch, epochTerm, topology, routing, targets, level, splits };
   } catch (error) {
     if (!(error instanceof MalformedBytes)) throw error;
     const reason = `state of group 0: ${error.message}`;
     throw new FlotillaError('MalformedFrame', { message: reason, details: { reason }, cause: error });
   }
+}
+
+function readPendingSplits(reader: ByteReader): PendingSplit[] {
+  return Array.from({ length: reader.count(1) }, () => ({ parent: reader.varint(), ...readSplit(reader) }));
 }
 
 function readTargets(reader: ByteReader, routing: RoutingTable): Map<number, GroupPlacement> {

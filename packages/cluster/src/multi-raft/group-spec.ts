@@ -1,7 +1,7 @@
 /** A group that this node holds, as its catalog lists it. What the log knows wins over `founders`, which only starts an empty log. */
 export interface GroupSpec {
   readonly group: number;
-  /** Group 0's index of the group's creation; 0 at bootstrap. Frames of another incarnation are refused. */
+  /** As in the routing table. Frames of another incarnation are refused. */
   readonly incarnation: number;
   /**
    * The voters that the group is founded with, the same on all of them; they start with equal logs. Undefined: this node joins

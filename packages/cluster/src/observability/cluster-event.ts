@@ -5,6 +5,7 @@ import type { PeerEvent } from '../liveness/peer-event.js';
 import type { MembershipEvent } from '../membership/membership-event.js';
 import type { RebalancerEvent } from '../rebalancer/rebalancer-event.js';
 import type { EpochEvent } from '../metadata/epoch-event.js';
+import type { SplitEvent } from '../split/split-event.js';
 
 /** What happens to the groups of this node. */
 export type GroupEvent =
@@ -40,6 +41,7 @@ export type ClusterEvent =
   | PeerEvent
   | MembershipEvent
   | RebalancerEvent
+  | SplitEvent
   | EpochEvent
   | JoinEvent
   | FoundingEvent;

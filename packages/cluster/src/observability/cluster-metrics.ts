@@ -142,6 +142,7 @@ const REBALANCER = [
   ['gauge', 'up', 'flotilla_rebalancer_up', 'Whether the rebalancer runs. It acts on the leader of group 0 only.'],
   ['counter', 'sweeps', 'flotilla_rebalancer_sweeps_total', 'Looks at where replicas are and how busy the nodes are.'],
   ['counter', 'moves', 'flotilla_rebalancer_moves_total', 'Replicas that were sent to another node.'],
+  ['counter', 'splits', 'flotilla_rebalancer_splits_total', 'Splits that the rebalancer began.'],
   ['counter', 'failures', 'flotilla_rebalancer_failures_total', 'Sweeps that failed.'],
   [
     'gauge',

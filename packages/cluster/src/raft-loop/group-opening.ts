@@ -27,7 +27,8 @@ export interface OpeningPlaces {
   pause(ms: number): Promise<void>;
 }
 
-interface Opening {
+/** A replica whose state machine is restored, before it takes part. */
+export interface Opening {
   readonly spec: GroupSpec;
   readonly plan: RecoveryPlan | undefined;
   readonly machine: StateMachine;
@@ -47,7 +48,7 @@ export async function openGroups(specs: readonly GroupSpec[], places: OpeningPla
   const stored = await places.snapshots.load();
   const openings: Opening[] = [];
   for (const spec of [...specs].sort((a, b) => a.group - b.group)) {
-    openings.push(await prepare(spec, found.get(spec.group), stored.get(spec.group), places));
+    openings.push(await prepareOpening(spec, found.get(spec.group), stored.get(spec.group), places));
   }
   const claimed = new Set(specs.map((spec) => spec.group));
   const dropped = [...new Set([...found.keys(), ...stored.keys()])].filter((group) => !claimed.has(group));
@@ -55,7 +56,7 @@ export async function openGroups(specs: readonly GroupSpec[], places: OpeningPla
   for (const { plan } of openings) if (plan?.repair !== undefined) writes.push(plan.repair);
   if (writes.length > 0) await places.log.append(writes);
   for (const group of dropped) await places.snapshots.drop(group);
-  for (const opening of openings) open(opening, places);
+  for (const opening of openings) openPrepared(opening, places);
   for (const { plan } of openings) if (plan?.restoreFrom !== undefined) places.snapshots.inUse(plan.restoreFrom);
   const known = (spec: GroupSpec): boolean => found.has(spec.group) || stored.has(spec.group);
   const ids = (wanted: boolean): number[] =>
@@ -63,7 +64,7 @@ export async function openGroups(specs: readonly GroupSpec[], places: OpeningPla
   return { recovered: ids(true), fresh: ids(false), dropped: dropped.sort((a, b) => a - b) };
 }
 
-async function prepare(
+export async function prepareOpening(
   spec: GroupSpec,
   found: RecoveredGroup | undefined,
   stored: StoredSnapshot | undefined,
@@ -86,7 +87,7 @@ async function prepare(
   }
 }
 
-function open({ spec, plan, machine, failure }: Opening, { groups, appends }: OpeningPlaces): void {
+export function openPrepared({ spec, plan, machine, failure }: Opening, { groups, appends }: OpeningPlaces): void {
   if (plan === undefined) {
     const group = groups.set.open({ ...spec, founders: undefined }, new GroupLog(EMPTY_LOG), machine);
     group.fail(failure ?? new FlotillaError('Internal', { message: 'no plan', details: { reason: 'no plan' } }));

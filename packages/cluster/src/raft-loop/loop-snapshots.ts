@@ -7,7 +7,7 @@ import { groupNotFound } from '../group/refusals.js';
 import type { GroupSet } from '../multi-raft/group-set.js';
 import { Exclusive } from '../snapshot/exclusive.js';
 import type { SnapshotKeeper } from '../snapshot/snapshot-keeper.js';
-import type { StateMachine } from '../state-machine.js';
+import type { PinnedSnapshot, StateMachine } from '../state-machine.js';
 import type { AppendQueue } from './append-queue.js';
 import type { EpochMark } from './peer-network.js';
 import { SnapshotInstallation } from './snapshot-installation.js';
@@ -85,6 +85,15 @@ export class LoopSnapshots {
     const refusal = this.#options.refusal() ?? group?.refusal();
     if (refusal !== undefined) return Promise.reject(refusal);
     return group === undefined ? Promise.reject(groupNotFound(id)) : this.#taking.take(group);
+  }
+
+  /** Writes the only snapshot of a group that is not open; resolves when it is durable. */
+  replace(group: number, mark: SnapshotMark, state: Pick<PinnedSnapshot, 'read'>): Promise<StoredSnapshot> {
+    const { keeper } = this.#options;
+    return this.#exclusive.run(group, async () => {
+      await keeper.removeAll(group);
+      return keeper.write(group, mark, state, () => true);
+    });
   }
 
   // Sending

@@ -10,7 +10,7 @@ import { ApplyRound } from './apply-round.js';
 import { CollectRound } from './collect-round.js';
 import { DiskSilence } from './disk-silence.js';
 import { FrameIntake } from './frame-intake.js';
-import { openGroups, type RecoveryReport } from './group-opening.js';
+import { openGroups, type OpeningPlaces, type RecoveryReport } from './group-opening.js';
 import type { LearnerPromotion } from './learner-promotion.js';
 import { LearnerWatch } from './learner-watch.js';
 import { LogWriter } from './log-writer.js';
@@ -23,6 +23,7 @@ import type { EpochMark, PeerNetwork } from './peer-network.js';
 import type { RaftLoopOptions } from './raft-loop-options.js';
 import { nodeStops } from '../refusals.js';
 import { loopNotStarted } from '../multi-raft/group-driver.js';
+import { FirstSnapshots } from './first-snapshots.js';
 
 const NO_EPOCH: EpochMark = { current: () => 0, observe: () => undefined };
 const NO_PROMOTION: LearnerPromotion = { promote: () => undefined };
@@ -182,13 +183,7 @@ export class RaftLoop implements AsyncDisposable {
     }
     this.#state = 'starting';
     try {
-      const report = await openGroups(groups, {
-        groups: this.groups,
-        log: this.#log,
-        snapshots: this.#snapshots,
-        appends: this.#appends,
-        pause: (ms) => delay(this.#runtime, ms),
-      });
+      const report = await openGroups(groups, this.#openingPlaces());
       if (this.#state !== 'starting') throw this.#refusal() ?? nodeStops();
       this.#state = 'running';
       this.#metrics.up = 1;
@@ -199,6 +194,16 @@ export class RaftLoop implements AsyncDisposable {
       if (this.#state === 'starting') this.#state = 'stopped';
       throw error;
     }
+  }
+
+  /** Starts further groups from snapshots. */
+  firstSnapshots(): FirstSnapshots {
+    return new FirstSnapshots({ ...this.#openingPlaces(), runtime: this.#runtime, loop: this.#driver() });
+  }
+
+  #openingPlaces(): OpeningPlaces {
+    const pause = (ms: number): Promise<void> => delay(this.#runtime, ms);
+    return { groups: this.groups, log: this.#log, snapshots: this.#snapshots, appends: this.#appends, pause };
   }
 
   #attachPeers(): void {

@@ -56,6 +56,42 @@ export class LoadRates {
   }
 }
 
+/** Requests a second by vShard, over all nodes. Rates start at 0, since a split cannot be undone after a burst. */
+export class VshardRates {
+  #rates: readonly number[] = [];
+  #last: { readonly atMs: number; readonly loads: readonly NodeLoad[] } | undefined;
+  readonly #windowMs: number;
+
+  /** @param windowMs Rates are measured over at least this time */
+  constructor(windowMs: number) {
+    this.#windowMs = Math.max(1, windowMs);
+  }
+
+  get rates(): readonly number[] {
+    return this.#rates;
+  }
+
+  add(loads: readonly NodeLoad[], nowMs: number): void {
+    const last = (this.#last ??= { atMs: nowMs, loads });
+    if (nowMs - last.atMs < this.#windowMs) return;
+    this.#last = { atMs: nowMs, loads };
+    const seconds = (nowMs - last.atMs) / 1000;
+    const rates = this.#rates.map((rate) => (1 - WEIGHT) * rate);
+    for (const { node, requests = [] } of loads) {
+      const before = last.loads.find((load) => load.node === node)?.requests;
+      for (const [vshard, total] of requests.entries()) {
+        rates[vshard] = (rates[vshard] ?? 0) + (WEIGHT * since(before?.[vshard] ?? total, total)) / seconds;
+      }
+    }
+    this.#rates = rates;
+  }
+
+  clear(): void {
+    this.#rates = [];
+    this.#last = undefined;
+  }
+}
+
 function totalsOf(loads: readonly NodeLoad[]): Map<number, { writes: number; reads: Map<number, number> }> {
   const totals = new Map<number, { writes: number; reads: Map<number, number> }>();
   for (const { node, groups } of loads) {

@@ -12,6 +12,8 @@ export interface GroupTotals {
   readonly reads: number;
   /** Bytes of the group's data in memory; 0: unknown. */
   readonly bytes: number;
+  /** Whether the group's state machine can be split (default false). */
+  readonly canFork?: boolean;
 }
 
 /** How busy a node is, by its own word. */
@@ -25,6 +27,15 @@ export interface NodeLoad {
   readonly cpu: number;
   /** Of the groups that the node holds, ascending. */
   readonly groups: readonly GroupTotals[];
+  /** Requests by vShard since the node was started (default: none). */
+  readonly requests?: readonly number[];
+  /** Whether a client that cannot follow a split connected lately (default false). */
+  readonly hasOldClients?: boolean;
+}
+
+/** What a node reported about its replica of a group; undefined if it has none, or did not answer. */
+export function totalsOn(loads: readonly NodeLoad[], node: number, group: number): GroupTotals | undefined {
+  return loads.find((load) => load.node === node)?.groups.find((totals) => totals.group === group);
 }
 
 const LABEL_BYTES_MAX = 256;
@@ -40,19 +51,22 @@ export const NODE_LOAD: RequestKind<undefined, NodeLoad> = {
   open: false,
   question: NOTHING,
   answer: {
-    write: (writer: ByteWriter, { node, labels, hears, cpu, groups }) => {
+    write: (writer: ByteWriter, { node, labels, hears, cpu, groups, requests = [], hasOldClients = false }) => {
       writer.varint(node);
       writer.varint(labels.length);
       for (const label of labels) writer.string(label);
       writeIds(writer, hears);
       writer.u16(Math.round(Math.min(1, Math.max(0, cpu)) * CPU_UNIT));
       writer.varint(groups.length);
-      for (const { group, writes, reads, bytes } of groups) {
+      for (const { group, writes, reads, bytes, canFork = false } of groups) {
         writer.varint(group);
         writer.varint(writes);
         writer.varint(reads);
         writer.varint(bytes);
+        writer.boolean(canFork);
       }
+      writeIds(writer, requests);
+      writer.boolean(hasOldClients);
     },
     read: (reader: ByteReader) => ({
       node: reader.varint(),
@@ -64,7 +78,10 @@ export const NODE_LOAD: RequestKind<undefined, NodeLoad> = {
         writes: reader.varint(),
         reads: reader.varint(),
         bytes: reader.varint(),
+        canFork: reader.boolean(),
       })),
+      requests: readIds(reader),
+      hasOldClients: reader.boolean(),
     }),
   },
 };

@@ -1,6 +1,8 @@
 import type { Runtime } from '@flotilla/runtime';
 import type { Peers } from '../liveness/peers.js';
 import type { HostedGroups } from '../multi-raft/hosted-groups.js';
+import { canFork } from '../session/session-state-machine.js';
+import type { ClientTraffic } from './client-traffic.js';
 import type { GroupTotals, NodeLoad } from './node-load.js';
 
 /** The part of a processor is measured over at least so long (ms). */
@@ -10,6 +12,7 @@ const WINDOW_MS = 10_000;
 export interface OwnLoadOptions {
   readonly runtime: Runtime;
   readonly labels: readonly string[];
+  readonly traffic: ClientTraffic;
   readonly peers: Pick<Peers, 'nodeId' | 'connected' | 'isAlive'>;
   readonly groups: Pick<HostedGroups, 'loads' | 'status' | 'stateMachine'>;
 }
@@ -27,20 +30,23 @@ export class OwnLoad {
   }
 
   read(): NodeLoad {
-    const { labels, peers, groups } = this.#options;
+    const { labels, peers, groups, traffic } = this.#options;
     return {
       node: peers.nodeId,
       labels,
       hears: peers.connected().filter((node) => peers.isAlive(node)),
       cpu: this.#cpuShare(),
       groups: groups.loads().map((load) => this.#totals(load)),
+      requests: [...traffic.requests],
+      hasOldClients: traffic.hasOldClients,
     };
   }
 
   #totals({ group, readsTotal }: { readonly group: number; readonly readsTotal: number }): GroupTotals {
     const { groups } = this.#options;
-    const bytes = groups.stateMachine(group).bytes ?? 0;
-    return { group, writes: groups.status(group).appliedIndex, reads: readsTotal, bytes };
+    const machine = groups.stateMachine(group);
+    const writes = groups.status(group).appliedIndex;
+    return { group, writes, reads: readsTotal, bytes: machine.bytes ?? 0, canFork: canFork(machine) };
   }
 
   #cpuShare(): number {

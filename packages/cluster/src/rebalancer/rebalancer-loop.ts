@@ -7,16 +7,17 @@ import type { LeaderFinder } from '../metadata/through-leader.js';
 import { Absences } from './absences.js';
 import type { ElectionGate } from './election-gate.js';
 import type { LoadProvider } from './load-provider.js';
-import { LoadRates } from './load-rates.js';
+import { LoadRates, VshardRates } from './load-rates.js';
 import type { MoveDispatcher } from './move-dispatcher.js';
-import { leaderLoads, planSweep } from './sweep-plan.js';
+import { planSplit, type SplitThresholds } from './split-plan.js';
+import { leaderLoads, planSweep, type SweepFindings } from './sweep-plan.js';
 import type { SweepReport } from './sweep-report.js';
 
 /** The cluster level from which on group 0 takes placements. */
 const REBALANCE_LEVEL = 2;
 
 /** What the loop is made of; each part can be replaced. */
-export interface RebalancerLoopOptions {
+export interface RebalancerLoopOptions extends Partial<SplitThresholds> {
   readonly runtime: Runtime;
   readonly metadata: Pick<MetadataAuthority, 'state' | 'acting'>;
   readonly leaders: Pick<LeaderFinder, 'leaderOf'>;
@@ -45,6 +46,7 @@ export interface SweepOptions {
 export interface RebalancerMetrics {
   sweeps: number;
   moves: number;
+  splits: number;
   failures: number;
   /** 1 while the loop runs, else 0. */
   up: 0 | 1;
@@ -59,9 +61,17 @@ const COOLING_INTERVALS = 10;
  * interval after the start. Sweeps never overlap, and a tick that was missed is not made up.
  */
 export class RebalancerLoop {
-  readonly metrics: RebalancerMetrics = { sweeps: 0, moves: 0, failures: 0, up: 0, lastSweepDurationSeconds: 0 };
+  readonly metrics: RebalancerMetrics = {
+    sweeps: 0,
+    moves: 0,
+    splits: 0,
+    failures: 0,
+    up: 0,
+    lastSweepDurationSeconds: 0,
+  };
   readonly #options: RebalancerLoopOptions;
   readonly #rates = new LoadRates();
+  readonly #requests: VshardRates;
   readonly #absences = new Absences();
   /** Until when groups that moved by load are left alone. */
   readonly #coolingUntilMs = new Map<number, number>();
@@ -72,6 +82,7 @@ export class RebalancerLoop {
 
   constructor(options: RebalancerLoopOptions) {
     this.#options = options;
+    this.#requests = new VshardRates(options.intervalMs);
   }
 
   /** Sweeps until the signal is aborted; never rejects. */
@@ -126,6 +137,7 @@ export class RebalancerLoop {
     metrics.sweeps += 1;
     if (report.outcome === 'failed') metrics.failures += 1;
     if (report.outcome === 'moved') metrics.moves += report.moves.length;
+    if (report.outcome === 'moved' && report.split !== undefined) metrics.splits += 1;
     if (!dryRun) swept(report);
     return report;
   }
@@ -142,21 +154,37 @@ export class RebalancerLoop {
     const nowMs = runtime.now();
     this.#forgetEarlierEpochs(state);
     this.#rates.add(answers, nowMs);
+    this.#requests.add(answers, nowMs);
     this.#absences.look(state.topology.nodes.keys(), heardOf(answers), nowMs);
-    const { moves, remark } = planSweep({
+    const findings = {
       state,
       loads: answers,
       rates: this.#rates.rates,
       leaders: leadersOf(state, leaders),
       dead: this.#dead(nowMs),
       cooling: new Set([...this.#coolingUntilMs].filter(([, untilMs]) => untilMs > nowMs).map(([group]) => group)),
-    });
-    if (dryRun) return this.#report(moves.length > 0 ? 'planned' : 'nothing', remark, moves);
-    balancer.weigh(leaderLoads(this.#rates.rates));
-    if (moves.length === 0) return this.#report('nothing', remark);
+    };
+    const { moves, remark } = planSweep(findings);
+    if (!dryRun) balancer.weigh(leaderLoads(this.#rates.rates));
+    if (moves.length === 0) return (await this.#split(findings, dryRun)) ?? this.#report('nothing', remark);
+    if (dryRun) return this.#report('planned', remark, moves);
     await dispatcher.dispatch(moves, state);
-    this.#cool(moves, nowMs);
+    for (const { group, reason } of moves) if (reason === 'load') this.#cool(group, nowMs);
     return this.#report('moved', remark, moves);
+  }
+
+  /** The last resort, if no replica has to move. Undefined: no split is due. */
+  async #split(findings: SweepFindings, dryRun: boolean): Promise<SweepReport | undefined> {
+    const { dispatcher, runtime, splitBytes = 0, splitRequestsPerSecond = 0 } = this.#options;
+    const split = planSplit({ ...findings, requests: this.#requests.rates, splitBytes, splitRequestsPerSecond });
+    if (split === undefined || dispatcher.split === undefined) return undefined;
+    if (findings.loads.some(({ hasOldClients }) => hasOldClients === true)) {
+      return this.#report('nothing', `group ${split.group} is not split while clients of release 0.1 are in use`);
+    }
+    if (dryRun) return { ...this.#report('planned', ''), split };
+    await dispatcher.split(split);
+    this.#cool(split.group, runtime.now());
+    return { ...this.#report('moved', ''), split };
   }
 
   /** Why there is no sweep now; undefined: there may be one. */
@@ -174,6 +202,7 @@ export class RebalancerLoop {
     if (epoch === this.#epoch) return;
     this.#epoch = epoch;
     this.#rates.clear();
+    this.#requests.clear();
     this.#absences.clear();
     this.#coolingUntilMs.clear();
   }
@@ -183,9 +212,8 @@ export class RebalancerLoop {
     return replaceDeadAfterMs === 0 ? new Set() : this.#absences.longerThan(replaceDeadAfterMs, nowMs);
   }
 
-  #cool(moves: SweepReport['moves'], nowMs: number): void {
-    const untilMs = nowMs + COOLING_INTERVALS * this.#options.intervalMs;
-    for (const { group, reason } of moves) if (reason === 'load') this.#coolingUntilMs.set(group, untilMs);
+  #cool(group: number, nowMs: number): void {
+    this.#coolingUntilMs.set(group, nowMs + COOLING_INTERVALS * this.#options.intervalMs);
   }
 
   #failed(error: FlotillaError): SweepReport {

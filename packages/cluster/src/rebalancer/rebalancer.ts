@@ -7,6 +7,7 @@ import { LeaderCommand } from '../membership/leader-command.js';
 import type { MetadataAuthority } from '../membership/metadata-group.js';
 import { type LeaderFinder, redirect } from '../metadata/through-leader.js';
 import type { HostedGroups, WaitOptions } from '../multi-raft/hosted-groups.js';
+import type { ClientTraffic } from './client-traffic.js';
 import { type ElectionGate, LeaderlessGate } from './election-gate.js';
 import { AskedLoads, type LoadProvider } from './load-provider.js';
 import { type MoveDispatcher, TargetDispatcher } from './move-dispatcher.js';
@@ -15,6 +16,7 @@ import { OwnLoad } from './own-load.js';
 import { FORWARD_REBALANCE, REBALANCE, type RebalanceQuestion } from './rebalance-request.js';
 import type { RebalancerEvent } from './rebalancer-event.js';
 import { checkRebalanceLevel, RebalancerLoop, type RebalancerMetrics } from './rebalancer-loop.js';
+import type { SplitThresholds } from './split-plan.js';
 import { SweepLog, type SweepReport } from './sweep-report.js';
 
 /** The parts of a rebalancer that a program can replace. */
@@ -32,12 +34,13 @@ export interface RebalancerOptions {
   readonly runtime: Runtime;
   readonly config: Pick<
     CheckedClusterConfig,
-    'label' | 'rebalanceIntervalMs' | 'replaceDeadAfterMs' | 'electionTimeoutMs'
+    'label' | 'rebalanceIntervalMs' | 'replaceDeadAfterMs' | 'electionTimeoutMs' | keyof SplitThresholds
   >;
   readonly metadata: MetadataAuthority;
   readonly leaders: LeaderFinder;
   readonly peers: Peers;
   readonly groups: HostedGroups;
+  readonly traffic: ClientTraffic;
   readonly balancer: Pick<LeaderBalancer, 'weigh'>;
   readonly replaceParts: ReplaceRebalancerParts | undefined;
   readonly onEvent: (event: RebalancerEvent) => void;
@@ -45,6 +48,8 @@ export interface RebalancerOptions {
 
 /** Moves replicas while this node leads group 0, and tells other leaders how busy this node is. */
 export class Rebalancer {
+  /** What the nodes report themselves, even if the loop's provider was replaced. */
+  readonly loads: LoadProvider;
   readonly #options: RebalancerOptions;
   readonly #own: OwnLoad;
   readonly #loop: RebalancerLoop;
@@ -54,10 +59,11 @@ export class Rebalancer {
   constructor(options: RebalancerOptions) {
     const { runtime, config, metadata, leaders, peers, groups, balancer, replaceParts } = options;
     this.#options = options;
-    const own = new OwnLoad({ runtime, labels: config.label, peers, groups });
+    const own = new OwnLoad({ runtime, labels: config.label, peers, groups, traffic: options.traffic });
     this.#own = own;
+    this.loads = new AskedLoads(own, peers);
     const parts = {
-      loads: new AskedLoads(own, peers),
+      loads: this.loads,
       gate: new LeaderlessGate(metadata, leaders, peers),
       dispatcher: new TargetDispatcher(metadata),
     };
@@ -70,6 +76,8 @@ export class Rebalancer {
       intervalMs: config.rebalanceIntervalMs,
       kickDelayMs: 2 * config.electionTimeoutMs,
       replaceDeadAfterMs: config.replaceDeadAfterMs,
+      splitBytes: config.splitBytes,
+      splitRequestsPerSecond: config.splitRequestsPerSecond,
       swept: (report) => this.#swept(report),
     });
     this.#questions = new LeaderCommand({

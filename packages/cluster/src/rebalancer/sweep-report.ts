@@ -1,4 +1,5 @@
 import type { PlannedMove } from '@flotilla/routing';
+import type { PlannedSplit } from './split-plan.js';
 
 /** What a sweep did, or why it did nothing. Survives JSON. */
 export interface SweepReport {
@@ -9,6 +10,8 @@ export interface SweepReport {
   /** In one sentence; empty where the moves say it all. */
   readonly remark: string;
   readonly moves: readonly PlannedMove[];
+  /** The split that the sweep began, or would begin. */
+  readonly split?: PlannedSplit;
   /** So many sweeps in a row came to nothing for this reason; `at` is that of the last one. */
   readonly times: number;
 }
@@ -27,7 +30,7 @@ export class SweepLog {
   /** Returns whether the report says something new. */
   add(report: SweepReport): boolean {
     const last = this.#reports.at(-1);
-    const isSame = last?.outcome === report.outcome && last.remark === report.remark && report.moves.length === 0;
+    const isSame = last?.outcome === report.outcome && last.remark === report.remark && report.outcome !== 'moved';
     if (isSame) this.#reports[this.#reports.length - 1] = { ...report, times: last.times + 1 };
     else this.#reports.push(report);
     if (this.#reports.length > REPORTS_MAX) this.#reports.shift();

@@ -1,5 +1,5 @@
 import { FlotillaError } from '@flotilla/errors';
-import { METADATA_GROUP, type NodeInfo } from '@flotilla/routing';
+import { METADATA_GROUP, type NodeInfo, type RoutingTable } from '@flotilla/routing';
 import type { Runtime } from '@flotilla/runtime';
 import { nextIncarnation } from '@flotilla/wire';
 import type { HeldGroup } from '../membership/group-host.js';
@@ -8,6 +8,7 @@ import type { MetadataState } from '../metadata/metadata-state.js';
 import { soleVoter, type StagedSnapshot, stageSnapshot } from '../snapshot/staged-snapshot.js';
 import type { PinnedSnapshot, StateMachine } from '../state-machine.js';
 import { finishStaged } from '../bootstrap/finish-staged.js';
+import { RecoveredSplits } from './recovered-splits.js';
 import { type ClusterRecoveryReport, replicaRecoveries } from './recovery-report.js';
 import { soleMemberState } from './sole-member.js';
 import { readStoppedNode, type StoppedNode, type StoredNode } from './stopped-node.js';
@@ -96,24 +97,19 @@ export class ClusterRecovery {
    * @throws UnsafeMembershipChange where the data of groups would be lost and `startLostGroupsEmpty` does not say so; StorageFull, StorageFailed:
    * the node is as it was
    */
-  async recover({ startLostGroupsEmpty = false, replayed }: RecoverOptions = {}): Promise<string> {
+  async recover(options: RecoverOptions = {}): Promise<string> {
     const lost = this.report.groups.filter(({ role }) => role === 'none').map(({ group }) => group);
-    if (lost.length > 0 && !startLostGroupsEmpty) throw groupsLost(this.report.node.id, lost);
+    if (lost.length > 0 && options.startLostGroupsEmpty !== true) throw groupsLost(this.report.node.id, lost);
     const { storage, runtime } = this.#options;
     const { catalog, record } = this.#stored;
     const clusterId = nextIncarnation(this.report.clusterId, (length) => runtime.randomBytes(length));
-    const marks = new Map(this.report.groups.map(({ group }) => [group, this.#markOf(group)]));
-    const indexes = new Map([...marks].map(([group, { index }]) => [group, index]));
+    const { routing, staged } = await this.#stageDataGroups(options);
+    const indexes = new Map([...routing.groups.keys()].map((group) => [group, this.#markOf(group).index]));
     const index = indexes.get(METADATA_GROUP) ?? 0;
-    const metadata = soleMemberState(this.#state, { clusterId, node: this.report.node, indexes, index });
-    const staged: StagedSnapshot[] = [];
-    for (const [group, mark] of marks) {
-      const state =
-        group === METADATA_GROUP ? metadataSnapshot(metadata, this.#applier) : await this.#replayed(group, replayed);
-      const confState = soleVoter(record.nodeId);
-      staged.push(await stageSnapshot(storage.snapshots, group, { ...mark, confState }, state));
-    }
-    const groups = [...marks.keys()].map((group) => this.#held(group, metadata));
+    const state = { ...this.#state, routing, splits: [] };
+    const metadata = soleMemberState(state, { clusterId, node: this.report.node, indexes, index });
+    staged.push(await this.#stage(METADATA_GROUP, metadataSnapshot(metadata, this.#applier)));
+    const groups = [...indexes.keys()].map((group) => this.#held(group, metadata));
     const { nodeId, clusterEpoch } = record;
     await catalog.saveMembership({ clusterId, nodeId, clusterEpoch, groups, metadata, staged });
     await finishStaged(catalog, storage.snapshots, { ...record, staged });
@@ -126,10 +122,32 @@ export class ClusterRecovery {
     return group === METADATA_GROUP ? { ...next, index: Math.max(next.index, this.#state.index + 1) } : next;
   }
 
-  async #replayed(group: number, replayed: RecoverOptions['replayed']): Promise<PinnedSnapshot> {
+  async #stageDataGroups(options: RecoverOptions): Promise<{ routing: RoutingTable; staged: StagedSnapshot[] }> {
+    const splits = new RecoveredSplits(this.#state);
+    const staged: StagedSnapshot[] = [];
+    // A parent may add children to the routing.
+    const after = (last: number): number | undefined => [...splits.routing.groups.keys()].find((id) => id > last);
+    for (let group = after(METADATA_GROUP); group !== undefined; group = after(group)) {
+      staged.push(await this.#stage(group, await this.#replayed(group, splits, options)));
+    }
+    return { routing: splits.routing, staged };
+  }
+
+  #stage(group: number, state: PinnedSnapshot): Promise<StagedSnapshot> {
+    const mark = { ...this.#markOf(group), confState: soleVoter(this.report.node.id) };
+    return stageSnapshot(this.#options.storage.snapshots, group, mark, state);
+  }
+
+  async #replayed(group: number, splits: RecoveredSplits, options: RecoverOptions): Promise<PinnedSnapshot> {
     const machine = this.#options.stateMachine(group);
-    await this.#replicas.get(group)?.replay(machine, this.#options.storage.snapshots);
-    replayed?.(group, machine);
+    const replica = this.#replicas.get(group);
+    if (replica !== undefined && replica.lastIndex > 0) {
+      await replica.replay(machine, this.#options.storage.snapshots);
+    } else if (!(await splits.restore(group, machine)) && options.startLostGroupsEmpty !== true) {
+      throw groupsLost(this.report.node.id, [group]);
+    }
+    splits.finish(group, machine, this.#markOf(group));
+    options.replayed?.(group, machine);
     return machine.snapshot();
   }
 

@@ -37,7 +37,9 @@ export function replicaRecoveries(
     const { group } = placement;
     const replica = replicas.get(group);
     const { lastIndex = 0, lastTerm = 0, commitIndex = 0 } = replica ?? {};
-    const isThere = lastIndex > 0 || group === METADATA_GROUP;
+    const split = state.splits.find(({ child }) => child === group);
+    const isInParent = split !== undefined && (replicas.get(split.parent)?.lastIndex ?? 0) > 0;
+    const isThere = lastIndex > 0 || isInParent || group === METADATA_GROUP;
     const role = isThere ? roleOf(placement, node) : 'none';
     return {
       group,

@@ -1,30 +1,70 @@
-import { ByteReader, ByteWriter, concat } from '@flotilla/bytes';
+import { ByteReader, ByteWriter, concat, MalformedBytes } from '@flotilla/bytes';
 import { FlotillaError } from '@flotilla/errors';
+import { NO_SPLITS, SplitHistory } from '@flotilla/routing';
 import { CLIENT_ID_BYTES } from '@flotilla/wire';
+import type { PinnedSnapshot } from '../state-machine.js';
+import { HeldFork } from './held-fork.js';
 import { type Session, type SessionLimits, SessionTable } from './session-table.js';
 
-/** First bytes of a snapshot of a group with sessions; the last one is the version of the form. */
-const MAGIC = new Uint8Array([0x66, 0x6c, 0x73, 0x01]);
+/** First bytes of a snapshot of a group with sessions. The version of the form follows. */
+const MAGIC = new Uint8Array([0x66, 0x6c, 0x73]);
+const FIRST_VERSION = 1;
+/** The form of a group that was split: its splits and the held fork follow the sessions. */
+const SPLIT_VERSION = 2;
 /** A record of a session above it is taken for damage. */
 const RECORD_BYTES_MAX = 256 * 1024 * 1024;
 const PREFIX_BYTES = 4;
 
-/** The wrapper's part of a snapshot: the sessions and the last command's index. */
+/** What a snapshot holds beside the state of the wrapped machine. */
 export interface SessionState {
+  /** Index of the last command. */
   readonly lastIndex: number;
   readonly sessions: readonly Session[];
+  readonly splits: SplitHistory;
+  readonly fork: HeldFork | undefined;
 }
 
-/** A copy of the sessions that later commands do not change; results are shared. */
-export function pinSessions(table: SessionTable, lastIndex: number): SessionState {
-  const sessions = [...table.all()].map((session) => ({ ...session, results: new Map(session.results) }));
-  return { lastIndex, sessions };
+/** Pins the state of a group with sessions. Releasing it releases `inner` too. */
+export function sessionSnapshot(state: SessionState, inner: PinnedSnapshot): PinnedSnapshot {
+  const sessions = state.sessions.map((session) => ({ ...session, results: new Map(session.results) }));
+  const fork = state.fork?.pin();
+  return {
+    async *read() {
+      yield* writeSessions({ ...state, sessions });
+      if (!state.splits.isEmpty) yield* writeSplits(state.splits, fork);
+      yield* inner.read();
+    },
+    release: () => {
+      fork?.release();
+      inner.release();
+    },
+  };
 }
 
-/** Header, then a length and a record for each session, in order of use; the wrapped machine's bytes follow. */
-export function* writeSessions(state: SessionState): Generator<Uint8Array, void, undefined> {
+/** A record with the splits, one for each chunk of the held fork, and an empty one. */
+async function* writeSplits(splits: SplitHistory, fork: PinnedSnapshot | undefined): AsyncIterable<Uint8Array> {
+  const writer = new ByteWriter(256);
+  splits.write(writer);
+  yield recordOf(writer.take());
+  for await (const chunk of fork?.read() ?? []) {
+    for (let at = 0; at < chunk.length; at += RECORD_BYTES_MAX)
+      yield recordOf(chunk.subarray(at, at + RECORD_BYTES_MAX));
+  }
+  yield recordOf(new Uint8Array(0));
+}
+
+function recordOf(bytes: Uint8Array): Uint8Array {
+  const writer = new ByteWriter(PREFIX_BYTES + bytes.length);
+  writer.u32(bytes.length);
+  writer.raw(bytes);
+  return writer.take();
+}
+
+/** The header, then a record for each session, in order of use. */
+function* writeSessions(state: SessionState): Generator<Uint8Array, void, undefined> {
   const header = new ByteWriter(64);
   header.raw(MAGIC);
+  header.u8(state.splits.isEmpty ? FIRST_VERSION : SPLIT_VERSION);
   header.u64(state.lastIndex);
   header.u32(state.sessions.length);
   yield header.take();
@@ -47,38 +87,56 @@ export function* writeSessions(state: SessionState): Generator<Uint8Array, void,
 }
 
 /** Sessions read from the front of a snapshot, and what follows them. */
-export interface ReadSessions {
+export interface ReadSessions extends Omit<SessionState, 'sessions'> {
   readonly table: SessionTable;
-  readonly lastIndex: number;
   /** The wrapped machine's own bytes. */
   readonly rest: AsyncIterable<Uint8Array>;
 }
 
-/** Reads what `writeSessions` wrote. @throws MalformedFrame, IncompatibleVersion */
+/** Reads what `sessionSnapshot` wrote. @throws MalformedFrame, IncompatibleVersion */
 export async function readSessions(chunks: AsyncIterable<Uint8Array>, limits: SessionLimits): Promise<ReadSessions> {
   const source = new Source(chunks[Symbol.asyncIterator]());
-  const header = new ByteReader(await source.take(MAGIC.length + 12));
-  checkMagic(header.raw(MAGIC.length));
+  const header = new ByteReader(await source.take(MAGIC.length + 13));
+  const version = readVersion(header);
   const lastIndex = header.u64();
   const count = header.u32();
   const table = new SessionTable(limits);
-  for (let at = 0; at < count; at++) {
-    const length = new ByteReader(await source.take(PREFIX_BYTES)).u32();
-    if (length > RECORD_BYTES_MAX) throw malformed(`a record of ${length} bytes`);
-    // A copy: the record is a view of a chunk, which the session would keep in memory.
-    table.restore(readRecord((await source.take(length)).slice()));
-  }
-  return { table, lastIndex, rest: source.rest() };
+  for (let at = 0; at < count; at++) table.restore(readRecord(await source.record()));
+  const splits = version === SPLIT_VERSION ? await readSplits(source) : { splits: NO_SPLITS, fork: undefined };
+  return { table, lastIndex, ...splits, rest: source.rest() };
 }
 
-function checkMagic(magic: Uint8Array): void {
-  const same = magic.subarray(0, 3).every((byte, at) => byte === MAGIC[at]);
-  if (!same) throw malformed('it begins with other bytes');
-  if (magic[3] === MAGIC[3]) return;
+function readVersion(header: ByteReader): number {
+  if (!header.raw(MAGIC.length).every((byte, at) => byte === MAGIC[at])) throw malformed('it begins with other bytes');
+  const version = header.u8();
+  if (version === FIRST_VERSION || version === SPLIT_VERSION) return version;
   throw new FlotillaError('IncompatibleVersion', {
-    message: `the snapshot's sessions have form ${magic[3]}, and this version reads form ${MAGIC[3]}`,
-    details: { ours: `${MAGIC[3]}`, theirs: `${magic[3]}` },
+    message: `the snapshot's sessions have form ${version}, and this version reads up to form ${SPLIT_VERSION}`,
+    details: { ours: `${SPLIT_VERSION}`, theirs: `${version}` },
   });
+}
+
+async function readSplits(source: Source): Promise<Pick<SessionState, 'splits' | 'fork'>> {
+  const splits = readHistory(await source.record());
+  const chunks: Uint8Array[] = [];
+  for (let chunk = await source.record(); chunk.length > 0; chunk = await source.record()) chunks.push(chunk);
+  const last = splits.splits.at(-1);
+  if (last === undefined || chunks.length === 0) return { splits, fork: undefined };
+  const state: PinnedSnapshot = {
+    async *read() {
+      yield* chunks;
+    },
+    release: () => undefined,
+  };
+  return { splits, fork: new HeldFork(last.child, state) };
+}
+
+function readHistory(bytes: Uint8Array): SplitHistory {
+  try {
+    return SplitHistory.read(new ByteReader(bytes));
+  } catch (error) {
+    throw error instanceof MalformedBytes ? malformed(error.message) : error;
+  }
 }
 
 function readRecord(bytes: Uint8Array): Session {
@@ -132,6 +190,13 @@ class Source {
     this.#held = [whole.subarray(count)];
     this.#bytes -= count;
     return whole.subarray(0, count);
+  }
+
+  /** The next record, as a copy: a view would keep its whole chunk in memory. */
+  async record(): Promise<Uint8Array> {
+    const length = new ByteReader(await this.take(PREFIX_BYTES)).u32();
+    if (length > RECORD_BYTES_MAX) throw malformed(`a record of ${length} bytes`);
+    return (await this.take(length)).slice();
   }
 
   async *rest(): AsyncGenerator<Uint8Array, void, undefined> {

@@ -1,10 +1,14 @@
 import { toHex } from '@flotilla/bytes';
 import { FlotillaError, invariant, isFlotillaError } from '@flotilla/errors';
+import { NO_SPLITS, type Split, type SplitHistory } from '@flotilla/routing';
 import { decodeSessionEnvelope, type SessionCommand, type SessionEnvelope } from '@flotilla/wire';
+import { invalidArgument } from '../standalone/members.js';
 import type { Command, PinnedSnapshot, StateMachine } from '../state-machine.js';
+import { HeldFork } from './held-fork.js';
 import { EMPTY_RESULT, failedResult, okResult } from './session-result.js';
-import { pinSessions, readSessions, writeSessions } from './session-snapshot.js';
+import { readSessions, sessionSnapshot } from './session-snapshot.js';
 import { DEFAULT_SESSION_LIMITS, type Session, type SessionLimits, SessionTable } from './session-table.js';
+import { decodeSplitCommand, type SplitCommand } from './split-command.js';
 
 /**
  * Bytes of results are brought below their bounds where an index passes a multiple of it: a place that the log decides, and not the
@@ -36,11 +40,15 @@ interface Repeated {
  *
  * A command whose session is unknown, or whose sequence was acknowledged, is answered with SessionExpired and never applied. The
  * sessions are part of the snapshot.
+ *
+ * It also applies the entries of a split. Sessions leave with their vShard, and their later commands get WrongOwner.
  */
 export class SessionStateMachine implements StateMachine {
   readonly inner: StateMachine;
   #table: SessionTable;
   #lastIndex = 0;
+  #splits = NO_SPLITS;
+  #fork: HeldFork | undefined;
   #run: Command[] = [];
   #pending: Pending[] = [];
   #repeated: Repeated[] = [];
@@ -59,8 +67,19 @@ export class SessionStateMachine implements StateMachine {
     return this.inner.bytes ?? 0;
   }
 
+  /** The splits of this group, up to the applied index. */
+  get splits(): SplitHistory {
+    return this.#splits;
+  }
+
+  /** The first state of the newest child; undefined once the child has it. */
+  get heldFork(): Pick<HeldFork, 'child' | 'pin'> | undefined {
+    return this.#fork;
+  }
+
   refusal(command: Uint8Array): FlotillaError | undefined {
     try {
+      if (decodeSplitCommand(command) !== undefined) return canFork(this) ? undefined : cannotFork();
       const envelope = decodeSessionEnvelope(command);
       if (envelope.kind === 'bare') return this.inner.refusal?.(envelope.command);
       return envelope.kind === 'command' ? this.inner.refusal?.(envelope.command) : undefined;
@@ -76,7 +95,9 @@ export class SessionStateMachine implements StateMachine {
       const command = commands[at];
       if (command === undefined) continue;
       this.#trimAt(command.index, results);
-      this.#take(command, at, results);
+      const split = decodeSplitCommand(command.data);
+      if (split === undefined) this.#take(command, at, results);
+      else this.#applySplit(split, results);
     }
     this.#flush(results);
     return results;
@@ -90,10 +111,40 @@ export class SessionStateMachine implements StateMachine {
     this.#table.trim();
   }
 
+  #applySplit(command: SplitCommand, results: Uint8Array[]): void {
+    // The fork must include all earlier commands and their results.
+    this.#flush(results);
+    if (command.kind === 'fork') {
+      if (!this.#splits.hasChild(command.split.child)) this.#forkOff(command.split);
+    } else if (this.#fork?.child === command.child) {
+      this.#hold(undefined);
+    }
+  }
+
+  #forkOff(split: Split): void {
+    if (this.inner.fork === undefined) throw cannotFork();
+    const sessions = this.#table.extract(new Set(split.vshards));
+    const state = { lastIndex: 0, sessions, splits: NO_SPLITS, fork: undefined };
+    this.#splits = this.#splits.with(split);
+    this.#hold(new HeldFork(split.child, sessionSnapshot(state, this.inner.fork(split))));
+  }
+
+  #hold(fork: HeldFork | undefined): void {
+    this.#fork?.release();
+    this.#fork = fork;
+  }
+
   #take(command: Command, at: number, results: Uint8Array[]): void {
     const envelope = decode(command);
     if (envelope instanceof FlotillaError) {
       results[at] = failedResult(envelope);
+      return;
+    }
+    // This refusal is not stored in the session: the retry at the new owner must be applied.
+    const hasVshard = envelope.kind === 'command' || envelope.kind === 'register';
+    const moved = hasVshard ? this.#splits.refusal(envelope.vshard) : undefined;
+    if (moved !== undefined) {
+      results[at] = failedResult(moved);
       return;
     }
     switch (envelope.kind) {
@@ -167,23 +218,32 @@ export class SessionStateMachine implements StateMachine {
   }
 
   snapshot(): PinnedSnapshot {
-    const pinned = this.inner.snapshot();
-    const state = pinSessions(this.#table, this.#lastIndex);
-    return {
-      async *read() {
-        yield* writeSessions(state);
-        yield* pinned.read();
-      },
-      release: () => pinned.release(),
-    };
+    const sessions = [...this.#table.all()];
+    const state = { lastIndex: this.#lastIndex, sessions, splits: this.#splits, fork: this.#fork };
+    return sessionSnapshot(state, this.inner.snapshot());
   }
 
   async restore(chunks: AsyncIterable<Uint8Array>): Promise<void> {
-    const { table, lastIndex, rest } = await readSessions(chunks, this.#table.limits);
+    const { table, lastIndex, splits, fork, rest } = await readSessions(chunks, this.#table.limits);
     await this.inner.restore(rest);
     this.#table = table;
     this.#lastIndex = lastIndex;
+    this.#splits = splits;
+    this.#hold(fork);
   }
+}
+
+/** Whether a group with this state machine can be split. */
+export function canFork(machine: StateMachine): machine is SessionStateMachine {
+  return machine instanceof SessionStateMachine && machine.inner.fork !== undefined;
+}
+
+/** The refusal to split a group whose state machine cannot fork. */
+export function cannotFork(): FlotillaError {
+  return invalidArgument(
+    'group',
+    'the group cannot be split: its state machine needs fork() and a SessionStateMachine',
+  );
 }
 
 /**

@@ -119,6 +119,17 @@ export class SessionTable {
     this.#bytes -= session.bytes;
   }
 
+  /** Removes the sessions of these vShards and returns them, least recently used first. */
+  extract(vshards: ReadonlySet<number>): Session[] {
+    const leaving = [...this.#sessions].filter(([, { vshard }]) => vshards.has(vshard));
+    for (const [key, session] of leaving) {
+      this.#sessions.delete(key);
+      this.#large.delete(session);
+      this.#bytes -= session.bytes;
+    }
+    return leaving.map(([, session]) => session);
+  }
+
   /** The client holds the results up to `sequence`. */
   acknowledge(session: Session, sequence: number): void {
     if (sequence <= session.acknowledged) return;

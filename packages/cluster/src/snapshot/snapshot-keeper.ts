@@ -57,7 +57,12 @@ export class SnapshotKeeper {
   }
 
   /** Writes a state to the disk; resolves when it is durable. Rejects with Shutdown as soon as it is not wanted any more. */
-  async write(group: number, mark: SnapshotMark, state: PinnedSnapshot, isWanted: () => boolean): Promise<void> {
+  async write(
+    group: number,
+    mark: SnapshotMark,
+    state: Pick<PinnedSnapshot, 'read'>,
+    isWanted: () => boolean,
+  ): Promise<StoredSnapshot> {
     const writer = await this.#store.create(group, mark);
     try {
       for await (const piece of state.read()) {
@@ -70,6 +75,7 @@ export class SnapshotKeeper {
     }
     const stored = await writer.commit();
     if (isWanted()) this.#newest.set(group, stored);
+    return stored;
   }
 
   /** Restores a state machine. Rejects if the content is damaged; the machine then keeps its former state. */

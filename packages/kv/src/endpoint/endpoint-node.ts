@@ -21,5 +21,17 @@ export type EndpointNode = Pick<
   | 'status'
 > &
   Partial<
-    Pick<ClusterNode, 'groupLoads' | 'reachableVoters' | 'isDiskStuck' | 'reportQuota' | 'fullVoterOf' | 'mayUse'>
+    Pick<
+      ClusterNode,
+      | 'groupLoads'
+      | 'reachableVoters'
+      | 'isDiskStuck'
+      | 'reportQuota'
+      | 'fullVoterOf'
+      | 'mayUse'
+      | 'split'
+      | 'migrate'
+      | 'pendingSplits'
+      | 'countRequest'
+    >
   >;

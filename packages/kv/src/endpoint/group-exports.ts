@@ -3,6 +3,7 @@ import type { Runtime, Timer } from '@flotilla/runtime';
 import { encodeExportPage, type ExportRequest, writeStoredPair } from '../protocol/group-export.js';
 import { RANGE_PAGE_BYTES } from '../protocol/limits.js';
 import { fromOneByteString, toOneByteString } from '../protocol/one-byte-string.js';
+import { spreadRefusal } from '../split/ownership.js';
 import type { KvGroups } from '../state-machine/kv-groups.js';
 import type { KvStore, Pin } from '../store/kv-store.js';
 import { versionAt } from '../store/version.js';
@@ -47,7 +48,7 @@ export class GroupExports {
   }
 
   /** The bytes of a page. Rejects with GroupNotFound, Compacted, FutureRevision, Overloaded, or as a linearizable read does. */
-  async page({ group, revision, from, stale }: ExportRequest, signal: AbortSignal): Promise<Uint8Array> {
+  async page({ group, revision, from, stale, splits }: ExportRequest, signal: AbortSignal): Promise<Uint8Array> {
     if (revision === 0) {
       if (stale) this.#options.reads.checkReplayed(group);
       else await this.#readIndex(group);
@@ -57,7 +58,11 @@ export class GroupExports {
     if (store === undefined) throw groupNotFound(group);
     // What is kept can be read though it was compacted meanwhile.
     const at = kept === undefined ? store.readableRevision(revision) : revision;
-    return this.#read(store, group, at, toOneByteString(from), signal);
+    const page = await this.#read(store, group, at, toOneByteString(from), signal);
+    // Checked last: the group may split between two steps of a page.
+    const refusal = spreadRefusal(store.splits, splits);
+    if (refusal !== undefined) throw refusal;
+    return page;
   }
 
   /** Resolves once this replica shows all that was acknowledged before. */

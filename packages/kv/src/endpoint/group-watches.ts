@@ -27,6 +27,7 @@ export class GroupWatches {
     this.#stepEvents = stepEvents;
     this.#silence = machine.listen({
       applied: () => this.#hub.advance(),
+      forked: () => this.#hub.forked(machine.store.splits),
       restored: () => {
         this.#hub.restored(machine.store);
         this.#schedule();

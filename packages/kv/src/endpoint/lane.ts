@@ -11,6 +11,7 @@ import {
   type StoreReport,
 } from '../protocol/admin.js';
 import { encodeClusterMap, type GroupLeader } from '../protocol/cluster-map.js';
+import { invalidArgument } from '../protocol/command-check.js';
 import type { KvGroups } from '../state-machine/kv-groups.js';
 import type { EndpointNode } from './endpoint-node.js';
 import type { GroupExports } from './group-exports.js';
@@ -65,6 +66,8 @@ function decidingGroup(request: AdminRequest): number | undefined {
     case 'membersPin':
     case 'rebalance':
     case 'rebalanceLog':
+    case 'split':
+    case 'migrate':
       return METADATA_GROUP;
     case 'transfer':
       return request.group;
@@ -100,9 +103,17 @@ function serveAdmin(services: LaneServices, request: AdminRequest, signal: Abort
       return node.rebalance({ dryRun: request.dryRun, signal });
     case 'rebalanceLog':
       return node.rebalanceLog({ signal });
+    case 'split':
+      return node.split?.(request.group, { vshards: request.vshards, signal }) ?? unsupported(request);
+    case 'migrate':
+      return node.migrate?.(request.vshard, request.node, { signal }) ?? unsupported(request);
     case 'stores':
       return storeReports(services);
   }
+}
+
+function unsupported({ op }: AdminRequest): never {
+  throw invalidArgument('op', `this node does not support ${op}`);
 }
 
 function checkGroup(node: EndpointNode, group: number): void {

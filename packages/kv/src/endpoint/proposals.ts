@@ -68,7 +68,8 @@ export class Proposals implements ProposalSink {
     if (command.operation.kind === 'leaseExpire')
       throw invalidArgument('operation', 'leases are expired by their leader');
     const vshard = vshardOfCommand(command);
-    checkOwner(this.#node.routing(), group, command.keyspace, vshard);
+    checkOwner(this.#node, group, command.keyspace, vshard);
+    if (vshard !== undefined) this.#node.countRequest?.(vshard);
     if (envelope.kind === 'command' && envelope.vshard !== (vshard ?? GROUP_WIDE_VSHARD)) {
       throw new FlotillaError('InvalidArgument', {
         message: `the session is of vShard ${envelope.vshard}, the command of ${

@@ -9,6 +9,7 @@ import { type LeaseReadOperation, vshardOfLease } from '../protocol/lease-operat
 import { RANGE_PAGE_BYTES } from '../protocol/limits.js';
 import type { Command, CommandAnswer, RangeOperation } from '../protocol/operation.js';
 import { vshardOfCommand } from '../protocol/vshard-of-command.js';
+import { checkOwnership } from '../split/ownership.js';
 import type { KvGroups } from '../state-machine/kv-groups.js';
 import { compositeRange } from '../store/composite-range.js';
 import type { KvStore, Pin } from '../store/kv-store.js';
@@ -26,7 +27,7 @@ interface Read extends Metered {
   readonly requester: Requester;
   readonly id: number;
   readonly group: number;
-  readonly keyspace: number;
+  readonly command: Command;
   readonly query: RangeOperation | LeaseReadOperation;
   /** The term in which this node led the group when it took in a question about leases. */
   readonly term: number;
@@ -111,17 +112,18 @@ export class Reads implements ReadSink {
     if (query.kind !== 'range' && query.kind !== 'leaseKeepAlive' && query.kind !== 'leaseList') {
       throw invalidArgument('operation', 'only ranges and leases can be read; propose what writes');
     }
-    checkOwner(this.#options.node.routing(), group, keyspace, vshardOfCommand(command));
+    const vshard = vshardOfCommand(command);
+    checkOwner(this.#options.node, group, keyspace, vshard);
+    if (vshard !== undefined) this.#options.node.countRequest?.(vshard);
     this.#checkLeaseOwners(group, command);
     const term = this.#options.leases.termOf(group);
-    return { requester, id, group, keyspace, query, term, begun, operation: meteredOperation(query.kind) };
+    return { requester, id, group, command, query, term, begun, operation: meteredOperation(query.kind) };
   }
 
   /** Refuses a keep-alive of a lease whose vShard lives elsewhere: here it would seem to have ended. */
   #checkLeaseOwners(group: number, { keyspace, operation }: Command): void {
     if (operation.kind !== 'leaseKeepAlive' || keyspace !== SHARDED_KEYSPACE) return;
-    const routing = this.#options.node.routing();
-    for (const lease of operation.leases) checkOwner(routing, group, keyspace, vshardOfLease(lease));
+    for (const lease of operation.leases) checkOwner(this.#options.node, group, keyspace, vshardOfLease(lease));
   }
 
   #serveStale(read: Read): void {
@@ -176,9 +178,11 @@ export class Reads implements ReadSink {
 
   #serve(read: Read): void {
     const { groups, leases } = this.#options;
-    const { group, term, keyspace, query } = read;
+    const { group, term, command, query } = read;
+    const { keyspace } = command;
     const store = groups.machine(group)?.store;
     if (store === undefined) throw groupNotFound(group);
+    checkOwnership(store.splits, command);
     const { revision } = store;
     switch (query.kind) {
       case 'range':
@@ -195,7 +199,7 @@ export class Reads implements ReadSink {
   #serveRange(read: Read, store: KvStore, range: RangeOperation): void {
     const { limits } = this.#options;
     const revision = store.readableRevision(range.revision);
-    const scan = new RangeScan(store, compositeRange(read.keyspace, range), range, revision, RANGE_PAGE_BYTES);
+    const scan = new RangeScan(store, compositeRange(read.command.keyspace, range), range, revision, RANGE_PAGE_BYTES);
     if (scan.advance(limits.scanStepKeys)) {
       this.#answer(read, { revision: store.revision, answer: scan.answer() });
       return;
@@ -237,6 +241,7 @@ export class Reads implements ReadSink {
     const { requester, scan, revision } = step;
     if (step.cancelled || requester.closed) return true;
     try {
+      checkOwnership(step.store.splits, step.command);
       if (!scan.advance(this.#options.limits.scanStepKeys)) return false;
       this.#answer(step, { revision, answer: scan.answer() });
     } catch (error) {

@@ -1,5 +1,5 @@
 import { FlotillaError, isFlotillaError } from '@flotilla/errors';
-import { groupOfVshard, type RoutingTable } from '@flotilla/routing';
+import { groupOfVshard } from '@flotilla/routing';
 import { invalidArgument } from '../protocol/command-check.js';
 import { groupOfKeyspace } from '../protocol/keyspace.js';
 import type { EndpointNode } from './endpoint-node.js';
@@ -69,15 +69,17 @@ export function diskStuck(): FlotillaError<'NotReady'> {
  *
  * @throws {FlotillaError} WrongOwner with the owner as hint, VShardNotMapped, or InvalidArgument for a pinned keyspace
  */
-export function checkOwner(routing: RoutingTable, group: number, keyspace: number, vshard: number | undefined): void {
+export function checkOwner(node: EndpointNode, group: number, keyspace: number, vshard: number | undefined): void {
   const pinned = groupOfKeyspace(keyspace);
   if (pinned !== undefined) {
     if (pinned === group) return;
     throw invalidArgument('group', `keyspace ${keyspace} lives in group ${pinned}, not in ${group}`);
   }
   if (vshard === undefined) return;
-  const owner = groupOfVshard(routing, vshard);
+  const owner = groupOfVshard(node.routing(), vshard);
   if (owner === group) return;
+  // A child exists only after its parent has given the vShard up, so it need not wait for the routing.
+  if (node.pendingSplits?.().some(({ child, vshards }) => child === group && vshards.includes(vshard)) === true) return;
   if (owner === undefined) {
     throw new FlotillaError('VShardNotMapped', {
       message: `vShard ${vshard} is mapped to no group; nothing was done`,

@@ -66,7 +66,7 @@ export class Watches implements ReadSink {
       if (node.isDiskStuck === true) throw diskStuck();
       checkKeyspace(keyspace);
       checkRange(range);
-      checkOwner(node.routing(), group, keyspace, keyspace === SHARDED_KEYSPACE ? vshardOfRange(range) : undefined);
+      checkOwner(node, group, keyspace, keyspace === SHARDED_KEYSPACE ? vshardOfRange(range) : undefined);
     } catch (error) {
       requester.ended(error as FlotillaError);
       return;

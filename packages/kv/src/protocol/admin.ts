@@ -1,5 +1,6 @@
 import { utf8Decode, utf8Encode } from '@flotilla/bytes';
 import { decodeError, encodeError, FlotillaError } from '@flotilla/errors';
+import { invalidArgument } from './command-check.js';
 import { decodeExportBody, encodeExportBody, type ExportRequest } from './group-export.js';
 
 /**
@@ -40,6 +41,10 @@ export type AdminRequest =
   | { readonly op: 'rebalance'; readonly dryRun: boolean }
   /** What the last sweeps of the rebalancer did, oldest first: a list of {@link RebalanceReport}. */
   | { readonly op: 'rebalanceLog' }
+  /** Splits vShards off into a new group, by default half of them; answered with a {@link SplitReport} when it is done. */
+  | { readonly op: 'split'; readonly group: number; readonly vshards?: readonly number[] }
+  /** Gives a vShard its own group with a replica on a node; answered with a {@link MigrationReport} when it is there. */
+  | { readonly op: 'migrate'; readonly vshard: number; readonly node: number }
   /** Size and revisions of the key-value store of each group that the asked node holds. */
   | { readonly op: 'stores' };
 
@@ -95,8 +100,27 @@ export interface RebalanceReport {
     /** `repair`, `spread`, `even` or `load`. */
     readonly reason: string;
   }[];
+  /** The split that the sweep began, or would begin. `reason` is `size` or `load`. */
+  readonly split?: { readonly group: number; readonly vshards: readonly number[]; readonly reason: string };
   /** So many sweeps in a row came to this. */
   readonly times: number;
+}
+
+/** The answer to `split`. */
+export interface SplitReport {
+  readonly group: number;
+  /** The new group. */
+  readonly child: number;
+  /** The vShards of the new group, ascending. */
+  readonly vshards: readonly number[];
+}
+
+/** The answer to `migrate`. */
+export interface MigrationReport {
+  readonly vshard: number;
+  /** The group that owns this vShard and no other. */
+  readonly group: number;
+  readonly voters: readonly number[];
 }
 
 /** The store of one group: the answer to `stores` is a list of them, ascending by group. */
@@ -173,6 +197,12 @@ function checkedAdminRequest(value: unknown): AdminRequest {
       return { op, oldNode: id(fields, 'oldNode'), newNode: id(fields, 'newNode') };
     case 'membersPin':
       return { op, node: id(fields, 'node'), add: pins(fields, 'add'), remove: pins(fields, 'remove') };
+    case 'split': {
+      const group = id(fields, 'group');
+      return fields['vshards'] === undefined ? { op, group } : { op, group, vshards: ids(fields, 'vshards') };
+    }
+    case 'migrate':
+      return { op, vshard: id(fields, 'vshard'), node: id(fields, 'node') };
     case 'transfer':
       return { op, group: id(fields, 'group'), to: id(fields, 'to') };
     default:
@@ -187,6 +217,12 @@ function id(fields: Readonly<Record<string, unknown>>, name: string): number {
     message: `${name} must be an integer ≥ 0`,
     details: { argument: name, reason: 'must be an integer ≥ 0' },
   });
+}
+
+function ids(fields: Readonly<Record<string, unknown>>, name: string): number[] {
+  const values = fields[name];
+  if (!Array.isArray(values)) throw invalidArgument(name, `${name} must be an array`);
+  return values.map((value: unknown) => id({ [name]: value }, name));
 }
 
 /** Far more pins than any legitimate request has. */

@@ -64,6 +64,8 @@ export interface WatchMessage {
   readonly noDelete: boolean;
   /** Sends `watchProgress` at intervals while there are no events. */
   readonly progress: boolean;
+  /** See `Command.splits`. */
+  readonly splits?: number;
 }
 
 /** Ends a watch. Events that are under way may still come; `watchEnded` does not. */
@@ -145,7 +147,8 @@ const WATCH_PREV_KV = 2;
 const WATCH_NO_PUT = 4;
 const WATCH_NO_DELETE = 8;
 const WATCH_PROGRESS = 16;
-const WATCH_FLAGS = 31;
+const WATCH_HAS_SPLITS = 32;
+const WATCH_FLAGS = 63;
 
 /** The first byte of an answer's body. */
 const ANSWER_OK = 0;
@@ -198,7 +201,7 @@ export class ClientFrameWriter extends FrameWriter {
   }
 
   watch(message: Omit<WatchMessage, 'kind'>): void {
-    const { range } = message;
+    const { range, splits = 0 } = message;
     this.begin(ClientKind.watch, message.id);
     this.writer.varint(message.group);
     this.writer.u8(
@@ -206,12 +209,14 @@ export class ClientFrameWriter extends FrameWriter {
         (message.prevKv ? WATCH_PREV_KV : 0) |
         (message.noPut ? WATCH_NO_PUT : 0) |
         (message.noDelete ? WATCH_NO_DELETE : 0) |
-        (message.progress ? WATCH_PROGRESS : 0),
+        (message.progress ? WATCH_PROGRESS : 0) |
+        (splits > 0 ? WATCH_HAS_SPLITS : 0),
     );
     this.writer.varint(message.keyspace);
     this.writer.varint(message.startRevision);
     this.writer.bytes(range.key);
     if (range.end !== undefined) this.writer.bytes(range.end);
+    if (splits > 0) this.writer.varint(splits);
   }
 
   unwatch(id: number): void {
@@ -343,6 +348,7 @@ function readWatch(reader: ByteReader, id: number): WatchMessage {
     noPut: (flags & WATCH_NO_PUT) !== 0,
     noDelete: (flags & WATCH_NO_DELETE) !== 0,
     progress: (flags & WATCH_PROGRESS) !== 0,
+    ...((flags & WATCH_HAS_SPLITS) === 0 ? {} : { splits: reader.varint() }),
   };
 }
 

@@ -77,10 +77,15 @@ export function encodeCommand(command: Command): Uint8Array {
 
 /** Appends the bytes of a command. */
 export function writeCommand(writer: ByteWriter, command: Command): void {
-  const { operation } = command;
-  writer.u8(needsLeases(operation) ? LEASE_COMMAND_VERSION : COMMAND_VERSION);
+  const { operation, splits = 0 } = command;
+  writer.u8(splits > 0 || needsLeases(operation) ? LEASE_COMMAND_VERSION : COMMAND_VERSION);
   writer.u8(OperationKind[operation.kind]);
   writer.varint(command.keyspace);
+  writeWhole(writer, operation);
+  if (splits > 0) writer.varint(splits);
+}
+
+function writeWhole(writer: ByteWriter, operation: Command['operation']): void {
   switch (operation.kind) {
     case 'compact':
       return writer.varint(operation.revision);
@@ -223,8 +228,10 @@ export function decodeCommand(bytes: Uint8Array): Command {
     const kind = reader.u8();
     const keyspace = reader.varint();
     const operation = readWhole(reader, kind, version === LEASE_COMMAND_VERSION);
+    const splits = version === LEASE_COMMAND_VERSION && reader.remaining > 0 ? reader.varint() : undefined;
+    if (splits === 0) reader.fail('a count of 0 splits must be left out');
     reader.end();
-    return { keyspace, operation };
+    return splits === undefined ? { keyspace, operation } : { keyspace, operation, splits };
   } catch (error) {
     throw malformedAsFrame(error, 'command');
   }

@@ -19,6 +19,8 @@ export interface ExportRequest {
   readonly from: Uint8Array;
   /** As the group is now: what this replica has applied, without asking a majority. */
   readonly stale: boolean;
+  /** How many splits of the group the client knows. */
+  readonly splits: number;
 }
 
 /** A page of a group. */
@@ -42,12 +44,13 @@ export interface StoredPair {
 }
 
 /** The bytes of a request, without the one that names its kind. */
-export function encodeExportBody({ group, revision, from, stale }: ExportRequest): Uint8Array {
+export function encodeExportBody({ group, revision, from, stale, splits }: ExportRequest): Uint8Array {
   const writer = new ByteWriter(32 + from.length);
   writer.varint(group);
   writer.varint(revision);
   writer.bytes(from);
   writer.boolean(stale);
+  writer.varint(splits);
   return writer.take();
 }
 
@@ -60,6 +63,7 @@ export function decodeExportBody(bytes: Uint8Array): ExportRequest {
       revision: reader.varint(),
       from: reader.bytes(STORED_KEY_BYTES_MAX),
       stale: reader.boolean(),
+      splits: reader.varint(),
     };
     reader.end();
     return request;

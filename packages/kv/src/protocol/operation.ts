@@ -109,6 +109,8 @@ export interface CompactOperation {
 export interface Command {
   readonly keyspace: number;
   readonly operation: Operation | CompactOperation | LeaseWriteOperation | LeaseReadOperation;
+  /** For an operation on all vShards of a group: how many splits of the group the client knows (default 0). */
+  readonly splits?: number;
 }
 
 /** Answer to a range. */

@@ -1,11 +1,13 @@
 import type { Command, PinnedSnapshot, StateMachine } from '@flotilla/cluster';
 import { type FlotillaError, isFlotillaError } from '@flotilla/errors';
 import { crc32c } from '@flotilla/bytes';
+import type { Split } from '@flotilla/routing';
 import { encodeAnswer, encodeErrorAnswer } from '../protocol/answer-codec.js';
 import { checkCommand } from '../protocol/command-check.js';
 import { decodeCommand, isKnownVersion, unknownCommandVersion } from '../protocol/command-codec.js';
+import { checkOwnership } from '../split/ownership.js';
 import { executeCommand } from '../store/command-execution.js';
-import { KvStore, type KvStoreMemory } from '../store/kv-store.js';
+import { KvStore, type KvStoreMemory, type StoreContents } from '../store/kv-store.js';
 import { encodeSnapshot, SnapshotDecoder } from '../store/snapshot-codec.js';
 
 /** Versions that compaction may drop after each batch of commands, beyond twice the number of commands. */
@@ -19,6 +21,8 @@ export interface KvStateListener {
   restored(): void;
   /** Compacted versions left memory. */
   dropped?(): void;
+  /** vShards left in a split. */
+  forked?(): void;
 }
 
 /** Keeps a store within the memory that there is. */
@@ -82,6 +86,7 @@ export class KvStateMachine implements StateMachine {
     try {
       const command = decodeCommand(bytes);
       checkCommand(command, bytes.length);
+      checkOwnership(this.#store.splits, command);
       return encodeAnswer(executeCommand(this.#store, command));
     } catch (error) {
       if (!isFlotillaError(error) || error.code === 'IncompatibleVersion') throw error;
@@ -100,8 +105,17 @@ export class KvStateMachine implements StateMachine {
   }
 
   snapshot(): PinnedSnapshot {
+    return this.#pinned(this.#store.pinContents());
+  }
+
+  fork(split: Split): PinnedSnapshot {
+    const contents = this.#store.fork(split);
+    for (const listener of this.#listeners) listener.forked?.();
+    return this.#pinned(contents);
+  }
+
+  #pinned(contents: StoreContents): PinnedSnapshot {
     const store = this.#store;
-    const contents = store.pinContents();
     return {
       async *read() {
         yield* encodeSnapshot(contents);

@@ -1,6 +1,9 @@
 import { FlotillaError, invariant } from '@flotilla/errors';
+import { NO_SPLITS, type Split, type SplitHistory } from '@flotilla/routing';
 import { LeaseTable, type PinnedLease } from '../lease/lease-table.js';
-import { keyspaceOfKey } from '../protocol/keyspace.js';
+import { keyspaceOfKey, SHARDED_KEYSPACE } from '../protocol/keyspace.js';
+import { vshardOfLease } from '../protocol/lease-operation.js';
+import { ForeignKeys, isForeign } from '../split/foreign-keys.js';
 import { History, type HistorySlice } from './history.js';
 import { type KeyEntry, KeyIndex } from './key-index.js';
 import { ValueArena } from './value-arena.js';
@@ -45,6 +48,9 @@ export interface StoreContents {
   readonly index: KeyIndex;
   readonly history: HistorySlice;
   readonly leases: readonly PinnedLease[];
+  readonly splits: SplitHistory;
+  /** Whether a version in `index` or `history` belongs to these contents. */
+  readonly includes: (version: Version) => boolean;
 }
 
 /**
@@ -69,6 +75,18 @@ export class KvStore {
   #versions = 0;
   #valueBytes = 0;
   #historyBytes = 0;
+  #splits = NO_SPLITS;
+  #foreign: ForeignKeys | undefined;
+
+  /** The vShards that have left. Callers must not ask for single keys of them: see `checkOwnership`. */
+  get splits(): SplitHistory {
+    return this.#splits;
+  }
+
+  /** Whether a version in the history belongs to a vShard that has left. */
+  isForeign(version: Version): boolean {
+    return this.#foreign?.has(version) === true;
+  }
 
   /** Revision of the last committed write; 1 when there is none. */
   get revision(): number {
@@ -118,12 +136,16 @@ export class KvStore {
 
   /** Keys from `low` on with their newest versions, deleted ones included. Valid until the next write. */
   ascending(low: string): IterableIterator<readonly [string, KeyEntry]> {
-    return this.#index.ascending(low);
+    return this.#own(this.#index.ascending(low));
   }
 
   /** Keys below `high`, descending, with their newest versions, deleted ones included. Valid until the next write. */
   descending(high: string): IterableIterator<readonly [string, KeyEntry]> {
-    return this.#index.descending(high);
+    return this.#own(this.#index.descending(high));
+  }
+
+  #own(entries: IterableIterator<readonly [string, KeyEntry]>): IterableIterator<readonly [string, KeyEntry]> {
+    return this.#foreign?.areIndexed === true ? this.#foreign.hiddenIn(entries) : entries;
   }
 
   /**
@@ -235,6 +257,7 @@ export class KvStore {
 
   /** Versions that were compacted and are still in memory, because of pins or because their turn has not come. */
   get compactionPending(): boolean {
+    if (this.#foreign?.canPurge === true) return true;
     const { first, end } = this.#history;
     return first < end && this.#history.at(first).mod < this.#compactionFloor();
   }
@@ -248,6 +271,7 @@ export class KvStore {
 
   /** Drops compacted versions that nothing pins, looking at no more than `max` of them. */
   compactSome(max: number = Number.MAX_SAFE_INTEGER): void {
+    for (const newest of this.#foreign?.purge(this.#index, max) ?? []) this.#dropKey(newest);
     const floor = this.#compactionFloor();
     const { end, first } = this.#history;
     const stop = Math.min(end, first + max);
@@ -274,6 +298,17 @@ export class KvStore {
     }
   }
 
+  /** Cuts the chain too, so that compaction does not drop a version twice. */
+  #dropKey(newest: Version): void {
+    if (!newest.deleted) this.#keys--;
+    for (let version: Version | undefined = newest; version !== undefined;) {
+      const prev: Version | undefined = version.prev;
+      version.prev = undefined;
+      this.#drop(version);
+      version = prev;
+    }
+  }
+
   #drop(version: Version): void {
     this.#versions--;
     this.#valueBytes -= version.valueLength;
@@ -291,6 +326,7 @@ export class KvStore {
   unpin(pin: Pin): void {
     const at = this.#pins.indexOf(pin);
     if (at >= 0) this.#pins.splice(at, 1);
+    this.#foreign?.readerDone(pin);
   }
 
   /**
@@ -299,6 +335,7 @@ export class KvStore {
    */
   pinContents(): StoreContents {
     invariant(this.#pending === 0, () => `${this.#pending} writes are not committed`);
+    const foreign = this.#foreign;
     return {
       pin: this.pin(Math.max(1, this.#compactRevision)),
       revision: this.#revision,
@@ -306,7 +343,22 @@ export class KvStore {
       index: this.#index,
       history: this.#history.slice(this.#history.seek(this.#compactRevision)),
       leases: this.leases.pinned(),
+      splits: this.#splits,
+      includes: (version) => foreign?.has(version) !== true,
     };
+  }
+
+  /** Gives vShards away and returns their contents: keys, history and leases, at the same revisions. The caller unpins them. */
+  fork(split: Split): StoreContents {
+    const contents = this.pinContents();
+    const leaving = NO_SPLITS.with(split);
+    const leases = [...this.leases.all()].filter(
+      ({ keyspace, id }) => keyspace === SHARDED_KEYSPACE && leaving.hasLeft(vshardOfLease(id)),
+    );
+    for (const lease of leases) this.leases.remove(lease);
+    this.#splits = this.#splits.with(split);
+    this.#foreign = new ForeignKeys(this.#splits, this.#revision, this.#pins);
+    return { ...contents, leases, splits: NO_SPLITS, includes: ({ key }) => isForeign(leaving, key) };
   }
 
   /** Adds a version from a snapshot, in the order of the snapshot: those from before the compaction point, then the history. */
@@ -327,7 +379,8 @@ export class KvStore {
   }
 
   /** Sets the revisions of a store that was loaded from a snapshot. */
-  loaded(revision: number, compactRevision: number): void {
+  loaded(revision: number, compactRevision: number, splits: SplitHistory = NO_SPLITS): void {
+    this.#splits = splits;
     this.#revision = revision;
     this.#compactRevision = compactRevision;
   }

@@ -1,5 +1,6 @@
 import { ByteReader, ByteWriter, crc32c, MalformedBytes } from '@flotilla/bytes';
 import { FlotillaError } from '@flotilla/errors';
+import { NO_SPLITS, SplitHistory } from '@flotilla/routing';
 import type { PinnedLease } from '../lease/lease-table.js';
 import { KEY_BYTES_MAX, VALUE_BYTES_MAX } from '../protocol/limits.js';
 import { fromOneByteString, toOneByteString } from '../protocol/one-byte-string.js';
@@ -8,7 +9,7 @@ import { Version } from './version.js';
 
 /** Version of the form of snapshots without leases, which every release reads. Every version stays readable. */
 export const SNAPSHOT_VERSION = 1;
-/** Version of a snapshot with leases. They come first. */
+/** Version of a snapshot with splits or leases. They come first. */
 const LEASE_SNAPSHOT_VERSION = 2;
 
 /** The first bytes of a snapshot: `FLKV`. */
@@ -18,6 +19,7 @@ const RECORD_BASE = 1;
 const RECORD_PUT = 2;
 const RECORD_DELETE = 3;
 const RECORD_LEASE = 4;
+const RECORD_SPLITS = 5;
 
 const CHUNK_BYTES = 131_072;
 /** Initial size of the writer. Snapshots of small stores need only a fraction of a chunk. */
@@ -34,7 +36,10 @@ const EMPTY = new Uint8Array(0);
  * then the number of records and a CRC32C of all before it. Equal states give equal bytes, whatever led to them.
  */
 export function* encodeSnapshot(contents: StoreContents): Generator<Uint8Array, void, undefined> {
-  const writer = new SnapshotWriter(contents.revision, contents.compactRevision, contents.leases.length > 0);
+  const { splits, includes } = contents;
+  const needsVersion2 = contents.leases.length > 0 || !splits.isEmpty;
+  const writer = new SnapshotWriter(contents.revision, contents.compactRevision, needsVersion2);
+  if (!splits.isEmpty) writer.splits(splits);
   for (const lease of contents.leases) {
     writer.lease(lease);
     if (writer.isFull) yield writer.take();
@@ -50,15 +55,16 @@ export function* encodeSnapshot(contents: StoreContents): Generator<Uint8Array, 
       }
       visits++;
       const base = baseOf(newest, contents.compactRevision);
-      if (base !== undefined) writer.base(fromOneByteString(base.key), base);
+      if (base !== undefined && includes(base)) writer.base(fromOneByteString(base.key), base);
     }
     // The index may change before the next chunk is asked for: the walk begins again where it stopped.
     if (next !== undefined && !writer.isEmpty) yield writer.take();
   }
   const { versions, from, to } = contents.history;
   for (let at = from; at < to; at++) {
-    writer.change(versions[at] as Version);
-    if (writer.isFull) yield writer.take();
+    const version = versions[at] as Version;
+    if (includes(version)) writer.change(version);
+    if (writer.isFull || ((at - from + 1) % VISITS_MAX === 0 && !writer.isEmpty)) yield writer.take();
   }
   yield* writer.end();
 }
@@ -72,9 +78,9 @@ export class SnapshotWriter {
   #crc = 0;
   #records = 0;
 
-  constructor(revision: number, compactRevision: number, hasLeases: boolean = false) {
+  constructor(revision: number, compactRevision: number, needsVersion2: boolean = false) {
     this.#writer.u32(MAGIC);
-    this.#writer.u8(hasLeases ? LEASE_SNAPSHOT_VERSION : SNAPSHOT_VERSION);
+    this.#writer.u8(needsVersion2 ? LEASE_SNAPSHOT_VERSION : SNAPSHOT_VERSION);
     this.#writer.varint(revision);
     this.#writer.varint(compactRevision);
   }
@@ -94,6 +100,13 @@ export class SnapshotWriter {
     this.#crc = crc32c(chunk, this.#crc);
     this.#writer.reset();
     return chunk;
+  }
+
+  /** The splits of the group; they come before the first version. */
+  splits(history: SplitHistory): void {
+    this.#records++;
+    this.#writer.u8(RECORD_SPLITS);
+    history.write(this.#writer);
   }
 
   /** A lease; all of them come before the first version. */
@@ -163,6 +176,7 @@ export class SnapshotDecoder {
   #compactRevision = 0;
   #lastBaseKey = '';
   #lastMod = 0;
+  #splits = NO_SPLITS;
   #state: 'head' | 'leases' | 'base' | 'history' | 'checksum' | 'done' = 'head';
 
   /** What the contents take so far. */
@@ -193,7 +207,7 @@ export class SnapshotDecoder {
   /** The store, once all chunks were given. */
   finish(): KvStore {
     if (this.#state !== 'done' || this.#rest.length > 0) throw this.#corrupt('it ends in the middle');
-    this.#store.loaded(this.#revision, this.#compactRevision);
+    this.#store.loaded(this.#revision, this.#compactRevision, this.#splits);
     return this.#store;
   }
 
@@ -239,6 +253,11 @@ export class SnapshotDecoder {
     this.#records++;
   }
 
+  #readSplits(reader: ByteReader): void {
+    this.#splits = SplitHistory.read(reader);
+    this.#records++;
+  }
+
   #readRecord(reader: ByteReader): void {
     const record = reader.u8();
     if (record === RECORD_END) {
@@ -247,6 +266,7 @@ export class SnapshotDecoder {
       this.#state = 'checksum';
       return;
     }
+    if (record === RECORD_SPLITS && this.#state === 'leases') return this.#readSplits(reader);
     if (record === RECORD_LEASE) return this.#readLease(reader);
     if (this.#state === 'leases') this.#state = 'base';
     if (record > RECORD_DELETE) throw this.#corrupt(`unknown record ${record}`);

@@ -1,8 +1,10 @@
 import { FlotillaError } from '@flotilla/errors';
+import type { SplitHistory } from '@flotilla/routing';
 import { compositeRange, type CompositeRange } from '../store/composite-range.js';
 import type { KvStore } from '../store/kv-store.js';
 import type { Version } from '../store/version.js';
 import type { KeyRange } from '../protocol/key-range.js';
+import { watchRefusal } from '../split/ownership.js';
 import { EventEncoder } from './event-encoder.js';
 import { WatchIndex } from './watch-index.js';
 
@@ -28,6 +30,8 @@ export interface WatchSpec {
   readonly noPut: boolean;
   /** Leaves out deletes. */
   readonly noDelete: boolean;
+  /** See `Command.splits`. */
+  readonly splits?: number;
 }
 
 /** Some events of one watcher, in order. */
@@ -125,10 +129,12 @@ export class WatchHub {
   /**
    * Begins a watch. Its first events come from `catchUp` or `advance`, never from inside this call.
    *
-   * @throws {FlotillaError} Compacted where the start is below the compaction point.
+   * @throws {FlotillaError} Compacted if the start is below the compaction point; WrongOwner after a split.
    */
   add(spec: WatchSpec, sink: WatchSink): Watcher {
-    const { revision, compactRevision, history } = this.#store;
+    const { revision, compactRevision, history, splits } = this.#store;
+    const refusal = watchRefusal(splits, spec);
+    if (refusal !== undefined) throw refusal;
     const start = spec.startRevision === 0 ? revision + 1 : spec.startRevision;
     if (start < compactRevision) throw compacted(start, compactRevision);
     const past = start <= revision;
@@ -257,7 +263,8 @@ export class WatchHub {
     const positions: number[] = [];
     for (let position = from; position < end; position++) {
       const version = history.at(position);
-      if (version.key >= low && version.key < high && watcher.wants(version)) positions.push(position);
+      const isWanted = version.key >= low && version.key < high && watcher.wants(version);
+      if (isWanted && !store.isForeign(version)) positions.push(position);
     }
     const refusedAt = this.#offer(watcher, positions, nextRevision(store, end) - 1, end);
     if (refusedAt !== undefined) {
@@ -299,6 +306,7 @@ export class WatchHub {
    * the middle of a revision ends with NotReady, and its owner restarts it after the last complete revision.
    */
   restored(store: KvStore): void {
+    this.forked(store.splits);
     const before = this.#store;
     const synced = before.revision;
     this.#store = store;
@@ -320,6 +328,17 @@ export class WatchHub {
       }
       watcher.position = store.history.seek(next);
       if (watcher.state !== 'paused') this.#queue(watcher);
+    }
+  }
+
+  /** Ends the watches whose keys have left, wholly or in part. Each first learns from which revision it continues. */
+  forked(splits: SplitHistory): void {
+    for (const watcher of this.#watchers) {
+      const refusal = watchRefusal(splits, watcher.spec);
+      if (refusal === undefined) continue;
+      const through = this.progress(watcher);
+      if (through !== undefined) this.#give(watcher, { events: [], through, partial: false });
+      this.#end(watcher, refusal);
     }
   }
 

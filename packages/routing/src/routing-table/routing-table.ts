@@ -9,7 +9,7 @@ export const METADATA_GROUP = 0;
  */
 export interface GroupPlacement {
   readonly group: number;
-  /** Index of the entry in group 0 that created the group; 0 if it was created at bootstrap. */
+  /** 0 if the group was created at bootstrap; the id of its parent if it was split off (see `parentOf`). */
   readonly incarnation: number;
   /** Index of this configuration in the group's own log; 0 for the initial one. */
   readonly confIndex: number;

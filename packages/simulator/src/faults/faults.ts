@@ -14,6 +14,7 @@ import {
   shortVisit,
   transfer,
 } from './membership/changes.js';
+import { crashInSplit, migrate, split } from './membership/splits.js';
 import { clog, swizzleClog } from './network/clogs.js';
 import { constantDelay, exponentialDelays, heavyTailedDelays, lowBandwidth, uniformDelays } from './network/delays.js';
 import { breakingConnections, connectionReset, loss, reorderingReset } from './network/losses.js';
@@ -99,6 +100,9 @@ export const FAULTS: readonly Fault[] = [
   shortVisit,
   calledOffRemoval,
   rebalance,
+  split,
+  migrate,
+  crashInSplit,
   heldBackFollower,
   snapshotNow,
   garbageFrames,

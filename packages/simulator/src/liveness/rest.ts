@@ -20,6 +20,8 @@ export function unrest(cluster: SimulatedCluster, machines: readonly SimulatedNo
   for (const { name, running, state } of machines) {
     if (running === undefined || running.lifecycle.phase !== 'ready')
       return `${name} is ${running?.lifecycle.phase ?? state}`;
+    const [split] = running.pendingSplits();
+    if (split !== undefined) return `${name} waits for the split of group ${split.parent}`;
     for (const status of running.groupStatuses()) {
       replicas.get(status.group)?.push({ machine: name, nodeId: running.nodeId, status });
     }

@@ -62,6 +62,7 @@ export class ObservedCluster {
         return;
       case 'cluster-event':
         this.#machine(observation.node);
+        if (observation.event.name === 'split.begun') this.#reserved(observation.event.child);
         return;
       case 'acknowledged':
     }
@@ -92,6 +93,14 @@ export class ObservedCluster {
     }
     this.subject = replica;
     return replica;
+  }
+
+  /** A child starts from a snapshot at index 1 of term 1, which no leader of its own has committed. */
+  #reserved(child: number): void {
+    const group = this.#group(child);
+    if (group.committed.lastIndex > 0) return;
+    group.committed.extend(1, 1);
+    group.foundingEntries = 1;
   }
 
   // The core
@@ -242,6 +251,10 @@ export class ObservedCluster {
     if (machine.inFlight.includes(batch)) machine.inFlight = machine.inFlight.filter((other) => other !== batch);
     machine.inFlight.push(batch);
     for (const write of batch) {
+      const mark = write.resetLog === true ? write.snapshotMark : undefined;
+      const group = this.groups.get(write.group);
+      if (mark?.index === 1 && group?.foundingEntries === 1)
+        group.configurations.add({ index: 1, configuration: mark.confState });
       const replica = machine.replicas.get(write.group);
       if (replica === undefined) continue;
       if (write.snapshotMark !== undefined) {

@@ -1,5 +1,7 @@
 import { toHex } from '@flotilla/bytes';
+import { decodeSplitCommand } from '@flotilla/cluster';
 import { isFlotillaError } from '@flotilla/errors';
+import { type Split, VSHARD_COUNT } from '@flotilla/routing';
 import { decodeSessionEnvelope, type SessionEnvelope } from '@flotilla/wire';
 
 /** Decodes a session envelope. Returns undefined for invalid bytes, which all replicas refuse. */
@@ -12,10 +14,21 @@ export function envelopeOf(data: Uint8Array): SessionEnvelope | undefined {
   }
 }
 
-/** Names a command of a session within its group: the same for all its repetitions, and for no other. */
+/** The split that a command applies, or repeats; undefined for any other command. */
+export function splitOf(data: Uint8Array): Split | undefined {
+  try {
+    const command = decodeSplitCommand(data);
+    return command?.kind === 'fork' ? command.split : undefined;
+  } catch (error) {
+    if (isFlotillaError(error)) return undefined;
+    throw error;
+  }
+}
+
+/** Names a command of a session: the same for all its retries, even in another group after a split. */
 export function sessionCommandKey(
   group: number,
   command: Extract<SessionEnvelope, { readonly kind: 'command' }>,
 ): string {
-  return `${group}/${toHex(command.clientId)}/${command.vshard}/${command.sequence}`;
+  return `${command.vshard < VSHARD_COUNT ? 'any' : group}/${toHex(command.clientId)}/${command.vshard}/${command.sequence}`;
 }

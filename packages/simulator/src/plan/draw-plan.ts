@@ -116,6 +116,7 @@ function drawRebalancing(prng: Prng): PlannedConfig {
   return {
     rebalanceIntervalMs: prng.pick([1_000, 5_000, 30_000]),
     replaceDeadAfterMs: prng.pick([0, 10_000, 30_000, 600_000]),
+    splitRequestsPerSecond: prng.pick([2, 2_000, 2_000]),
   };
 }
 

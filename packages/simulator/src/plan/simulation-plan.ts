@@ -49,6 +49,7 @@ export type PlannedConfig = Pick<
   | 'limits'
   | 'rebalanceIntervalMs'
   | 'replaceDeadAfterMs'
+  | 'splitRequestsPerSecond'
 >;
 
 /** All that one run does: plain data, a function of the seed and of what a caller overrides. The same plan is the same run. */

@@ -10,7 +10,7 @@ import {
 import { METADATA_GROUP } from '@flotilla/routing';
 import { violated } from '../invariants/invariant.js';
 import type { Observation, ObservationOf } from '../observation/observation.js';
-import { envelopeOf, sessionCommandKey } from '../observation/session-entry.js';
+import { envelopeOf, sessionCommandKey, splitOf } from '../observation/session-entry.js';
 import { operationOf } from './operation-mark.js';
 import { isSamePair, ReferenceStore } from './reference-store.js';
 
@@ -79,6 +79,9 @@ export class AppliedCommands {
       if (index <= looked || result === undefined) continue;
       looked = index;
       this.#looked.set(group, looked);
+      const split = splitOf(data);
+      if (split !== undefined && !this.#stores.has(split.child))
+        this.#stores.set(split.child, this.store(group).fork(split));
       const command = this.#taken(group, data, result);
       const answer = result[0] === APPLIED ? answerOf(result.subarray(1)) : undefined;
       if (command === undefined || answer === undefined) continue;

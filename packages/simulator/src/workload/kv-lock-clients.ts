@@ -1,10 +1,10 @@
 import type { FlotillaClient, Lock } from '@flotilla/client';
-import { decodeCommand } from '@flotilla/kv/protocol';
+import { decodeCommand, vshardOfLease } from '@flotilla/kv/protocol';
 import { delay } from '@flotilla/runtime';
 import type { Prng, VirtualRuntime } from '@flotilla/runtime/virtual';
 import { violated } from '../invariants/invariant.js';
 import type { Observation } from '../observation/observation.js';
-import { envelopeOf } from '../observation/session-entry.js';
+import { envelopeOf, splitOf } from '../observation/session-entry.js';
 import type { SimulatedCluster } from '../world/simulated-cluster.js';
 
 /** The lock that all of them want. */
@@ -36,6 +36,8 @@ export class KvLockClients {
   readonly #found: (error: unknown) => void;
   readonly #holders = new Set<Holder>();
   readonly #revoked = new Set<number>();
+  /** The group of each vShard that was split off. */
+  readonly #heirs = new Map<number, number>();
   readonly #end = new AbortController();
   readonly #loops: Promise<void>[] = [];
   #lastToken = 0;
@@ -113,12 +115,19 @@ export class KvLockClients {
 
   /** Hears of leases that end because their time is over: nobody may rely on them. */
   observe(observation: Observation): void {
-    if (observation.kind !== 'applied' || this.#holders.size === 0) return;
+    if (observation.kind !== 'applied') return;
+    const { group } = observation.replica;
     for (const { data } of observation.commands) {
+      const { child = 0, vshards = [] } = splitOf(data) ?? {};
+      for (const vshard of vshards) this.#heirs.set(vshard, Math.max(child, this.#heirs.get(vshard) ?? 0));
+      if (this.#holders.size === 0) continue;
       const envelope = envelopeOf(data);
       if (envelope?.kind !== 'bare') continue;
       const { operation } = decodeCommand(envelope.command);
-      if (operation.kind === 'leaseExpire') this.#expired(new Set(operation.leases.map(({ lease }) => lease)));
+      if (operation.kind !== 'leaseExpire') continue;
+      const leases = operation.leases.map(({ lease }) => lease);
+      // A parent passes over the leases that it has given away.
+      this.#expired(new Set(leases.filter((lease) => (this.#heirs.get(vshardOfLease(lease)) ?? group) === group)));
     }
   }
 

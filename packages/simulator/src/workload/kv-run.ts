@@ -43,7 +43,14 @@ export class KvRun {
 
   /** The group of a key, once a write of it was acknowledged. */
   groupOf(key: string): number | undefined {
-    return this.#groups.get(key);
+    const group = this.#groups.get(key);
+    return group === undefined ? undefined : (this.#heirs(group, key).at(-1) ?? group);
+  }
+
+  /** The groups that have had a key since `group` gave it away, in order. */
+  #heirs(group: number, key: string): number[] {
+    const child = this.applied.store(group).departureOf(key)?.child;
+    return child === undefined ? [] : [child, ...this.#heirs(child, key)];
   }
 
   /** Records a violation that a client found. It ends the run at the next check. */
@@ -71,14 +78,15 @@ export class KvRun {
     const applied = this.applied.find(operation.number);
     const what = `operation ${operation.number} of ${operation.process}, revision ${revision} of group ${group},`;
     if (applied === undefined) violated('acknowledged-write', `${what} was acknowledged, and no replica applied it`);
-    if (applied.group !== group || applied.revision !== revision) {
+    // A child answers a retry of what its parent applied.
+    if (![applied.group, ...this.#heirs(applied.group, key)].includes(group) || applied.revision !== revision) {
       violated('acknowledged-write', `${what} was applied at revision ${applied.revision} of group ${applied.group}`);
     }
     const floor = floors.get(group) ?? 0;
     // A command that changes nothing keeps the current revision.
     if (revision < floor) violated('revision-order', `${what} began when revision ${floor} was acknowledged`);
     const { index, term, command } = applied;
-    this.cluster.observer.observe({ kind: 'acknowledged', group, index, term, command });
+    this.cluster.observer.observe({ kind: 'acknowledged', group: applied.group, index, term, command });
   }
 
   /** Checks that a pair that was read was really written. @throws {InvariantViolation} */
@@ -113,7 +121,9 @@ export class KvRun {
         if (revision < floor) violated('stale-read', `${what} began when revision ${floor} was acknowledged`);
         this.#rise(group, revision);
       }
-      expected.push(...store.range(prefixRange(utf8Encode(prefix)), revision));
+      const isReadElsewhere = ({ key }: KeyValue): boolean =>
+        this.#heirs(group, utf8Decode(key)).some((heir) => revisions.some((read) => read.group === heir));
+      expected.push(...store.range(prefixRange(utf8Encode(prefix)), revision).filter((pair) => !isReadElsewhere(pair)));
     }
     const sorted = pairs.length === expected.length ? expected.sort(byKey) : [];
     const isSame = pairs.length === expected.length && pairs.every((pair, at) => isSamePair(pair, sorted[at] ?? pair));

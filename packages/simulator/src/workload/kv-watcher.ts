@@ -23,14 +23,12 @@ export class KvWatcher {
   readonly #runtime: VirtualRuntime;
   readonly #prng: Prng;
   readonly #keys: WatchedKeys;
-  /** By group: all changes up to this revision were given. */
-  #given = new Map<number, number>();
+  /** By key, since keys change groups: all changes up to this revision were given. */
+  #given = new Map<string, number>();
   /** The same when the cursor was taken. */
-  #givenAtCursor: ReadonlyMap<number, number> = new Map();
-  /** By group: a watch from now on may begin with any revision up to the one after this. */
-  readonly #begunBy = new Map<number, number>();
-  /** By group: how many of its changes need not be looked at again. */
-  readonly #passed = new Map<number, number>();
+  #givenAtCursor: ReadonlyMap<string, number> = new Map();
+  /** By key: its last change when a watch from now on had begun. All later ones must be given. */
+  readonly #begunBy = new Map<string, number>();
   #watch: Watch | undefined;
   #cursor: string | undefined;
   /** Where a watch begins that has no cursor: with the first revision of all, or with the present one. */
@@ -73,13 +71,16 @@ export class KvWatcher {
   }
 
   #missing(): string | undefined {
-    for (const { group, revision, events } of this.#run.applied.stores) {
-      const given = this.#given.get(group);
-      if (given !== undefined && given >= revision) continue;
-      if (this.#keys.kind === 'one' && !events.some((event) => this.#wants(event))) continue;
-      return `a watch of ${this.#name()} gave group ${group} up to revision ${given ?? 'none'}, and it is at ${revision}`;
+    for (const key of this.#watched()) {
+      const given = this.#given.get(key) ?? 0;
+      const last = this.#lastChange(key);
+      if (given < last) return `a watch of ${this.#name()} gave ${key} up to revision ${given}, and it is at ${last}`;
     }
     return undefined;
+  }
+
+  #lastChange(key: string): number {
+    return Math.max(0, ...this.#run.applied.stores.map((store) => store.versionsOf(key).at(-1)?.revision ?? 0));
   }
 
   async #follow(): Promise<void> {
@@ -118,9 +119,7 @@ export class KvWatcher {
       return;
     }
     if (this.#cursor !== undefined || this.#watch !== watch) return;
-    for (const { group, revision } of this.#run.applied.stores) {
-      if (!this.#begunBy.has(group)) this.#begunBy.set(group, revision);
-    }
+    for (const key of this.#watched()) if (!this.#begunBy.has(key)) this.#begunBy.set(key, this.#lastChange(key));
     this.#keepCursor(watch);
   }
 
@@ -142,39 +141,36 @@ export class KvWatcher {
     const store = applied.store(group);
     const what = `a watch of ${this.#name()}, group ${group}, revision ${revision}:`;
     if (revision > store.revision) violated('watch', `${what} nobody applied more than ${store.revision}`);
-    const from = this.#given.get(group) ?? this.#begins(group, revision, events);
-    if (revision < from) violated('watch', `${what} revision ${from} was given before`);
     const wanted: KeyVersion[] = [];
-    let at = this.#passed.get(group) ?? 0;
-    // A new watch may start before the changes already checked.
-    if (at > 0 && (store.events[at - 1]?.revision ?? 0) > from) at = 0;
-    for (; at < store.events.length; at++) {
-      const event = store.events[at];
-      if (event === undefined || event.revision > revision) break;
-      if (event.revision > from && this.#wants(event)) wanted.push(event);
+    for (const key of this.#watched()) {
+      const versions = store.versionsOf(key);
+      // Changes from before a split come from the parent or from the child. What neither gives is missed later.
+      const isLeftToChild = store.departureOf(key) !== undefined && !events.some(({ kv }) => kv.keyText() === key);
+      if (versions.length === 0 || isLeftToChild) continue;
+      const from = this.#given.get(key) ?? this.#begins(key, revision, events);
+      if (revision < from) violated('watch', `${what} revision ${from} was given before`);
+      const later = versions.slice(versions.findLastIndex((version) => version.revision <= from) + 1);
+      wanted.push(...later.filter((version) => version.revision <= revision));
+      this.#given.set(key, revision);
     }
-    this.#passed.set(group, at);
-    this.#given.set(group, revision);
+    wanted.sort((a, b) => a.revision - b.revision);
     if (wanted.length === events.length && wanted.every((event, place) => isSame(event, events[place]))) return;
     const given = events.map(({ type, kv }) => `${type} ${kv.keyText()}@${kv.modRevision}`).join(' ');
     const due = wanted.map((event) => `${event.pair === undefined ? 'delete' : 'put'} ${event.key}@${event.revision}`);
-    violated('watch', `${what} gave [${given}] after revision ${from}, where there is [${due.join(' ')}]`);
+    violated('watch', `${what} gave [${given}] where there is [${due.join(' ')}]`);
   }
 
-  /**
-   * Infers where a watch without a cursor started, from its first batch. That may not be after the first event it must
-   * deliver.
-   */
-  #begins(group: number, revision: number, events: readonly WatchedEvent[]): number {
+  /** Where a watch without a cursor begins; one from now on before its first event, or with what it says to have given, but not after what it must give. */
+  #begins(key: string, revision: number, events: readonly WatchedEvent[]): number {
     if (this.#beginning === 'first') return 0;
     const first = events[0]?.kv.modRevision;
     const before = first === undefined ? revision : first - 1;
-    const latest = this.#begunBy.get(group);
+    const latest = this.#begunBy.get(key);
     return latest === undefined ? before : Math.min(before, latest);
   }
 
-  #wants({ key }: KeyVersion): boolean {
-    return this.#keys.kind === 'all' ? key.startsWith(KEY_PREFIX) : key === this.#keys.key;
+  #watched(): readonly string[] {
+    return this.#keys.kind === 'all' ? this.#run.keys : [this.#keys.key];
   }
 
   #name(): string {

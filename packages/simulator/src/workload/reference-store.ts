@@ -9,6 +9,7 @@ import {
   type RangeOperation,
   type TxnOperation,
 } from '@flotilla/kv/protocol';
+import { type Split, vshardOfKey } from '@flotilla/routing';
 
 /** What a key was from one revision on. */
 export interface KeyVersion {
@@ -17,6 +18,12 @@ export interface KeyVersion {
   readonly revision: number;
   /** As it was written; undefined where the key was deleted. */
   readonly pair: KeyValue | undefined;
+}
+
+/** A vShard left for a child when its group was at this revision. */
+export interface Departure {
+  readonly child: number;
+  readonly revision: number;
 }
 
 /** A change that is not committed yet: the pair, undefined for a delete. */
@@ -30,6 +37,8 @@ export class ReferenceStore {
   readonly #versions = new Map<string, KeyVersion[]>();
   readonly #events: KeyVersion[] = [];
   #revision = 1;
+  /** Where each vShard went, and at which revision. Its versions up to then stay here too. */
+  readonly #departures = new Map<number, Departure>();
 
   constructor(group: number) {
     this.group = group;
@@ -44,6 +53,25 @@ export class ReferenceStore {
     return this.#events;
   }
 
+  /** Gives vShards to a new store, with all their versions. */
+  fork({ child, vshards }: Split): ReferenceStore {
+    const store = new ReferenceStore(child);
+    store.#revision = this.#revision;
+    for (const vshard of vshards) this.#departures.set(vshard, { child, revision: this.#revision });
+    for (const event of this.#events) if (this.departureOf(event.key)?.child === child) store.#add(event);
+    return store;
+  }
+
+  /** Undefined if the key has not left this group. */
+  departureOf(key: string): Departure | undefined {
+    return this.#departures.size === 0 ? undefined : this.#departures.get(vshardOfKey(utf8Encode(key)));
+  }
+
+  /** All versions of a key, oldest first. */
+  versionsOf(key: string): readonly KeyVersion[] {
+    return this.#versions.get(key) ?? [];
+  }
+
   /** Does an operation as one step, and gives what it must answer. */
   execute(operation: Operation): OperationAnswer {
     const changes: Changes = new Map();
@@ -56,7 +84,7 @@ export class ReferenceStore {
   endLeases(leases: readonly number[]): number {
     const changes: Changes = new Map();
     for (const lease of leases) {
-      const keys = [...this.#versions.keys()].filter((key) => this.at(key, this.#revision)?.lease === lease);
+      const keys = [...this.#versions.keys()].filter((key) => this.#now(key, changes)?.lease === lease);
       for (const key of keys.sort((left, right) => compare(utf8Encode(left), utf8Encode(right))))
         changes.set(key, undefined);
     }
@@ -83,13 +111,14 @@ export class ReferenceStore {
 
   #commit(changes: Changes): void {
     this.#revision++;
-    for (const [key, pair] of changes) {
-      const version: KeyVersion = { group: this.group, key, revision: this.#revision, pair };
-      const versions = this.#versions.get(key);
-      if (versions === undefined) this.#versions.set(key, [version]);
-      else versions.push(version);
-      this.#events.push(version);
-    }
+    for (const [key, pair] of changes) this.#add({ group: this.group, key, revision: this.#revision, pair });
+  }
+
+  #add(version: KeyVersion): void {
+    const versions = this.#versions.get(version.key);
+    if (versions === undefined) this.#versions.set(version.key, [version]);
+    else versions.push(version);
+    this.#events.push(version);
   }
 
   #operation(operation: Operation, changes: Changes): OperationAnswer {
@@ -147,6 +176,7 @@ export class ReferenceStore {
   }
 
   #now(key: string, changes: Changes): KeyValue | undefined {
+    if (this.departureOf(key) !== undefined) return undefined;
     return changes.has(key) ? changes.get(key) : this.at(key, this.#revision);
   }
 

@@ -36,6 +36,18 @@ export class ClusterAdmin {
     await this.#bounded('rebalance', async (signal) => void (await node.rebalance({ signal })));
   }
 
+  /** Halves a group; resolves when the split has ended. */
+  async split(group: number): Promise<void> {
+    const node = this.#ready();
+    await this.#bounded(`split of group ${group}`, async (signal) => void (await node.split(group, { signal })));
+  }
+
+  /** Gives a vShard its own group with a replica on a node. */
+  async migrate(vshard: number, to: number): Promise<void> {
+    const node = this.#ready();
+    await this.#bounded('migration', async (signal) => void (await node.migrate(vshard, to, { signal })));
+  }
+
   async #call(operation: string, work: (members: Members, signal: AbortSignal) => Promise<void>): Promise<void> {
     const { members } = this.#ready();
     await this.#bounded(operation, (signal) => work(members, signal));

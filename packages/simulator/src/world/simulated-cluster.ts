@@ -51,8 +51,7 @@ export class SimulatedCluster {
   readonly operator: Operator;
   /** What an operator asks of the cluster. */
   readonly admin: ClusterAdmin;
-  /** Ids of all groups, ascending, 0 included. */
-  readonly groups: readonly number[];
+  #groups: readonly number[];
   readonly #options: SimulatedClusterOptions;
   readonly #nodes = new Map<string, SimulatedNode>();
   readonly #withoutDisk = new Map<string, SimulatedNode>();
@@ -74,10 +73,19 @@ export class SimulatedCluster {
     this.director = world.createRuntime();
     this.operator = new Operator(this);
     this.admin = new ClusterAdmin(this);
-    this.groups = Array.from({ length: 1 + (options.config.numGroups ?? 1) }, (_, group) => group);
+    this.#groups = Array.from({ length: 1 + (options.config.numGroups ?? 1) }, (_, group) => group);
     const names = Array.from({ length: options.nodes }, (_, at) => `n${at + 1}`);
     this.#founders = names.map(addressOf);
     for (const name of names) this.addMachine(name);
+  }
+
+  /** Ids of all groups that any node knows, ascending, 0 included. */
+  get groups(): readonly number[] {
+    for (const { running } of this.#nodes.values()) {
+      const known = running?.routing().groups;
+      if (known !== undefined && known.size > this.#groups.length) this.#groups = [...known.keys()];
+    }
+    return this.#groups;
   }
 
   /** All machines by name, in order of creation. */

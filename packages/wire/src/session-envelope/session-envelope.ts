@@ -9,6 +9,7 @@ const BARE = 0;
 const COMMAND_V1 = 1;
 const REGISTER_V1 = 2;
 const EXPIRE_V1 = 3;
+// 128 and 129 are the entries of a split. They are not decoded here, so a client cannot propose them.
 
 /** An entry in the log of a group whose state machine has client sessions (thesis, section 6.3). */
 export type SessionEnvelope = BareCommand | SessionCommand | RegisterSession | ExpireSessions;

@@ -1,0 +1,24 @@
+import { VSHARD_COUNT } from '@flotilla/routing';
+import { Command } from 'commander';
+import { addConnectionOptions, type ConnectionOptions, givenTimeout, withClient } from '../cli/connection.js';
+import { wholeNumber } from '../cli/whole-number.js';
+import { json, line } from '../output/print.js';
+import { memberOf } from './members.js';
+
+/** `flotilla migrate VSHARD NODE`. */
+export function migrateCommand(): Command {
+  return addConnectionOptions(
+    new Command('migrate')
+      .argument('<vshard>', `0 to ${VSHARD_COUNT - 1}`, wholeNumber(0, VSHARD_COUNT - 1))
+      .argument('<node>', 'id or name'),
+  )
+    .description('give a vShard its own group and move it to a node; waits until it is there')
+    .action(async (vshard: number, node: string, options: ConnectionOptions, command: Command) => {
+      await withClient(options, async (client) => {
+        const { id } = await memberOf(client, node);
+        const report = await client.admin.migrate(vshard, id, givenTimeout(command));
+        if (options.json === true) json(report);
+        else line(`vShard ${vshard} is in group ${report.group}, on nodes ${report.voters.join(', ')}`);
+      });
+    });
+}

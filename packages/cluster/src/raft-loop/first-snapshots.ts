@@ -1,0 +1,66 @@
+import { type Runtime, turn } from '@flotilla/runtime';
+import type { SnapshotMark, StoredSnapshot } from '@flotilla/storage';
+import type { GroupDriver } from '../multi-raft/group-driver.js';
+import type { GroupSpec } from '../multi-raft/group-spec.js';
+import type { PinnedSnapshot } from '../state-machine.js';
+import { type OpeningPlaces, openPrepared, prepareOpening } from './group-opening.js';
+
+/** The state with which a group starts. All its founders have the same. */
+export interface FirstSnapshot {
+  readonly mark: SnapshotMark;
+  readonly state: PinnedSnapshot;
+}
+
+/** Options for `FirstSnapshots`. */
+export interface FirstSnapshotsOptions extends OpeningPlaces {
+  readonly runtime: Runtime;
+  readonly loop: Pick<GroupDriver, 'refusal' | 'wake'>;
+}
+
+const NO_DATA = new Uint8Array(0);
+
+/** Starts a group from a snapshot while the loop runs, by the same steps as a restart. */
+export class FirstSnapshots {
+  readonly #options: FirstSnapshotsOptions;
+
+  constructor(options: FirstSnapshotsOptions) {
+    this.#options = options;
+  }
+
+  /** Resolves when the snapshot is durable. The caller releases the state. */
+  async write(group: number, { mark, state }: FirstSnapshot): Promise<StoredSnapshot> {
+    const { snapshots, runtime } = this.#options;
+    this.#checkRunning();
+    return snapshots.replace(group, mark, { read: () => inTurns(runtime, state.read()) });
+  }
+
+  /** Restores the state machine, makes the mark durable in the log, and opens the replica. */
+  async open(spec: GroupSpec, stored: StoredSnapshot): Promise<void> {
+    const { appends, loop } = this.#options;
+    this.#checkRunning();
+    const opening = await prepareOpening(spec, undefined, stored, this.#options);
+    this.#checkRunning();
+    if (opening.plan !== undefined) {
+      const snapshot = { ...stored, data: NO_DATA };
+      appends.add(spec.group, { snapshot, hardState: opening.plan.hardState, entries: [], responses: [] });
+      const durable = appends.untilDurable();
+      loop.wake();
+      await durable;
+      this.#checkRunning();
+    }
+    openPrepared(opening, this.#options);
+  }
+
+  #checkRunning(): void {
+    const refusal = this.#options.loop.refusal();
+    if (refusal !== undefined) throw refusal;
+  }
+}
+
+/** Lets the loop run between chunks. A store buffers small chunks without I/O, though each may take long to make. */
+async function* inTurns(runtime: Runtime, chunks: AsyncIterable<Uint8Array>): AsyncIterable<Uint8Array> {
+  for await (const chunk of chunks) {
+    yield chunk;
+    await turn(runtime);
+  }
+}

@@ -1,0 +1,27 @@
+import type { PinnedSnapshot } from '../state-machine.js';
+
+/**
+ * The first state of a child group. It is part of the parent's replicated state, snapshots included, until a quorum of
+ * the child has it on disk. So no crash, compaction or snapshot of the parent can lose it.
+ */
+export class HeldFork {
+  readonly child: number;
+  readonly #state: PinnedSnapshot;
+  /** The parent, and each pin. */
+  #holders = 1;
+
+  constructor(child: number, state: PinnedSnapshot) {
+    this.child = child;
+    this.#state = state;
+  }
+
+  /** The state stays readable until the pin is released, even if the parent releases the fork first. */
+  pin(): PinnedSnapshot {
+    this.#holders++;
+    return { read: () => this.#state.read(), release: () => this.release() };
+  }
+
+  release(): void {
+    if (--this.#holders === 0) this.#state.release();
+  }
+}

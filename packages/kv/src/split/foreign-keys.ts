@@ -1,0 +1,77 @@
+import { type SplitHistory, vshardOfKey } from '@flotilla/routing';
+import { keyspaceOfKey, keyspacePrefixLength, SHARDED_KEYSPACE } from '../protocol/keyspace.js';
+import { fromOneByteString } from '../protocol/one-byte-string.js';
+import type { KeyEntry, KeyIndex } from '../store/key-index.js';
+import { Version } from '../store/version.js';
+
+type KeyEntries = IterableIterator<readonly [string, KeyEntry]>;
+
+/** Whether a composite key belongs to a vShard that has left. Keys of pinned keyspaces never leave. */
+export function isForeign(history: SplitHistory, key: string): boolean {
+  if (keyspaceOfKey(key) !== SHARDED_KEYSPACE) return false;
+  return history.hasLeft(vshardOfKey(fromOneByteString(key, keyspacePrefixLength(key))));
+}
+
+/**
+ * The keys that splits have left behind in a store. A fork takes no time, because it only hides them. They are purged
+ * in small steps once no reader from before the fork is left.
+ */
+export class ForeignKeys {
+  readonly #history: SplitHistory;
+  /** The revision of the last fork. No later version is foreign. */
+  readonly #revision: number;
+  readonly #readers: Set<object>;
+  /** The purge continues at this key; undefined: it is done. */
+  #next: string | undefined = '';
+
+  /** @param readers The pins that were held at the fork */
+  constructor(history: SplitHistory, revision: number, readers: readonly object[]) {
+    this.#history = history;
+    this.#revision = revision;
+    this.#readers = new Set(readers);
+  }
+
+  /** Purged versions stay in the history until compaction, without their values. */
+  has({ key, mod }: Version): boolean {
+    return mod <= this.#revision && isForeign(this.#history, key);
+  }
+
+  /** Whether foreign keys may still be in the index. */
+  get areIndexed(): boolean {
+    return this.#next !== undefined;
+  }
+
+  get canPurge(): boolean {
+    return this.areIndexed && this.#readers.size === 0;
+  }
+
+  readerDone(reader: object): void {
+    this.#readers.delete(reader);
+  }
+
+  /** Looks at up to `max` keys, removes the foreign ones from the index, and returns their newest versions. */
+  purge(index: KeyIndex, max: number): Version[] {
+    if (!this.canPurge) return [];
+    const entries = index.ascending(this.#next ?? '');
+    const purged: Version[] = [];
+    let left = max;
+    this.#next = undefined;
+    for (const [key, { newest }] of entries) {
+      if (left-- === 0) {
+        this.#next = key;
+        break;
+      }
+      if (this.has(newest)) purged.push(newest);
+    }
+    for (const { key } of purged) index.delete(key);
+    return purged;
+  }
+
+  /** Shows foreign keys as deleted at every revision. Skipping them would defeat the step limits of scans. */
+  *hiddenIn(entries: KeyEntries): KeyEntries {
+    for (const entry of entries) {
+      const [key, { newest }] = entry;
+      yield this.has(newest) ? [key, { key, newest: new Version(key, 0, 0, 0, 0, undefined) }] : entry;
+    }
+  }
+}

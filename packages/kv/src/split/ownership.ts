@@ -1,0 +1,60 @@
+import { FlotillaError } from '@flotilla/errors';
+import type { SplitHistory } from '@flotilla/routing';
+import type { WatchMessage } from '../protocol/client-frame.js';
+import { SHARDED_KEYSPACE } from '../protocol/keyspace.js';
+import { vshardOfLease } from '../protocol/lease-operation.js';
+import type { Command } from '../protocol/operation.js';
+import { vshardOfCommand, vshardOfRange } from '../protocol/vshard-of-command.js';
+
+/** Refuses a command that the splits of this replica have made wrong. @throws {FlotillaError} WrongOwner, NotReady */
+export function checkOwnership(history: SplitHistory, command: Command): void {
+  if ((history.isEmpty && command.splits === undefined) || command.keyspace !== SHARDED_KEYSPACE) return;
+  const refusal = commandRefusal(history, command);
+  if (refusal !== undefined) throw refusal;
+}
+
+function commandRefusal(history: SplitHistory, command: Command): FlotillaError | undefined {
+  const { operation, splits } = command;
+  const vshard = vshardOfCommand(command);
+  if (vshard !== undefined) return history.refusal(vshard);
+  switch (operation.kind) {
+    case 'range':
+    case 'deleteRange':
+    case 'leaseList':
+      return spreadRefusal(history, splits);
+    case 'leaseKeepAlive': {
+      // A lease that has left would seem to have ended.
+      const left = operation.leases.map(vshardOfLease).find((each) => history.hasLeft(each));
+      return left === undefined ? undefined : history.refusal(left);
+    }
+    default:
+      return undefined;
+  }
+}
+
+/** Why this replica cannot serve a watch; undefined if it can. */
+export function watchRefusal(
+  history: SplitHistory,
+  { keyspace, range, splits }: Pick<WatchMessage, 'keyspace' | 'range' | 'splits'>,
+): FlotillaError | undefined {
+  if (keyspace !== SHARDED_KEYSPACE) return undefined;
+  const vshard = vshardOfRange(range);
+  return vshard === undefined ? spreadRefusal(history, splits) : history.refusal(vshard);
+}
+
+/**
+ * A request about all vShards of a group is served only if client and replica know the same splits. A client that
+ * knows fewer would miss the child's keys. One that knows more would get them twice.
+ */
+export function spreadRefusal({ splits }: SplitHistory, known: number = 0): FlotillaError | undefined {
+  if (known === splits.length) return undefined;
+  const missed = splits[known];
+  if (missed === undefined) {
+    const reason = 'this replica has not applied the last split of its group yet';
+    return new FlotillaError('NotReady', { message: reason, details: { reason } });
+  }
+  return new FlotillaError('WrongOwner', {
+    message: `a part of the range was split off into group ${missed.child}; nothing was done. A client of release 0.1 must be upgraded to follow`,
+    details: { vshard: missed.vshards[0] ?? 0, hint: missed.child },
+  });
+}

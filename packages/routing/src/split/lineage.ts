@@ -1,0 +1,41 @@
+import { type RoutingTable, vshardCounts, withGroupCreated } from '../routing-table/routing-table.js';
+
+/** The vShards that a group gives to a new group, its child. */
+export interface Split {
+  readonly child: number;
+  /** Ascending. */
+  readonly vshards: readonly number[];
+}
+
+/**
+ * The group from which a group was split; undefined if it was founded with the cluster. The table stores the parent as
+ * the child's incarnation, so every release can read it. A child's id is higher than its parent's.
+ */
+export function parentOf(table: RoutingTable, group: number): number | undefined {
+  const parent = table.groups.get(group)?.incarnation ?? 0;
+  return parent > 0 && parent < group ? parent : undefined;
+}
+
+/** A group, its parent, and so on back to a group that was founded with the cluster. */
+export function lineageOf(table: RoutingTable, group: number): number[] {
+  const parent = parentOf(table, group);
+  return parent === undefined ? [group] : [group, ...lineageOf(table, parent)];
+}
+
+/** The groups that were split from a group and own their vShards, oldest first. */
+export function childrenOf(table: RoutingTable, group: number): number[] {
+  return [...vshardCounts(table).keys()].filter((child) => parentOf(table, child) === group).sort((a, b) => a - b);
+}
+
+/** Adds a child on the voters of its parent. It owns no vShard until `withSplitRouted`. */
+export function withChild(table: RoutingTable, parent: number, child: number): RoutingTable {
+  const voters = table.groups.get(parent)?.voters ?? [];
+  return withGroupCreated(table, { group: child, incarnation: parent, confIndex: 0, voters, learners: [] });
+}
+
+/** Gives a child its vShards. */
+export function withSplitRouted(table: RoutingTable, { child, vshards }: Split): RoutingTable {
+  const owners = [...table.vshards];
+  for (const vshard of vshards) owners[vshard] = child;
+  return { version: table.version + 1, vshards: owners, groups: table.groups };
+}

@@ -1,0 +1,74 @@
+import type { ByteReader, ByteWriter } from '@flotilla/bytes';
+import { FlotillaError } from '@flotilla/errors';
+import { VSHARD_COUNT } from '../vshard/vshard.js';
+import type { Split } from './lineage.js';
+
+const SPLIT_BYTES_MIN = 3;
+
+/** The splits that a replica has applied. It decides which vShards the replica refuses, whatever the routing says. */
+export class SplitHistory {
+  /** Oldest first. */
+  readonly splits: readonly Split[];
+  readonly #children = new Map<number, number>();
+
+  constructor(splits: readonly Split[] = []) {
+    this.splits = splits;
+    for (const { child, vshards } of splits) for (const vshard of vshards) this.#children.set(vshard, child);
+  }
+
+  /** Reads what `write` wrote. @throws MalformedBytes */
+  static read(reader: ByteReader): SplitHistory {
+    return new SplitHistory(Array.from({ length: reader.count(SPLIT_BYTES_MIN) }, () => readSplit(reader)));
+  }
+
+  write(writer: ByteWriter): void {
+    writer.varint(this.splits.length);
+    for (const split of this.splits) writeSplit(writer, split);
+  }
+
+  get isEmpty(): boolean {
+    return this.splits.length === 0;
+  }
+
+  /** A new history that ends with `split`. */
+  with(split: Split): SplitHistory {
+    return new SplitHistory([...this.splits, split]);
+  }
+
+  hasChild(child: number): boolean {
+    return this.splits.some((split) => split.child === child);
+  }
+
+  hasLeft(vshard: number): boolean {
+    return this.#children.has(vshard);
+  }
+
+  /** The error for a request about a vShard that has left; undefined if it has not. */
+  refusal(vshard: number): FlotillaError<'WrongOwner'> | undefined {
+    const hint = this.#children.get(vshard);
+    if (hint === undefined) return undefined;
+    return new FlotillaError('WrongOwner', {
+      message: `vShard ${vshard} was split off into group ${hint}; nothing was done`,
+      details: { vshard, hint },
+    });
+  }
+}
+
+/** The history of a group that was never split. */
+export const NO_SPLITS: SplitHistory = /* @__PURE__ */ new SplitHistory();
+
+/** Writes the child, the number of vShards and each vShard, as varints. */
+export function writeSplit(writer: ByteWriter, { child, vshards }: Split): void {
+  writer.varint(child);
+  writer.varint(vshards.length);
+  for (const vshard of vshards) writer.varint(vshard);
+}
+
+/** Reads what `writeSplit` wrote. @throws MalformedBytes */
+export function readSplit(reader: ByteReader): Split {
+  const child = reader.varint();
+  const vshards = Array.from({ length: reader.count(1) }, () => reader.varint());
+  const isValid = vshards.every((vshard, at) => vshard < VSHARD_COUNT && vshard > (vshards[at - 1] ?? -1));
+  if (!isValid || vshards.length === 0) reader.fail('a split must name valid vShards in ascending order');
+  return { child, vshards };
+}

@@ -26,7 +26,9 @@ async function backupOf(groups: KvGroups, meanwhile: () => void): Promise<Uint8A
   bytes.raw(writer.head({ ...head, vshards: uniformVshardMap(1) }));
   let [revision, from] = [0, new Uint8Array(0)];
   do {
-    const page = decodeExportPage(await world.settle(exports.page({ group: 1, revision, from, stale: false }, signal)));
+    const page = decodeExportPage(
+      await world.settle(exports.page({ group: 1, revision, from, stale: false, splits: 0 }, signal)),
+    );
     if (revision === 0) bytes.raw(writer.group(1, page.revision));
     [revision, from] = [page.revision, page.next as Uint8Array<ArrayBuffer>];
     bytes.raw(writer.pairs(page.pairs));

@@ -287,7 +287,7 @@ function cursorStarts(cursor: string | undefined, scope: number): ReadonlyMap<nu
   return new Map(positions.map(({ group, revision }) => [group, revision]));
 }
 
-/** Of a group that the cursor does not name everything is wanted. */
+/** A group without a position in the cursor is watched from its beginning. */
 function startOf(view: ClusterView, starts: ReadonlyMap<number, number>, to: Destination): number {
   return (positionOf(view, starts, to.group) ?? 0) + 1;
 }

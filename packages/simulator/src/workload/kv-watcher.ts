@@ -160,7 +160,7 @@ export class KvWatcher {
     violated('watch', `${what} gave [${given}] where there is [${due.join(' ')}]`);
   }
 
-  /** Where a watch without a cursor begins; one from now on before its first event, or with what it says to have given, but not after what it must give. */
+  /** Infers where a watch without a cursor started. That may not be after the first event it must deliver. */
   #begins(key: string, revision: number, events: readonly WatchedEvent[]): number {
     if (this.#beginning === 'first') return 0;
     const first = events[0]?.kv.modRevision;

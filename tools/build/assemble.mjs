@@ -3,9 +3,10 @@
 // dist/<package>/dist, bin   ES modules and their declarations, as built
 // dist/cjs                   the same entry points for `require`, each in one file
 import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
-import { dirname, join, relative } from 'node:path';
+import { basename, dirname, join, relative } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { build } from 'esbuild';
+import { includeWsAsModule } from './ws-as-module.mjs';
 
 const root = fileURLToPath(new URL('../..', import.meta.url));
 const target = join(root, 'dist');
@@ -44,6 +45,7 @@ for (const { folder, place } of rooms.values()) {
   }
 }
 await bundleForRequire();
+await includeWsAsModule(target);
 
 /** The package.json that users install must name exactly the external dependencies of the assembled packages. */
 function checkDependencies() {
@@ -89,8 +91,20 @@ function entryOf(name) {
 async function bundleForRequire() {
   const { place, manifest } = rooms.get(ENTRY);
   const folder = join(target, 'cjs');
+  const errors = entryOf('@flotilla/errors');
+  // All entry points share one FlotillaError, so that each recognises the errors of the others.
+  const shareErrors = ({ kind }) => (kind === 'entry-point' ? undefined : { path: './errors.js', external: true });
   await build({
-    entryPoints: Object.values(manifest.exports).map(({ default: file }) => join(place, file)),
+    entryPoints: [
+      ...Object.values(manifest.exports).map(({ default: file }) => ({
+        in: join(place, file),
+        out: basename(file, '.js'),
+      })),
+      { in: errors, out: 'errors' },
+    ],
+    plugins: [
+      { name: 'errors', setup: ({ onResolve }) => onResolve({ filter: /\/errors\/dist\/index\.js$/ }, shareErrors) },
+    ],
     bundle: true,
     outdir: folder,
     format: 'cjs',

@@ -1,7 +1,7 @@
-import { createPrivateKey, type KeyObject, X509Certificate } from 'node:crypto';
+import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { createSecureContext, type PeerCertificate, type TLSSocket } from 'node:tls';
 import type { TlsIdentity } from '@flotilla/transport';
-import { invalidConfig } from '@flotilla/transport/multiplex';
+import { checkCredentials, invalidConfig } from '@flotilla/transport/multiplex';
 import { certificateIdentity } from './certificate-identity.js';
 import type { WebSocketTls } from './options.js';
 
@@ -15,13 +15,7 @@ export interface TlsMaterial {
 
 /** Checks the certificates, and that only their authority is trusted. @throws {FlotillaError} InvalidConfig */
 export function tlsMaterial(tls: WebSocketTls): TlsMaterial {
-  const ca = (typeof tls.ca === 'string' ? [tls.ca] : [...tls.ca]).filter((pem) => pem.trim() !== '');
-  // Without an authority here, the system's authorities would be trusted.
-  if (ca.length === 0) throw invalidConfig('tls.ca', 'must contain at least one certificate in PEM');
-  for (const pem of ca) certificateOf('tls.ca', pem);
-  const certificate = certificateOf('tls.cert', tls.cert);
-  if (!certificate.checkPrivateKey(privateKeyOf(tls.key)))
-    throw invalidConfig('tls.key', 'must be the private key of tls.cert');
+  const { ca } = checkCredentials(tls, { X509Certificate, createPrivateKey });
   const material: TlsMaterial = { ca, cert: tls.cert, key: tls.key, minVersion: 'TLSv1.3' };
   try {
     createSecureContext(material);
@@ -33,23 +27,6 @@ export function tlsMaterial(tls: WebSocketTls): TlsMaterial {
     );
   }
   return material;
-}
-
-function certificateOf(key: string, pem: string): X509Certificate {
-  try {
-    return new X509Certificate(pem);
-  } catch (error) {
-    throw invalidConfig(key, 'must be a certificate in PEM (-----BEGIN CERTIFICATE-----)', error);
-  }
-}
-
-function privateKeyOf(pem: string): KeyObject {
-  try {
-    return createPrivateKey(pem);
-  } catch {
-    // Without the cause, which could leak the key into a log.
-    throw invalidConfig('tls.key', 'must be a private key in PEM (-----BEGIN PRIVATE KEY-----) without a passphrase');
-  }
 }
 
 /** The identity of the other side by its certificate; undefined if it presented none. */

@@ -1,6 +1,7 @@
 export { formatAddress, parseAddress, type ParsedAddress } from './address/address.js';
 export { type AcceptOptions, ConnectionSet, type DialOptions } from './multiplex/connection-set.js';
 export { canonicalOrigin, type CarrierOptions, invalidConfig, multiplexOptions } from './multiplex/carrier-options.js';
+export { checkCredentials } from './multiplex/check-credentials.js';
 export { Endpoints } from './multiplex/endpoints.js';
 export { PageTransport } from './multiplex/page-transport.js';
 export { HANDSHAKE_BYTES_MAX } from './multiplex/hello-exchange.js';

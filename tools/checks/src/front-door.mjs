@@ -18,7 +18,7 @@ const env = {
   FORCE_COLOR: '0',
   XDG_STATE_HOME: join(folder, 'state'),
 };
-const OTHERS = ['jest@30.5.2', 'typescript@5.9.3', 'esbuild@0.28.2'];
+const OTHERS = ['jest@30.5.2', 'ts-jest@29.4.15', 'typescript@5.9.3', 'esbuild@0.28.2'];
 
 /** A program of CommonJS that uses all three entries. */
 const CLUSTER_IN_A_TEST = `const { LocalCluster } = require('flotilla/testing');
@@ -29,7 +29,9 @@ async function greet() {
   const cluster = await LocalCluster.start({ nodes: 1 });
   await cluster.client.put('greeting', 'hello');
   const text = (await cluster.client.get('greeting')).text();
+  const refusal = await cluster.client.put('', '').catch((error) => error);
   await cluster.stop();
+  if (!(refusal instanceof FlotillaError)) throw new Error('the entries have different error classes');
   return text;
 }
 `;
@@ -44,8 +46,9 @@ try {
   await commands(project);
   commonJs(project);
   jest(project);
+  tsJestAndVitest(project);
   typeScript(project);
-  bundler(project);
+  await bundler(project);
   await deno(project);
   await tutorial(tarball);
   gitUrl();
@@ -125,9 +128,25 @@ function commonJs(project) {
 function jest(project) {
   writeFileSync(
     join(project, 'greeting.test.js'),
-    `${CLUSTER_IN_A_TEST}test('greets', async () => expect(await greet()).toBe('hello'));\n`,
+    `${CLUSTER_IN_A_TEST}test('greets', async () => expect(await greet()).toBe('hello'), 60_000);\n`,
   );
   run('Jest without settings', project, ['node_modules/jest/bin/jest.js', '--ci']);
+}
+
+function tsJestAndVitest(project) {
+  const typedTest = (runner) => `import { expect, test } from '${runner}';
+import { LocalCluster } from 'flotilla/testing';
+test('greets', async () => {
+  const cluster = await LocalCluster.start({ nodes: 1 });
+  await cluster.client.put('greeting', 'hello');
+  expect((await cluster.client.get('greeting'))?.text()).toBe('hello');
+  await cluster.stop();
+}, 60_000);
+`;
+  writeFileSync(join(project, 'by-jest.test.ts'), typedTest('@jest/globals'));
+  run('ts-jest', project, ['node_modules/jest/bin/jest.js', '--ci', '--preset=ts-jest', 'by-jest']);
+  writeFileSync(join(project, 'by-vitest.test.ts'), typedTest('vitest'));
+  run('Vitest', project, [join(root, 'node_modules/vitest/vitest.mjs'), 'run', 'by-vitest']);
 }
 
 function typeScript(project) {
@@ -156,38 +175,35 @@ export const others = [LocalCluster.start, connectFromPage];
   }
 }
 
-function bundler(project) {
-  writeFileSync(
-    join(project, 'bundled.mjs'),
-    "import { LocalCluster } from 'flotilla/testing';\nimport { serve } from 'flotilla';\nconst cluster = await LocalCluster.start({ nodes: 1 });\nawait cluster.stop();\nconsole.log(typeof serve);\n",
-  );
-  // Packages of CommonJS ask for require(), which a bundle of ES modules has to bring along.
-  const js = "import { createRequire } from 'node:module'; const require = createRequire(import.meta.url);";
+/** A server and its client in one program. */
+async function serveAndConnect(data) {
+  const listen = `ws://127.0.0.1:${await freePort()}`;
+  return `import { connect, serve } from 'flotilla';
+await using server = await serve({ folder: '${data}', listen: '${listen}', numGroups: 1 });
+await using db = await connect('${listen}');
+await db.put('greeting', 'hello');
+console.log((await db.get('greeting')).text());
+`;
+}
+
+async function bundler(project) {
+  const testing = "export { LocalCluster } from 'flotilla/testing';\n";
+  writeFileSync(join(project, 'bundled.mjs'), testing + (await serveAndConnect('bundle-data')));
   const options = {
     entryPoints: ['bundled.mjs'],
     outfile: 'bundle.mjs',
     bundle: true,
     format: 'esm',
     platform: 'node',
-    banner: { js },
   };
   run('esbuild', project, ['-e', `require('esbuild').buildSync(${JSON.stringify(options)})`]);
-  run('a bundle for Node', project, ['bundle.mjs'], 'function\n');
+  run('a bundle for Node', project, ['bundle.mjs'], 'hello\n');
 }
 
-/** A server and its client in one program, with the permissions that docs/deno.md lists. */
+/** Runs with the permissions that docs/deno.md lists. */
 async function deno(project) {
   const bin = join(root, 'node_modules/.bin/deno');
-  const listen = `ws://127.0.0.1:${await freePort()}`;
-  writeFileSync(
-    join(project, 'deno.mjs'),
-    `import { connect, serve } from 'flotilla';
-await using server = await serve({ folder: 'deno-data', listen: '${listen}', numGroups: 1 });
-await using db = await connect('${listen}');
-await db.put('greeting', 'hello');
-console.log((await db.get('greeting')).text());
-`,
-  );
+  writeFileSync(join(project, 'deno.mjs'), await serveAndConnect('deno-data'));
   const flags = ['--no-prompt', '--allow-net=127.0.0.1', '--allow-read=.', '--allow-write=.', '--allow-sys=statfs'];
   const result = spawnSync(bin, ['run', ...flags, '--ignore-env', 'deno.mjs'], { cwd: project, env, encoding: 'utf8' });
   if (result.stdout !== 'hello\n') findings.add('Deno', `prints ${result.stdout}${result.stderr}`);

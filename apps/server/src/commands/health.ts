@@ -4,7 +4,7 @@ import { Command } from 'commander';
 import { addConnectionOptions, type ConnectionOptions, withAdmin } from '../cli/connection.js';
 import { findLocalCluster } from '../dev/cluster-file.js';
 import { ExitCode } from '../errors/exit-code.js';
-import { parseHttpAddress } from '../http/http-server.js';
+import { parseHttpAddress } from '../http/http-address.js';
 import { toned } from '../output/colour.js';
 import { json, line } from '../output/print.js';
 

@@ -5,6 +5,7 @@ import type { MetricFamily, ReadinessCheck } from '@flotilla/cluster';
 import { hasLastDescriptor } from '@flotilla/transport-ws';
 import { sendConsole } from '../console/send-console.js';
 import type { ServerStatus } from '../serve/host-status.js';
+import { parseHttpAddress } from './http-address.js';
 import { PrometheusText } from './prometheus.js';
 
 /** What the HTTP server shows; every call is answered from local state, with or without a leader. */
@@ -25,16 +26,6 @@ export interface HttpEndpoint {
 }
 
 const LOOPBACK = new Set(['127.0.0.1', 'localhost', '::1', '[::1]']);
-
-/** The parts of an `http:` URL to listen on. @throws {FlotillaError} InvalidConfig */
-export function parseHttpAddress(address: string): URL {
-  const url = URL.canParse(address) ? new URL(address) : undefined;
-  if (url !== undefined && url.protocol === 'http:' && url.pathname === '/') return url;
-  throw new FlotillaError('InvalidConfig', {
-    message: `http: "${address}" must be a URL such as http://127.0.0.1:7201`,
-    details: { key: 'http', reason: 'no http URL' },
-  });
-}
 
 /**
  * Listens on an `http:` URL.

@@ -2,7 +2,7 @@ import { checkClusterConfig } from '@flotilla/cluster';
 import { canonicalAddress } from '@flotilla/routing';
 import { denoHere } from '../deno/deno.js';
 import { requireServePermissions } from '../deno/serve-permissions.js';
-import { parseHttpAddress } from '../http/http-server.js';
+import { parseHttpAddress } from '../http/http-address.js';
 import { checkListenAddresses } from './listen-addresses.js';
 import type { ServeConfig } from './node-config.js';
 import { requireCertificates } from './transports.js';

@@ -155,10 +155,6 @@ export class DirectNetwork {
     for (const stream of this.#streams) if (concerned(stream.from, stream.to)) stream.breakNow();
   }
 
-  get openStreams(): number {
-    return this.#streams.size;
-  }
-
   /** Breaks all snapshot streams, and nothing else. */
   breakStreams(): void {
     this.#break(() => true);

@@ -1,5 +1,4 @@
 import { type VirtualRuntime, VirtualWorld } from '@flotilla/runtime/virtual';
-import type { ConfState } from '@flotilla/raft-core';
 import { type LogEngine, openStorage, type SnapshotStore } from '@flotilla/storage';
 import { MemoryFiles, randomSurvival } from '@flotilla/storage/memory';
 import type { GroupObserver } from '../../src/group/group-observer.js';
@@ -203,9 +202,4 @@ export class RaftWorld {
       ),
     );
   }
-}
-
-/** A configuration of voters and learners. */
-export function confOf(voters: readonly number[], learners: readonly number[] = []): ConfState {
-  return { voters, learners, votersOutgoing: [], learnersNext: [], autoLeave: false };
 }

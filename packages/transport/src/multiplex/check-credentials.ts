@@ -1,0 +1,39 @@
+import { invalidConfig } from './carrier-options.js';
+
+/** The parsers of `node:crypto`, which a portable package cannot import. */
+interface PemParsers<Certificate, Key> {
+  readonly X509Certificate: new (pem: string) => Certificate;
+  readonly createPrivateKey: (pem: string) => Key;
+}
+
+/**
+ * Checks that a carrier's authorities, certificate and key are valid PEM, and that the key matches the certificate.
+ *
+ * @throws {FlotillaError} InvalidConfig
+ */
+export function checkCredentials<Key, Certificate extends { checkPrivateKey(key: Key): boolean }>(
+  tls: { readonly ca: string | readonly string[]; readonly cert: string; readonly key: string },
+  { X509Certificate, createPrivateKey }: PemParsers<Certificate, Key>,
+): { readonly ca: string[]; readonly certificate: Certificate } {
+  const parse = (option: string, pem: string): Certificate => {
+    try {
+      return new X509Certificate(pem);
+    } catch (error) {
+      throw invalidConfig(option, 'must be a certificate in PEM (-----BEGIN CERTIFICATE-----)', error);
+    }
+  };
+  const ca = (typeof tls.ca === 'string' ? [tls.ca] : [...tls.ca]).filter((pem) => pem.trim() !== '');
+  // Without an authority here, the system's authorities would be trusted.
+  if (ca.length === 0) throw invalidConfig('tls.ca', 'must contain at least one certificate in PEM');
+  for (const pem of ca) parse('tls.ca', pem);
+  const certificate = parse('tls.cert', tls.cert);
+  let key: Key;
+  try {
+    key = createPrivateKey(tls.key);
+  } catch {
+    // Without the cause, which could leak the key into a log.
+    throw invalidConfig('tls.key', 'must be a private key in PEM (-----BEGIN PRIVATE KEY-----) without a passphrase');
+  }
+  if (!certificate.checkPrivateKey(key)) throw invalidConfig('tls.key', 'must be the private key of tls.cert');
+  return { ca, certificate };
+}

@@ -9,7 +9,7 @@ import { until } from './harness/until.js';
 /** What the page takes for granted: three servers. */
 const THREE_SERVERS = `for id in 1 2 3; do flotilla serve --data-folder data/$id --listen ws://127.0.0.1:710$id --http http://127.0.0.1:720$id --seeds ws://127.0.0.1:7101,ws://127.0.0.1:7102,ws://127.0.0.1:7103 & done`;
 
-test('docs/growing.md spreads the data of three servers over six, and takes one out, under load', async () => {
+test('docs/growing.md spreads the data of three servers over six, takes one out and splits groups, under load', async () => {
   await using folder = await temporaryFolder();
   await using shell = await DocumentedShell.open(folder.path);
   const type = async (commands = ''): Promise<string> => {
@@ -46,6 +46,10 @@ test('docs/growing.md spreads the data of three servers over six, and takes one 
   const six = (await client.admin.members.list()).find(({ addresses }) => addresses[0]?.endsWith('6'))?.id ?? 0;
   await type(remove.replace('remove 6', `remove ${six}`));
   await until('five servers hold equally much', async () => (await replicas()) === '4,5,5,5,5');
+
+  const [split, migrate] = await commandsOf('growing.md', 'Split a group');
+  expect(await type(split)).toContain('group 3 gave 64 vShards to the new group 9');
+  expect(await type(migrate)).toMatch(/vShard 17 is in group 10, on nodes .*2/);
   await load.stop();
   expect(load.errors).toEqual([]);
   expect((await client.range({ prefix: 'key/' }, { countOnly: true })).count).toBe(200);

@@ -30,7 +30,7 @@ const INCARNATION_BYTES = 8;
 
 /** Runs a node from startup through membership to shutdown. */
 export class NodeLife {
-  readonly traffic: ClientTraffic;
+  readonly traffic: ClientTraffic = new ClientTraffic();
   readonly #options: NodeParts;
   readonly config: CheckedClusterConfig;
   readonly #catalog: NodeCatalog;
@@ -59,7 +59,6 @@ export class NodeLife {
   constructor(options: NodeParts, config: CheckedClusterConfig, catalog: NodeCatalog, record: NodeRecord) {
     const { runtime } = options;
     this.#options = options;
-    this.traffic = new ClientTraffic(options.runtime);
     this.observers = new Observers(options.observers ?? []);
     this.config = config;
     this.#catalog = catalog;

@@ -43,6 +43,8 @@ export interface StateMachine {
    * if its state machine has `fork` and is wrapped in a `SessionStateMachine`.
    */
   fork?(split: Split): PinnedSnapshot;
+  /** Whether this node lacks the memory for a second copy of the state, which a split may need. Optional. */
+  readonly isShortOfMemory?: boolean;
   /** Builds the state of a snapshot aside and swaps it in when the stream has ended; a throw leaves the old state. */
   restore(chunks: AsyncIterable<Uint8Array>): Promise<void>;
 }

@@ -1,7 +1,7 @@
 import { Prng, VirtualWorld } from '@flotilla/runtime/virtual';
 import type { Fault } from './faults/fault.js';
 import type { QueueBounds } from './invariants/bounded-queues.js';
-import type { Invariant } from './invariants/invariant.js';
+import { type Invariant, InvariantViolation } from './invariants/invariant.js';
 import { drawCore, insufficiency } from './liveness/core.js';
 import { breakOutside, mendAll } from './liveness/outside.js';
 import { misplacement } from './liveness/placement.js';
@@ -142,7 +142,7 @@ export class Simulation {
       story: this.#story,
       onCrash: (error, { node }) =>
         this.#judge.violated({
-          invariant: 'crash',
+          invariant: error.cause instanceof InvariantViolation ? error.cause.invariant : 'crash',
           message: error.stack ?? error.message,
           ...(node === undefined ? {} : { node }),
         }),

@@ -85,7 +85,7 @@ async function run(settings: Settings, host: CliHost): Promise<number> {
   }
 }
 
-/** Searches for a bug: with random runs, then with the faults that trigger it, then with its scenario. */
+/** Searches for a bug: with the faults that trigger it, then with all faults, then with its scenario. */
 async function huntFor(
   bug: PlantedBug,
   folder: string,
@@ -97,7 +97,7 @@ async function huntFor(
   await bundleSuite({ root, entry: SUITE_ENTRY, outfile: bundle, bug });
   const random: SuiteTask = { fromSeed: from, seeds, budgetMs: seconds * 1_000, focus: [], scenarios: [] };
   const tasks = [random];
-  if (bug.faults !== undefined) tasks.push({ ...random, focus: bug.faults });
+  if (bug.faults !== undefined) tasks.unshift({ ...random, focus: bug.faults });
   if (bug.scenario !== undefined) tasks.push({ ...random, seeds: 0, scenarios: [bug.scenario] });
   let result: HuntResult = { kind: 'clean', seeds: 0, seconds: 0 };
   for (const task of tasks) {

@@ -78,6 +78,11 @@ export class ManualMoves {
     const voters = this.#options.view.state.routing.groups.get(group)?.voters ?? [];
     const replicas = voters.flatMap((node) => totalsOn(loads, node, group) ?? []);
     if (replicas.some((replica) => replica.canFork !== true)) throw cannotFork();
+    const full = voters.find((node) => totalsOn(loads, node, group)?.isShortOfMemory === true);
+    if (full !== undefined) {
+      const why = `node ${full} has no memory for a second copy of it. Add servers or memory, or delete keys`;
+      throw invalidArgument('group', `group ${group} cannot be split: ${why}`);
+    }
     if (replicas.length * 2 > voters.length) return;
     throw notReady(`group ${group} cannot be split now: ${replicas.length} of ${voters.length} voters reachable`);
   }

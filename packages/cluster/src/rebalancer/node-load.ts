@@ -14,6 +14,8 @@ export interface GroupTotals {
   readonly bytes: number;
   /** Whether the group's state machine can be split (default false). */
   readonly canFork?: boolean;
+  /** Whether the node lacks the memory to split the group (default false). */
+  readonly isShortOfMemory?: boolean;
 }
 
 /** How busy a node is, by its own word. */
@@ -29,7 +31,7 @@ export interface NodeLoad {
   readonly groups: readonly GroupTotals[];
   /** Requests by vShard since the node was started (default: none). */
   readonly requests?: readonly number[];
-  /** Whether a client that cannot follow a split connected lately (default false). */
+  /** Whether a client that cannot follow a split has connected since the node was started (default false). */
   readonly hasOldClients?: boolean;
 }
 
@@ -58,12 +60,13 @@ export const NODE_LOAD: RequestKind<undefined, NodeLoad> = {
       writeIds(writer, hears);
       writer.u16(Math.round(Math.min(1, Math.max(0, cpu)) * CPU_UNIT));
       writer.varint(groups.length);
-      for (const { group, writes, reads, bytes, canFork = false } of groups) {
+      for (const { group, writes, reads, bytes, canFork = false, isShortOfMemory = false } of groups) {
         writer.varint(group);
         writer.varint(writes);
         writer.varint(reads);
         writer.varint(bytes);
         writer.boolean(canFork);
+        writer.boolean(isShortOfMemory);
       }
       writeIds(writer, requests);
       writer.boolean(hasOldClients);
@@ -79,6 +82,7 @@ export const NODE_LOAD: RequestKind<undefined, NodeLoad> = {
         reads: reader.varint(),
         bytes: reader.varint(),
         canFork: reader.boolean(),
+        isShortOfMemory: reader.boolean(),
       })),
       requests: readIds(reader),
       hasOldClients: reader.boolean(),

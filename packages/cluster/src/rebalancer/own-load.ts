@@ -46,7 +46,8 @@ export class OwnLoad {
     const { groups } = this.#options;
     const machine = groups.stateMachine(group);
     const writes = groups.status(group).appliedIndex;
-    return { group, writes, reads: readsTotal, bytes: machine.bytes ?? 0, canFork: canFork(machine) };
+    const { bytes = 0, isShortOfMemory = false } = machine;
+    return { group, writes, reads: readsTotal, bytes, canFork: canFork(machine), isShortOfMemory };
   }
 
   #cpuShare(): number {

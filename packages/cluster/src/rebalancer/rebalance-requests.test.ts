@@ -20,7 +20,19 @@ const load: fc.Arbitrary<NodeLoad> = fc.record({
   labels: fc.array(fc.constantFrom('zone=a', 'rack=7'), { maxLength: 2 }),
   hears: fc.uniqueArray(fc.integer({ min: 1, max: 99 })).map((ids) => ids.toSorted((a, b) => a - b)),
   cpu: fc.integer({ min: 0, max: 1_000 }).map((share) => share / 1_000),
-  groups: fc.array(fc.record({ group: count, writes: count, reads: count, bytes: count }), { maxLength: 5 }),
+  requests: fc.array(fc.nat()),
+  hasOldClients: fc.boolean(),
+  groups: fc.array(
+    fc.record({
+      group: count,
+      canFork: fc.boolean(),
+      isShortOfMemory: fc.boolean(),
+      writes: count,
+      reads: count,
+      bytes: count,
+    }),
+    { maxLength: 5 },
+  ),
 });
 
 describe('what nodes say to the rebalancer and to each other about it', () => {

@@ -230,3 +230,25 @@ test('a sweep whose plan is stale when it reaches the log is skipped, and does n
   expect(await sweep).toMatchObject({ outcome: 'skipped', remark: 'the cluster changed during the sweep' });
   expect(loop.metrics.failures).toBe(0);
 });
+
+describe('a group that is too large', () => {
+  function withLargeGroup({ hasOldClients = false, canFork = true, isShortOfMemory = false }) {
+    const groups = [{ group: 5, writes: 0, reads: 0, bytes: 2_000, canFork, isShortOfMemory }];
+    const loads = [1, 2, 3].map((node) => ({ node, labels: [], hears: [], cpu: 0, groups, hasOldClients }));
+    const dispatcher = { dispatch: async () => undefined, split: async () => undefined };
+    return new Sweeps({ splitBytes: 1_000, loads: { read: async () => loads }, dispatcher });
+  }
+
+  test('is halved, and then left alone for a while', async () => {
+    const sweeps = withLargeGroup({});
+    expect((await sweeps.sweep()).split).toMatchObject({ group: 5, reason: 'size', vshards: { length: 64 } });
+    expect((await sweeps.sweep()).outcome).toBe('nothing');
+    expect(sweeps.loop.metrics.splits).toBe(1);
+  });
+
+  test('stays whole while clients cannot follow, memory is short, or its state machine cannot fork', async () => {
+    expect((await withLargeGroup({ isShortOfMemory: true }).sweep()).outcome).toBe('nothing');
+    expect((await withLargeGroup({ hasOldClients: true }).sweep()).remark).toContain('clients of release 0.1');
+    expect((await withLargeGroup({ canFork: false }).sweep()).outcome).toBe('nothing');
+  });
+});

@@ -41,8 +41,9 @@ export function planSplit(findings: SplitFindings): PlannedSplit | undefined {
   if (groups.length < 2 || state.splits.length > 0) return undefined;
   for (const group of groups) {
     const split = cooling.has(group) || !isAtRest(state, group) ? undefined : splitOf(findings, group);
-    const forks = (node: number): boolean => totalsOn(loads, node, group)?.canFork === true;
-    if (split !== undefined && targetOf(state, group).voters.every(forks)) return split;
+    if (split === undefined) continue;
+    const replicas = targetOf(state, group).voters.map((node) => totalsOn(loads, node, group));
+    if (replicas.every((replica) => replica?.canFork === true && replica.isShortOfMemory !== true)) return split;
   }
   return undefined;
 }

@@ -67,6 +67,10 @@ export class SessionStateMachine implements StateMachine {
     return this.inner.bytes ?? 0;
   }
 
+  get isShortOfMemory(): boolean {
+    return this.inner.isShortOfMemory === true;
+  }
+
   /** The splits of this group, up to the applied index. */
   get splits(): SplitHistory {
     return this.#splits;

@@ -19,6 +19,8 @@ export interface ClusterWorldOptions {
   readonly seed?: number | string;
   readonly config?: Partial<ClusterNodeConfig>;
   readonly metadataStateMachine?: () => StateMachine;
+  /** Wraps the state machine of each data group. */
+  readonly wrap?: (machine: RecordingMachine) => StateMachine;
   /** What a node is observed by, given its name. */
   readonly observed?: (name: string) => Pick<ClusterNodeOptions, 'observers' | 'trace'>;
 }
@@ -79,7 +81,7 @@ export class ClusterWorldNode {
       stateMachine: (group) => {
         const machine = new RecordingMachine();
         this.machines.set(group, machine);
-        return machine;
+        return world.options.wrap?.(machine) ?? machine;
       },
       ...(world.options.metadataStateMachine === undefined
         ? {}

@@ -48,6 +48,14 @@ export class RecordingMachine implements StateMachine {
     };
   }
 
+  /** The text of a command is its vShard. */
+  fork({ vshards }: { readonly vshards: readonly number[] }): PinnedSnapshot {
+    const child = new RecordingMachine();
+    child.applied = this.applied.filter(({ text }) => vshards.includes(Number(text)));
+    this.applied = this.applied.filter((applied) => !child.applied.includes(applied));
+    return child.snapshot();
+  }
+
   async restore(chunks: AsyncIterable<Uint8Array>): Promise<void> {
     const pieces: number[] = [];
     for await (const chunk of chunks) for (const byte of chunk) pieces.push(byte);

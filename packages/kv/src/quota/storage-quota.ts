@@ -104,6 +104,11 @@ export class StorageQuota {
     throw quotaExceeded(heap ?? { quota: 'heap', used: this.#heapBytes, limit: this.#heapBytes });
   }
 
+  /** Whether a further store of this size stays within every bound. */
+  hasRoomFor({ heapBytes, valueBytes }: KvStoreMemory): boolean {
+    return this.uses.every(({ quota, used, limit }) => used + heapBytes + (quota === 'heap' ? 0 : valueBytes) < limit);
+  }
+
   /** The group left this node. */
   forget(group: number): void {
     this.stored(group, NOTHING);

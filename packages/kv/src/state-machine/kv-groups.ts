@@ -31,6 +31,7 @@ export class KvGroups {
       refusal: (command) => this.#leaseRefusal(command) ?? this.quota.refusal(group, command),
       // The present store is kept until the next one is complete.
       restoring: (next) => this.quota.restoring(group, [machine.store.memory, next]),
+      hasRoomFor: (memory) => this.quota.hasRoomFor(memory),
     });
     const count = (): void => this.quota.stored(group, machine.store.memory);
     machine.listen({ applied: count, restored: count, dropped: count });

@@ -31,6 +31,8 @@ export interface StoreGuard {
   refusal(command: Uint8Array): FlotillaError | undefined;
   /** A snapshot is being read, and its contents take so much already. A throw ends the reading. */
   restoring(memory: KvStoreMemory): void;
+  /** Whether a further store of this size fits (default true). */
+  hasRoomFor?(memory: KvStoreMemory): boolean;
 }
 
 /**
@@ -52,6 +54,10 @@ export class KvStateMachine implements StateMachine {
   /** The store, for local reads. Another one after a snapshot was installed. */
   get store(): KvStore {
     return this.#store;
+  }
+
+  get isShortOfMemory(): boolean {
+    return this.#guard?.hasRoomFor?.(this.#store.memory) === false;
   }
 
   get bytes(): number {

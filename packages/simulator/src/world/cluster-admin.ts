@@ -8,6 +8,8 @@ const CALL_TIMEOUT_MS = 30_000;
 
 /** What an operator asks of a cluster, through whichever node is ready. Each call rejects with NotReady while none is. */
 export class ClusterAdmin {
+  /** Nodes that were asked to leave. */
+  readonly dismissed: Set<number> = new Set();
   readonly #cluster: SimulatedCluster;
 
   constructor(cluster: SimulatedCluster) {
@@ -16,10 +18,11 @@ export class ClusterAdmin {
 
   /** Changes of the cluster's nodes: see `Members` of the cluster. */
   readonly members: Pick<Members, 'remove' | 'replace' | 'keep'> = {
-    remove: (node) => this.#call(`remove of node ${node}`, (members, signal) => members.remove(node, { signal })),
+    remove: (node) =>
+      this.#dismiss(node, `remove of node ${node}`, (members, signal) => members.remove(node, { signal })),
     keep: (node) => this.#call(`call of node ${node} to stay`, (members, signal) => members.keep(node, { signal })),
     replace: (old, fresh) =>
-      this.#call(`replacement of node ${old} by ${fresh}`, (members, signal) =>
+      this.#dismiss(old, `replacement of node ${old} by ${fresh}`, (members, signal) =>
         members.replace(old, fresh, { signal }),
       ),
   };
@@ -46,6 +49,15 @@ export class ClusterAdmin {
   async migrate(vshard: number, to: number): Promise<void> {
     const node = this.#ready();
     await this.#bounded('migration', async (signal) => void (await node.migrate(vshard, to, { signal })));
+  }
+
+  #dismiss(
+    node: number,
+    operation: string,
+    work: (members: Members, signal: AbortSignal) => Promise<void>,
+  ): Promise<void> {
+    this.dismissed.add(node);
+    return this.#call(operation, work);
   }
 
   async #call(operation: string, work: (members: Members, signal: AbortSignal) => Promise<void>): Promise<void> {

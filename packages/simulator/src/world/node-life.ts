@@ -2,6 +2,7 @@ import { type ClusterEvent, ClusterNode, type ClusterNodeConfig, type GroupObser
 import { type FlotillaError, isFlotillaError, toFlotillaError } from '@flotilla/errors';
 import type { VirtualRuntime } from '@flotilla/runtime/virtual';
 import type { MemoryNetwork } from '@flotilla/transport/memory';
+import { noMoveDuringAnElection } from '../invariants/no-move-during-an-election.js';
 import type { NodeEnd, ReplicaId } from '../observation/observation.js';
 import type { Observer } from '../observation/observer.js';
 import type { Application, ApplicationInstance } from './application.js';
@@ -89,6 +90,10 @@ export class NodeLife {
           (error) => this.#failed(toFlotillaError(error)),
         ),
       observers: [this.#groupObserver()],
+      rebalancerParts: noMoveDuringAnElection(
+        () => this.#node,
+        (violation) => this.#failed(toFlotillaError(violation)),
+      ),
       trace: (group, event) => {
         this.#nodeId = event.id;
         this.#tell.observe({ kind: 'trace', replica: this.#replica(group), event });

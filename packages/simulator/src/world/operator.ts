@@ -1,5 +1,6 @@
-import type { FlotillaError } from '@flotilla/errors';
+import { type FlotillaError, toFlotillaError } from '@flotilla/errors';
 import type { NodeInfo } from '@flotilla/routing';
+import { levelRaisedEarly } from '../invariants/level-understood-by-all.js';
 import type { SimulatedCluster } from './simulated-cluster.js';
 import type { SimulatedNode } from './simulated-node.js';
 
@@ -87,6 +88,8 @@ export class Operator {
     const { cluster } = this;
     // The cluster rose to the next level in the very moment in which this machine went back to the first release.
     if (error.code === 'IncompatibleVersion' && cluster.heldBack.delete(node.name)) {
+      const violation = levelRaisedEarly(cluster, node);
+      if (violation !== undefined) return cluster.crashed(toFlotillaError(violation), { node: node.name });
       return this.#unlessOver(node, () => this.#restart(node));
     }
     if (RESTARTED.has(error.code)) return this.#unlessOver(node, () => this.#restart(node));

@@ -59,6 +59,8 @@ export class SimulatedCluster {
   readonly #counts = new Map<string, number>();
   /** Machines that run the first release from their next start on, as far as others can tell: they take part in its cluster level only. */
   readonly heldBack: Set<string> = new Set();
+  /** Machines that have run this release. */
+  readonly upgraded: Set<string> = new Set();
   readonly #founders: readonly string[];
   readonly #recoveries: ((name: string) => void)[] = [];
 
@@ -166,6 +168,7 @@ export class SimulatedCluster {
 
   /** Every machine is given the same seeds in every life, whatever became of its disk, as a configuration file does. */
   #configOf(name: string): ClusterNodeConfig {
+    if (!this.heldBack.has(name)) this.upgraded.add(name);
     const release = this.heldBack.has(name) ? { maxClusterLevel: 1 } : {};
     return { nodeName: name, listen: [addressOf(name)], seeds: this.#founders, ...this.#options.config, ...release };
   }

@@ -170,7 +170,14 @@ export class SimulatedCluster {
   #configOf(name: string): ClusterNodeConfig {
     if (!this.heldBack.has(name)) this.upgraded.add(name);
     const release = this.heldBack.has(name) ? { maxClusterLevel: 1 } : {};
-    return { nodeName: name, listen: [addressOf(name)], seeds: this.#founders, ...this.#options.config, ...release };
+    return { nodeName: name, listen: [addressOf(name)], ...this.#seedsOf(name), ...this.#options.config, ...release };
+  }
+
+  /** A sole seed is its own majority. Once its cluster grows, it is configured as docs/operating.md says. */
+  #seedsOf(name: string): Pick<ClusterNodeConfig, 'seeds' | 'existingCluster'> {
+    const machines = this.names.filter((machine) => /^n\d+$/.test(machine));
+    const hasGrown = name === 'n1' && this.#founders.length === 1 && machines.length > 1;
+    return hasGrown ? { seeds: machines.map(addressOf), existingCluster: true } : { seeds: this.#founders };
   }
 
   /** A machine that is down is never started again: an operator takes its node out. */

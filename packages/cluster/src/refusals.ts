@@ -20,6 +20,6 @@ export function aborted(what: string, signal: AbortSignal | undefined): Flotilla
 }
 
 /** The argument is wrong; `reason` is the whole message. */
-export function invalidArgument(argument: string, reason: string): FlotillaError<'InvalidArgument'> {
+export function badRequest(argument: string, reason: string): FlotillaError<'InvalidArgument'> {
   return new FlotillaError('InvalidArgument', { message: reason, details: { argument, reason } });
 }

@@ -100,3 +100,15 @@ describe('the cluster level', () => {
     expect(nodes.some(({ node }) => node.groupStatuses().every(({ group }) => group !== 0))).toBe(true);
   });
 });
+
+test('a new cluster reaches its level although one seed never comes', async () => {
+  const world = new ClusterWorld({ config: { numGroups: 1 } });
+  const nodes = [world.node('a'), world.node('b')];
+  const seeds = [...nodes, world.node('c')].map(({ address }) => address);
+  for (const node of nodes) await node.start({ seeds });
+  await world.virtual.advance(60_000);
+  expect(nodes.map(({ node }) => [node.epoch, node.mayUse(2)])).toEqual([
+    [1, true],
+    [1, true],
+  ]);
+});

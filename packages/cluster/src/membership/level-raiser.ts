@@ -25,7 +25,8 @@ export interface LevelRaiserOptions {
  * Raises the cluster level while this node leads group 0, once two looks in a row found that every member understands the next one. The time
  * between them leaves room to start nodes of two releases together, and to go back when an upgrade goes wrong at once.
  *
- * A new cluster need not wait: under its first leader, the level rises as soon as all its seeds are members that understand it.
+ * A new cluster need not wait: under its first leader, the level rises as soon as it has a member for each seed, and all understand it.
+ * If a seed stays away for one interval, the usual rule applies.
  *
  * Each new leader commits the level once more. A replica that ran an earlier release when the level rose ignored it, and learns it so.
  */
@@ -36,6 +37,8 @@ export class LevelRaiser {
   #found = { epoch: 0, level: 0 };
   /** The epoch in which this node committed the level. */
   #committedIn = 0;
+  /** How long this node has waited for seeds as the first leader (ms). */
+  #waitedMs = 0;
 
   constructor(options: LevelRaiserOptions) {
     this.#options = options;
@@ -53,15 +56,16 @@ export class LevelRaiser {
   /** Whether the cluster has its first leader, and is not at the level yet. */
   #isFounding(): boolean {
     const { epoch, level } = this.#options.metadata.state;
-    return epoch <= FIRST_EPOCH && level < this.#options.levelMax;
+    return epoch <= FIRST_EPOCH && level < this.#options.levelMax && this.#waitedMs < this.#options.intervalMs;
   }
 
   async #lookAtSeeds(): Promise<void> {
     const { metadata, levelMax, seeds, peers } = this.#options;
     const { epoch, topology, level: present } = metadata.state;
     if (!metadata.acting || epoch !== FIRST_EPOCH) return;
-    const members = [...topology.nodes.values()];
-    const isComplete = seeds.every((seed) => members.some(({ addresses }) => addresses.includes(seed)));
+    this.#waitedMs += this.#options.foundingIntervalMs;
+    // Counted, since a seed may be another name for a member's address.
+    const isComplete = topology.nodes.size >= seeds.length;
     const { level } = levelOutlook(topology, levelMax, (node) => peers.understoodLevelOf(node));
     if (!isComplete || level <= present) return;
     await this.#commit(level);

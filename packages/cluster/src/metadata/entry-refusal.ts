@@ -1,4 +1,5 @@
 import { FlotillaError } from '@flotilla/errors';
+import { badRequest } from '../refusals.js';
 import { CLUSTER_LEVEL } from './cluster-level.js';
 import type { ClusterChange, MetadataEntry } from './metadata-entry.js';
 
@@ -28,7 +29,7 @@ export function entryRefusal(entry: MetadataEntry): FlotillaError | undefined {
 
 function refusalOfChange(entry: ClusterChange): FlotillaError | undefined {
   if (entry.kind === 'routing') {
-    return invalid(
+    return badRequest(
       'vshard',
       `vShard ${entry.change.vshard} cannot move alone: its keys would stay in the group that has them`,
     );
@@ -37,12 +38,8 @@ function refusalOfChange(entry: ClusterChange): FlotillaError | undefined {
   const { change } = entry;
   const id = change.kind === 'admit' ? change.request.id : change.kind === 'reserve' ? change.node : 0;
   return id > NODE_ID_MAX
-    ? invalid('node', `node id ${id} leaves no ids for later nodes; use one below ${NODE_ID_MAX}`)
+    ? badRequest('node', `node id ${id} leaves no ids for later nodes; use one below ${NODE_ID_MAX}`)
     : undefined;
-}
-
-function invalid(argument: string, reason: string): FlotillaError {
-  return new FlotillaError('InvalidArgument', { message: reason, details: { argument, reason } });
 }
 
 function laterLevel(level: number): FlotillaError {

@@ -16,6 +16,7 @@ import {
   withNodeState,
   withVshardMoved,
 } from '@flotilla/routing';
+import { badRequest } from '../refusals.js';
 import type { ClusterChange, MetadataEntry, TopologyChange } from './metadata-entry.js';
 import { APPLIED, type MetadataResult } from './metadata-result.js';
 import type { MetadataState } from './metadata-state.js';
@@ -96,7 +97,7 @@ function withoutAddressesOf(topology: ClusterTopology, node: NodeInfo): ClusterT
 
 function activate(state: MetadataState, id: number, incarnation: string): MetadataState {
   const node = memberOf(state.topology, id);
-  if (node.incarnation !== incarnation) throw refusal('incarnation', `node ${id} has another incarnation`);
+  if (node.incarnation !== incarnation) throw badRequest('incarnation', `node ${id} has another incarnation`);
   if (node.state !== 'joining') return state;
   const topology = withNodeState(state.topology, id, node.voter ? 'active' : 'learner');
   // Others may have left since its admission, and a joining node does not replace them.
@@ -166,12 +167,12 @@ export function placed(state: MetadataState, entry: MetadataEntry & { readonly k
 }
 
 function kept(topology: ClusterTopology, { id, state, voter }: NodeInfo): ClusterTopology {
-  if (state !== 'draining') throw refusal('kept', `node ${id} is ${state}, and only a drained node can be kept`);
+  if (state !== 'draining') throw badRequest('kept', `node ${id} is ${state}, and only a drained node can be kept`);
   return withNodeState(topology, id, voter ? 'active' : 'learner');
 }
 
 function checkSeen(argument: string, { version }: { readonly version: number }, seen: number): void {
-  if (version !== seen) throw refusal(argument, 'the cluster changed since this was decided');
+  if (version !== seen) throw badRequest(argument, 'the cluster changed since this was decided');
 }
 
 function withTargets(state: MetadataState, changed: readonly GroupTarget[]): Map<number, GroupPlacement> {
@@ -180,7 +181,7 @@ function withTargets(state: MetadataState, changed: readonly GroupTarget[]): Map
     const target = targets.get(group);
     const isSound = voters.length > 0 && ascends(voters) && ascends(learners);
     if (target === undefined || !isSound || learners.some((id) => voters.includes(id))) {
-      throw refusal('targets', `the target of group ${group} makes no sense`);
+      throw badRequest('targets', `the target of group ${group} makes no sense`);
     }
     for (const id of [...voters, ...learners]) memberOf(state.topology, id);
     targets.set(group, { ...target, voters, learners });
@@ -201,11 +202,11 @@ function ascends(ids: readonly number[]): boolean {
 function decommission(state: MetadataState, id: number): MetadataState {
   const node = memberOf(state.topology, id);
   if (node.state !== 'draining')
-    throw refusal('node', `node ${id} is ${node.state}, and only a drained node is taken out`);
+    throw badRequest('node', `node ${id} is ${node.state}, and only a drained node is taken out`);
   for (const table of [state.routing.groups, state.targets]) {
     for (const { group, voters, learners } of table.values()) {
       if (voters.includes(id) || learners.includes(id))
-        throw refusal('node', `node ${id} still has a part in group ${group}`);
+        throw badRequest('node', `node ${id} still has a part in group ${group}`);
     }
   }
   return { ...state, topology: withNodeState(state.topology, id, 'decommissioned') };
@@ -216,7 +217,7 @@ function pin(state: MetadataState, change: TopologyChange & { readonly kind: 'pi
   const node = memberOf(state.topology, change.node);
   const spkiPins = [...new Set([...node.spkiPins, ...change.add])].filter((key) => !change.remove.includes(key));
   if (spkiPins.length === 0 && node.spkiPins.length > 0) {
-    throw refusal('remove', `node ${node.id} would be left without a key on record. Put another on record first`);
+    throw badRequest('remove', `node ${node.id} would be left without a key on record. Put another on record first`);
   }
   return { ...state, topology: withNode(state.topology, { ...node, spkiPins }) };
 }
@@ -228,8 +229,8 @@ function targetTable(state: MetadataState): RoutingTable {
 
 function memberOf(topology: ClusterTopology, id: number): NodeInfo {
   const node = topology.nodes.get(id);
-  if (node === undefined) throw refusal('node', `there is no node ${id}`);
-  if (node.state === 'decommissioned') throw refusal('node', `node ${id} was taken out of the cluster`);
+  if (node === undefined) throw badRequest('node', `there is no node ${id}`);
+  if (node.state === 'decommissioned') throw badRequest('node', `node ${id} was taken out of the cluster`);
   return node;
 }
 
@@ -239,8 +240,4 @@ function withId(ids: readonly number[], id: number): readonly number[] {
 
 function done(state: MetadataState): Changed {
   return { state, result: APPLIED };
-}
-
-function refusal(argument: string, reason: string): FlotillaError {
-  return new FlotillaError('InvalidArgument', { message: reason, details: { argument, reason } });
 }

@@ -15,7 +15,7 @@ import type { MetadataState } from '../metadata/metadata-state.js';
 import { checkSplit, isAtRest, targetOf } from '../metadata/split-changes.js';
 import type { LeaderFinder } from '../metadata/through-leader.js';
 import type { WaitOptions } from '../multi-raft/hosted-groups.js';
-import { invalidArgument, notReady } from '../refusals.js';
+import { badRequest, notReady } from '../refusals.js';
 import { cannotFork } from '../session/session-state-machine.js';
 import { untilSeen } from '../until-seen.js';
 import type { LoadProvider } from './load-provider.js';
@@ -81,7 +81,7 @@ export class ManualMoves {
     const full = voters.find((node) => totalsOn(loads, node, group)?.isShortOfMemory === true);
     if (full !== undefined) {
       const why = `node ${full} has no memory for a second copy of it. Add servers or memory, or delete keys`;
-      throw invalidArgument('group', `group ${group} cannot be split: ${why}`);
+      throw badRequest('group', `group ${group} cannot be split: ${why}`);
     }
     if (replicas.length * 2 > voters.length) return;
     throw notReady(`group ${group} cannot be split now: ${replicas.length} of ${voters.length} voters reachable`);
@@ -151,23 +151,20 @@ export class ManualMoves {
 }
 
 function sorted(vshards: readonly number[]): number[] {
-  if (!Array.isArray(vshards)) throw invalidArgument('vshards', `vshards must be an array, got ${typeof vshards}`);
+  if (!Array.isArray(vshards)) throw badRequest('vshards', `vshards must be an array, got ${typeof vshards}`);
   for (const vshard of vshards) checkVshard(vshard);
   return [...new Set<number>(vshards)].sort((a, b) => a - b);
 }
 
 function checkVshard(vshard: number): void {
   if (Number.isInteger(vshard) && vshard >= 0 && vshard < VSHARD_COUNT) return;
-  throw invalidArgument('vshard', `a vShard must be an integer from 0 to ${VSHARD_COUNT - 1}, got ${String(vshard)}`);
+  throw badRequest('vshard', `a vShard must be an integer from 0 to ${VSHARD_COUNT - 1}, got ${String(vshard)}`);
 }
 
 function checkHome({ topology }: MetadataState, loads: readonly NodeLoad[], node: number): void {
   const info = topology.nodes.get(node);
   if (info?.state !== 'active' || !info.voter || info.addresses.length === 0) {
-    throw invalidArgument(
-      'node',
-      `node must be an active member that can vote and has an address, got ${String(node)}`,
-    );
+    throw badRequest('node', `node must be an active member that can vote and has an address, got ${String(node)}`);
   }
   if (!loads.some((load) => load.node === node)) throw notReady(`node ${node} is not reachable`);
 }

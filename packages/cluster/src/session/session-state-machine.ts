@@ -2,7 +2,7 @@ import { toHex } from '@flotilla/bytes';
 import { FlotillaError, invariant, isFlotillaError } from '@flotilla/errors';
 import { NO_SPLITS, type Split, type SplitHistory } from '@flotilla/routing';
 import { decodeSessionEnvelope, type SessionCommand, type SessionEnvelope } from '@flotilla/wire';
-import { invalidArgument } from '../standalone/members.js';
+import { badRequest } from '../refusals.js';
 import type { Command, PinnedSnapshot, StateMachine } from '../state-machine.js';
 import { HeldFork } from './held-fork.js';
 import { EMPTY_RESULT, failedResult, okResult } from './session-result.js';
@@ -244,10 +244,7 @@ export function canFork(machine: StateMachine): machine is SessionStateMachine {
 
 /** The refusal to split a group whose state machine cannot fork. */
 export function cannotFork(): FlotillaError {
-  return invalidArgument(
-    'group',
-    'the group cannot be split: its state machine needs fork() and a SessionStateMachine',
-  );
+  return badRequest('group', 'the group cannot be split: its state machine needs fork() and a SessionStateMachine');
 }
 
 /**

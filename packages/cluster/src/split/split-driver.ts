@@ -113,15 +113,15 @@ export class SplitDriver {
   #begin(group: number, step: SplitStep | undefined): void {
     if (step === undefined || this.#busy.has(group)) return;
     const { runtime, stopping, onEvent } = this.#options;
-    const next = (): void => {
+    const lookAgain = (): void => {
       this.#busy.delete(group);
       this.#kick();
     };
     this.#busy.add(group);
-    step().then(next, (error: unknown) => {
+    step().then(lookAgain, (error: unknown) => {
       if (stopping.aborted) return;
       onEvent({ name: 'split.deferred', group, error: toFlotillaError(error).message });
-      runtime.setTimer(RETRY_MS, next);
+      runtime.setTimer(RETRY_MS, lookAgain);
     });
   }
 }

@@ -221,7 +221,7 @@ function id(fields: Readonly<Record<string, unknown>>, name: string): number {
 
 function ids(fields: Readonly<Record<string, unknown>>, name: string): number[] {
   const values = fields[name];
-  if (!Array.isArray(values)) throw invalidArgument(name, `${name} must be an array`);
+  if (!Array.isArray(values)) throw invalidArgument(name, 'must be an array');
   return values.map((value: unknown) => id({ [name]: value }, name));
 }
 

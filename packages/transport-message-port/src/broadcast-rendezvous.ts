@@ -87,6 +87,7 @@ class BroadcastRendezvous implements PortRendezvous {
     });
     if (!this.#open) throw shutdown(`listening on port://${name}`);
     if (!won) throw addressInUse(name);
+    renewDenoSubscription();
     this.#listeners.set(name, accept);
     return {
       close: () => {
@@ -130,7 +131,9 @@ class BroadcastRendezvous implements PortRendezvous {
   }
 
   #post(message: BroadcastMessage): void {
-    if (this.#open) this.#channel.postMessage(message);
+    if (!this.#open) return;
+    renewDenoSubscription();
+    this.#channel.postMessage(message);
   }
 
   #take(message: BroadcastMessage): void {
@@ -264,4 +267,12 @@ class BroadcastPort implements PortLike {
   addEventListener(_type: 'close', listener: () => void): void {
     this.#closeListeners.push(listener);
   }
+}
+
+/**
+ * On Deno, all channels of a context share one subscription. It is lost if a channel opens just after the last one
+ * closed, and `postMessage` then throws. Opening any channel subscribes again.
+ */
+function renewDenoSubscription(): void {
+  if ('Deno' in globalThis) new BroadcastChannel('').close();
 }

@@ -6,8 +6,8 @@ test.each([
   '{"time":"t","level":"warn","event":"snapshot.failed","group":1,"peer":2,"error":"Aborted"}',
   '{"time":"t","level":"warn","event":"catalog.save_failed","error":"StorageFull: no space left"}',
   '{"time":"t","level":"info","eve',
-  'flotilla serve: StorageFull: no space left for ./log-0',
-  'flotilla serve: UnknownIncarnation: node 3 was taken out of the cluster; its id is not used again',
+  'flotilla: StorageFull: no space left for ./log-0',
+  'flotilla: UnknownIncarnation: node 3 was taken out of the cluster; its id is not used again',
 ])('faults explain %s', (line) => {
   expect(problemOf(line)).toBeUndefined();
 });
@@ -18,8 +18,8 @@ test.each([
   '{"time":"t","level":"warn","event":"catalog.save_failed","error":"StorageFailed: EIO"}',
   '    at Object.<anonymous> (file:///x.js:1:1)',
   'TypeError: undefined is not a function',
-  'flotilla serve: UnknownIncarnation: node 3 is known with another disk',
-  'flotilla serve: StorageCorrupt: a batch is damaged',
+  'flotilla: UnknownIncarnation: node 3 is known with another disk',
+  'flotilla: StorageCorrupt: a batch is damaged',
 ])('nothing explains %s', (line) => {
   expect(problemOf(line)).toBe(line);
 });

@@ -5,8 +5,7 @@ import type { ServerProcess } from '../processes/server-process.js';
  * Lines in which a process explains why it exits: its disk is full, it was not admitted, or it is no longer a member.
  * Any other line that is not an event is unexpected: a stack trace, a warning of Node or a crash.
  */
-const PLAIN =
-  /^flotilla serve: (StorageFull\b|StorageFailed\b|JoinExhausted\b|UnknownIncarnation: node \d+ was taken out)/;
+const PLAIN = /^flotilla: (StorageFull\b|StorageFailed\b|JoinExhausted\b|UnknownIncarnation: node \d+ was taken out)/;
 /** Events that report an internal failure, whatever their level. */
 const FAILURES: ReadonlySet<string> = new Set(['catalog.save_failed', 'epoch.persist_failed']);
 /** A failure caused by a full disk. */

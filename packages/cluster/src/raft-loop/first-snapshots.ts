@@ -1,4 +1,3 @@
-import { type Runtime, turn } from '@flotilla/runtime';
 import type { SnapshotMark, StoredSnapshot } from '@flotilla/storage';
 import type { GroupDriver } from '../multi-raft/group-driver.js';
 import type { GroupSpec } from '../multi-raft/group-spec.js';
@@ -13,7 +12,6 @@ export interface FirstSnapshot {
 
 /** Options for `FirstSnapshots`. */
 export interface FirstSnapshotsOptions extends OpeningPlaces {
-  readonly runtime: Runtime;
   readonly loop: Pick<GroupDriver, 'refusal' | 'wake'>;
 }
 
@@ -29,9 +27,8 @@ export class FirstSnapshots {
 
   /** Resolves when the snapshot is durable. The caller releases the state. */
   async write(group: number, { mark, state }: FirstSnapshot): Promise<StoredSnapshot> {
-    const { snapshots, runtime } = this.#options;
     this.#checkRunning();
-    return snapshots.replace(group, mark, { read: () => inTurns(runtime, state.read()) });
+    return this.#options.snapshots.replace(group, mark, state);
   }
 
   /** Restores the state machine, makes the mark durable in the log, and opens the replica. */
@@ -54,13 +51,5 @@ export class FirstSnapshots {
   #checkRunning(): void {
     const refusal = this.#options.loop.refusal();
     if (refusal !== undefined) throw refusal;
-  }
-}
-
-/** Lets the loop run between chunks. A store buffers small chunks without I/O, though each may take long to make. */
-async function* inTurns(runtime: Runtime, chunks: AsyncIterable<Uint8Array>): AsyncIterable<Uint8Array> {
-  for await (const chunk of chunks) {
-    yield chunk;
-    await turn(runtime);
   }
 }

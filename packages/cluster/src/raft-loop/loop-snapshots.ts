@@ -88,7 +88,7 @@ export class LoopSnapshots {
   }
 
   /** Writes the only snapshot of a group that is not open; resolves when it is durable. */
-  replace(group: number, mark: SnapshotMark, state: Pick<PinnedSnapshot, 'read'>): Promise<StoredSnapshot> {
+  replace(group: number, mark: SnapshotMark, state: PinnedSnapshot): Promise<StoredSnapshot> {
     const { keeper } = this.#options;
     return this.#exclusive.run(group, async () => {
       await keeper.removeAll(group);

@@ -198,7 +198,7 @@ export class RaftLoop implements AsyncDisposable {
 
   /** Starts further groups from snapshots. */
   firstSnapshots(): FirstSnapshots {
-    return new FirstSnapshots({ ...this.#openingPlaces(), runtime: this.#runtime, loop: this.#driver() });
+    return new FirstSnapshots({ ...this.#openingPlaces(), loop: this.#driver() });
   }
 
   #openingPlaces(): OpeningPlaces {

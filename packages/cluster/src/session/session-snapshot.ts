@@ -14,6 +14,8 @@ const SPLIT_VERSION = 2;
 /** A record of a session above it is taken for damage. */
 const RECORD_BYTES_MAX = 256 * 1024 * 1024;
 const PREFIX_BYTES = 4;
+/** Sessions are gathered into chunks of this size, since each chunk is one write to the disk. */
+const CHUNK_BYTES = 131_072;
 
 /** What a snapshot holds beside the state of the wrapped machine. */
 export interface SessionState {
@@ -62,14 +64,14 @@ function recordOf(bytes: Uint8Array): Uint8Array {
 
 /** The header, then a record for each session, in order of use. */
 function* writeSessions(state: SessionState): Generator<Uint8Array, void, undefined> {
-  const header = new ByteWriter(64);
-  header.raw(MAGIC);
-  header.u8(state.splits.isEmpty ? FIRST_VERSION : SPLIT_VERSION);
-  header.u64(state.lastIndex);
-  header.u32(state.sessions.length);
-  yield header.take();
+  const writer = new ByteWriter(1_024);
+  writer.raw(MAGIC);
+  writer.u8(state.splits.isEmpty ? FIRST_VERSION : SPLIT_VERSION);
+  writer.u64(state.lastIndex);
+  writer.u32(state.sessions.length);
   for (const session of state.sessions) {
-    const writer = new ByteWriter(64 + session.bytes);
+    if (writer.length >= CHUNK_BYTES) yield writer.take();
+    const start = writer.length;
     writer.u32(0);
     writer.raw(session.clientId);
     writer.varint(session.vshard);
@@ -81,9 +83,9 @@ function* writeSessions(state: SessionState): Generator<Uint8Array, void, undefi
       writer.varint(sequence);
       writer.bytes(result);
     }
-    writer.patchU32(0, writer.length - PREFIX_BYTES);
-    yield writer.take();
+    writer.patchU32(start, writer.length - start - PREFIX_BYTES);
   }
+  yield writer.take();
 }
 
 /** Sessions read from the front of a snapshot, and what follows them. */

@@ -60,7 +60,7 @@ export class SnapshotKeeper {
   async write(
     group: number,
     mark: SnapshotMark,
-    state: Pick<PinnedSnapshot, 'read'>,
+    state: PinnedSnapshot,
     isWanted: () => boolean,
   ): Promise<StoredSnapshot> {
     const writer = await this.#store.create(group, mark);

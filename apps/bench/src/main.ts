@@ -2,8 +2,10 @@ import { fileURLToPath } from 'node:url';
 import { BROWSER_USAGE, runBrowser } from './browser/browser-command.js';
 import { CORE_USAGE, measureInProcess, runCore } from './core/core-command.js';
 import { buildEtcdRaft } from './core/etcd-raft.js';
+import { type Measurement, parseFlags, usageOf } from './figures/measurement.js';
+import { tableLines } from './figures/table.js';
 import { LOCKS_USAGE, runLocks } from './locks/locks-command.js';
-import { PUTS_USAGE, runPuts } from './puts/puts-command.js';
+import { MEASUREMENTS } from './measurements.js';
 import { runTransports, TRANSPORTS_USAGE } from './transports/transports-command.js';
 
 type Command = (words: readonly string[]) => number | Promise<number>;
@@ -14,13 +16,20 @@ const print = (line: string): void => {
 
 const commands: ReadonlyMap<string, Command> = new Map<string, Command>([
   ['core', (words) => runCore(words, { print, measure: measureInProcess, buildPeer: buildEtcdRaft })],
-  ['puts', (words) => runPuts(words, print)],
+  ...MEASUREMENTS.map((each): [string, Command] => [each.name, (words) => runMeasurement(each, words)]),
   ['locks', (words) => runLocks(words, print)],
   ['browser', (words) => runBrowser(words, { print, app: fileURLToPath(new URL('../', import.meta.url)) })],
   ['transports', (words) => runTransports(words, print)],
 ]);
 
-const USAGE = `usage: ${[CORE_USAGE, PUTS_USAGE, LOCKS_USAGE, TRANSPORTS_USAGE, BROWSER_USAGE].join('\n\n       ')}`;
+const USAGE = `usage: ${[CORE_USAGE, ...MEASUREMENTS.map(usageOf), LOCKS_USAGE, TRANSPORTS_USAGE, BROWSER_USAGE].join('\n\n       ')}`;
+
+async function runMeasurement(measurement: Measurement, words: readonly string[]): Promise<number> {
+  const own = words.filter((word) => word !== '--json');
+  const table = await measurement.measure(parseFlags(measurement, own));
+  print(words.includes('--json') ? JSON.stringify(table) : tableLines(table).join('\n'));
+  return 0;
+}
 
 async function main(given: readonly string[]): Promise<number> {
   const [name, ...words] = given;

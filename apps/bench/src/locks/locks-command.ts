@@ -1,12 +1,9 @@
 import { execFile } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import { parseArgs, promisify } from 'node:util';
-import { FlotillaClient } from '@flotilla/client';
-import { webSocketTransport } from '@flotilla/transport-ws';
-import { systemRuntime } from '@flotilla/runtime/system';
 import { median } from '../core/median.js';
-import { LocalServers } from '../puts/local-servers.js';
-import { EtcdCluster } from './etcd-cluster.js';
+import { LocalServers } from '../processes/local-servers.js';
+import { EtcdCluster } from '../etcd/etcd-cluster.js';
 import { lockPairs, type Share } from './lock-load.js';
 import { takeoverMs } from './takeover.js';
 
@@ -33,10 +30,10 @@ export async function runLocks(words: readonly string[], print: (line: string) =
   const [seconds, runs, ttl, takeovers] = [values.seconds, values.runs, values['ttl-seconds'], values.takeovers].map(
     Number,
   ) as [number, number, number, number];
-  const etcd = EtcdCluster.start();
+  const etcd = await EtcdCluster.start();
   await using _etcd = etcd.isMeasured ? etcd : undefined;
   await using servers = await LocalServers.start();
-  const clients = await Promise.all(Array.from({ length: CONNECTIONS }, () => connect(servers.endpoints)));
+  const clients = await Promise.all(Array.from({ length: CONNECTIONS }, () => servers.connect()));
   // A new cluster can use leases once all its members have met. Until then locks wait.
   await Promise.all(clients.map(async (client, at) => await (await client.lock(`warm-up/${at}`)).release()));
   const theirs = async (lockers: number, share: Share): Promise<number> => {
@@ -73,9 +70,4 @@ export async function runLocks(words: readonly string[], print: (line: string) =
     print(`the same with etcd: ${await times(etcd.program, ['hold', etcd.endpoints, '/takeover', `${ttl}`])}`);
   else print(`etcd was not measured: ${etcd.reason}`);
   return 0;
-}
-
-async function connect(endpoints: readonly string[]): Promise<FlotillaClient> {
-  const transports = [webSocketTransport({ runtime: systemRuntime })];
-  return await FlotillaClient.connect({ endpoints, transports, closeTransports: true });
 }

@@ -1,99 +1,83 @@
-import { parseArgs } from 'node:util';
-import { FlotillaClient } from '@flotilla/client';
-import { systemRuntime } from '@flotilla/runtime/system';
-import { webSocketTransport } from '@flotilla/transport-ws';
-import { median } from '../core/median.js';
+import { ETCD_VERSION } from '../etcd/etcd-program.js';
+import { type Load, medianOf } from '../figures/load.js';
+import type { Flags, Measurement } from '../figures/measurement.js';
+import { cellText, type Row, type Table } from '../figures/table.js';
 import { measureDisk } from './disk.js';
-import { LocalServers } from './local-servers.js';
-import { type LoadResult, runLoad } from './load.js';
+import { type Operation, startEtcd, startFlotilla, type Store } from './stores.js';
 
-export const PUTS_USAGE: string = `bench puts [--clients 1,16,256] [--value-bytes 256] [--seconds 2] [--runs 5]
+export const PUTS: Measurement = {
+  name: 'puts',
+  description: `Measures durable puts and linearizable gets through the client, in turns with etcd ${ETCD_VERSION}. Each side has three
+local servers. --beside takes the flotilla command of another build, to compare with its servers instead.`,
+  flags: {
+    operations: 'put,get',
+    clients: '1,16,256,1024',
+    'value-bytes': '256',
+    seconds: '1.5',
+    runs: '3',
+    beside: 'etcd',
+  },
+  measure,
+};
 
-Measures the rate and latency of durable puts through the client, with three local server processes, and the rate of durable writes
-of the same disk in the same run. Servers and client share the machine.`;
+const WARM_UP_SECONDS = 3;
 
-interface Row extends LoadResult {
-  readonly serverCpu: number;
-  readonly clientCpu: number;
+interface Run extends Load {
+  /** CPU time of all servers per request, in µs. */
+  readonly cpu: number;
 }
 
-/** Measures all numbers of clients and prints a line for each, and then a summary. */
-export async function runPuts(words: readonly string[], print: (line: string) => void): Promise<number> {
-  const { values } = parseArgs({
-    args: [...words],
-    options: {
-      clients: { type: 'string', default: '1,16,256' },
-      'value-bytes': { type: 'string', default: '256' },
-      seconds: { type: 'string', default: '2' },
-      runs: { type: 'string', default: '5' },
-    },
-  });
-  const counts = values.clients.split(',').map((word) => positive('clients', word));
-  const valueBytes = positive('value-bytes', values['value-bytes']);
-  const seconds = positive('seconds', values.seconds);
-  const runs = positive('runs', values.runs);
-
-  const before = await measureDisk(seconds / 2);
-  await using servers = await LocalServers.start();
-  await using transport = webSocketTransport({ runtime: systemRuntime });
-  await using client = await FlotillaClient.connect({
-    endpoints: servers.endpoints,
-    transports: [transport],
-    runtime: systemRuntime,
-  });
-  // Warm-up: the first write to a vShard opens a session, and the code must be compiled.
-  await runLoad(client, 256, valueBytes, Math.max(2, seconds));
-  print('clients     puts/s   p50 ms   p99 ms  p99.9 ms  servers CPU s/1,000  client CPU s/1,000');
-  let last = 0;
-  for (const clients of counts) {
-    const rows: Row[] = [];
-    for (let run = 0; run < runs; run++) rows.push(await measured(servers, client, clients, valueBytes, seconds));
-    const middle = (field: keyof Row): number => median(rows.map((row) => row[field]));
-    last = middle('putsPerSecond');
-    print(
-      [
-        String(clients).padStart(7),
-        Math.round(last).toString().padStart(10),
-        middle('p50').toFixed(2).padStart(8),
-        middle('p99').toFixed(2).padStart(8),
-        middle('p999').toFixed(2).padStart(9),
-        middle('serverCpu').toFixed(3).padStart(20),
-        middle('clientCpu').toFixed(3).padStart(19),
-      ].join(' '),
-    );
+async function measure(flags: Flags): Promise<Table> {
+  const operations = flags.text('operations').split(',').map(operationOf);
+  const [counts, valueBytes] = [flags.numbers('clients'), flags.number('value-bytes')];
+  const [seconds, runs, beside] = [flags.number('seconds'), flags.number('runs'), flags.text('beside')];
+  const peer = await (beside === 'etcd' ? startEtcd(valueBytes) : startFlotilla(valueBytes, beside));
+  await using other = peer.isMeasured ? peer : undefined;
+  await using flotilla = await startFlotilla(valueBytes);
+  // Many clients write all keys. Few clients take other paths through the code, which must be compiled too.
+  for (const clients of [256, 4]) {
+    for (const store of [flotilla, other]) await store?.load('put', clients, WARM_UP_SECONDS);
   }
-  const after = await measureDisk(seconds / 2);
-  const overwrite = (before.overwrite + after.overwrite) / 2;
-  print(
-    `the disk alone, 4 KiB at a time: ${Math.round(overwrite)} durable overwrites/s, ${Math.round((before.append + after.append) / 2)} synced appends/s`,
-  );
-  print(
-    `puts: ${Math.round(last)}/s with ${counts.at(-1)} clients, ${(last / overwrite).toFixed(2)} x the raw durable-write rate`,
-  );
-  return 0;
+  const rows: Row[] = [];
+  for (const operation of operations) {
+    for (const clients of counts) {
+      const ours: Run[] = [];
+      const theirs: Run[] = [];
+      for (let turn = 0; turn < runs; turn++) {
+        ours.push(await run(flotilla, operation, clients, seconds));
+        if (other !== undefined) theirs.push(await run(other, operation, clients, seconds));
+      }
+      rows.push({ operation, clients, ...compared(ours, theirs, beside === 'etcd' ? 'etcd' : 'other') });
+    }
+  }
+  const { overwrite, append } = await measureDisk(0.5);
+  const disk = `The disk alone, 4 KiB at a time: ${cellText(overwrite)} durable overwrites/s, ${cellText(append)} synced appends/s.`;
+  return { rows, notes: peer.isMeasured ? [disk] : [disk, `etcd was not measured: ${peer.reason}`] };
 }
 
-async function measured(
-  servers: LocalServers,
-  client: FlotillaClient,
-  clients: number,
-  valueBytes: number,
-  seconds: number,
-): Promise<Row> {
-  const serverBefore = await servers.cpuSeconds();
-  const clientBefore = process.cpuUsage();
-  const result = await runLoad(client, clients, valueBytes, seconds);
-  const { user, system } = process.cpuUsage(clientBefore);
-  const perThousand = 1_000 / result.puts;
+async function run(store: Store, operation: Operation, clients: number, seconds: number): Promise<Run> {
+  const before = await store.cpuSeconds();
+  const load = await store.load(operation, clients, seconds);
+  return { ...load, cpu: (1e6 * ((await store.cpuSeconds()) - before)) / load.requests };
+}
+
+function compared(ours: readonly Run[], theirs: readonly Run[], peer: string): Row {
+  const both = (column: string, field: keyof Run): Row => ({
+    [column]: medianOf(ours, field),
+    [`${peer} ${column}`]: medianOf(theirs, field),
+  });
+  const ratio = (field: keyof Run): number => medianOf(ours, field) / medianOf(theirs, field);
   return {
-    ...result,
-    serverCpu: ((await servers.cpuSeconds()) - serverBefore) * perThousand,
-    clientCpu: ((user + system) / 1e6) * perThousand,
+    ...both('per s', 'perSecond'),
+    ratio: ratio('perSecond'),
+    ...both('p50 ms', 'p50'),
+    ...both('p99 ms', 'p99'),
+    ...both('CPU µs', 'cpu'),
+    'CPU ratio': ratio('cpu'),
   };
 }
 
-function positive(name: string, word: string): number {
-  const number = Number(word);
-  if (!(number > 0)) throw new RangeError(`--${name} must be a positive number, got ${word}`);
-  return number;
+function operationOf(word: string): Operation {
+  if (word === 'put' || word === 'get') return word;
+  throw new RangeError(`--operations must be a list of put and get, got ${word}`);
 }

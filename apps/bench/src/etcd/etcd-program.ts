@@ -1,8 +1,8 @@
 /** The version of etcd that is compared: server, client and its package `concurrency`. */
-export const ETCD_VERSION = '3.6.8';
+export const ETCD_VERSION = '3.6.16';
 
 /** The go.mod file of the program below. */
-export const GO_MOD: string = `module locks
+export const GO_MOD: string = `module peer
 
 go 1.24
 
@@ -13,9 +13,10 @@ require (
 `;
 
 /**
- * An etcd server, and locks of etcd's own package `concurrency`: the equivalent of `lock-load.ts` and `takeover.ts`. Commands:
+ * An etcd server, and loads for it with etcd's own client and its package `concurrency`. Commands:
  *
  * - `serve` and the flags of etcd;
+ * - `put|get ENDPOINTS CLIENTS SECONDS KEYS VALUE_BYTES` prints a `Load` as JSON;
  * - `pairs ENDPOINTS LOCKERS SECONDS own|one` prints lock-unlock pairs per second;
  * - `hold ENDPOINTS NAME TTL` takes a lock, says `held`, and keeps the lock until it is killed.
  */
@@ -26,7 +27,6 @@ import (
 	"context"
 	"fmt"
 	"os"
-	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -39,20 +39,13 @@ import (
 
 const connections = 8
 
-func must(err error) {
-	if err != nil {
-		fmt.Fprintln(os.Stderr, err)
-		os.Exit(1)
-	}
-}
-
 func connect(endpoints string) *clientv3.Client {
 	client, err := clientv3.New(clientv3.Config{Endpoints: strings.Split(endpoints, ","), DialTimeout: 10 * time.Second})
 	must(err)
 	return client
 }
 
-func pairs(endpoints string, lockers int, seconds float64, share string) {
+func pairs(endpoints string, lockers int, length time.Duration, share string) {
 	clients := make([]*clientv3.Client, min(lockers, connections))
 	for i := range clients {
 		clients[i] = connect(endpoints)
@@ -84,7 +77,7 @@ func pairs(endpoints string, lockers int, seconds float64, share string) {
 	time.Sleep(time.Second)
 	begun := time.Now()
 	counting.Store(true)
-	time.Sleep(time.Duration(seconds * float64(time.Second)))
+	time.Sleep(length)
 	counting.Store(false)
 	rate := float64(done.Load()) / time.Since(begun).Seconds()
 	over.Store(true)
@@ -100,20 +93,46 @@ func hold(endpoints string, name string, ttl int) {
 	select {}
 }
 
+// Flotilla's client sends each request to the leader. This one does too, which saves etcd a hop.
+func connectToLeader(endpoints string) *clientv3.Client {
+	for begun := time.Now(); time.Since(begun) < time.Minute; time.Sleep(100 * time.Millisecond) {
+		for _, endpoint := range strings.Split(endpoints, ",") {
+			client := connect(endpoint)
+			limit, cancel := context.WithTimeout(context.Background(), 5*time.Second)
+			status, err := client.Status(limit, endpoint)
+			cancel()
+			if err == nil && status.Leader == status.Header.MemberId {
+				return client
+			}
+			client.Close()
+		}
+	}
+	panic("etcd has no leader")
+}
+
+func requests(operation string, endpoints string, clients int, length time.Duration, keys int, valueBytes int) {
+	client := connectToLeader(endpoints)
+	value := strings.Repeat("v", valueBytes)
+	fmt.Println(runLoad(clients, length, func(number int) (err error) {
+		key := fmt.Sprintf("key-%d", number*7919%keys)
+		if operation == "put" {
+			_, err = client.Put(context.Background(), key, value)
+		} else {
+			_, err = client.Get(context.Background(), key)
+		}
+		return err
+	}))
+}
+
 func main() {
 	args := os.Args[1:]
-	number := func(word string) int {
-		value, err := strconv.Atoi(word)
-		must(err)
-		return value
-	}
 	switch args[0] {
 	case "serve":
 		etcdmain.Main(append([]string{"etcd"}, args[1:]...))
 	case "pairs":
-		seconds, err := strconv.ParseFloat(args[3], 64)
-		must(err)
-		pairs(args[1], number(args[2]), seconds, args[4])
+		pairs(args[1], number(args[2]), duration(args[3]), args[4])
+	case "put", "get":
+		requests(args[0], args[1], number(args[2]), duration(args[3]), number(args[4]), number(args[5]))
 	case "hold":
 		hold(args[1], args[2], number(args[3]))
 	}

@@ -1,0 +1,64 @@
+import { setTimeout as delay } from 'node:timers/promises';
+import type { FlotillaClient } from '@flotilla/client';
+import { median } from '../core/median.js';
+import { runLoad } from '../figures/load.js';
+import type { Flags, Measurement } from '../figures/measurement.js';
+import type { Row, Table } from '../figures/table.js';
+import { LocalServers } from '../processes/local-servers.js';
+import { keyOf } from '../puts/stores.js';
+
+export const FAILOVER: Measurement = {
+  name: 'failover',
+  description: `Measures the time from killing a leader until the next acknowledged put of its group, and the longest wait of a put
+while each server in turn is stopped and started. The election timeout is the default, 500 ms.`,
+  flags: { groups: '1,8,64', kills: '7' },
+  measure,
+};
+
+const VALUE = new Uint8Array(256);
+/** Time under load before and after each fault. */
+const CALM_MS = 700;
+
+async function measure(flags: Flags): Promise<Table> {
+  const kills = flags.number('kills');
+  const rows: Row[] = [];
+  for (const groups of flags.numbers('groups')) {
+    await using servers = await LocalServers.start([`--num-groups=${groups}`]);
+    await using client = await servers.connect();
+    const put = (number: number) => client.put(keyOf(number), VALUE);
+    await runLoad(16, delay(CALM_MS), put);
+    const rolling = await runLoad(1, restartAll(servers), put);
+    const times: number[] = [];
+    for (let kill = 0; kill < kills; kill++) {
+      await runLoad(1, delay(CALM_MS), put);
+      times.push(await killLeader(servers, client, keyOf(kill)));
+    }
+    rows.push({
+      groups,
+      'killed, median ms': median(times),
+      'killed, worst ms': Math.max(...times),
+      'rolling restart, p99 ms': rolling.p99,
+      'rolling restart, worst ms': rolling.worst,
+    });
+  }
+  return { rows, notes: [] };
+}
+
+async function restartAll(servers: LocalServers): Promise<void> {
+  for (const [at, server] of servers.processes.entries()) {
+    await server.end('SIGTERM');
+    await servers.startServer(at);
+    await delay(CALM_MS);
+  }
+}
+
+/** Resolves to the time until the key is written again, in ms. The server then runs again. */
+async function killLeader(servers: LocalServers, client: FlotillaClient, key: string): Promise<number> {
+  let leader = -1;
+  while (leader < 0) leader = await servers.leaderOf((await client.put(key, VALUE)).group, client);
+  const begin = performance.now();
+  await Promise.all([servers.processes[leader]?.end('SIGKILL'), client.put(key, VALUE)]);
+  const ms = performance.now() - begin;
+  await servers.startServer(leader);
+  return ms;
+}

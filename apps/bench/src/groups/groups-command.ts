@@ -1,0 +1,75 @@
+import { spawn } from 'node:child_process';
+import { join } from 'node:path';
+import { createInterface } from 'node:readline';
+import { setTimeout as delay } from 'node:timers/promises';
+import { medianOf } from '../figures/load.js';
+import type { Flags, Measurement } from '../figures/measurement.js';
+import type { Row, Table } from '../figures/table.js';
+import { GO_LOAD } from '../go/go-load.js';
+import { buildGoProgram, type GoProgram } from '../go/go-program.js';
+import { endProcess } from '../processes/end-process.js';
+import { freePorts } from '../processes/free-ports.js';
+import { GO_MOD, GO_PROGRAM } from './dragonboat-program.js';
+import { type GroupsLoad, Members } from './members.js';
+
+export const GROUPS: Measurement = {
+  name: 'groups',
+  description:
+    'Measures durable proposals of 256 bytes to the groups of three MultiRaft nodes, in turns with dragonboat.',
+  flags: { groups: '1,8,48', clients: '2048', seconds: '1.5', runs: '3' },
+  measure,
+};
+
+async function measure(flags: Flags): Promise<Table> {
+  const [clients, seconds, runs] = [flags.number('clients'), flags.number('seconds'), flags.number('runs')];
+  const built = buildGoProgram({ 'go.mod': GO_MOD, 'main.go': GO_PROGRAM, 'load.go': GO_LOAD });
+  using program = built.isMeasured ? built : undefined;
+  const rows: Row[] = [];
+  for (const groups of flags.numbers('groups')) {
+    await using members = await Members.start(3);
+    await using dragonboat = program && (await startDragonboat(program, members.folder, [groups, clients, seconds]));
+    await members.growTo(groups);
+    const ids = Array.from({ length: groups }, (_, at) => at + 1);
+    const ours: GroupsLoad[] = [];
+    const theirs: GroupsLoad[] = [];
+    for (let run = 0; run <= runs; run++) {
+      ours.push(await members.load(ids, clients, delay(1_000 * seconds)));
+      if (dragonboat !== undefined) theirs.push(await dragonboat.load());
+    }
+    // The first run is the warm-up.
+    rows.push({ groups, ...compared(ours.slice(1), theirs.slice(1)) });
+  }
+  return { rows, notes: built.isMeasured ? [] : [`dragonboat was not measured: ${built.reason}`] };
+}
+
+function compared(ours: readonly GroupsLoad[], theirs: readonly GroupsLoad[]): Row {
+  const [our, their] = [medianOf(ours, 'perSecond'), medianOf(theirs, 'perSecond')];
+  return {
+    'per s': our,
+    'dragonboat per s': their,
+    ratio: our / their,
+    'p99 ms': medianOf(ours, 'p99'),
+    'dragonboat p99 ms': medianOf(theirs, 'p99'),
+  };
+}
+
+async function startDragonboat(
+  { path }: GoProgram,
+  folder: string,
+  shape: readonly [groups: number, clients: number, seconds: number],
+): Promise<AsyncDisposable & { load(): Promise<GroupsLoad> }> {
+  const addresses = (await freePorts(3)).map((port) => `127.0.0.1:${port}`).join();
+  const child = spawn(path, [join(folder, 'dragonboat'), addresses, ...shape.map(String)]);
+  const lines = createInterface(child.stdout)[Symbol.asyncIterator]();
+  let logged = '';
+  createInterface(child.stderr).on('line', (line) => (logged = line));
+  return {
+    load: async () => {
+      child.stdin.write('\n');
+      const line = await lines.next();
+      if (line.done === true) throw new Error(`dragonboat ended: ${logged}`);
+      return JSON.parse(line.value) as GroupsLoad;
+    },
+    [Symbol.asyncDispose]: () => endProcess(child, 'SIGKILL'),
+  };
+}

@@ -1,0 +1,38 @@
+import { median } from '../core/median.js';
+import type { Flags, Measurement } from '../figures/measurement.js';
+import type { Row, Table } from '../figures/table.js';
+import { Members } from './members.js';
+
+export const IDLE: Measurement = {
+  name: 'idle',
+  description: `Measures the CPU time of three MultiRaft nodes whose groups are idle, and the memory of each replica that was added
+since the row before.`,
+  flags: { groups: '1000,3000,10000', seconds: '3' },
+  measure,
+};
+
+/** These groups pay for what is needed only once, such as compiled code. */
+const FIRST_GROUPS = 100;
+
+async function measure(flags: Flags): Promise<Table> {
+  const [sizes, seconds] = [flags.numbers('groups').toSorted((a, b) => a - b), flags.number('seconds')];
+  await using members = await Members.start(3);
+  const grow = async (groups: number) => {
+    await members.growTo(groups);
+    await members.onVoters((voter) => voter.call('asleep'));
+    return { groups, bytes: median(await members.onVoters((voter) => voter.call('liveBytes'))) };
+  };
+  const rows: Row[] = [];
+  let before = await grow(Math.min(FIRST_GROUPS, Math.min(...sizes) - 1));
+  for (const groups of sizes) {
+    const now = await grow(groups);
+    const shares = await members.onVoters((voter) => voter.call('cpuShare', seconds));
+    rows.push({
+      groups,
+      '% of a core, all nodes': 100 * shares.reduce((sum, share) => sum + share),
+      'bytes per replica': (now.bytes - before.bytes) / (groups - before.groups),
+    });
+    before = now;
+  }
+  return { rows, notes: [] };
+}

@@ -1,0 +1,21 @@
+import { EVENT_LOOP } from './event-loop/event-loop-command.js';
+import { FAILOVER } from './failover/failover-command.js';
+import type { Measurement } from './figures/measurement.js';
+import { GROUPS } from './groups/groups-command.js';
+import { IDLE } from './groups/idle-command.js';
+import { RESTART } from './groups/restart-command.js';
+import { SNAPSHOT } from './groups/snapshot-command.js';
+import { PUTS } from './puts/puts-command.js';
+import { TIMELINE } from './timeline/timeline-command.js';
+
+/** The benchmarks behind docs/performance.md. */
+export const MEASUREMENTS: readonly Measurement[] = [
+  PUTS,
+  TIMELINE,
+  GROUPS,
+  FAILOVER,
+  SNAPSHOT,
+  RESTART,
+  EVENT_LOOP,
+  IDLE,
+];

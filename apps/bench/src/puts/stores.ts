@@ -1,0 +1,59 @@
+import { execFile } from 'node:child_process';
+import { setTimeout as delay } from 'node:timers/promises';
+import { promisify } from 'node:util';
+import { EtcdCluster } from '../etcd/etcd-cluster.js';
+import { type Load, runLoad } from '../figures/load.js';
+import type { Unmeasured } from '../go/go-program.js';
+import { LocalServers } from '../processes/local-servers.js';
+
+const KEYS = 10_000;
+
+/** A durable put, or a linearizable get. */
+export type Operation = 'put' | 'get';
+
+/** A running cluster with its client. */
+export interface Store extends AsyncDisposable {
+  readonly isMeasured: true;
+  load(operation: Operation, clients: number, seconds: number): Promise<Load>;
+  /** Total CPU time of the servers. */
+  cpuSeconds(): Promise<number>;
+}
+
+/** The key of a request. The factor is a prime, so the requests visit all keys, out of order. */
+export function keyOf(request: number, keys: number = KEYS): string {
+  return `key-${(request * 7_919) % keys}`;
+}
+
+/** @param program The `flotilla` command of another build. */
+export async function startFlotilla(valueBytes: number, program?: string): Promise<Store> {
+  const servers = await LocalServers.start([], program);
+  const client = await servers.connect();
+  const value = new Uint8Array(valueBytes).fill(7);
+  const requests = {
+    put: (number: number) => client.put(keyOf(number), value),
+    get: (number: number) => client.get(keyOf(number)),
+  };
+  return {
+    isMeasured: true,
+    load: (operation, clients, seconds) => runLoad(clients, delay(1_000 * seconds), requests[operation]),
+    cpuSeconds: () => servers.cpuSeconds(),
+    [Symbol.asyncDispose]: async () => {
+      await client.close();
+      await servers[Symbol.asyncDispose]();
+    },
+  };
+}
+
+export async function startEtcd(valueBytes: number): Promise<Store | Unmeasured> {
+  const etcd = await EtcdCluster.start();
+  if (!etcd.isMeasured) return etcd;
+  return {
+    isMeasured: true,
+    load: async (operation, clients, seconds) => {
+      const args = [operation, etcd.endpoints, clients, seconds, KEYS, valueBytes].map(String);
+      return JSON.parse((await promisify(execFile)(etcd.program, args)).stdout) as Load;
+    },
+    cpuSeconds: () => etcd.cpuSeconds(),
+    [Symbol.asyncDispose]: () => etcd[Symbol.asyncDispose](),
+  };
+}

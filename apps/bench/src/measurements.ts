@@ -1,3 +1,4 @@
+import { CORE } from './core/core-command.js';
 import { EVENT_LOOP } from './event-loop/event-loop-command.js';
 import { FAILOVER } from './failover/failover-command.js';
 import type { Measurement } from './figures/measurement.js';
@@ -18,4 +19,5 @@ export const MEASUREMENTS: readonly Measurement[] = [
   RESTART,
   EVENT_LOOP,
   IDLE,
+  CORE,
 ];

@@ -1,5 +1,6 @@
 import { describe, expect, test } from 'vitest';
-import { runCore } from './core-command.js';
+import { parseFlags } from '../figures/measurement.js';
+import { compareCores, CORE } from './core-command.js';
 import type { CoreShape } from './core-shape.js';
 import { measureCore } from './measure-core.js';
 import { median, spread } from './median.js';
@@ -8,36 +9,27 @@ import { parseShape, shapeWords } from './parse-shape.js';
 const noPeer = () => ({ isMeasured: false, reason: 'no go' }) as const;
 
 function run(words: readonly string[], theirs?: readonly number[]) {
-  const lines: string[] = [];
-  const shapes: CoreShape[] = [];
-  const code = runCore(words, {
-    print: (line) => lines.push(line),
-    measure: (shape) => {
-      shapes.push(shape);
-      return [3000, 1000, 2000];
-    },
-    buildPeer: () =>
+  return compareCores(
+    parseFlags(CORE, words),
+    () => [3000, 1000, 2000],
+    () =>
       theirs === undefined ? noPeer() : { isMeasured: true, measure: () => theirs, [Symbol.dispose]: () => undefined },
-  });
-  return { code, lines, shapes, last: lines.at(-1) };
+  );
 }
 
 describe('bench core', () => {
-  test('measures every combination and ends with one line', () => {
-    const { code, shapes, last } = run([], [1000]);
-    expect(code).toBe(0);
-    expect(shapes).toHaveLength(24);
-    expect(last).toBe('core: 2000 entries per CPU second at batch 16, 2.00 x etcd/raft 3.6.0');
+  test('measures every combination', () => {
+    const { rows } = run([], [1000]);
+    expect(rows).toHaveLength(12);
+    for (const row of rows) expect(row).toMatchObject({ own: 2000, 'own ratio': 2, slab: 2000, 'slab ratio': 2 });
   });
 
   test('says where the peer is absent', () => {
-    const { lines, last } = run(['--batches', '16']);
-    expect(lines[0]).toBe('etcd/raft 3.6.0 is not measured: no go');
-    expect(last).toBe('core: 2000 entries per CPU second at batch 16, etcd/raft not measured: no go');
+    expect(run(['--batches', '16']).notes).toContain('etcd/raft was not measured: no go');
   });
 
   test('never says a figure of slabs without saying so', () => {
-    expect(run(['--payloads', 'slab']).last).toContain('payloads from slabs');
+    expect(Object.keys(run(['--payloads', 'slab']).rows[0] ?? {}).slice(4)).toEqual(['slab', 'slab ratio']);
     expect(() => run(['--payloads', 'free'])).toThrow(/payloads/);
   });
 

@@ -1,11 +1,12 @@
 import { parseArgs } from 'node:util';
 import type { Table } from './table.js';
 
-/** The flags of a measurement. The methods throw RangeError for a value that is not positive. */
+/** The flags of a measurement. The methods throw RangeError for a value that is not positive, or not among the choices. */
 export interface Flags {
   text(name: string): string;
   number(name: string): number;
   numbers(name: string): readonly number[];
+  choices<const Word extends string>(name: string, allowed: readonly Word[]): readonly Word[];
 }
 
 /** A benchmark whose result is one table. */
@@ -32,7 +33,14 @@ export function parseFlags({ flags }: Pick<Measurement, 'flags'>, words: readonl
     text,
     number: (name) => positive(name, text(name)),
     numbers: (name) => list(name).map((word) => positive(name, word)),
+    choices: (name, allowed) => list(name).map((word) => chosen(name, word, allowed)),
   };
+}
+
+function chosen<Word extends string>(name: string, word: string, allowed: readonly Word[]): Word {
+  const found = allowed.find((each) => each === word);
+  if (found === undefined) throw new RangeError(`--${name} must be a list of ${allowed.join(' and ')}, got ${word}`);
+  return found;
 }
 
 function positive(name: string, word: string): number {

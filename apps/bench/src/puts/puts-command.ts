@@ -28,7 +28,7 @@ interface Run extends Load {
 }
 
 async function measure(flags: Flags): Promise<Table> {
-  const operations = flags.text('operations').split(',').map(operationOf);
+  const operations = flags.choices('operations', ['put', 'get']);
   const [counts, valueBytes] = [flags.numbers('clients'), flags.number('value-bytes')];
   const [seconds, runs, beside] = [flags.number('seconds'), flags.number('runs'), flags.text('beside')];
   const peer = await (beside === 'etcd' ? startEtcd(valueBytes) : startFlotilla(valueBytes, beside));
@@ -75,9 +75,4 @@ function compared(ours: readonly Run[], theirs: readonly Run[], peer: string): R
     ...both('CPU µs', 'cpu'),
     'CPU ratio': ratio('cpu'),
   };
-}
-
-function operationOf(word: string): Operation {
-  if (word === 'put' || word === 'get') return word;
-  throw new RangeError(`--operations must be a list of put and get, got ${word}`);
 }

@@ -1,0 +1,36 @@
+import { cellText, type Row, type Table, tableMarkdown } from '../figures/table.js';
+import { type Figures, numberIn, rowsOf } from './figures.js';
+import { targetsOf } from './targets.js';
+
+const SECTION = /<!-- figures: (\S+) -->[^]*?<!-- end -->/g;
+
+/** Replaces the text between each `<!-- figures: NAME -->` and `<!-- end -->` of a page. */
+export function fillPage(page: string, figures: Figures): string {
+  return page.replaceAll(
+    SECTION,
+    (_, name: string) => `<!-- figures: ${name} -->\n\n${section(name, figures)}\n\n<!-- end -->`,
+  );
+}
+
+function section(name: string, figures: Figures): string {
+  if (name === 'targets') return tableMarkdown(targetsOf(figures));
+  if (name === 'headline') return tableMarkdown(headlineOf(figures));
+  const figure = figures[name];
+  if (figure === undefined) return 'Not measured.';
+  const [before, after] = figure.busyPercent;
+  const load = `Other work used ${before} % of the processors before the run and ${after} % after it.`;
+  return `${tableMarkdown(figure)}\n\n\`npm run bench -- ${name}\`, ${figure.machine}.\n${load}`;
+}
+
+function headlineOf(figures: Figures): Table {
+  const rate = (where: Row): string =>
+    rowsOf(figures, 'puts', where)
+      .map((row) => `${cellText(row['per s'])} (${numberIn(row, 'ratio').toFixed(1)} × etcd)`)
+      .join();
+  const rows = rowsOf(figures, 'puts', { operation: 'put' }).map(({ clients = null }) => ({
+    clients,
+    'durable puts per second': rate({ operation: 'put', clients }),
+    'linearizable gets per second': rate({ operation: 'get', clients }),
+  }));
+  return { rows, notes: [] };
+}

@@ -1,0 +1,64 @@
+import { readFile, writeFile } from 'node:fs/promises';
+import { parseArgs } from 'node:util';
+import { type Measurement, parseFlags } from '../figures/measurement.js';
+import { tableLines } from '../figures/table.js';
+import { MEASUREMENTS } from '../measurements.js';
+import { barChartSvg } from './bar-chart.js';
+import { busyPercent, describeMachine } from './conditions.js';
+import type { Figure, Figures } from './figures.js';
+import { fillPage } from './fill-page.js';
+import { plotsOf } from './plots.js';
+
+export const REPORT_USAGE: string = `bench report [NAME…] [--draw-only]
+
+Runs the benchmarks of docs/performance.md, or the named ones, and stores the results in docs/performance/figures.json.
+Then makes that page's tables and plots, and the README's table, from the file. --draw-only measures nothing.`;
+
+const ROOT = new URL('../../../', import.meta.url);
+const FIGURES = new URL('docs/performance/figures.json', ROOT);
+const PAGES = ['README.md', 'docs/performance.md'].map((path) => new URL(path, ROOT));
+
+export async function runReport(words: readonly string[], print: (line: string) => void): Promise<number> {
+  const { values, positionals } = parseArgs({
+    args: [...words],
+    options: { 'draw-only': { type: 'boolean' } },
+    allowPositionals: true,
+  });
+  const chosen = positionals.length > 0 ? positionals.map(measurementNamed) : MEASUREMENTS;
+  for (const measurement of values['draw-only'] === true ? [] : chosen) {
+    print(`\n${measurement.name}`);
+    const figure = await measureFigure(measurement);
+    print(tableLines(figure).join('\n'));
+    const figures = { ...(await readFigures()), [measurement.name]: figure };
+    await writeFile(FIGURES, `${JSON.stringify(figures, rounded, 2)}\n`);
+  }
+  await draw(await readFigures());
+  return 0;
+}
+
+function measurementNamed(name: string): Measurement {
+  const found = MEASUREMENTS.find((each) => each.name === name);
+  if (found !== undefined) return found;
+  throw new RangeError(`the name must be one of ${MEASUREMENTS.map((each) => each.name).join(', ')}, got ${name}`);
+}
+
+async function measureFigure(measurement: Measurement): Promise<Figure> {
+  const before = await busyPercent();
+  const table = await measurement.measure(parseFlags(measurement, []));
+  return { machine: describeMachine(), busyPercent: [before, await busyPercent()], ...table };
+}
+
+async function readFigures(): Promise<Figures> {
+  return JSON.parse(await readFile(FIGURES, 'utf8')) as Figures;
+}
+
+function rounded(_key: string, value: unknown): unknown {
+  return typeof value === 'number' ? Number(value.toFixed(3)) : value;
+}
+
+async function draw(figures: Figures): Promise<void> {
+  for (const [name, chart] of Object.entries(plotsOf(figures))) {
+    await writeFile(new URL(`${name}.svg`, FIGURES), barChartSvg(chart));
+  }
+  for (const page of PAGES) await writeFile(page, fillPage(await readFile(page, 'utf8'), figures));
+}

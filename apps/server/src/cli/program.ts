@@ -1,5 +1,6 @@
 import { Command, CommanderError } from 'commander';
 import { backupCommand } from '../commands/backup.js';
+import { benchCommand } from '../commands/bench.js';
 import { certCommand } from '../commands/cert.js';
 import { completionCommand } from '../commands/completion.js';
 import { devCommand } from '../commands/dev.js';
@@ -49,6 +50,7 @@ export async function runProgram(args: readonly string[]): Promise<ExitCode> {
     rebalanceCommand(),
     splitCommand(),
     migrateCommand(),
+    benchCommand(),
     certCommand(),
     backupCommand(),
     restoreCommand(),

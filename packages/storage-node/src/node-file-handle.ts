@@ -1,8 +1,10 @@
+import { writeSync } from 'node:fs';
 import type { FileHandle as SystemHandle } from 'node:fs/promises';
 import { nextTick } from 'node:process';
 import { FlotillaError } from '@flotilla/errors';
 import type { FileHandle } from '@flotilla/storage';
-import { storageError } from './node-error.js';
+import type { BlockingWrites } from './blocking-writes.js';
+import { codeOf, storageError } from './node-error.js';
 import { retried } from './retry.js';
 
 /** Implements the port's FileHandle with a file of the runtime. */
@@ -10,13 +12,16 @@ export class NodeFileHandle implements FileHandle {
   readonly path: string;
   readonly #handle: SystemHandle;
   readonly #syncsEachWrite: boolean;
+  readonly #blocking: BlockingWrites | undefined;
   #closed: Promise<void> | undefined;
 
   /**
    * @param syncsEachWrite Whether each write is followed by a sync. If false, the file is not data-synchronous, or is
    * so through the flag it was opened with.
+   * @param blocking Without it, all writes use the thread pool.
    */
-  constructor(path: string, handle: SystemHandle, syncsEachWrite: boolean) {
+  constructor(path: string, handle: SystemHandle, syncsEachWrite: boolean, blocking?: BlockingWrites) {
+    this.#blocking = blocking;
     this.path = path;
     this.#handle = handle;
     this.#syncsEachWrite = syncsEachWrite;
@@ -51,15 +56,27 @@ export class NodeFileHandle implements FileHandle {
     this.#checkOpen('writeAt');
     try {
       await endOfTurn();
-      let written = 0;
+      const begin = performance.now();
+      let written = this.#blocking?.admit(bytes.length) === true ? this.#writeNow(position, bytes) : 0;
       while (written < bytes.length) {
         const left = bytes.length - written;
         const wrote = await retried('other', () => this.#handle.write(bytes, written, left, position + written));
         written += wrote.bytesWritten;
       }
       if (this.#syncsEachWrite) await this.#handle.datasync();
+      this.#blocking?.took(bytes.length, performance.now() - begin);
     } catch (error) {
       throw storageError('writeAt', this.path, error);
+    }
+  }
+
+  /** Returns the number of bytes written. A shortage is left to the thread pool, where it can be waited out. */
+  #writeNow(position: number, bytes: Uint8Array): number {
+    try {
+      return writeSync(this.#handle.fd, bytes, 0, bytes.length, position);
+    } catch (error) {
+      if (codeOf(error) === 'EAGAIN') return 0;
+      throw error;
     }
   }
 
@@ -99,7 +116,7 @@ export class NodeFileHandle implements FileHandle {
 }
 
 /**
- * Resolves after the microtasks of this turn. Starting a write wakes another thread, which takes the CPU from this one.
+ * Resolves after the microtasks of this turn. Starting a write blocks this thread, or wakes one that takes its CPU.
  * Messages to other nodes should leave first, since they take longer: each must reach another disk and return.
  */
 function endOfTurn(): Promise<void> {

@@ -3,6 +3,7 @@ import { open, readdir, rename, unlink } from 'node:fs/promises';
 import { dirname, join, resolve } from 'node:path';
 import { FlotillaError } from '@flotilla/errors';
 import type { Durability, FileHandle, Files, FolderLock, OpenOptions } from '@flotilla/storage';
+import { BlockingWrites } from './blocking-writes.js';
 import { DATA_SYNC_FLAG, isDataSyncReal } from './data-sync-flag.js';
 import { lockFolder } from './folder-lock.js';
 import { makeFolders } from './make-folders.js';
@@ -18,6 +19,11 @@ export interface NodeFilesOptions {
   readonly durability?: Durability;
   /** `flag` (default): use O_DSYNC if the kernel confirms it. `sync`: sync after each write. */
   readonly dataSync?: 'flag' | 'sync';
+  /**
+   * Makes small O_DSYNC writes on the event loop while they take less than 1 ms on average (default false). That is
+   * faster, but a disk that suddenly hangs then stops the whole process until it answers.
+   */
+  readonly blockingWrites?: boolean;
 }
 
 /** The file system of Node and Deno, restricted to one folder. */
@@ -28,12 +34,14 @@ export function nodeFiles(root: string, options: NodeFilesOptions = {}): Files {
 class NodeFiles implements Files {
   readonly durability: Durability;
   readonly #root: string;
+  readonly #blocking: BlockingWrites | undefined;
   /** Whether O_DSYNC works here; undefined: not checked yet. */
   #isFlagReal: Promise<boolean> | undefined;
 
   constructor(root: string, options: NodeFilesOptions) {
     this.durability = options.durability ?? 'power';
     this.#root = resolve(root);
+    this.#blocking = options.blockingWrites === true ? new BlockingWrites() : undefined;
     if (options.dataSync === 'sync') this.#isFlagReal = Promise.resolve(false);
   }
 
@@ -45,7 +53,8 @@ class NodeFiles implements Files {
       if (options.dataSync !== true) return new NodeFileHandle(full, await openWith(flags), false);
       const handle = await openWith(flags | DATA_SYNC_FLAG);
       this.#isFlagReal ??= isDataSyncReal(full);
-      return new NodeFileHandle(full, handle, !(await this.#isFlagReal));
+      const isFlagReal = await this.#isFlagReal;
+      return new NodeFileHandle(full, handle, !isFlagReal, isFlagReal ? this.#blocking : undefined);
     } catch (error) {
       throw storageError('open', full, error);
     }

@@ -20,6 +20,8 @@ export interface OpenNodeStorageOptions {
   readonly segmentBytes?: number;
   /** See {@link NodeFilesOptions.dataSync}. */
   readonly dataSync?: NodeFilesOptions['dataSync'];
+  /** See {@link NodeFilesOptions.blockingWrites}. */
+  readonly blockingWrites?: boolean;
 }
 
 /**
@@ -35,6 +37,7 @@ export async function openNodeStorage(options: OpenNodeStorageOptions): Promise<
   await nodeFiles(folder).makeFolder('.');
   const files = nodeFiles(folder, {
     durability: await durabilityOf(folder),
+    blockingWrites: options.blockingWrites ?? false,
     ...(options.dataSync === undefined ? {} : { dataSync: options.dataSync }),
   });
   const { runtime = systemRuntime, segmentBytes } = options;

@@ -27,6 +27,12 @@ export const SERVE_SETTINGS: readonly Setting[] = [
     description: 'mount point of the disk that holds the data folder: the server waits until it is mounted',
   },
   {
+    name: 'blockingWrites',
+    kind: 'boolean',
+    default: true,
+    description: 'write to a fast disk without the thread pool; a disk that hangs then also stops health checks',
+  },
+  {
     name: 'quotaBytes',
     kind: 'number',
     default: undefined,

@@ -99,6 +99,8 @@ function embeddedConfig(options: ServeOptions): ServeConfig {
     http: '',
     dataFolder: resolve(folder),
     dataMount: undefined,
+    // The event loop belongs to the program around the server.
+    blockingWrites: false,
     given: new Set(),
     tls:
       tls === undefined

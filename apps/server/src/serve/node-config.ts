@@ -16,6 +16,8 @@ export interface ServeConfig {
   readonly dataFolder: string;
   /** A mount point that must be there before the data folder is touched. Absolute. */
   readonly dataMount: string | undefined;
+  /** Whether small writes to a fast disk are made on the event loop. */
+  readonly blockingWrites: boolean;
   /** Settings that somebody gave, in any way. */
   readonly given: ReadonlySet<string>;
   /** Files in PEM; all three or none. */
@@ -66,6 +68,7 @@ export function serveConfig(
     http: text('http') ?? '',
     dataFolder,
     dataMount: mountOf(dataFolder, text('dataMount')),
+    blockingWrites: flag('blockingWrites') ?? true,
     given: new Set([...sources].filter(([, source]) => source !== 'default').map(([name]) => name)),
     tls,
     listenPages,

@@ -78,7 +78,9 @@ export async function openNode(
     warn: (text) => logger.warn('transport.insecure', { note: text }),
   });
   for (const transport of transports) stack.use(transport);
-  const storage = stack.use(await openNodeStorage({ folder: config.dataFolder, runtime: systemRuntime }));
+  const storage = stack.use(
+    await openNodeStorage({ folder: config.dataFolder, runtime: systemRuntime, blockingWrites: config.blockingWrites }),
+  );
   const folder = stack.use(new FolderWatch(config.dataFolder, systemRuntime, logger));
   const groups = groupsWithSessions();
   const { quotaBytes } = config;

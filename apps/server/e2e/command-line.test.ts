@@ -98,6 +98,14 @@ describe('the command line of a person', () => {
     expect(limited.stdout).toBe('PUT    seen\tone\n');
   });
 
+  test('bench reports what it measured, and removes its own keys only', async () => {
+    await flotilla('kv', 'put', 'flotilla-bench/mine', 'kept');
+    const ran = await flotilla('bench', '--only', 'get', '--seconds', '1', '--keys', '5', '--clients', '2', '--json');
+    expect(ran).toMatchObject({ code: 0, stderr: '' });
+    expect(JSON.parse(ran.stdout)).toMatchObject({ clients: 2, get: { perSecond: expect.any(Number) as number } });
+    expect((await flotilla('kv', 'del', '--prefix', 'flotilla-bench/')).stdout).toBe('deleted 1\n');
+  });
+
   test('--check-config judges settings, and starts nothing', async () => {
     const config = join(folder.path, 'config.json');
     await writeFile(config, '\uFEFF{\r\n  // as saved on Windows\r\n  "nodeName": "Käthe",\r\n}\r\n', 'utf16le');

@@ -7,7 +7,7 @@ import type { DataPlane } from './data-plane.js';
 import type { GroupObserver } from './group/group-observer.js';
 import type { ReachableVoters } from './group/group-status.js';
 import { belowLevel, removedFromCluster } from './liveness/hello-judgement.js';
-import { HostLiveness } from './liveness/host-liveness.js';
+import { HostLiveness, livenessTiming } from './liveness/host-liveness.js';
 import { Peers } from './liveness/peers.js';
 import { answerRequests } from './member-answers.js';
 import { memberDataPlane } from './member-data-plane.js';
@@ -75,14 +75,7 @@ export class ClusterMember {
     return new HostLiveness({
       runtime,
       carrier: links,
-      timing: {
-        heartbeatMs: Math.max(heartbeatMs, Math.floor(electionTimeoutMs / 4)),
-        suspectMs: electionTimeoutMs / 4,
-        // The fixed part of the election timeout. An idle group must not wait for it twice.
-        deadAfterMs: electionTimeoutMs,
-        deafAfterMs: 2 * electionTimeoutMs,
-        breakAfterMs: 10 * electionTimeoutMs,
-      },
+      timing: livenessTiming(heartbeatMs, electionTimeoutMs),
       facts: () => ({
         hostEpoch,
         clusterEpoch: epoch.current(),

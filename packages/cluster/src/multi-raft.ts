@@ -58,7 +58,7 @@ export type MultiRaftStatus = Omit<GroupStatus, 'vshardCount' | 'incarnation'>;
 
 /**
  * Many Raft groups on one node. The caller decides where each group lives; there is no group 0, no join and no rebalancing. All groups share
- * one log, one durable write and one connection to each peer.
+ * one log, one durable write and one connection to each peer. Idle groups sleep.
  *
  * The catalog remembers the groups of this node: `start` reopens them. A node whose disk was lost must not come back under its id: it may have
  * voted. (A ClusterNode finds that out by itself.)
@@ -121,6 +121,7 @@ export class MultiRaft implements AsyncDisposable {
     };
     return new StandaloneHost({
       ...rest,
+      sleeps: true,
       members: this.#members,
       runtime: runtime ?? systemRuntime,
       clusterId: clusterId ?? hashed('MultiRaft'),
@@ -196,7 +197,7 @@ export class MultiRaft implements AsyncDisposable {
    */
   async propose(group: number, command: Uint8Array, options: ProposeOptions = {}): Promise<Proposed> {
     checkProposal(command, options);
-    return this.#parts().host.propose(group, command, options);
+    return await this.#parts().host.propose(group, command, options);
   }
 
   /** Proposes a command to the group that holds a vShard, by `groupOfVshard`. Rejects with VShardNotMapped, or as `propose`. */

@@ -5,6 +5,7 @@ import { MemoryFiles } from '@flotilla/storage/memory';
 import { MemoryNetwork } from '@flotilla/transport/memory';
 import { describe, expect, test } from 'vitest';
 import { MultiRaft, type MultiRaftOptions } from '../src/index.js';
+import { BUSY_SENDS, LINGER_MS } from '../src/raft-loop/lingering.js';
 import { RecordingMachine } from './world/recording-machine.js';
 
 const addressOf = (id: number): string => `mem://n${id}:1`;
@@ -141,5 +142,54 @@ describe('MultiRaft: many groups, placed by the caller', () => {
     expect(() => node.setMembers(new Map([[2, addressOf(2)]]))).toThrow('node 1 is not among the members');
     await fleet.stopAll();
     await expect(node.propose(1, utf8Encode('x'))).rejects.toMatchObject({ code: 'Shutdown' });
+  });
+});
+
+describe('MultiRaft: a group of three', () => {
+  const command = utf8Encode('x');
+
+  async function elected() {
+    const fleet = new Fleet();
+    const { world, nodes } = fleet;
+    for (const id of [1, 2, 3]) await world.settle((await fleet.start(id, [1, 2, 3])).addGroup(1, [1, 2, 3]));
+    await world.settle(nodes.get(1)!.propose(1, command));
+    const leader = nodes.get(await nodes.get(1)!.whenLeader(1))!;
+    const followers = [...nodes.values()].filter((node) => node !== leader) as [MultiRaft, MultiRaft];
+    return { fleet, world, leader, followers };
+  }
+
+  test('sleeps when idle, and still replaces a leader that is gone', async () => {
+    const { fleet, world, leader, followers } = await elected();
+    await world.runUntil(() => [leader, ...followers].every((node) => node.status(1).quiescent));
+    await fleet.stop(leader.id);
+    await world.advance(300);
+    expect(followers.map((node) => node.status(1).role)).toContain('leader');
+    await fleet.stopAll();
+  });
+
+  test('a proposal at the leader times out with an unknown outcome, and its late result goes to nobody else', async () => {
+    const { fleet, world, leader } = await elected();
+    const hasty = world.settle(leader.propose(1, command, { timeoutMs: 1 }));
+    await expect(hasty).rejects.toMatchObject({ code: 'Timeout', outcome: 'unknown' });
+    expect(utf8Decode((await world.settle(leader.propose(1, utf8Encode('y')))).result)).toBe('y#2');
+    await fleet.stopAll();
+  });
+
+  test('a proposal during a transfer goes to the next leader', async () => {
+    const { fleet, world, leader, followers } = await elected();
+    const both = Promise.all([leader.transferLeadership(1, followers[0].id), leader.propose(1, command)]);
+    expect(utf8Decode((await world.settle(both))[1].result)).toBe('x#1');
+    await fleet.stopAll();
+  });
+
+  test.each([
+    ['at once from a calm leader', 1, 0],
+    ['after a bounded wait from a busy one', 2 * BUSY_SENDS, LINGER_MS],
+  ])('followers learn the last commit %s', async (_, proposals, waitMs) => {
+    const { fleet, world, leader, followers } = await elected();
+    for (let sent = 0; sent < proposals; sent++) await world.settle(leader.propose(1, command));
+    await world.advance(waitMs + 1.5);
+    for (const { id } of followers) expect(fleet.texts(id, 1)).toHaveLength(1 + proposals);
+    await fleet.stopAll();
   });
 });

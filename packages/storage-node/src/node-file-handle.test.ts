@@ -1,5 +1,8 @@
-import type { FileHandle as SystemHandle } from 'node:fs/promises';
+import { type FileHandle as SystemHandle, mkdtemp, open, readFile, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { expect, test } from 'vitest';
+import { BlockingWrites } from './blocking-writes.js';
 import { NodeFileHandle } from './node-file-handle.js';
 
 /** A file of the system that notes when it is written to, and takes two bytes at a time. */
@@ -18,4 +21,19 @@ test('a write is handed to the system once the microtasks of its turn are over',
   story.push('sent');
   await writing;
   expect(story).toEqual(['sent', '1,2 at 8', '3 at 10']);
+});
+
+test('a blocking write lands at its position, and its failure is a storage error', async () => {
+  const folder = await mkdtemp(join(tmpdir(), 'flotilla-'));
+  const path = join(folder, 'file');
+  const always = Object.assign(new BlockingWrites(), { admit: () => true });
+  try {
+    await using writable = new NodeFileHandle(path, await open(path, 'w'), false, always);
+    await writable.writeAt(2, Uint8Array.of(9, 1, 2).subarray(1));
+    expect([...(await readFile(path))]).toEqual([0, 0, 1, 2]);
+    await using readOnly = new NodeFileHandle(path, await open(path, 'r'), false, always);
+    await expect(readOnly.writeAt(0, Uint8Array.of(1))).rejects.toMatchObject({ code: 'StorageFailed' });
+  } finally {
+    await rm(folder, { recursive: true });
+  }
 });

@@ -3,7 +3,7 @@ import { parseFlags } from '../figures/measurement.js';
 import { compareCores, CORE } from './core-command.js';
 import type { CoreShape } from './core-shape.js';
 import { measureCore } from './measure-core.js';
-import { median, spread } from './median.js';
+import { median } from './median.js';
 import { parseShape, shapeWords } from './parse-shape.js';
 
 const noPeer = () => ({ isMeasured: false, reason: 'no go' }) as const;
@@ -62,8 +62,7 @@ test('a shape is told to another process by words', () => {
   expect(() => parseShape(['-mode=many'])).toThrow(/mode/);
 });
 
-test('median and spread', () => {
+test('median', () => {
   expect(median([3, 1, 2])).toBe(2);
   expect(median([4, 1, 2, 3])).toBe(2.5);
-  expect(spread([90, 100, 110])).toBe('20 %');
 });

@@ -6,8 +6,3 @@ export function median(numbers: readonly number[]): number {
   const high = sorted[Math.ceil(middle)] ?? Number.NaN;
   return (low + high) / 2;
 }
-
-/** The difference between the highest and lowest number, in percent of the median. */
-export function spread(numbers: readonly number[]): string {
-  return `${Math.round(((Math.max(...numbers) - Math.min(...numbers)) / median(numbers)) * 100)} %`;
-}

@@ -1,6 +1,6 @@
 import { decodeError, type FlotillaError, isFlotillaError, type Outcome } from '@flotilla/errors';
 import { answerOf, type ClientFrameWriter, decodeAnswer, errorOfAnswer } from '@flotilla/kv/protocol';
-import { onAbort, type Runtime } from '@flotilla/runtime';
+import { DeadlineSweep, onAbort, type Runtime } from '@flotilla/runtime';
 import {
   aborted,
   clientClosed,
@@ -19,13 +19,14 @@ import type { NodeLink } from '../connection/node-link.js';
 import type { ClientSession } from '../session/client-session.js';
 import { ClientSessions } from '../session/client-sessions.js';
 import { SessionEnd } from '../session/session-end.js';
-import { DeadlineSweep } from './deadline-sweep.js';
 import { PendingRequest, type RequestOwner, type RequestSpec } from './pending-request.js';
 import { failureKind, mayRepeat } from './retry-rules.js';
 import { writeRequest } from './write-request.js';
 
 /** Consecutive redirects that are followed at once. Later ones back off, since nodes may redirect in a circle. */
 const PROMPT_REDIRECTS = 3;
+/** Tries without a leader before the wait doubles. Doubling each time would nearly double the time of a fail-over. */
+const LEADERLESS_TRIES = 3;
 /** Doublings of the time that one attempt gets. */
 const ATTEMPT_DOUBLINGS_MAX = 4;
 /** First byte of an answer whose error occurred before the command ran. */
@@ -328,7 +329,8 @@ export class RequestEngine implements RequestOwner {
   #retryLater(request: PendingRequest, busy: boolean): void {
     request.failures++;
     if (!busy) this.#leaderless.add(request);
-    const wait = backoffMs(this.#runtime, RETRY_BACKOFF, request.failures);
+    const rounds = busy ? request.failures : Math.ceil(request.failures / LEADERLESS_TRIES);
+    const wait = backoffMs(this.#runtime, RETRY_BACKOFF, rounds);
     request.retryTimer = this.#runtime.setTimer(wait, () => this.#attempt(request));
   }
 

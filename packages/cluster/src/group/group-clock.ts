@@ -1,5 +1,6 @@
 import { createMessage, type Message, MessageType, type RawNode, Role } from '@flotilla/raft-core';
 import type { GroupRequests } from './group-requests.js';
+import { successionTicks } from './succession.js';
 
 /** Whether another node is alive, according to the host heartbeats. */
 export interface HostAliveness {
@@ -8,6 +9,8 @@ export interface HostAliveness {
 
 /** What a clock needs from its group. */
 export interface ClockHost {
+  readonly group: number;
+  readonly electionTicks: number;
   readonly raw: RawNode;
   readonly requests: GroupRequests;
   /** Whether an active leader is safe from disruption: pre-vote and check-quorum are on, and lease reads are off. */
@@ -228,16 +231,22 @@ export class GroupClock {
   }
 
   /**
-   * Speeds up the election after the host of `node` died. Its followers wait only for the random part of the timeout,
-   * unless that could depose a live leader. Returns whether anything changed.
+   * The host of `node` died. Its followers campaign in turn, without the part of the election timeout that detects a
+   * death. If that could depose a living leader, they wait for the whole timeout. Returns whether anything changed.
    */
   hostDead(node: number): boolean {
     const { raw, hosts, isStable } = this.#host;
     if (hosts === undefined || !this.#concerns(node)) return false;
     if (raw.role === Role.Leader) return this.hostSuspected(node);
-    if (isStable) raw.leaderDied();
+    if (isStable) raw.leaderDied(this.#successionTicks(node));
     else raw.forgetLeader();
     return true;
+  }
+
+  #successionTicks(dead: number): number | undefined {
+    const { raw, group, electionTicks } = this.#host;
+    const successors = raw.configuration.voters.filter((voter) => voter !== dead);
+    return successionTicks(raw.id, successors, group + raw.term, electionTicks);
   }
 
   /** Wakes the sleeping followers of a leader that stops, as they would not notice otherwise. */

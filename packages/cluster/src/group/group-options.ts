@@ -20,3 +20,6 @@ export const DEFAULT_GROUP_RULES: GroupRules = { preVote: true, checkQuorum: tru
 
 /** Defaults of GroupTiming: 500 ms and 50 ms at 50 ms a tick. */
 export const DEFAULT_GROUP_TIMING: GroupTiming = { electionTicks: 10, heartbeatTicks: 1 };
+
+/** Length of a tick, unless an option sets it. */
+export const DEFAULT_TICK_MS = 50;

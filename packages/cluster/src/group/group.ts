@@ -101,6 +101,8 @@ export class Group {
     if (rules.leaseReads && log.hardState.term > 0) this.#votesFromTick = electionTicks + 1;
     this.#clock = new GroupClock(
       {
+        group,
+        electionTicks,
         raw: this.raw,
         requests: this.requests,
         hosts: options.hosts,

@@ -28,6 +28,18 @@ export interface LivenessTiming {
   readonly breakAfterMs: number;
 }
 
+/** The timing that matches the heartbeats and the election timeout of the groups. */
+export function livenessTiming(heartbeatMs: number, electionTimeoutMs: number): LivenessTiming {
+  return {
+    heartbeatMs: Math.max(heartbeatMs, Math.floor(electionTimeoutMs / 4)),
+    suspectMs: electionTimeoutMs / 4,
+    // The part of an election timeout that is not random: a group whose clock stands must not wait for it once more.
+    deadAfterMs: electionTimeoutMs,
+    deafAfterMs: 2 * electionTimeoutMs,
+    breakAfterMs: 10 * electionTimeoutMs,
+  };
+}
+
 /** Options for `HostLiveness`. */
 export interface HostLivenessOptions {
   readonly runtime: Runtime;

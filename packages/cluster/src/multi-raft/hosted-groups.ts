@@ -12,6 +12,7 @@ import {
   DEFAULT_GROUP_LIMITS,
   DEFAULT_GROUP_RULES,
   DEFAULT_GROUP_TIMING,
+  DEFAULT_TICK_MS,
   type GroupLimits,
   type GroupRules,
   type GroupTiming,
@@ -99,7 +100,7 @@ export class HostedGroups {
         timing: { ...DEFAULT_GROUP_TIMING, ...options.timing },
         rules: { ...DEFAULT_GROUP_RULES, ...options.rules },
         limits: { ...DEFAULT_GROUP_LIMITS, ...options.limits },
-        tickMs: options.tickMs ?? 50,
+        tickMs: options.tickMs ?? DEFAULT_TICK_MS,
         random: () => options.runtime.random(),
         now: options.rules?.leaseReads === true ? wakingClock(options.runtime) : () => options.runtime.now(),
         // Followers forget a leader that seems dead, and a stopped clock cannot time a lease.

@@ -76,7 +76,7 @@ export class CollectRound {
     for (const message of ready.messages) {
       if (message.type === MessageType.Snap) void snapshots.send(group, message);
       else if (message.type === MessageType.Vote) (requests ??= []).push(message);
-      else outbox.add(group, message);
+      else outbox.add(group, message, isCommitNotice(message));
     }
     if (ready.apply !== undefined) metrics.committedEntries += ready.apply.entries.length;
     const { append } = ready;
@@ -87,18 +87,30 @@ export class CollectRound {
     if (append === undefined) return;
     if (append.snapshot !== undefined) snapshots.accepted(group, append.snapshot);
     const leaving = appends.add(group.id, requests === undefined ? append : withRequests(append, requests));
-    if (leaving.length > 0) this.release(group, leaving);
+    if (leaving.length > 0) this.release(group, leaving, false);
   }
 
-  /** What had to wait for the disk: the core's own messages to itself, and those to others. */
-  release(group: Group, responses: readonly Message[]): void {
+  /**
+   * What had to wait for the disk: the core's own messages to itself, and those to others. An acknowledgement for which
+   * nothing was written only repeats an earlier one, so it can wait.
+   */
+  release(group: Group, responses: readonly Message[], wasWritten: boolean = true): void {
     const { nodeId, outbox } = this.#parts;
     for (const response of responses) {
       if (response.to === nodeId) group.step(response);
-      else if (group.state === 'running') outbox.add(group, response);
+      else if (group.state === 'running') outbox.add(group, response, !wasWritten && isAcknowledgement(response));
     }
     if (responses.length > 0) group.wake();
   }
+}
+
+/** An append without entries tells a follower the commit index. The leader answers its clients without it. */
+function isCommitNotice({ type, entries }: Message): boolean {
+  return type === MessageType.App && entries.length === 0;
+}
+
+function isAcknowledgement({ type, reject }: Message): boolean {
+  return type === MessageType.AppResp && !reject;
 }
 
 /**

@@ -3,6 +3,7 @@ import type { Message } from '@flotilla/raft-core';
 import { RaftBatchEncoder } from '@flotilla/wire';
 import type { Group } from '../group/group.js';
 import type { Observers } from '../multi-raft/observers.js';
+import type { Lingering } from './lingering.js';
 import type { LoopMetrics } from './loop-metrics.js';
 import type { PeerNetwork } from './peer-network.js';
 
@@ -11,6 +12,8 @@ interface PeerBatch {
   readonly encoder: RaftBatchEncoder;
   /** Groups with a message in the batch, some of them twice. */
   groups: Group[];
+  /** Whether it has a message that cannot wait. */
+  isUrgent: boolean;
 }
 
 /**
@@ -22,18 +25,20 @@ export class Outbox {
   readonly #peers: PeerNetwork;
   readonly #metrics: LoopMetrics;
   readonly #observers: Observers;
+  readonly #lingering: Lingering;
   readonly #batches = new Map<number, PeerBatch>();
   #filled: PeerBatch[] = [];
 
-  constructor(nodeId: number, peers: PeerNetwork, metrics: LoopMetrics, observers: Observers) {
+  constructor(nodeId: number, peers: PeerNetwork, metrics: LoopMetrics, observers: Observers, lingering: Lingering) {
+    this.#lingering = lingering;
     this.#observers = observers;
     this.#nodeId = nodeId;
     this.#peers = peers;
     this.#metrics = metrics;
   }
 
-  /** Puts a message into the batch of its addressee. */
-  add(group: Group, message: Message): void {
+  /** Puts a message into the batch of its addressee. One that `canWait` may stay there for a moment: see `Lingering`. */
+  add(group: Group, message: Message, canWait: boolean = false): void {
     const batch = this.#batchFor(message.to);
     try {
       batch.encoder.add(group.id, group.incarnation, message);
@@ -45,6 +50,7 @@ export class Outbox {
     }
     if (batch.groups.length === 0) this.#filled.push(batch);
     batch.groups.push(group);
+    if (!canWait) batch.isUrgent = true;
     this.#metrics.messagesSent++;
     if (this.#observers.hearMessages) this.#observers.messageLeaves(group.id, message);
   }
@@ -54,27 +60,43 @@ export class Outbox {
     if (this.#filled.length === 0) return;
     const filled = this.#filled;
     this.#filled = [];
+    if (filled.some(isUrgent)) this.#lingering.sent();
+    const mayWait = !filled.every(isUrgent) && this.#lingering.mayWait();
     for (const batch of filled) {
-      const { groups } = batch;
-      batch.groups = [];
-      let refused = false;
-      for (const frame of batch.encoder.finish(epoch)) {
-        if (this.#peers.send(batch.node, frame)) {
-          this.#metrics.framesSent++;
-          this.#metrics.bytesSent += frame.length;
-        } else {
-          this.#metrics.framesRefused++;
-          refused = true;
-        }
-      }
-      if (refused) for (const group of groups) if (group.isLeader) group.reportUnreachable(batch.node);
+      if (mayWait && !batch.isUrgent) this.#filled.push(batch);
+      else this.#send(batch, epoch);
     }
+  }
+
+  /** Sends everything, including the messages that could wait. */
+  drain(epoch: number): void {
+    this.#lingering.end();
+    this.flush(epoch);
+  }
+
+  #send(batch: PeerBatch, epoch: number): void {
+    const { groups } = batch;
+    batch.groups = [];
+    batch.isUrgent = false;
+    let refused = false;
+    for (const frame of batch.encoder.finish(epoch)) {
+      if (this.#peers.send(batch.node, frame)) {
+        this.#metrics.framesSent++;
+        this.#metrics.bytesSent += frame.length;
+      } else {
+        this.#metrics.framesRefused++;
+        refused = true;
+      }
+    }
+    if (refused) for (const group of groups) if (group.isLeader) group.reportUnreachable(batch.node);
   }
 
   /** Forgets what was added and not sent. */
   clear(): void {
+    this.#lingering.end();
     for (const batch of this.#filled) {
       batch.encoder.reset();
+      batch.isUrgent = false;
       batch.groups = [];
     }
     this.#filled = [];
@@ -83,9 +105,13 @@ export class Outbox {
   #batchFor(node: number): PeerBatch {
     let batch = this.#batches.get(node);
     if (batch === undefined) {
-      batch = { node, encoder: new RaftBatchEncoder({ from: this.#nodeId, to: node }), groups: [] };
+      batch = { node, encoder: new RaftBatchEncoder({ from: this.#nodeId, to: node }), groups: [], isUrgent: false };
       this.#batches.set(node, batch);
     }
     return batch;
   }
+}
+
+function isUrgent(batch: PeerBatch): boolean {
+  return batch.isUrgent;
 }

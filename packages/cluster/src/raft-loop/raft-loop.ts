@@ -1,6 +1,7 @@
 import type { FlotillaError } from '@flotilla/errors';
 import { delay, type Runtime } from '@flotilla/runtime';
 import type { LogEngine, LogEngineStats, SnapshotMark } from '@flotilla/storage';
+import { DEFAULT_TICK_MS } from '../group/group-options.js';
 import type { Group } from '../group/group.js';
 import type { GroupDriver } from '../multi-raft/group-driver.js';
 import type { GroupSpec } from '../multi-raft/group-spec.js';
@@ -13,6 +14,7 @@ import { FrameIntake } from './frame-intake.js';
 import { openGroups, type OpeningPlaces, type RecoveryReport } from './group-opening.js';
 import type { LearnerPromotion } from './learner-promotion.js';
 import { LearnerWatch } from './learner-watch.js';
+import { Lingering } from './lingering.js';
 import { LogWriter } from './log-writer.js';
 import { type LoopErrorKind, type LoopMetrics, newLoopMetrics } from './loop-metrics.js';
 import { loopStartedTwice, turnThrew } from './loop-errors.js';
@@ -70,7 +72,7 @@ export class RaftLoop implements AsyncDisposable {
     this.#peers = options.peers;
     this.#runtime = options.runtime;
     this.#epoch = options.epoch ?? NO_EPOCH;
-    this.#ticks = new LoopTicks(this.#runtime, options.tickMs ?? 50, () => this.#wake());
+    this.#ticks = new LoopTicks(this.#runtime, options.tickMs ?? DEFAULT_TICK_MS, () => this.#wake());
     this.#turnBudgetMs = options.turnBudgetMs ?? 5;
     this.#diskStallMs = options.diskStallMs ?? 5_000;
     this.#onFailed = options.onFailed;
@@ -104,7 +106,8 @@ export class RaftLoop implements AsyncDisposable {
         options.onRoom?.(error);
       },
     });
-    this.#outbox = new Outbox(this.groups.nodeId, this.#peers, this.#metrics, this.groups.set.observers);
+    const lingering = new Lingering(this.#runtime, () => this.#wake());
+    this.#outbox = new Outbox(this.groups.nodeId, this.#peers, this.#metrics, this.groups.set.observers, lingering);
     this.#learners = new LearnerWatch(options.promotion ?? NO_PROMOTION);
     this.#snapshots = new LoopSnapshots({
       groups: this.groups.set,
@@ -231,6 +234,7 @@ export class RaftLoop implements AsyncDisposable {
 
   /** Stops turns, fails what waits with Shutdown, waits for the write and the snapshots in flight. Closes neither log, store nor peers. */
   async stop(): Promise<void> {
+    if (this.#state === 'running' && !this.isSilent) this.#outbox.drain(this.#epoch.current());
     if (this.#state !== 'failed') this.#state = 'stopped';
     this.#halt(undefined);
     await this.#writeInFlight();

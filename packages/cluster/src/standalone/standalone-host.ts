@@ -1,12 +1,19 @@
-import { FlotillaError, isFlotillaError } from '@flotilla/errors';
+import { FlotillaError, isFlotillaError, toFlotillaError } from '@flotilla/errors';
 import type { NodeInfo } from '@flotilla/routing';
 import { delay, type Runtime, withDeadline } from '@flotilla/runtime';
 import type { LogEngine, SnapshotStore } from '@flotilla/storage';
 import type { Transport } from '@flotilla/transport';
-import { WIRE_VERSIONS } from '@flotilla/wire';
+import { FrameKind, frameKind, WIRE_VERSIONS } from '@flotilla/wire';
 import type { Proposed } from '../group/completion-sink.js';
 import type { GroupObserver, GroupTraceSink } from '../group/group-observer.js';
-import type { GroupLimits, GroupRules, GroupTiming } from '../group/group-options.js';
+import {
+  DEFAULT_GROUP_TIMING,
+  DEFAULT_TICK_MS,
+  type GroupLimits,
+  type GroupRules,
+  type GroupTiming,
+} from '../group/group-options.js';
+import { type HostLiveness, livenessTiming } from '../liveness/host-liveness.js';
 import { PeerLinks } from '../liveness/peer-links.js';
 import { PeerRequests } from '../liveness/peer-requests.js';
 import type { GroupSpec } from '../multi-raft/group-spec.js';
@@ -15,7 +22,9 @@ import { DataPlane } from '../data-plane.js';
 import type { SnapshotOptions } from '../snapshot/snapshot-options.js';
 import type { StateMachine } from '../state-machine.js';
 import { LeaderWaits, type ProposeOptions } from './leader-waits.js';
+import { type LocalProposal, LocalProposals } from './local-proposals.js';
 import { PROPOSE_TO_GROUP } from './proposal-request.js';
+import { watchHosts } from './watch-hosts.js';
 
 /** A disk without a cluster has no identity of its own: all members show this one. */
 const NO_INCARNATION = '0'.repeat(16);
@@ -36,6 +45,8 @@ export interface StandaloneHostOptions {
   readonly snapshots: SnapshotStore;
   readonly stateMachine: (group: number) => StateMachine;
   readonly runtime: Runtime;
+  /** Whether idle groups sleep. The nodes then exchange heartbeats, so all of them must have this option. */
+  readonly sleeps?: boolean;
   readonly tickMs?: number | undefined;
   readonly timing?: Partial<GroupTiming> | undefined;
   readonly rules?: Partial<GroupRules> | undefined;
@@ -54,6 +65,8 @@ export class StandaloneHost {
   readonly #requests: PeerRequests;
   readonly #data: DataPlane;
   readonly #leaders: LeaderWaits;
+  readonly #local: LocalProposals;
+  readonly #liveness: HostLiveness | undefined;
 
   constructor(options: StandaloneHostOptions) {
     const { id, runtime, members, log, snapshots, tickMs, snapshotting, onFailed } = options;
@@ -66,13 +79,16 @@ export class StandaloneHost {
     this.#requests.handle(PROPOSE_TO_GROUP, ({ group, command }, _from, signal) =>
       this.groups.proposeToGroup(group, command, { signal }),
     );
-    this.#links = this.#makeLinks();
+    const hostEpoch = Math.max(1, Math.floor(runtime.wallClock()));
+    this.#links = this.#makeLinks(hostEpoch);
+    const isAlive = (node: number): boolean => this.#liveness?.isAlive(node) === true;
     this.groups = new HostedGroups({
       nodeId: id,
       runtime,
       stateMachine: options.stateMachine,
       addresses: { addressOf: (node) => members.get(node) },
       observers: options.observer === undefined ? [] : [options.observer],
+      ...given('hosts', options.sleeps === true ? { isAlive } : undefined),
       ...given('trace', options.trace),
       ...given('tickMs', tickMs),
       ...given('timing', options.timing),
@@ -80,6 +96,7 @@ export class StandaloneHost {
       ...given('limits', options.limits),
     });
     this.#leaders = new LeaderWaits(this.groups);
+    this.#local = new LocalProposals(runtime, this.groups, (proposal, error) => this.#notApplied(proposal, error));
     this.#data = new DataPlane({
       groups: this.groups,
       log,
@@ -90,11 +107,26 @@ export class StandaloneHost {
       ...given('snapshotting', snapshotting),
       ...given('onFailed', onFailed),
     });
+    this.#liveness = options.sleeps === true ? this.#watchHosts(hostEpoch) : undefined;
   }
 
-  #makeLinks(): PeerLinks {
+  #watchHosts(hostEpoch: number): HostLiveness {
+    const { runtime, tickMs = DEFAULT_TICK_MS } = this.#options;
+    const { heartbeatTicks, electionTicks } = { ...DEFAULT_GROUP_TIMING, ...this.#options.timing };
+    const timing = livenessTiming(heartbeatTicks * tickMs, electionTicks * tickMs);
+    return watchHosts({ runtime, carrier: this.#links, timing, hostEpoch, data: this.#data });
+  }
+
+  #control(node: number, frame: Uint8Array): void {
+    try {
+      if (frameKind(frame) === FrameKind.HostHeartbeat) this.#liveness?.frame(node, frame);
+    } catch (error) {
+      this.#links.breakLink(node, toFlotillaError(error));
+    }
+  }
+
+  #makeLinks(hostEpoch: number): PeerLinks {
     const { id, runtime, transports, members, clusterId } = this.#options;
-    const hostEpoch = Math.max(1, Math.floor(runtime.wallClock()));
     return new PeerLinks({
       runtime,
       transports,
@@ -110,7 +142,11 @@ export class StandaloneHost {
         clusterLevel: 1,
       }),
       serve: (from, body, signal) => this.#requests.serve(from, body, signal),
-      control: () => undefined,
+      control: (node, frame) => this.#control(node, frame),
+      connected: (node, epoch) => this.#liveness?.connected(node, epoch),
+      broken: (node, why) => (why === 'dropped' ? this.#liveness?.forget(node) : this.#liveness?.broken(node)),
+      unreachable: (node) => this.#liveness?.unreachable(node),
+      heard: (node) => this.#liveness?.heard(node),
       client: (connection) => connection.destroy(noClients()),
       epochSeen: () => undefined,
     });
@@ -118,6 +154,7 @@ export class StandaloneHost {
 
   /** Listens, recovers and opens `groups`, and dials the other members. @throws what listening and recovery throw; the host is then stopped */
   async start(groups: readonly GroupSpec[]): Promise<void> {
+    this.#liveness?.start();
     try {
       await this.#links.listen(this.#options.members.get(this.#options.id) ?? '');
       await this.#data.start(groups);
@@ -143,17 +180,37 @@ export class StandaloneHost {
    * Proposes a command through the group's leader, wherever that is, and resolves once the leader applied it. Waits through elections. What was
    * refused for certain is sent again until `timeoutMs`; an unknown outcome is never repeated.
    */
-  async propose(group: number, command: Uint8Array, options: ProposeOptions = {}): Promise<Proposed> {
+  propose(group: number, command: Uint8Array, options: ProposeOptions = {}): Promise<Proposed> {
+    const { signal, timeoutMs = DEFAULT_PROPOSE_TIMEOUT_MS } = options;
+    const isPlain = signal === undefined && Number.isFinite(timeoutMs) && timeoutMs > 0;
+    if (!isPlain || this.groups.set.get(group)?.isLeader !== true) {
+      return this.#proposeAnywhere({ group, command, timeoutMs }, timeoutMs, signal);
+    }
+    const deadline = this.#options.runtime.now() + timeoutMs;
+    return new Promise((resolve) => this.#local.submit({ group, command, timeoutMs, deadline, resolve }));
+  }
+
+  async #notApplied(proposal: LocalProposal, error: FlotillaError | undefined): Promise<Proposed> {
+    if (error === undefined) throw expiredProposal(proposal.group, proposal.timeoutMs, true);
+    if (!isRefusedForNow(error)) throw error;
+    return await this.#proposeAnywhere(proposal, Math.max(0, proposal.deadline - this.#options.runtime.now()));
+  }
+
+  /** @param ms The part of the timeout that is left. */
+  #proposeAnywhere(
+    { group, command, timeoutMs }: Pick<LocalProposal, 'group' | 'command' | 'timeoutMs'>,
+    ms: number,
+    given?: AbortSignal,
+  ): Promise<Proposed> {
     const { runtime } = this.#options;
-    const ms = options.timeoutMs ?? DEFAULT_PROPOSE_TIMEOUT_MS;
     let isSent = false;
-    const expired = (): Error => expiredProposal(group, ms, isSent);
-    return withDeadline(runtime, { ms, signal: options.signal, expired }, async (signal) => {
+    const expired = (): Error => expiredProposal(group, timeoutMs, isSent);
+    return withDeadline(runtime, { ms, signal: given, expired }, async (signal) => {
       for (;;) {
         const leader = await this.whenLeader(group, signal);
         try {
           isSent = true;
-          return await this.#proposeAt(leader, group, command, ms, signal);
+          return await this.#proposeAt(leader, group, command, timeoutMs, signal);
         } catch (error) {
           if (!isRefusedForNow(error)) throw error;
           isSent = false;
@@ -177,6 +234,8 @@ export class StandaloneHost {
   /** Fails what waits with Shutdown, waits for the write in flight and closes all connections. Idempotent. */
   async stop(): Promise<void> {
     this.#leaders.close();
+    this.#local.stop();
+    this.#liveness?.stop();
     await this.#data.stop();
     await this.#links.close();
   }

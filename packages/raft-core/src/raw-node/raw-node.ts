@@ -246,12 +246,15 @@ export class RawNode {
    * counts as elapsed, since it only serves to detect that. The random part remains, so that not all followers campaign
    * at once (Raft paper, section 5.2). If the leader does send a message, this node follows it again with a full
    * timeout.
+   *
+   * @param waitTicks Replaces the random part, for a host that gives each follower a different wait.
    */
-  leaderDied(): void {
+  leaderDied(waitTicks?: number): void {
     this.forgetLeader();
     const { raft } = this;
     if (raft.role !== Role.Follower || raft.leader !== 0) return;
-    raft.electionElapsed = Math.max(raft.electionElapsed, raft.config.electionTicks);
+    const elapsed = waitTicks === undefined ? raft.config.electionTicks : raft.randomizedElectionTicks - waitTicks;
+    raft.electionElapsed = Math.max(raft.electionElapsed, elapsed);
   }
 
   /** Starts a campaign, as when the election timeout ends. */

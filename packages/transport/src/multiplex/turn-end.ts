@@ -3,6 +3,8 @@
  * takes three.
  */
 const QUIET_ROUNDS = 4;
+/** Node's `queueMicrotask` creates an async resource for each call. A promise is several times cheaper. */
+const RESOLVED = Promise.resolve();
 
 /**
  * Detects the end of a turn: a few rounds of microtasks in which nothing was queued. Promise continuations of one event
@@ -36,14 +38,14 @@ export class TurnEnd {
     this.#scheduled = true;
     this.#queuedSeen = this.#queued;
     this.#quietRounds = 0;
-    queueMicrotask(this.#onMicrotask);
+    void RESOLVED.then(this.#onMicrotask);
   }
 
   #look(): void {
     this.#quietRounds = this.#queued === this.#queuedSeen ? this.#quietRounds + 1 : 0;
     if (this.#quietRounds < QUIET_ROUNDS && !this.#enough()) {
       this.#queuedSeen = this.#queued;
-      queueMicrotask(this.#onMicrotask);
+      void RESOLVED.then(this.#onMicrotask);
       return;
     }
     this.#scheduled = false;

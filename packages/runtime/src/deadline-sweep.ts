@@ -1,4 +1,4 @@
-import type { Runtime, Timer } from '@flotilla/runtime';
+import type { Runtime, Timer } from './runtime.js';
 
 /** One timer for the deadlines of many requests. It fires no later than the earliest one. */
 export class DeadlineSweep {
@@ -26,6 +26,7 @@ export class DeadlineSweep {
     });
   }
 
+  /** Cancels the timer. */
   stop(): void {
     this.#timer?.cancel();
   }

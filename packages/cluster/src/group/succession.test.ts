@@ -1,0 +1,15 @@
+import { expect, test } from 'vitest';
+import { successionTicks } from './succession.js';
+
+const waits = (successors: readonly number[], rotation: number) =>
+  successors.map((node) => successionTicks(node, successors, rotation, 10));
+
+test('successors wait for different times within one election timeout, and take turns at being first', () => {
+  expect(waits([1, 3], 0)).toEqual([3, 8]);
+  expect(waits([1, 3], 1)).toEqual([8, 3]);
+  expect(waits([1, 2, 4, 5], 0)).toEqual([2, 4, 7, 9]);
+});
+
+test('a node that does not vote has no turn', () => {
+  expect(successionTicks(2, [1, 3], 0, 10)).toBeUndefined();
+});

@@ -77,3 +77,17 @@ describe('a writer', () => {
     }
   });
 });
+
+test('what was cut shares an array, and later writes never change it', () => {
+  const writer = new ByteWriter(0);
+  const messages = [3, 100, 8_000, 89, 1, 20_000, 5, 8_192, 7].map((length, at) => new Uint8Array(length).fill(at + 1));
+  const cuts = messages.map((message) => {
+    writer.reserveShared(1);
+    writer.u8(0);
+    writer.reset();
+    writer.raw(message);
+    return writer.cut();
+  });
+  expect(cuts).toEqual(messages);
+  expect(cuts[1]?.buffer).toBe(cuts[0]?.buffer);
+});

@@ -2,6 +2,8 @@ import { utf8Encode } from './utf8.js';
 import { VARINT_BYTES_MAX, varintLength } from './varint.js';
 
 const CAPACITY_DEFAULT = 256;
+/** Size of the arrays that the results of `cut` share. */
+const SHARED_BYTES = 8_192;
 const SHORT_COPY_MAX = 32;
 const TWO_32 = 0x1_0000_0000;
 
@@ -173,6 +175,23 @@ export class ByteWriter {
     const taken = this.#length === bytes.length ? bytes : bytes.subarray(0, this.#length);
     this.#bytes = EMPTY;
     this.#length = 0;
+    return taken;
+  }
+
+  /** Like `reserve`, before a series of writes that ends with `cut`. */
+  reserveShared(count: number): void {
+    const needed = this.#length + count;
+    if (needed > this.#bytes.length) this.#grow(Math.max(needed, SHARED_BYTES));
+  }
+
+  /**
+   * Like `take`, but the writer continues in the rest of its array, because a new array costs more than writing a small
+   * message. Results share their `buffer`: do not transfer it, and do not keep them for long.
+   */
+  cut(): Uint8Array {
+    const rest = this.#length < SHARED_BYTES ? this.#bytes.subarray(this.#length) : EMPTY;
+    const taken = this.take();
+    this.#bytes = rest;
     return taken;
   }
 }

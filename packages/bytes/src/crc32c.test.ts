@@ -34,6 +34,13 @@ describe('CRC32C', () => {
     );
   });
 
+  test('long ranges at odd offsets equal the definition too', () => {
+    const bytes = Uint8Array.from({ length: 400 }, (_, at) => at * at + 7 * at + (at >> 3)).subarray(3);
+    for (let end = 5; end <= bytes.length; end++) {
+      expect(crc32c(bytes, crc32c(bytes, 0, 0, 5), 5, end)).toBe(bitwise(bytes.subarray(0, end)));
+    }
+  });
+
   test('in pieces it is the checksum of the whole', () => {
     fc.assert(
       fc.property(fc.array(fc.uint8Array({ maxLength: 40 })), (pieces) => {

@@ -1,13 +1,13 @@
 const POLYNOMIAL_REFLECTED = 0x82f6_3b78;
 
-/**
- * Eight tables of 256 entries for slicing by 8: the first is the classic table, table k advances a byte by k more zero
- * bytes.
- */
+/** For fewer bytes, creating a DataView takes longer than it saves. */
+const SLICED_BYTES_MIN = 80;
+
+/** 16 tables of 256 entries for slicing by 16. The first is the classic one; table k adds k zero bytes. */
 const TABLES: Int32Array = makeTables();
 
 function makeTables(): Int32Array {
-  const tables = new Int32Array(8 * 256);
+  const tables = new Int32Array(16 * 256);
   for (let byte = 0; byte < 256; byte++) {
     let crc = byte;
     for (let bit = 0; bit < 8; bit++) crc = (crc & 1) === 0 ? crc >>> 1 : (crc >>> 1) ^ POLYNOMIAL_REFLECTED;
@@ -30,28 +30,30 @@ export function crc32c(bytes: Uint8Array, previous: number = 0, start: number = 
   const t = TABLES;
   let crc = ~previous;
   let at = start;
-  const wholeEnd = end - 7;
-  while (at < wholeEnd) {
-    const a =
-      crc ^
-      ((bytes[at] as number) |
-        ((bytes[at + 1] as number) << 8) |
-        ((bytes[at + 2] as number) << 16) |
-        ((bytes[at + 3] as number) << 24));
-    crc =
-      (t[1792 + (a & 0xff)] as number) ^
-      (t[1536 + ((a >>> 8) & 0xff)] as number) ^
-      (t[1280 + ((a >>> 16) & 0xff)] as number) ^
-      (t[1024 + (a >>> 24)] as number) ^
-      (t[768 + (bytes[at + 4] as number)] as number) ^
-      (t[512 + (bytes[at + 5] as number)] as number) ^
-      (t[256 + (bytes[at + 6] as number)] as number) ^
-      (t[bytes[at + 7] as number] as number);
-    at += 8;
+  if (end - start >= SLICED_BYTES_MIN) {
+    const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
+    for (; at + 16 <= end; at += 16) {
+      // The first word comes last: only it depends on the round before.
+      crc =
+        sliced(t, view.getInt32(at + 12, true), 0) ^
+        sliced(t, view.getInt32(at + 8, true), 1024) ^
+        sliced(t, view.getInt32(at + 4, true), 2048) ^
+        sliced(t, view.getInt32(at, true) ^ crc, 3072);
+    }
   }
   while (at < end) {
     crc = (crc >>> 8) ^ (t[(crc ^ (bytes[at] as number)) & 0xff] as number);
     at++;
   }
   return ~crc >>> 0;
+}
+
+/** The contribution of four bytes, from the four tables that begin at `first`. */
+function sliced(tables: Int32Array, word: number, first: number): number {
+  return (
+    (tables[first + 768 + (word & 0xff)] as number) ^
+    (tables[first + 512 + ((word >>> 8) & 0xff)] as number) ^
+    (tables[first + 256 + ((word >>> 16) & 0xff)] as number) ^
+    (tables[first + (word >>> 24)] as number)
+  );
 }

@@ -36,6 +36,7 @@ export const wsOptions: WsOptions = {
 /** Messages over an open WebSocket of the library `ws`. */
 export class WsMessageSocket implements MessageSocket {
   readonly remote: RemoteIdentity;
+  readonly takesViews = true;
   readonly #socket: WebSocket;
   readonly #metrics: TransportMetrics;
   #events: MessageSocketEvents | undefined;

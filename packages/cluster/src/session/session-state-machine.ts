@@ -94,7 +94,7 @@ export class SessionStateMachine implements StateMachine {
   }
 
   apply(commands: readonly Command[]): readonly Uint8Array[] {
-    const results: Uint8Array[] = Array.from({ length: commands.length }, () => EMPTY_RESULT);
+    const results: Uint8Array[] = commands.map(() => EMPTY_RESULT);
     for (let at = 0; at < commands.length; at++) {
       const command = commands[at];
       if (command === undefined) continue;

@@ -44,6 +44,8 @@ export const DEFAULT_SESSION_LIMITS: SessionLimits = {
 export class SessionTable {
   readonly limits: SessionLimits;
   readonly #sessions = new Map<string, Session>();
+  /** The same sessions, least recently used first. */
+  readonly #byUse = new Set<Session>();
   /** Sessions whose results were found above their bound since the last `trim`. */
   readonly #large = new Set<Session>();
   #bytes = 0;
@@ -69,12 +71,13 @@ export class SessionTable {
 
   /** All sessions, least recently used first. */
   all(): Iterable<Session> {
-    return this.#sessions.values();
+    return this.#byUse.values();
   }
 
-  /** Puts a session that a snapshot holds at the end. */
+  /** Adds a session, such as one from a snapshot, as the most recently used. */
   restore(session: Session): void {
     this.#sessions.set(keyOf(session.clientId, session.vshard), session);
+    this.#byUse.add(session);
     this.#bytes += session.bytes;
     if (session.bytes > this.limits.sessionBytesMax) this.#large.add(session);
   }
@@ -86,7 +89,7 @@ export class SessionTable {
     // A copy: the entry's bytes are a view of a whole frame, which the session would keep alive.
     const own = clientId.slice();
     this.#changes++;
-    this.#sessions.set(keyOf(own, vshard), {
+    this.restore({
       clientId: own,
       vshard,
       ttlMs,
@@ -100,11 +103,10 @@ export class SessionTable {
 
   /** The session, now the most recently used; undefined where there is none. */
   use(clientId: Uint8Array, vshard: number): Session | undefined {
-    const key = keyOf(clientId, vshard);
-    const session = this.#sessions.get(key);
+    const session = this.#sessions.get(keyOf(clientId, vshard));
     if (session === undefined) return undefined;
-    this.#sessions.delete(key);
-    this.#sessions.set(key, session);
+    this.#byUse.delete(session);
+    this.#byUse.add(session);
     this.#changes++;
     session.touched = this.#changes;
     return session;
@@ -112,10 +114,14 @@ export class SessionTable {
 
   /** Ends a session, unless it has gone beyond `sequence`. */
   end(clientId: Uint8Array, vshard: number, sequence: number): void {
-    const key = keyOf(clientId, vshard);
-    const session = this.#sessions.get(key);
+    const session = this.#sessions.get(keyOf(clientId, vshard));
     if (session === undefined || session.highest > sequence) return;
-    this.#sessions.delete(key);
+    this.#remove(session);
+  }
+
+  #remove(session: Session): void {
+    this.#sessions.delete(keyOf(session.clientId, session.vshard));
+    this.#byUse.delete(session);
     this.#bytes -= session.bytes;
   }
 
@@ -158,7 +164,7 @@ export class SessionTable {
     session.bytes += grown;
     if (session.bytes > this.limits.sessionBytesMax) this.#large.add(session);
     // A session that ended before its result was there is counted no more.
-    if (this.#sessions.get(keyOf(session.clientId, session.vshard)) === session) this.#bytes += grown;
+    if (this.#byUse.has(session)) this.#bytes += grown;
   }
 
   /** Brings the bytes of results below their bounds. To be called at places that the log decides, with all results stored. */
@@ -184,22 +190,18 @@ export class SessionTable {
     const bytes = session.results.get(sequence)?.length ?? 0;
     session.results.delete(sequence);
     session.bytes -= bytes;
-    if (this.#sessions.get(keyOf(session.clientId, session.vshard)) === session) this.#bytes -= bytes;
+    if (this.#byUse.has(session)) this.#bytes -= bytes;
   }
 
   #endOldest(): void {
-    for (const [key, session] of this.#sessions) {
-      this.#sessions.delete(key);
-      this.#bytes -= session.bytes;
-      return;
-    }
+    const [oldest] = this.#byUse;
+    if (oldest !== undefined) this.#remove(oldest);
   }
 }
 
 const NO_RESULT = new Uint8Array(0);
 
 function keyOf(clientId: Uint8Array, vshard: number): string {
-  let key = `${vshard}/`;
-  for (let at = 0; at < clientId.length; at++) key += String.fromCharCode(clientId[at] as number);
-  return key;
+  // One call for all bytes: appending them one by one creates a string for each.
+  return `${vshard}/${Reflect.apply(String.fromCharCode, undefined, clientId) as string}`;
 }

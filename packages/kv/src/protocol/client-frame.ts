@@ -168,12 +168,12 @@ class FrameWriter {
   take(): Uint8Array | undefined {
     if (this.writer.length === 0) return undefined;
     this.#lastLength = this.writer.length;
-    return this.writer.take();
+    return this.writer.cut();
   }
 
   protected begin(kind: number, id: number): void {
     if (this.writer.length === 0) {
-      this.writer.reserve(Math.min(CLIENT_FRAME_BYTES_TARGET, Math.max(256, this.#lastLength)));
+      this.writer.reserveShared(Math.min(CLIENT_FRAME_BYTES_TARGET, Math.max(256, this.#lastLength)));
       this.writer.u8(FrameKind.Opaque);
       this.writer.u8(CLIENT_FRAME_VERSION);
     }

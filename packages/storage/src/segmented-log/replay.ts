@@ -69,7 +69,9 @@ function replaceSuffix(runs: Entry[][], entries: readonly Entry[]): void {
   // One copy for all entries: a separate array per command would take more memory than most commands.
   const copy = concat(entries.map(({ data }) => data));
   let end = 0;
-  for (const entry of entries) run.push({ ...entry, data: copy.subarray(end, (end += entry.data.length)) });
+  for (const { term, index, type, data } of entries) {
+    run.push({ term, index, type, data: copy.subarray(end, (end += data.length)) });
+  }
 }
 
 function dropUpTo(runs: Entry[][], compactTo: number): void {

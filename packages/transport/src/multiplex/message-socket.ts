@@ -75,6 +75,8 @@ export interface MessageSocket {
   send(message: Uint8Array): void;
   /** Bytes passed to `send` that the system has not accepted yet. */
   readonly unsentBytes: number;
+  /** Whether messages may be views of a shared array. Not for a carrier that transfers or clones their `buffer`. */
+  readonly takesViews?: boolean;
   /** Undefined if there is only one channel. Not used before the handshake is finished. */
   readonly channels?: MessageChannels;
   /** Closes gracefully, after everything that was sent, also on channels. */

@@ -2,7 +2,7 @@ import { ByteWriter } from '@flotilla/bytes';
 import type { TransportMetrics } from '../observe.js';
 import { ControlLane } from './control-lane.js';
 import type { LaneOutlet } from './lane-host.js';
-import type { MessageChannel } from './message-socket.js';
+import type { MessageChannel, MessageSocket } from './message-socket.js';
 import { LANE_ROOM_BYTES, UNSENT_BYTES_MAX } from './pieces.js';
 
 /** A writer reserves slightly more than it writes. With this margin it never has to grow. */
@@ -17,7 +17,8 @@ export interface Lane {
 }
 
 /** The sending side of a channel, or of a socket with only one. */
-export type OutletWay = Pick<MessageChannel, 'send' | 'unsentBytes' | 'messageBytesWanted' | 'end'>;
+export type OutletWay = Pick<MessageChannel, 'send' | 'unsentBytes' | 'messageBytesWanted' | 'end'> &
+  Pick<MessageSocket, 'takesViews'>;
 
 /** What an outlet needs from its connection. */
 export interface OutletOwner {
@@ -40,6 +41,7 @@ export class Outlet implements LaneOutlet {
   readonly #owner: OutletOwner;
   readonly #way: OutletWay;
   readonly #lanes: Lane[];
+  readonly #writer = new ByteWriter(0);
   /** Whether it is in the connection's list of outlets that send at the end of the turn. */
   due = false;
   #retired = false;
@@ -87,7 +89,11 @@ export class Outlet implements LaneOutlet {
     const free = UNSENT_BYTES_MAX - this.#way.unsentBytes;
     if (pending === 0 || (free < LANE_ROOM_BYTES && pending > free)) return false;
     const room = Math.min(free, this.#way.messageBytesWanted ?? free);
-    const writer = new ByteWriter(Math.min(pending, room) + WRITER_SLACK_BYTES);
+    const writer = this.#writer;
+    const isShared = this.#way.takesViews === true;
+    const bytes = Math.min(pending, room) + WRITER_SLACK_BYTES;
+    if (isShared) writer.reserveShared(bytes);
+    else writer.reserve(bytes);
     let before: number;
     do {
       before = writer.length;
@@ -97,7 +103,7 @@ export class Outlet implements LaneOutlet {
     const { metrics } = this.#owner;
     metrics.messagesSent++;
     metrics.bytesSent += writer.length;
-    this.#way.send(writer.take());
+    this.#way.send(isShared ? writer.cut() : writer.take());
     return true;
   }
 }

@@ -15,3 +15,14 @@ export const WATCH_BACKOFF: Backoff = { firstMs: 20, maxMs: 2_000 };
 export function backoffMs(runtime: Runtime, backoff: Backoff, failures: number): number {
   return waitMs(backoff, failures) * (0.5 + runtime.random());
 }
+
+const STEADY_FROM = 3;
+const STEADY_TRIES = 12;
+
+/**
+ * The failures that count for the back-off of a request without a leader. The wait stays at 40 ms for about the time of
+ * an election, because doubling it could double the time of a fail-over.
+ */
+export function leaderlessRounds(failures: number): number {
+  return Math.max(Math.min(failures, STEADY_FROM), failures - STEADY_TRIES);
+}

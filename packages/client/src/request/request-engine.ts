@@ -14,7 +14,7 @@ import {
 } from '../client-errors.js';
 import type { ClientSettings } from '../client-options.js';
 import type { ClusterView } from '../cluster-view/cluster-view.js';
-import { backoffMs, RETRY_BACKOFF } from '../connection/backoff.js';
+import { backoffMs, leaderlessRounds, RETRY_BACKOFF } from '../connection/backoff.js';
 import type { NodeLink } from '../connection/node-link.js';
 import type { ClientSession } from '../session/client-session.js';
 import { ClientSessions } from '../session/client-sessions.js';
@@ -25,8 +25,6 @@ import { writeRequest } from './write-request.js';
 
 /** Consecutive redirects that are followed at once. Later ones back off, since nodes may redirect in a circle. */
 const PROMPT_REDIRECTS = 3;
-/** Tries without a leader before the wait doubles. Doubling each time would nearly double the time of a fail-over. */
-const LEADERLESS_TRIES = 3;
 /** Doublings of the time that one attempt gets. */
 const ATTEMPT_DOUBLINGS_MAX = 4;
 /** First byte of an answer whose error occurred before the command ran. */
@@ -329,7 +327,7 @@ export class RequestEngine implements RequestOwner {
   #retryLater(request: PendingRequest, busy: boolean): void {
     request.failures++;
     if (!busy) this.#leaderless.add(request);
-    const rounds = busy ? request.failures : Math.ceil(request.failures / LEADERLESS_TRIES);
+    const rounds = busy ? request.failures : leaderlessRounds(request.failures);
     const wait = backoffMs(this.#runtime, RETRY_BACKOFF, rounds);
     request.retryTimer = this.#runtime.setTimer(wait, () => this.#attempt(request));
   }

@@ -7,8 +7,8 @@ import { build, type Plugin } from 'vite';
 const ROOT = fileURLToPath(new URL('.', import.meta.url));
 
 /**
- * Plays the scenarios while the page is built, and puts what came of it into `src/player/opening.ts`: the first picture then does not
- * wait for the simulator.
+ * Plays the scenarios while the page is built, and puts what came of it into `src/player/opening.ts`: the first picture
+ * then does not wait for the simulator.
  */
 export function openingPlugin(conditions: readonly string[]): Plugin {
   return {

@@ -15,7 +15,10 @@ export interface ConnectOptions extends ConnectedClientOptions {
   readonly proof?: PeerProof;
 }
 
-/** Connects to a cluster by the WebSocket of the web. Rejects with InvalidConfig for bad options, and as `FlotillaClient.connect` does. */
+/**
+ * Connects to a cluster by the WebSocket of the web. Rejects with InvalidConfig for bad options, and as
+ * `FlotillaClient.connect` does.
+ */
 export async function connect(
   endpoints: string | readonly string[],
   given: ConnectOptions = {},

@@ -25,10 +25,12 @@ export interface ReplicateOptions extends Omit<
 }
 
 /**
- * Runs this process as one member of a replicated state machine: opens the folder, listens, connects to the others and takes part. Resolves before
- * a leader is known; `propose` waits for one. `stop`, or `await using`, ends it and closes everything.
+ * Runs this process as one member of a replicated state machine: opens the folder, listens, connects to the others and
+ * takes part. Resolves before a leader is known; `propose` waits for one. `stop`, or `await using`, ends it and closes
+ * everything.
  *
- * Rejects with InvalidArgument, InvalidConfig, AddressInUse, StorageLocked, StorageCorrupt, StorageFailed or IncompatibleVersion.
+ * Rejects with InvalidArgument, InvalidConfig, AddressInUse, StorageLocked, StorageCorrupt, StorageFailed or
+ * IncompatibleVersion.
  */
 export async function replicate(options: ReplicateOptions): Promise<RaftNode> {
   check('folder', record('options', options)['folder'], PATH);

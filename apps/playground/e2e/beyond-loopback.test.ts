@@ -120,7 +120,8 @@ describe.skipIf(executablePath === undefined)('pages that prove themselves to se
     });
     context = await chromium.launchPersistentContext(profile, {
       executablePath: executablePath ?? '',
-      // As if the authority of the cluster were installed in this browser; what is dialled by its hash needs no such thing.
+      // As if the authority of the cluster were installed in this browser; what is dialled by its hash needs no such
+      // thing.
       args: ['--no-sandbox', '--ignore-certificate-errors'],
     });
   });

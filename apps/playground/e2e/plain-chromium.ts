@@ -10,8 +10,8 @@ interface Answer {
 }
 
 /**
- * A Chromium as people have it. Playwright keeps every tab visible and its timers unthrottled; here a tab behind another is hidden, its
- * timers come once a second, and it can be frozen, workers and all.
+ * A Chromium as people have it. Playwright keeps every tab visible and its timers unthrottled; here a tab behind
+ * another is hidden, its timers come once a second, and it can be frozen, workers and all.
  */
 export class PlainChromium implements AsyncDisposable {
   readonly #process: ChildProcess;

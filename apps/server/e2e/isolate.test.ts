@@ -109,7 +109,8 @@ describe('a client in an isolate that has fetch and WebSocket and nothing else',
   test('where servers want certificates it proves that it has one, and is refused without', async () => {
     const certificates = await Certificates.make(join(folder.path, 'certificates'));
     const [port] = await freePorts(1);
-    // By its name, since workerd does not look for addresses in certificates; and over TLS, since nothing is proven over less.
+    // By its name, since workerd does not look for addresses in certificates; and over TLS, since nothing is proven
+    // over less.
     const page = `wss://localhost:${port}`;
     const ofNode = await certificates.node('node-1', { more: ['--host', 'localhost'] });
     await using certified = await Servers.start(join(folder.path, 'certified'), {

@@ -57,7 +57,8 @@ test('what docs/kubernetes.md says is typed as it stands, and the container’s 
   const program = [command, ...args].map((word) => `'${word}'`).join(' ');
   const commands = {
     flotilla: `exec ${program} "$@"`,
-    // A secret is a folder with its files, an image is this repository, and a command in a pod has the pod's environment.
+    // A secret is a folder with its files, an image is this repository, and a command in a pod has the pod's
+    // environment.
     kubectl: `case "$1 $2" in
   'create secret')
     secret=$4; mkdir "$secret"; shift 4

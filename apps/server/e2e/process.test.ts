@@ -93,7 +93,8 @@ describe('whoever reads the log', () => {
     await server.ready();
     child.stderr?.destroy();
     child.kill('SIGHUP');
-    // A line was logged when the metrics say that it waits or the next signal is answered: the process must have outlived the first.
+    // A line was logged when the metrics say that it waits or the next signal is answered: the process must have
+    // outlived the first.
     child.kill('SIGHUP');
     for (let look = 0; look < 5; look++) expect((await server.get('/livez')).status).toBe(200);
     child.kill('SIGTERM');

@@ -1,6 +1,6 @@
 /**
- * Closes resources in the reverse order of their opening, as `AsyncDisposableStack` does, which Node has from version 24 only.
- * All are closed, also after one has failed; the failures are thrown together then.
+ * Closes resources in the reverse order of their opening, as `AsyncDisposableStack` does, which Node has from version
+ * 24 only. All are closed, also after one has failed; the failures are thrown together then.
  */
 export class CleanupStack implements AsyncDisposable {
   #steps: (() => Promise<void>)[] = [];

@@ -21,7 +21,10 @@ export interface ClientLimits {
 
 /** Options for `FlotillaClient.connect`. */
 export interface ClientOptions {
-  /** Addresses of some nodes of one cluster, such as `ws://127.0.0.1:7001`. One that answers is enough; the others are learned. */
+  /**
+   * Addresses of some nodes of one cluster, such as `ws://127.0.0.1:7001`. One that answers is enough; the others are
+   * learned.
+   */
   readonly endpoints: readonly string[];
   /** Carriers for the schemes of the addresses. Clients may share them. */
   readonly transports: readonly Transport[];
@@ -30,8 +33,8 @@ export interface ClientOptions {
   /** Clock, timers and randomness (default: those of the machine). */
   readonly runtime?: Runtime;
   /**
-   * `on` (default): every write belongs to a session, which applies it once however often it is sent, so that it is retried after
-   * any failure. `off`: a write whose outcome is not known rejects with outcome `unknown`.
+   * `on` (default): every write belongs to a session, which applies it once however often it is sent, so that it is
+   * retried after any failure. `off`: a write whose outcome is not known rejects with outcome `unknown`.
    */
   readonly sessions?: 'on' | 'off';
   /** How long a session outlives its last command, in ms (default 60,000; at least twice `requestTimeoutMs`). */

@@ -41,7 +41,7 @@ const RULES: Rules = {
 };
 const OPTION_NAMES = [...Object.keys(RULES), 'key', 'value'];
 
-/** What processes agree on by a cluster: who holds a lock, who leads, who is there. All of it stands on leases. */
+/** Locks, elections and registrations. All of it is built on leases. */
 export class Coordination implements Leases {
   readonly #client: KeyValueClient;
   readonly #calls: LeaseCalls;

@@ -73,8 +73,9 @@ interface ClientParts {
 }
 
 /**
- * A client of the key-value data. It learns from any node where every group lives and who leads it, sends each request there,
- * and repeats it where that is safe. One client serves any number of concurrent calls: those of a turn leave together.
+ * A client of the key-value data. It learns from any node where every group lives and who leads it, sends each request
+ * there, and repeats it where that is safe. One client serves any number of concurrent calls: those of a turn leave
+ * together.
  */
 export class FlotillaClient implements KeyValueClient {
   readonly #admin: FlotillaAdmin;
@@ -150,8 +151,9 @@ export class FlotillaClient implements KeyValueClient {
   }
 
   /**
-   * Why the oldest call that waits does so, such as a group that has no leader, or else why a watch is not served; undefined while
-   * nothing had to be tried again. A call goes on until its time has passed, a watch until it is closed.
+   * Why the oldest call that waits does so, such as a group that has no leader, or else why a watch is not served;
+   * undefined while nothing had to be tried again. A call goes on until its time has passed, a watch until it is
+   * closed.
    */
   get waitingFor(): FlotillaError | undefined {
     const ofCalls = this.#parts.engine.waitingFor ?? this.#admin.waitingFor ?? this.#exportWaitsFor;
@@ -286,7 +288,8 @@ export class FlotillaClient implements KeyValueClient {
   }
 
   /**
-   * Waits for a lock and takes it, first come, first served. `await using lock = await client.lock('name')` releases it at the end of the block.
+   * Waits for a lock and takes it, first come, first served. `await using lock = await client.lock('name')` releases it
+   * at the end of the block.
    *
    * Rejects with Timeout after `timeoutMs`, with Aborted, or as `put` does.
    */

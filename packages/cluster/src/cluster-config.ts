@@ -30,22 +30,33 @@ export interface CompactionConfig {
   readonly bytes: number;
 }
 
-/** The configuration of a node. Everything but `listen` may be omitted. `CLUSTER_SETTINGS` has the defaults and ranges. */
+/**
+ * The configuration of a node. Everything but `listen` may be omitted. `CLUSTER_SETTINGS` has the defaults and ranges.
+ */
 export interface ClusterNodeConfig {
-  /** Id of this node. If omitted, group 0 assigns one when the node joins, and a founder is node 1. A restart keeps the id that the node has. */
+  /**
+   * Id of this node. If omitted, group 0 assigns one when the node joins, and a founder is node 1. A restart keeps the
+   * id that the node has.
+   */
   readonly nodeId?: number;
   /** A name for people. */
   readonly nodeName?: string;
-  /** URLs to listen on; port 0 takes a free one. A node may listen nowhere: it is then reachable over connections that it opened. */
+  /**
+   * URLs to listen on; port 0 takes a free one. A node may listen nowhere: it is then reachable over connections that
+   * it opened.
+   */
   readonly listen: readonly string[];
   /** URLs that others dial (default: those it listens on). */
   readonly advertise?: readonly string[];
   /**
-   * URLs of nodes that may found the cluster or know it, including this one if it may found. All of them need the same list: the smallest founds the
-   * cluster, as soon as a majority says that there is none.
+   * URLs of nodes that may found the cluster or know it, including this one if it may found. All of them need the same
+   * list: the smallest founds the cluster, as soon as a majority says that there is none.
    */
   readonly seeds?: readonly string[];
-  /** Data groups of a cluster that this node founds (default 8). Groups are numbered from 1; group 0 is the metadata group. */
+  /**
+   * Data groups of a cluster that this node founds (default 8). Groups are numbered from 1; group 0 is the metadata
+   * group.
+   */
   readonly numGroups?: number;
   /** Voters of each data group of a cluster that this node founds (default 3). */
   readonly replicationFactor?: number;
@@ -54,29 +65,39 @@ export interface ClusterNodeConfig {
   /** Data groups that a node with `voter: false` follows (default none). */
   readonly learnerGroups?: readonly number[];
   /**
-   * Found a cluster without waiting for the other seeds, or for the smallest one (default false). The node's own address must be among the seeds. If
-   * a seed belongs to a cluster, the node joins that one.
+   * Found a cluster without waiting for the other seeds, or for the smallest one (default false). The node's own
+   * address must be among the seeds. If a seed belongs to a cluster, the node joins that one.
    */
   readonly forceBootstrap?: boolean;
   /**
-   * Where this node stands, such as `zone=a` (default none). Replicas of a group spread over nodes with different labels; nodes with equal ones are one
-   * failure domain.
+   * Where this node stands, such as `zone=a` (default none). Replicas of a group spread over nodes with different
+   * labels; nodes with equal ones are one failure domain.
    */
   readonly label?: readonly string[];
-  /** A node that nobody hears for so long loses its replicas to others (default 600,000 ms); 0: never. The value of group 0's leader counts. */
+  /**
+   * A node that nobody hears for this long loses its replicas to others (default 600,000 ms); 0: never. The value of
+   * group 0's leader counts.
+   */
   readonly replaceDeadAfterMs?: number;
-  /** Between two looks at where replicas are and how busy the nodes are (default 30,000 ms); 0: replicas move only if `rebalance` is called. */
+  /**
+   * Between two looks at where replicas are and how busy the nodes are (default 30,000 ms); 0: replicas move only if
+   * `rebalance` is called.
+   */
   readonly rebalanceIntervalMs?: number;
   /** The rebalancer splits a group that takes more memory than this (default 256 MiB); 0: never. */
   readonly splitBytes?: number;
-  /** The rebalancer splits a group with more requests than this, if that relieves its leader (default 2,000); 0: never. */
+  /**
+   * The rebalancer splits a group with more requests than this, if that relieves its leader (default 2,000); 0: never.
+   */
   readonly splitRequestsPerSecond?: number;
   /**
-   * The highest cluster level that this node takes part in (default: the newest of its release). A lower one holds the whole cluster back, so that
-   * its nodes can still return to an earlier release. A cluster above it refuses the node.
+   * The highest cluster level that this node takes part in (default: the newest of its release). A lower one holds the
+   * whole cluster back, so that its nodes can still return to an earlier release. A cluster above it refuses the node.
    */
   readonly maxClusterLevel?: number;
-  /** The cluster exists already: this node joins it and never founds one, even if all disks are missing (default false). */
+  /**
+   * The cluster exists already: this node joins it and never founds one, even if all disks are missing (default false).
+   */
   readonly existingCluster?: boolean;
   readonly joinRetry?: Partial<JoinRetryConfig>;
   /** Length of a tick of the loop (default 50 ms). */
@@ -90,8 +111,9 @@ export interface ClusterNodeConfig {
   /** A leader steps down when it does not hear from a quorum (default true). */
   readonly checkQuorum?: boolean;
   /**
-   * Serve linearizable reads under the leader's lease: linearizable as long as the clocks of all nodes run at rates that differ by no more than a
-   * tenth, and go on while a process or machine stands still (default false). Needs checkQuorum. Idle groups then keep sending heartbeats.
+   * Serve linearizable reads under the leader's lease: linearizable as long as the clocks of all nodes run at rates
+   * that differ by no more than a tenth, and go on while a process or machine stands still (default false). Needs
+   * checkQuorum. Idle groups then keep sending heartbeats.
    */
   readonly leaseReads?: boolean;
   /** Size of the pieces in which snapshots are sent (default 4 MiB). */
@@ -107,8 +129,8 @@ export interface ClusterNodeConfig {
 export const GROUPS_MAX = 1024;
 
 /**
- * Default, range and help of every setting in `ClusterNodeConfig`; the type insists that none is missing. The flags, variables and help of
- * `flotilla serve` are derived from this table.
+ * Default, range and help of every setting in `ClusterNodeConfig`; the type insists that none is missing. The flags,
+ * variables and help of `flotilla serve` are derived from this table.
  */
 export const CLUSTER_SETTINGS: SettingsFor<ClusterNodeConfig> = {
   nodeId: integer('id of this node; given by the cluster when absent', { min: 1 }),
@@ -132,7 +154,7 @@ export const CLUSTER_SETTINGS: SettingsFor<ClusterNodeConfig> = {
     false,
   ),
   label: labels('where this node stands, such as zone=a: copies of a group spread over nodes with different labels'),
-  replaceDeadAfterMs: integer('a node that is away for so long loses its copies to others; 0: never', {
+  replaceDeadAfterMs: integer('a node that is away for this long loses its copies to others; 0: never', {
     min: 0,
     default: 600_000,
   }),
@@ -210,7 +232,8 @@ function clusterDefaults(): ClusterDefaults {
 export const HEARTBEATS_PER_ELECTION_MIN = 3;
 
 /**
- * Fills in defaults and checks every rule. Addresses come out in canonical form (`canonical`, which throws for what is not an address).
+ * Fills in defaults and checks every rule. Addresses come out in canonical form (`canonical`, which throws for what is
+ * not an address).
  *
  * @throws InvalidConfig naming the option and what is wrong with it
  */

@@ -37,7 +37,10 @@ export interface ClusterMemberOptions {
   readonly rebalancerParts: ReplaceRebalancerParts | undefined;
   readonly traffic: ClientTraffic;
   readonly onEvent: ClusterEventListener;
-  /** This node serves: group 0 applied something here, or it holds no replica of it. Also called when the cluster changes afterwards. */
+  /**
+   * This node serves: group 0 applied something here, or it holds no replica of it. Also called when the cluster
+   * changes afterwards.
+   */
   readonly ready: () => void;
   /** This node cannot go on: the cluster removed it, or its disk failed. */
   readonly failed: (error: FlotillaError) => void;

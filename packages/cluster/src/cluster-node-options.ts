@@ -27,11 +27,20 @@ export interface ClusterNodeOptions {
   readonly runtime?: Runtime;
   /** Makes an empty state machine for a data group; called each time the group is opened. */
   readonly stateMachine: (group: number) => StateMachine;
-  /** Makes an empty state machine for the user commands of group 0 (`metadata.propose`); called each time group 0 is opened. Without it their result is empty. */
+  /**
+   * Makes an empty state machine for the user commands of group 0 (`metadata.propose`); called each time group 0 is
+   * opened. Without it their result is empty.
+   */
   readonly metadataStateMachine?: () => StateMachine;
-  /** SHA-256 of the SubjectPublicKeyInfo of this node's certificate, 32 bytes; peers accept later connections only with the same key. */
+  /**
+   * SHA-256 of the SubjectPublicKeyInfo of this node's certificate, 32 bytes; peers accept later connections only with
+   * the same key.
+   */
   readonly spkiPin?: Uint8Array;
-  /** Puts parts of your own in the place of some parts of the rebalancer: where loads come from, when it waits, what moves replicas. */
+  /**
+   * Puts parts of your own in the place of some parts of the rebalancer: where loads come from, when it waits, what
+   * moves replicas.
+   */
   readonly rebalancerParts?: ReplaceRebalancerParts;
   readonly onEvent?: ClusterEventListener;
   /** Told what happens to the groups, from the first one that is opened. */

@@ -47,8 +47,9 @@ export interface LeaderHint {
 /** The metadata group's face. */
 export interface MetadataFace {
   /**
-   * Commits an opaque user command in group 0, through its leader wherever that is, and resolves after it was applied there.
-   * Rejects with NotReady, NotLeader, LimitExceeded, or with an unknown outcome (ProposalOutcomeUnknown, Timeout, ConnectionClosed).
+   * Commits an opaque user command in group 0, through its leader wherever that is, and resolves after it was applied
+   * there. Rejects with NotReady, NotLeader, LimitExceeded, or with an unknown outcome (ProposalOutcomeUnknown,
+   * Timeout, ConnectionClosed).
    */
   propose(command: Uint8Array, options?: WaitOptions): Promise<MetadataProposed>;
 }
@@ -183,7 +184,10 @@ export class ClusterNode implements AsyncDisposable {
     return node === undefined ? undefined : { node, address: member?.peers.addressOf(node) };
   }
 
-  /** How many voters a group has, and how many of them this node can reach, itself included; undefined: it knows no such group. */
+  /**
+   * How many voters a group has, and how many of them this node can reach, itself included; undefined: it knows no such
+   * group.
+   */
   reachableVoters(group: number): ReachableVoters | undefined {
     return this.#life.member?.reachableVoters(group);
   }
@@ -201,8 +205,9 @@ export class ClusterNode implements AsyncDisposable {
   }
 
   /**
-   * Whether every member understands what needs this cluster level, so that it may be written: entries, formats, requests. Once true it stays
-   * true. Never ask it inside a state machine's `apply`, whose replicas must not depend on it.
+   * Whether every member understands what needs this cluster level, so that it may be written: entries, formats,
+   * requests. Once true it stays true. Never ask it inside a state machine's `apply`, whose replicas must not depend on
+   * it.
    */
   mayUse(level: number): boolean {
     return level <= this.#life.view.state.level;
@@ -230,7 +235,10 @@ export class ClusterNode implements AsyncDisposable {
     return this.#life.member?.data.groups.loads() ?? [];
   }
 
-  /** The highest index that `peer` is known to hold durably; undefined where this node does not lead the group or has no such peer. */
+  /**
+   * The highest index that `peer` is known to hold durably; undefined where this node does not lead the group or has no
+   * such peer.
+   */
   matchIndex(group: number, peer: number): number | undefined {
     return this.#groups().matchIndex(group, peer);
   }
@@ -246,14 +254,17 @@ export class ClusterNode implements AsyncDisposable {
   }
 
   /**
-   * Takes a snapshot of the group's state on this node now, whatever the compaction policy says; resolves with its mark when it is durable.
-   * Rejects with GroupNotFound, GroupStopped, StorageFailed, NotReady or Shutdown.
+   * Takes a snapshot of the group's state on this node now, whatever the compaction policy says; resolves with its mark
+   * when it is durable. Rejects with GroupNotFound, GroupStopped, StorageFailed, NotReady or Shutdown.
    */
   async snapshotNow(group: number): Promise<SnapshotMark> {
     return this.#life.requireMember().data.snapshotNow(group);
   }
 
-  /** Proposes a command to a data group; its outcome goes to `sink`, also when it is refused, which may be within the call. */
+  /**
+   * Proposes a command to a data group; its outcome goes to `sink`, also when it is refused, which may be within the
+   * call.
+   */
   submit(group: number, command: Uint8Array, sink: ProposalSink, slot: number): void {
     const refusal = group === METADATA_GROUP ? notForMetadata() : this.#life.refusal();
     if (refusal === undefined) this.#groups().submit(group, command, sink, slot);
@@ -268,9 +279,11 @@ export class ClusterNode implements AsyncDisposable {
   }
 
   /**
-   * Proposes a command to a data group held here and resolves after it was applied on this node. Group 0 takes `metadata.propose` only.
+   * Proposes a command to a data group held here and resolves after it was applied on this node. Group 0 takes
+   * `metadata.propose` only.
    *
-   * Rejects with GroupNotFound, NotLeader, Overloaded, LimitExceeded, ProposalDropped, NotReady (definite), or with an unknown outcome.
+   * Rejects with GroupNotFound, NotLeader, Overloaded, LimitExceeded, ProposalDropped, NotReady (definite), or with an
+   * unknown outcome.
    */
   async proposeToGroup(group: number, command: Uint8Array, options?: WaitOptions): Promise<Proposed> {
     checkProposal(command, options);
@@ -317,8 +330,9 @@ export class ClusterNode implements AsyncDisposable {
   }
 
   /**
-   * Tells the other members whether this node has memory for more data (undefined: it has), so that leaders elsewhere can refuse what it would
-   * have to keep. To be called again now and then: nothing is told before the node is a member.
+   * Tells the other members whether this node has memory for more data (undefined: it has), so that leaders elsewhere
+   * can refuse what it would have to keep. To be called again now and then: nothing is told before the node is a
+   * member.
    */
   reportQuota(exceeded: QuotaReport | undefined): void {
     this.#life.member?.control.fullMembers.report(exceeded);
@@ -358,8 +372,9 @@ export class ClusterNode implements AsyncDisposable {
   }
 
   /**
-   * Looks now at where replicas are and how busy the nodes are, and moves some; resolves once the moves are decided. Group 0's leader does it, wherever that
-   * is. Rejects with IncompatibleVersion below cluster level 2, NotReady or NotLeader.
+   * Looks now at where replicas are and how busy the nodes are, and moves some; resolves once the moves are decided.
+   * Group 0's leader does it, wherever that is. Rejects with IncompatibleVersion below cluster level 2, NotReady or
+   * NotLeader.
    */
   async rebalance({ dryRun = false, ...wait }: SweepOptions & WaitOptions = {}): Promise<SweepReport> {
     const [report] = await this.#life.requireMember().control.rebalancer.ask(dryRun ? 'dry-run' : 'sweep', wait);
@@ -381,21 +396,28 @@ export class ClusterNode implements AsyncDisposable {
     return this.#life.requireMember().control.migrate(vshard, node, wait);
   }
 
-  /** What the last sweeps of the rebalancer did, oldest first, as group 0's leader remembers them. Rejects as `rebalance` does. */
+  /**
+   * What the last sweeps of the rebalancer did, oldest first, as group 0's leader remembers them. Rejects as
+   * `rebalance` does.
+   */
   async rebalanceLog(wait: WaitOptions = {}): Promise<readonly SweepReport[]> {
     return this.#life.requireMember().control.rebalancer.ask('log', wait);
   }
 
   /**
-   * Moves all leadership to other voters: call it before `stop`, and no group has to wait for an election. Resolves when nothing more can be moved,
-   * at the latest after `timeoutMs` (default 5,000), and at once where no other voter could take over. Never rejects.
+   * Moves all leadership to other voters: call it before `stop`, and no group has to wait for an election. Resolves
+   * when nothing more can be moved, at the latest after `timeoutMs` (default 5,000), and at once where no other voter
+   * could take over. Never rejects.
    */
   async handOver({ timeoutMs = 5_000 }: { readonly timeoutMs?: number } = {}): Promise<Handover> {
     const member = this.#life.refusal() === undefined ? this.#life.member : undefined;
     return (await member?.control.handOver(timeoutMs)) ?? { handedOver: [], kept: [] };
   }
 
-  /** Hands over client connections in the turn in which they were accepted, not yet attached. Without it they are refused. */
+  /**
+   * Hands over client connections in the turn in which they were accepted, not yet attached. Without it they are
+   * refused.
+   */
   serveClients(accept: (connection: Connection) => void): void {
     this.#life.serveClients(accept);
   }
@@ -438,7 +460,10 @@ export class ClusterNode implements AsyncDisposable {
     return this.#metrics;
   }
 
-  /** Stops loops, links and listeners, then closes engines, catalog and transports. What waits fails with Shutdown. Idempotent. */
+  /**
+   * Stops loops, links and listeners, then closes engines, catalog and transports. What waits fails with Shutdown.
+   * Idempotent.
+   */
   stop(): Promise<void> {
     return this.#life.stop();
   }

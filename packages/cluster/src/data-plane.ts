@@ -19,8 +19,9 @@ export interface DataPlaneOptions extends Omit<RaftLoopOptions, 'snapshots'> {
 }
 
 /**
- * The Raft groups of a node and what they run on: one log for all of them, one loop, and their snapshots. It replicates and applies commands. Which
- * groups exist, and where, is decided by others: the control plane of a cluster, or the caller of MultiRaft and RaftNode.
+ * The Raft groups of a node and what they run on: one log for all of them, one loop, and their snapshots. It replicates
+ * and applies commands. Which groups exist, and where, is decided by others: the control plane of a cluster, or the
+ * caller of MultiRaft and RaftNode.
  */
 export class DataPlane implements AsyncDisposable {
   readonly groups: HostedGroups;

@@ -128,7 +128,10 @@ export class NodeLife {
 
   // The way into a cluster
 
-  /** A restart from the catalog, the founding of a cluster, or a join. Never rejects: what goes wrong is the node's failure. */
+  /**
+   * A restart from the catalog, the founding of a cluster, or a join. Never rejects: what goes wrong is the node's
+   * failure.
+   */
   async run(): Promise<void> {
     try {
       // What the disk says wins over flags and seeds.
@@ -300,7 +303,10 @@ export class NodeLife {
 
   // The end
 
-  /** Stops loops, links and listeners, then closes engines, catalog and transports. What waits fails with Shutdown. Idempotent. */
+  /**
+   * Stops loops, links and listeners, then closes engines, catalog and transports. What waits fails with Shutdown.
+   * Idempotent.
+   */
   stop(): Promise<void> {
     this.#stopping ??= this.#stop();
     return this.#stopping;

@@ -6,8 +6,8 @@ export function refuseOption(key: string, reason: string): never {
 }
 
 /**
- * The options without those whose value is undefined, so that these do not hide defaults. A misspelt option would silently have its default: it is
- * refused.
+ * The options without those whose value is undefined, so that these do not hide defaults. A misspelt option would
+ * silently have its default: it is refused.
  *
  * @param path Where the options stand, such as `compaction.`; empty at the top
  * @throws InvalidConfig for an option that is not among `known`

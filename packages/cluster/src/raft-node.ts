@@ -22,8 +22,8 @@ import type { StateMachine } from './state-machine.js';
 const GROUP = 1;
 
 /**
- * Options for a RaftNode. `stop` closes what is given as `storage` and `transports`. What is given as `log`, `snapshots` and `transport` stays
- * open: its owner closes it, and may share the transport between nodes.
+ * Options for a RaftNode. `stop` closes what is given as `storage` and `transports`. What is given as `log`,
+ * `snapshots` and `transport` stays open: its owner closes it, and may share the transport between nodes.
  */
 export interface RaftNodeOptions {
   /** This node: a key of `members`. */
@@ -73,7 +73,8 @@ export type RaftNodeStatus = Omit<GroupStatus, 'group' | 'vshardCount' | 'incarn
 /**
  * One Raft group alone, for those who want Raft and nothing else: fixed members, no group 0, no routing, no join.
  *
- * A member whose disk was lost must not come back under its id: it may have voted. (A ClusterNode finds that out by itself.)
+ * A member whose disk was lost must not come back under its id: it may have voted. (A ClusterNode finds that out by
+ * itself.)
  */
 export class RaftNode implements AsyncDisposable {
   readonly id: number;
@@ -82,7 +83,10 @@ export class RaftNode implements AsyncDisposable {
   #stopping: Promise<void> | undefined;
   #isStarted = false;
 
-  /** @throws InvalidArgument if `id` is not a member, an id is not a positive safe integer, or storage or transport are missing or given twice; InvalidConfig for an unknown option or an impossible value */
+  /**
+   * @throws InvalidArgument if `id` is not a member, an id is not a positive safe integer, or storage or transport are
+   * missing or given twice; InvalidConfig for an unknown option or an impossible value
+   */
   constructor(options: RaftNodeOptions) {
     checkStandaloneOptions(options, ['transport', 'log', 'snapshots']);
     ownAddress(options.id, options.members);
@@ -93,8 +97,8 @@ export class RaftNode implements AsyncDisposable {
   }
 
   /**
-   * Recovers what log and snapshots hold, listens, dials the other members and takes part. Resolves when this node runs, which is
-   * before a leader is known.
+   * Recovers what log and snapshots hold, listens, dials the other members and takes part. Resolves when this node
+   * runs, which is before a leader is known.
    *
    * Rejects with AddressInUse, StorageCorrupt, StorageFailed, IncompatibleVersion or InvalidConfig.
    */
@@ -136,11 +140,11 @@ export class RaftNode implements AsyncDisposable {
   }
 
   /**
-   * Proposes a command from any member: waits until a leader is known, forwards the command to it and resolves once the leader applied it.
-   * A refusal that is certain is retried until `timeoutMs`; an unknown outcome never is.
+   * Proposes a command from any member: waits until a leader is known, forwards the command to it and resolves once the
+   * leader applied it. A refusal that is certain is retried until `timeoutMs`; an unknown outcome never is.
    *
-   * Rejects with Timeout, Overloaded, LimitExceeded, InvalidArgument, ProposalOutcomeUnknown, ConnectionClosed, Aborted or Shutdown; `outcome`
-   * says whether the command may still be applied.
+   * Rejects with Timeout, Overloaded, LimitExceeded, InvalidArgument, ProposalOutcomeUnknown, ConnectionClosed, Aborted
+   * or Shutdown; `outcome` says whether the command may still be applied.
    */
   async propose(command: Uint8Array, options: ProposeOptions = {}): Promise<Submitted> {
     checkProposal(command, options);
@@ -155,9 +159,10 @@ export class RaftNode implements AsyncDisposable {
   }
 
   /**
-   * Proposes a command on the leader and resolves once it was applied here. Rejects with NotLeader (`details.leader` and `.address` say where to
-   * ask), Overloaded, LimitExceeded, InvalidArgument, ProposalDropped, GroupStopped or StorageFailed (definite: not applied, and never will be), or
-   * with ProposalOutcomeUnknown, Aborted or Shutdown (unknown).
+   * Proposes a command on the leader and resolves once it was applied here. Rejects with NotLeader (`details.leader`
+   * and `.address` say where to ask), Overloaded, LimitExceeded, InvalidArgument, ProposalDropped, GroupStopped or
+   * StorageFailed (definite: not applied, and never will be), or with ProposalOutcomeUnknown, Aborted or Shutdown
+   * (unknown).
    */
   async submit(command: Uint8Array, options: WaitOptions = {}): Promise<Submitted> {
     checkProposal(command, options);
@@ -165,13 +170,18 @@ export class RaftNode implements AsyncDisposable {
     return { index, term, result };
   }
 
-  /** Resolves once a read of this node's state machine is linearizable: it shows all that was acknowledged before the call. Works on followers too. Resolves with the read index. */
+  /**
+   * Resolves once a read of this node's state machine is linearizable: it shows all that was acknowledged before the
+   * call. Works on followers too. Resolves with the read index.
+   */
   async read(options: WaitOptions = {}): Promise<number> {
     checkWait(options);
     return this.#running().groups.readIndex(GROUP, options);
   }
 
-  /** Hands leadership, which this node must have, to another member. Rejects with NotLeader, Timeout or InvalidArgument. */
+  /**
+   * Hands leadership, which this node must have, to another member. Rejects with NotLeader, Timeout or InvalidArgument.
+   */
   async transferLeadership(to: number, options: WaitOptions = {}): Promise<void> {
     checkWait(options);
     await this.#running().groups.transferLeadership(GROUP, to, options);
@@ -188,7 +198,10 @@ export class RaftNode implements AsyncDisposable {
     return status;
   }
 
-  /** Takes no more part: closes connections, fails what waits with Shutdown, waits for the write in flight, then closes `storage` and `transports`. Idempotent. */
+  /**
+   * Takes no more part: closes connections, fails what waits with Shutdown, waits for the write in flight, then closes
+   * `storage` and `transports`. Idempotent.
+   */
   stop(): Promise<void> {
     this.#stopping ??= this.#stop();
     return this.#stopping;

@@ -24,8 +24,8 @@ export interface PinnedSnapshot {
  */
 export interface StateMachine {
   /**
-   * Applies commands in log order, synchronously, and returns one result for each. A throw stops the group: its applied index
-   * does not move, and after a restart delivery begins just after the snapshot that was restored.
+   * Applies commands in log order, synchronously, and returns one result for each. A throw stops the group: its applied
+   * index does not move, and after a restart delivery begins just after the snapshot that was restored.
    */
   apply(commands: readonly Command[]): readonly Uint8Array[];
   /**
@@ -38,9 +38,9 @@ export interface StateMachine {
   /** Pins the state as of the last applied command; streaming happens later. */
   snapshot(): PinnedSnapshot;
   /**
-   * Removes these vShards from the state and returns their state in the form that `restore` reads. The result may be read
-   * more than once. Called between two commands, on every replica at the same index. Optional: a group can be split only
-   * if its state machine has `fork` and is wrapped in a `SessionStateMachine`.
+   * Removes these vShards from the state and returns their state in the form that `restore` reads. The result may be
+   * read more than once. Called between two commands, on every replica at the same index. Optional: a group can be
+   * split only if its state machine has `fork` and is wrapped in a `SessionStateMachine`.
    */
   fork?(split: Split): PinnedSnapshot;
   /** Whether this node lacks the memory for a second copy of the state, which a split may need. Optional. */

@@ -4,7 +4,10 @@ import { ClusterWorld, type ClusterWorldNode } from './world/cluster-world.js';
 /** Few groups, so that a start is short. */
 const small = { numGroups: 2 };
 
-/** Starts a node that dies at the n-th call of its disk from now on, in one of three ways. Resolves with whether it died. */
+/**
+ * Starts a node that dies at the n-th call of its disk from now on, in one of three ways. Resolves with whether it
+ * died.
+ */
 async function startAndDie(
   world: ClusterWorld,
   node: ClusterWorldNode,

@@ -8,7 +8,10 @@ interface Three {
   readonly apart: ClusterWorldNode;
 }
 
-/** Three nodes: one leads group 0, one is linked with both others, and one is to have no way to the leader, nor the leader to it. */
+/**
+ * Three nodes: one leads group 0, one is linked with both others, and one is to have no way to the leader, nor the
+ * leader to it.
+ */
 async function threeNodes(): Promise<Three> {
   const world = new ClusterWorld({ config: { numGroups: 2 } });
   const nodes = await world.startCluster('a', 'b', 'c');
@@ -26,7 +29,8 @@ describe('a node that group 0 must hear, where its leader and that node cannot r
     const { world, leader, between, apart } = await threeNodes();
     const id = apart.node.nodeId;
     await apart.stop();
-    // It cannot dial the leader, which goes on dialling where it was: as where the leader listens by a transport that it has no more.
+    // It cannot dial the leader, which goes on dialling where it was: as where the leader listens by a transport that
+    // it has no more.
     apart.cannotDial = [leader];
     const address = `mem://${apart.name}:2`;
     await apart.start({ ...apart.config, listen: [address] });

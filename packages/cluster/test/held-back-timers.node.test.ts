@@ -3,7 +3,10 @@ import { promptTimers, type Runtime } from '@flotilla/runtime';
 import { describe, expect, test } from 'vitest';
 import { ClusterWorld, type ClusterWorldNode } from './world/cluster-world.js';
 
-/** As in a page in the background: timers fire at whole multiples of `everyMs` only, what arrives and turns come at once. */
+/**
+ * As in a page in the background: timers fire at whole multiples of `everyMs` only, what arrives and turns come at
+ * once.
+ */
 function inBackground(runtime: Runtime, everyMs: () => number): Runtime {
   const host: Runtime = {
     now: () => runtime.now(),

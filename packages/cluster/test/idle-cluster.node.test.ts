@@ -2,7 +2,9 @@ import { describe, expect, test } from 'vitest';
 import { CLUSTER_LEVEL } from '../src/index.js';
 import { ClusterWorld, type ClusterWorldNode } from './world/cluster-world.js';
 
-/** Longer than this no group may be without a leader: an election timeout of silence, and the random part of another. */
+/**
+ * Longer than this no group may be without a leader: an election timeout of silence, and the random part of another.
+ */
 const FAILOVER_MS = 1_500;
 
 interface Idle {

@@ -13,7 +13,9 @@ interface Write {
   readonly text: string;
 }
 
-/** A cluster under a random schedule of crashes, cuts, joins, removals and writes, with what must hold at every step. */
+/**
+ * A cluster under a random schedule of crashes, cuts, joins, removals and writes, with what must hold at every step.
+ */
 class Schedule {
   readonly world: ClusterWorld;
   readonly #prng: Prng;
@@ -97,8 +99,8 @@ class Schedule {
   }
 
   /**
-   * A node that was taken out stops, and comes back with an empty disk as a new one. It is told of the other seeds only: were it the smallest
-   * one, cut off from all that could tell it better, it would found a cluster of its own.
+   * A node that was taken out stops, and comes back with an empty disk as a new one. It is told of the other seeds
+   * only: were it the smallest one, cut off from all that could tell it better, it would found a cluster of its own.
    */
   async #replaceRemoved(): Promise<void> {
     for (const node of this.world.running) {
@@ -158,7 +160,10 @@ class Schedule {
     this.#marks.set(what, value);
   }
 
-  /** With everything healed and everybody up the cluster comes to rest, and what was acknowledged is there, on any replica. */
+  /**
+   * With everything healed and everybody up the cluster comes to rest, and what was acknowledged is there, on any
+   * replica.
+   */
   async settle(): Promise<void> {
     const { world } = this;
     world.network.restore();

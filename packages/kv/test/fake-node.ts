@@ -15,7 +15,10 @@ import { decodeSessionEnvelope } from '@flotilla/wire';
 import type { EndpointNode } from '../src/endpoint.js';
 import type { KvGroups } from '../src/index.js';
 
-/** A cluster of one node without Raft: proposals are applied, and reads are ready, in the next turn. Leads what `leads` says. */
+/**
+ * A cluster of one node without Raft: proposals are applied, and reads are ready, in the next turn. Leads what `leads`
+ * says.
+ */
 export class FakeNode implements EndpointNode {
   readonly nodeId = 1;
   readonly clusterId = 'ab'.repeat(16);

@@ -34,8 +34,8 @@ export const text = (bytes: Uint8Array): string => Array.from(bytes, (byte) => S
 export const bytes = (string: string): Uint8Array => Uint8Array.from(string, (char) => char.charCodeAt(0));
 
 /**
- * etcd's data model in the plainest form: a whole copy of the keys for every revision, one keyspace, no bounds. Slow, and
- * short enough to be held against the rules by eye.
+ * etcd's data model in the plainest form: a whole copy of the keys for every revision, one keyspace, no bounds. Slow,
+ * and short enough to be held against the rules by eye.
  */
 export class NaiveStore {
   readonly states: State[] = [new Map(), new Map()];

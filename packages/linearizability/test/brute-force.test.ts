@@ -43,7 +43,10 @@ interface Subject<State, Input, Output> {
 
 const VALUES = [1, 2, 3];
 
-/** Compares verdicts, and what explains them, on thousands of histories; some have each value once, so that both ways are taken. */
+/**
+ * Compares verdicts, and what explains them, on thousands of histories; some have each value once, so that both ways
+ * are taken.
+ */
 function agrees<State, Input, Output>(name: string, { model, input, outputs }: Subject<State, Input, Output>): void {
   test(name, () => {
     const seen = { linearizable: 0, 'not-linearizable': 0, search: 0, 'unique-writes': 0 };
@@ -90,7 +93,10 @@ function agrees<State, Input, Output>(name: string, { model, input, outputs }: S
   });
 }
 
-/** The order is accepted by the model, keeps to real time, and holds all that returned before the culprit; the culprit fits nowhere. */
+/**
+ * The order is accepted by the model, keeps to real time, and holds all that returned before the culprit; the culprit
+ * fits nowhere.
+ */
 function explains<State, Input, Output>(
   model: Model<State, Input, Output>,
   { operations, order, culprit, verdict }: PartitionVerdict<Input, Output>,
@@ -118,7 +124,8 @@ function explains<State, Input, Output>(
   expect([seed, missing]).toEqual([seed, []]);
   expect(culprit === undefined).toBe(verdict === 'linearizable');
   if (culprit === undefined || !isSmall) return;
-  // Nothing explains the history up to the culprit's return, what else is pending then being free to take place or not, as it did.
+  // Nothing explains the history up to the culprit's return, what else is pending then being free to take place or not,
+  // as it did.
   const prefix = until(operations, end, culprit);
   expect([seed, canExplain(model, operations, prefix.optional, prefix.required)]).toEqual([seed, false]);
 }

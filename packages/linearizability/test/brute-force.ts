@@ -2,8 +2,8 @@ import { type History, isIndeterminate } from '../src/history/operation.js';
 import { type Model, PossibleStates } from '../src/model/model.js';
 
 /**
- * Tries every order of every choice of indeterminate operations, each set of them in each state once: slow, and too simple to be wrong.
- * States must be what JSON can say, or sets.
+ * Tries every order of every choice of indeterminate operations, each set of them in each state once: slow, and too
+ * simple to be wrong. States must be what JSON can say, or sets.
  */
 export function isLinearizableByBruteForce<State, Input, Output>(
   model: Model<State, Input, Output>,

@@ -66,7 +66,10 @@ function draw(dice: Dice, keys: number, values: number | undefined, number: numb
   return dice.percent(60) ? { type: 'put', key, value: value() } : { type: 'cas', key, from: value(), to: value() };
 }
 
-/** The history with one answer replaced: the first read of `key` after the middle sees what nobody sees after an early read of the same key. */
+/**
+ * The history with one answer replaced: the first read of `key` after the middle sees what nobody sees after an early
+ * read of the same key.
+ */
 function spoiled(history: Store, key: string): Store {
   const reads = history.flatMap((operation, index) =>
     operation.input.type === 'get' && operation.input.key === key && 'output' in operation

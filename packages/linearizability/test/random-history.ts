@@ -51,7 +51,9 @@ interface Client<Input, Output> {
     | undefined;
 }
 
-/** Runs clients of a real object that takes each operation's effect at an instant of its own, then spoils some answers. */
+/**
+ * Runs clients of a real object that takes each operation's effect at an instant of its own, then spoils some answers.
+ */
 export function randomHistory<State, Input, Output>(
   { model, processes, operations, indeterminate, mutated, input, outputs }: RandomHistory<State, Input, Output>,
   dice: Dice,

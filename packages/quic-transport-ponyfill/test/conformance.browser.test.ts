@@ -1,4 +1,5 @@
-// The suite with a page on one side, through this package over the browser's WebTransport, and our listeners on the other.
+// The suite with a page on one side, through this package over the browser's WebTransport, and our listeners on the
+// other.
 import { describe, expect, inject, test } from 'vitest';
 import { connect } from '../src/browser.js';
 import type { QuicError, QuicSession, SessionLimits } from '../src/browser.js';

@@ -1,4 +1,5 @@
-// What a peer can make a session hold, and what it cannot: a framed session over a connection in memory, and a peer that writes what it likes.
+// What a peer can make a session hold, and what it cannot: a framed session over a connection in memory, and a peer
+// that writes what it likes.
 import { describe, expect, test, vi } from 'vitest';
 import { type ControlFrame, ControlFrameReader, encodeControlFrame, VERSION } from '../src/framing/control-frames.js';
 import { abortFrame, dataHeader, endFrame } from '../src/framing/stream-frames.js';

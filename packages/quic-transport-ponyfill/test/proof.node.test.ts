@@ -32,7 +32,10 @@ interface Answer {
   readonly signature: Uint8Array;
 }
 
-/** A server whose TLS is in order (of `other`), and whose hello is what `answer` makes of the client's. @returns what the client says */
+/**
+ * A server whose TLS is in order (of `other`), and whose hello is what `answer` makes of the client's.
+ * @returns what the client says
+ */
 async function impostor(answer: (context: ProofContext) => Answer | Promise<Answer>): Promise<string> {
   const backend = await libraryBackend();
   const listener = await backend.listen({

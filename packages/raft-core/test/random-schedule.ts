@@ -31,8 +31,8 @@ interface Read {
 }
 
 /**
- * A cluster under a random schedule: messages are lost, doubled and reordered, links and nodes fail, unsynced writes are
- * lost, members come and go. After each action all invariants are checked.
+ * A cluster under a random schedule: messages are lost, doubled and reordered, links and nodes fail, unsynced writes
+ * are lost, members come and go. After each action all invariants are checked.
  */
 export class RandomSchedule {
   readonly cluster: TestCluster;
@@ -179,9 +179,9 @@ export class RandomSchedule {
   }
 
   /**
-   * The price of configurations that take effect when applied: a change was committed and removed voters, all that is left
-   * of the old configuration lost its commit index in a crash, and still needs the vote of a removed node, which refuses,
-   * rightly, because its own log is longer. (Shrinking two voters to one is how it happens.)
+   * The price of configurations that take effect when applied: a change was committed and removed voters, all that is
+   * left of the old configuration lost its commit index in a crash, and still needs the vote of a removed node, which
+   * refuses, rightly, because its own log is longer. (Shrinking two voters to one is how it happens.)
    */
   #isLockedOut(): boolean {
     if (this.cluster.leaders.length > 0) return false;
@@ -201,7 +201,10 @@ export class RandomSchedule {
     if (checkQuorum === false && preVote === false && voter !== undefined) this.cluster.raw(voter).campaign();
   }
 
-  /** Without `stepDownOnRemoval` a leader that has removed itself leads on, takes no proposals, and its host must see to it. */
+  /**
+   * Without `stepDownOnRemoval` a leader that has removed itself leads on, takes no proposals, and its host must see to
+   * it.
+   */
   #retireRemovedLeader({ id, raw }: TestNode): void {
     const { voters } = raw.configuration;
     const [successor] = voters;

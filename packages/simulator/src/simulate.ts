@@ -40,7 +40,8 @@ export interface SimulateOptions extends PlanOverrides {
 const MINIMISE_RUNS = 60;
 
 /**
- * Runs one simulation for each seed, one after another. Resolves whatever the runs find: a violation is part of the result.
+ * Runs one simulation for each seed, one after another. Resolves whatever the runs find: a violation is part of the
+ * result.
  *
  * @throws {FlotillaError} InvalidArgument for options that make no sense
  */

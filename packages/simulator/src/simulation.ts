@@ -25,7 +25,7 @@ export interface SimulationOptions {
   readonly subject: Subject;
   /** All kinds of fault that the plan may name. */
   readonly faults: readonly Fault[];
-  /** Made anew for each run. `bounds` are those that the plan's configuration sets to what waits in a node. */
+  /** Made again for each run. `bounds` are those that the plan's configuration sets to what waits in a node. */
   readonly invariants: (bounds?: QueueBounds) => readonly Invariant[];
   /** Whether the story is kept (default false). */
   readonly story?: boolean;
@@ -58,9 +58,9 @@ const REST: Wait = { withinMs: 300_000, otherwise: 'stuck' };
 const CORE: Wait = { withinMs: 180_000, otherwise: 'liveness' };
 /** Time allowed for client operations and graceful stops. */
 const OUTCOME: Wait = { withinMs: 120_000, otherwise: 'stuck' };
-/** A core that serves is watched for so many election timeouts. */
+/** A core that serves is watched for this many election timeouts. */
 const QUIET_ELECTIONS = 20;
-/** In that time a group may see so many new terms: leaders may still be handed over to spread them evenly. */
+/** In that time a group may see this many new terms: leaders may still be handed over to spread them evenly. */
 const QUIET_TERMS_MAX = 4;
 
 /**
@@ -168,7 +168,10 @@ export class Simulation {
     return this.#result();
   }
 
-  /** A node can only go back to the first release while another one still runs it: from the start, until its first restart after that. */
+  /**
+   * A node can only go back to the first release while another one still runs it: from the start, until its first
+   * restart after that.
+   */
   #upgradeLate(): void {
     const goesBack = this.#plan.actions.find(({ kind }) => kind === earlierRelease.kind);
     if (goesBack === undefined) return;

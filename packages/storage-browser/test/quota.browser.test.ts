@@ -4,8 +4,8 @@ import { StrictDatabase } from '../src/database/strict-database.js';
 import { IndexedDbLogEngine } from '../src/log/indexed-db-log-engine.js';
 import { browserStorageError } from '../src/storage-error.js';
 
-// How IndexedDB says that a quota is full: the transaction aborts, all of it undone, with an error of this name. The browsers' own accounts of
-// quota are cached and estimated, so that no test can bring one about at a given byte.
+// How IndexedDB says that a quota is full: the transaction aborts, all of it undone, with an error of this name. The
+// browsers' own accounts of quota are cached and estimated, so that no test can bring one about at a given byte.
 const quotaExceeded = (): Error => browserStorageError('write', 'log', new DOMException('', 'QuotaExceededError'));
 
 test('a quota that is full is StorageFull: nothing of the appends that wait is done, and the engine goes on', async () => {

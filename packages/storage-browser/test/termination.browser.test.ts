@@ -11,7 +11,10 @@ function start(order: AppendingOrder, report: (report: AppendingReport) => void)
   return worker;
 }
 
-/** Appends in a worker until `appends` were told durable, then terminates it in the middle of the next. Resolves with the last one told. */
+/**
+ * Appends in a worker until `appends` were told durable, then terminates it in the middle of the next. Resolves with
+ * the last one told.
+ */
 function appendAndTerminate(order: AppendingOrder, appends: number): Promise<number> {
   return new Promise((resolve, reject) => {
     let told = 0;

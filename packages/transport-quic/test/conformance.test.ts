@@ -33,8 +33,9 @@ async function underTest(
 }
 
 /**
- * Where packets are lost a dial needs its time, also where the suite gives it little: before a first answer nothing is known of the round trip,
- * and what is lost is sent again after 1, 2, 4, 8 s. Of hundreds of dials that lose a packet in twenty, one loses four in a row.
+ * Where packets are lost a dial needs its time, also where the suite gives it little: before a first answer nothing is
+ * known of the round trip, and what is lost is sent again after 1, 2, 4, 8 s. Of hundreds of dials that lose a packet
+ * in twenty, one loses four in a row.
  */
 function patient(limits: Partial<TransportLimits>): Partial<TransportLimits> {
   const { handshakeTimeoutMs: given } = limits;

@@ -1,4 +1,5 @@
-// Sessions in memory with the W3C's shape, whose streams can be held back one by one, as a lost packet holds back one QUIC stream.
+// Sessions in memory with the W3C's shape, whose streams can be held back one by one, as a lost packet holds back one
+// QUIC stream.
 import type { BidirectionalStream, CloseInfo, Datagrams } from '@flotilla/quic-transport-ponyfill';
 import type { Session } from '../src/session-socket.js';
 

@@ -7,8 +7,9 @@ const KEPT_MAX = 64;
 let connectionsEnd: number | undefined;
 
 /**
- * Whether a newly accepted `net.Socket` uses one of the file descriptors reserved for files. A server that cannot open a file has to stop, while a
- * refused connection can be retried. The system assigns the lowest free number, so the number of a new socket shows how many are in use.
+ * Whether a newly accepted `net.Socket` uses one of the file descriptors reserved for files. A server that cannot open
+ * a file has to stop, while a refused connection can be retried. The system assigns the lowest free number, so the
+ * number of a new socket shows how many are in use.
  *
  * Always false where the runtime hides the number; Node on Linux shows it.
  */

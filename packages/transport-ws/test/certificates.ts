@@ -1,4 +1,5 @@
-// X.509 certificates made at test time: a DER writer of a few lines over WebCrypto, so that no file and no program is needed.
+// X.509 certificates made at test time: a DER writer of a few lines over WebCrypto, so that no file and no program is
+// needed.
 import { webcrypto } from 'node:crypto';
 
 const { subtle } = webcrypto;

@@ -115,7 +115,10 @@ async function huntFor(
   return counts ? { ...tried, seeds: result.seeds, seconds: result.seconds + tried.seconds } : result;
 }
 
-/** A finding does not count if the unchanged sources fail on the same seed too. The search then continues with the next seed. */
+/**
+ * A finding does not count if the unchanged sources fail on the same seed too. The search then continues with the next
+ * seed.
+ */
 async function proven(bundle: string, task: SuiteTask, control: Control): Promise<HuntResult> {
   let [seeds, seconds] = [0, 0];
   for (;;) {

@@ -1,4 +1,7 @@
-/** Who the page is to servers beyond this machine: the certificate of a node, as `flotilla cert node` makes it, and its key. */
+/**
+ * Who the page is to servers beyond this machine: the certificate of a node, as `flotilla cert node` makes it, and its
+ * key.
+ */
 export interface Identity {
   /** PEM. */
   readonly certificate: string;
@@ -8,7 +11,10 @@ export interface Identity {
 
 const STORE = 'identity';
 
-/** Keeps an identity in this browser. The key goes in as text and is a text never again. Rejects where it is no EC key over P-256 in PEM (PKCS 8). */
+/**
+ * Keeps an identity in this browser. The key goes in as text and is a text never again. Rejects where it is no EC key
+ * over P-256 in PEM (PKCS 8).
+ */
 export async function keepIdentity(name: string, certificate: string, keyText: string): Promise<void> {
   const pkcs8 = Uint8Array.from(atob(keyText.replaceAll(/-----[A-Z ]+-----|\s/g, '')), (char) => char.charCodeAt(0));
   const algorithm = { name: 'ECDSA', namedCurve: 'P-256' };

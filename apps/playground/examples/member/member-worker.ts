@@ -14,8 +14,8 @@ declare const self: {
 const VIEW_MS = 200;
 
 /**
- * A learner of a cluster of servers: it dials them and keeps copies of some groups in this browser's database. Only the page that it belongs to
- * can dial it, over a port; so it advertises nothing.
+ * A learner of a cluster of servers: it dials them and keeps copies of some groups in this browser's database. Only the
+ * page that it belongs to can dial it, over a port; so it advertises nothing.
  */
 async function start({ name, servers, groups: learnerGroups, port, ...dialling }: MemberOrder): Promise<void> {
   const storage = await openBrowserStorage({ name: `member-${name}`, runtime });

@@ -47,7 +47,9 @@ export class Member {
     return this.#cluster;
   }
 
-  /** Speaks with the node of this page alone: reads with `consistency: 'stale'`, also without any network, and watches. */
+  /**
+   * Speaks with the node of this page alone: reads with `consistency: 'stale'`, also without any network, and watches.
+   */
   copy(): Promise<FlotillaClient> {
     this.#copy ??= FlotillaClient.connect({
       endpoints: [MEMBER_ADDRESS],

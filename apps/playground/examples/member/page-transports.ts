@@ -9,7 +9,10 @@ import type { Identity } from './identity.js';
 export interface Dialling {
   /** Undefined: only servers on this machine, by `ws:`. */
   readonly identity: Identity | undefined;
-  /** SHA-256 of the servers' certificates, 64 hexadecimal digits each, for `wt:` where no authority that the browser knows signed them. */
+  /**
+   * SHA-256 of the servers' certificates, 64 hexadecimal digits each, for `wt:` where no authority that the browser
+   * knows signed them.
+   */
   readonly hashes: readonly string[];
 }
 

@@ -3,8 +3,8 @@ import type { PortLike, PortRendezvous } from '@flotilla/transport-message-port'
 type Listener = (event: { readonly data: unknown }) => void;
 
 /**
- * Links that can be cut, as a network's: what is sent over a cut link is lost without a word, dials hang, and a connection that lost something
- * breaks when the link heals, and not before.
+ * Links that can be cut, as a network's: what is sent over a cut link is lost without a word, dials hang, and a
+ * connection that lost something breaks when the link heals, and not before.
  */
 export class CutPorts {
   #cut: ReadonlySet<string> = new Set();

@@ -28,7 +28,10 @@ export interface StoredPair {
   readonly value: string;
 }
 
-/** Three nodes in three workers, each with a database in this browser, a client in the page, and what can be done to them. */
+/**
+ * Three nodes in three workers, each with a database in this browser, a client in the page, and what can be done to
+ * them.
+ */
 export class LiveCluster {
   readonly record: RunRecord = new RunRecord({ flightMs: FLIGHT_MS });
   /** Why a node could not start, by its name. */
@@ -66,7 +69,10 @@ export class LiveCluster {
     for (const name of NAMES) this.#start(name);
   }
 
-  /** Machines whose disk was emptied and whose former node still has a vote. Two of three: the data is lost. Kept over a reload. */
+  /**
+   * Machines whose disk was emptied and whose former node still has a vote. Two of three: the data is lost. Kept over a
+   * reload.
+   */
   get lost(): readonly string[] {
     return (localStorage.getItem(this.#lostKey) ?? '').split(' ').filter((name) => name !== '');
   }
@@ -236,7 +242,9 @@ export class LiveCluster {
     this.#kill(name);
   }
 
-  /** The operator's part: the node that a machine was before it lost its disk gives its place to the one that it is now. */
+  /**
+   * The operator's part: the node that a machine was before it lost its disk gives its place to the one that it is now.
+   */
   async #replaceFormer(name: string, nodeId: number): Promise<void> {
     const isCurrent = (): boolean => this.#lives.has(name) && this.lost.includes(name);
     while (isCurrent()) {

@@ -15,7 +15,10 @@ declare const self: {
 
 const links = new CutPorts();
 
-/** One node of the cluster: what it says goes over ports, what it keeps into this browser's database. The page is told what happens in it. */
+/**
+ * One node of the cluster: what it says goes over ports, what it keeps into this browser's database. The page is told
+ * what happens in it.
+ */
 async function start(order: Extract<NodeOrder, { kind: 'start' }>): Promise<void> {
   const { name, database, seeds, existingCluster, numGroups, port } = order;
   const storage = await openBrowserStorage({ name: database, runtime });

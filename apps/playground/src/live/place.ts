@@ -5,8 +5,8 @@ const PLACES_MAX = 20;
 const TAB_KEY = 'flotilla-place';
 
 /**
- * Takes a place for this tab's cluster: each open tab has databases of its own, and a tab that is reloaded, or opened again later, finds its data.
- * Resolves to the number of the place, which is this tab's until it closes.
+ * Takes a place for this tab's cluster: each open tab has databases of its own, and a tab that is reloaded, or opened
+ * again later, finds its data. Resolves to the number of the place, which is this tab's until it closes.
  */
 export async function takePlace(): Promise<number> {
   const before = sessionStorage.getItem(TAB_KEY);

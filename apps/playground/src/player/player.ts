@@ -114,7 +114,9 @@ export class Player {
     return { ...this.setup, deeds: this.record.deeds.filter(({ atMs }) => atMs <= this.timeMs) };
   }
 
-  /** The visitor does something, now. The run is another one from here on: what was simulated of the future is dropped. */
+  /**
+   * The visitor does something, now. The run is another one from here on: what was simulated of the future is dropped.
+   */
   do(deed: Deed): void {
     const { plan } = this;
     if (plan === undefined || this.isWaiting) return;

@@ -1,7 +1,10 @@
 import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
 import type { Player } from './player.js';
 
-/** What `select` reads from the player, read again at each change; the component is drawn again only if that is another value. */
+/**
+ * What `select` reads from the player, read again at each change; the component is drawn again only if that is another
+ * value.
+ */
 export function usePlayer<T>(player: Player, select: (player: Player) => T): T {
   const latest = useRef(select);
   latest.current = select;

@@ -2,7 +2,10 @@ import type { Opening } from '../player/opening.js';
 import { SCENARIOS } from '../scenarios/scenarios.js';
 import { playScenario } from './virtual-stage.js';
 
-/** Plays all scenarios while the page is built: the first is shown before the page's own simulator has started, and of the others the seed is kept. */
+/**
+ * Plays all scenarios while the page is built: the first is shown before the page's own simulator has started, and of
+ * the others the seed is kept.
+ */
 export async function recordOpening(): Promise<Opening> {
   const seeds: Record<string, number> = {};
   let first: Opening['first'] | undefined;

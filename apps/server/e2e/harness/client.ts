@@ -8,7 +8,10 @@ export interface TestClient extends AsyncDisposable {
   readonly client: FlotillaClient;
 }
 
-/** Connects as an application does, but with patience: the machine may be busy with other tests. `tls` is for `wss:` and `quic:` addresses. */
+/**
+ * Connects as an application does, but with patience: the machine may be busy with other tests. `tls` is for `wss:` and
+ * `quic:` addresses.
+ */
 export async function connect(
   endpoints: readonly string[],
   { tls, ...options }: Partial<ClientOptions> & { readonly tls?: WebSocketTls } = {},

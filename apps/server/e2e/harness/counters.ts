@@ -20,8 +20,8 @@ export interface Acknowledgement {
 }
 
 /**
- * Writers under load: each has a key of its own and writes 1, 2, 3, … to it, one after the other. So a value that is read tells
- * which writes were lost, and the version of the key whether one was applied twice.
+ * Writers under load: each has a key of its own and writes 1, 2, 3, … to it, one after the other. So a value that is
+ * read tells which writes were lost, and the version of the key whether one was applied twice.
  */
 export class CountingLoad {
   readonly #client: FlotillaClient;
@@ -55,7 +55,8 @@ export class CountingLoad {
         const acknowledgement = { group, begun, at: performance.now() };
         for (const watcher of this.#watchers) watcher(acknowledgement);
       } catch (error) {
-        // Retried by the client for as long as that is safe: the writer ends here, and what it began may or may not be there.
+        // Retried by the client for as long as that is safe: the writer ends here, and what it began may or may not be
+        // there.
         counter.isUnsure = true;
         this.errors.push(error);
         return;

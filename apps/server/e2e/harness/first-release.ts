@@ -17,7 +17,10 @@ export function hasFirstRelease(): boolean {
   }
 }
 
-/** Builds the `flotilla` program of the first release in `folder` and returns its path. It runs with the dependencies installed here. */
+/**
+ * Builds the `flotilla` program of the first release in `folder` and returns its path. It runs with the dependencies
+ * installed here.
+ */
 export async function buildFirstRelease(folder: string): Promise<string> {
   mkdirSync(join(folder, 'node_modules', '@flotilla'), { recursive: true });
   const sources = execFileSync('git', ['archive', FIRST_RELEASE, 'packages', 'apps/server', 'tsconfig.base.json'], {

@@ -1,6 +1,7 @@
 const pids = new Set<number>();
 
-// A test run that is cut short must leave no server behind: those that `flotilla dev` starts have sessions of their own.
+// A test run that is cut short must leave no server behind: those that `flotilla dev` starts have sessions of their
+// own.
 process.once('exit', () => {
   for (const pid of pids) kill(pid, 'SIGKILL');
 });

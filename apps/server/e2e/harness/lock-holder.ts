@@ -1,5 +1,6 @@
-// A program that does work under a lock: it writes to a database with its fencing token. Arguments: endpoints, name of the lock, time to live, URL of the
-// database, and whether it is careful, which is to look at the lock's signal before each write.
+// A program that does work under a lock: it writes to a database with its fencing token. Arguments: endpoints, name of
+// the lock, time to live, URL of the database, and whether it is careful, which is to look at the lock's signal before
+// each write.
 import { FlotillaClient } from '@flotilla/client';
 import { systemRuntime } from '@flotilla/runtime/system';
 import { webSocketTransport } from '@flotilla/transport-ws';

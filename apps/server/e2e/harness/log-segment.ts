@@ -54,7 +54,10 @@ export async function flipBit(path: string, offset: number): Promise<void> {
   await file.write(byte, 0, 1, offset);
 }
 
-/** Writes the beginning of a batch of two sectors behind the last one: the crash came before its second sector was written. */
+/**
+ * Writes the beginning of a batch of two sectors behind the last one: the crash came before its second sector was
+ * written.
+ */
 export async function tearTail(path: string, end: number, sequence: number): Promise<void> {
   const sector = Buffer.alloc(SECTOR_BYTES, 0x55);
   sector.writeUInt32LE((sequence % 0xffff_ffff) + 1, 0);

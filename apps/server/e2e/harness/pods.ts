@@ -81,7 +81,10 @@ export function environmentOf(container: Container, pod: string): Record<string,
   return environment;
 }
 
-/** Writes a module that, loaded first, makes names of pods lead to loopback addresses, as the cluster's DNS would lead to pods. */
+/**
+ * Writes a module that, loaded first, makes names of pods lead to loopback addresses, as the cluster's DNS would lead
+ * to pods.
+ */
 export async function writeNames(path: string, addresses: Readonly<Record<string, string>>): Promise<void> {
   await writeFile(
     path,

@@ -3,7 +3,10 @@ import { type Server, createServer } from 'node:net';
 import { freePort } from '../../src/dev/ports.js';
 
 const given = new Set<number>();
-/** The first port of this worker: two files run at a time, and neither may take a port whose server the other has just killed. */
+/**
+ * The first port of this worker: two files run at a time, and neither may take a port whose server the other has just
+ * killed.
+ */
 const FIRST_PORT = process.env['VITEST_POOL_ID'] === '2' ? 21_000 : 12_000;
 const PORTS = 9_000;
 

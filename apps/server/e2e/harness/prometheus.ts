@@ -14,7 +14,8 @@ const SUFFIXES: Readonly<Record<string, readonly string[]>> = {
 };
 
 /**
- * Parses the text format 0.0.4 strictly: each family has HELP and TYPE once, before its samples, and its samples stand together.
+ * Parses the text format 0.0.4 strictly: each family has HELP and TYPE once, before its samples, and its samples stand
+ * together.
  *
  * @throws with the line that breaks a rule
  */

@@ -66,8 +66,8 @@ export class Expression {
   }
 
   /**
-   * The result over one scrape of each server; undefined where the expression needs more than one scrape. Knows what our alerts use: selectors,
-   * comparisons, arithmetic, and aggregations with `by`.
+   * The result over one scrape of each server; undefined where the expression needs more than one scrape. Knows what
+   * our alerts use: selectors, comparisons, arithmetic, and aggregations with `by`.
    */
   evaluate(scrape: ReadonlyMap<string, readonly Series[]>): readonly Series[] | undefined {
     if (this.#all('MatrixSelector').length > 0) return undefined;

@@ -9,7 +9,10 @@ export const program: string = fileURLToPath(new URL('../../bin/flotilla.js', im
 /** The repository. */
 export const repository: string = fileURLToPath(new URL('../../../..', import.meta.url));
 
-/** The runtimes of a cluster's servers in their order, over again where there are more: `FLOTILLA_E2E_RUNTIMES=node,node,deno`. */
+/**
+ * The runtimes of a cluster's servers in their order, over again where there are more:
+ * `FLOTILLA_E2E_RUNTIMES=node,node,deno`.
+ */
 const chosen: readonly RuntimeName[] = (process.env['FLOTILLA_E2E_RUNTIMES'] ?? 'node').split(',').map((name) => {
   if (name === 'node' || name === 'deno') return name;
   throw new Error(`FLOTILLA_E2E_RUNTIMES: "${name}" is neither node nor deno`);
@@ -37,7 +40,9 @@ export interface CommandLine {
   readonly args: readonly string[];
 }
 
-/** How a flotilla program is started on a runtime; `permissions` are flags of `deno run`, without them all are given. */
+/**
+ * How a flotilla program is started on a runtime; `permissions` are flags of `deno run`, without them all are given.
+ */
 export function commandLine(
   runtime: RuntimeName,
   permissions: readonly string[] = ['--allow-all'],

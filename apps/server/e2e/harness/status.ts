@@ -24,7 +24,10 @@ export function leaderOf(
   return found.toSorted((one, other) => other.view.term - one.view.term)[0];
 }
 
-/** Every data group is led and has `voters` voters and no learner, by its leader's own account, and every server is ready. */
+/**
+ * Every data group is led and has `voters` voters and no learner, by its leader's own account, and every server is
+ * ready.
+ */
 export function isSettled(statuses: readonly ServerStatus[], groups: number, voters: number): boolean {
   if (statuses.length === 0 || statuses.some((status) => status.lifecycle !== 'ready')) return false;
   for (let group = 1; group <= groups; group++) {

@@ -31,7 +31,10 @@ const HARMLESS: ReadonlySet<string> = new Set([
   'snapshots',
 ]);
 
-/** Makes the data folder of a server from a backup, after all of that was checked. Resolves with the id of the new cluster. */
+/**
+ * Makes the data folder of a server from a backup, after all of that was checked. Resolves with the id of the new
+ * cluster.
+ */
 export async function restoreBackup(
   options: RestoreBackupOptions,
 ): Promise<{ readonly clusterId: string; readonly summary: BackupSummary }> {
@@ -67,7 +70,10 @@ async function checkFolder(folder: string): Promise<void> {
   throw new FlotillaError('InvalidArgument', { message: reason, details: { argument: 'dataFolder', reason } });
 }
 
-/** The state of each group, in the form in which servers store it. Each is streamed from the file, so it must be read to its end. */
+/**
+ * The state of each group, in the form in which servers store it. Each is streamed from the file, so it must be read to
+ * its end.
+ */
 async function* groupStates(
   parts: AsyncGenerator<BackupPart, void, undefined>,
 ): AsyncGenerator<{ readonly group: number; readonly state: PinnedSnapshot }, void, undefined> {

@@ -56,7 +56,10 @@ export type LeafRequest =
     }
   | { readonly role: 'client'; readonly name: string; readonly days: number | undefined };
 
-/** Makes an authority: a self-signed certificate that may sign leaves, and no other authorities (RFC 5280, 4.2.1.9: path length 0). */
+/**
+ * Makes an authority: a self-signed certificate that may sign leaves, and no other authorities (RFC 5280, 4.2.1.9: path
+ * length 0).
+ */
 export async function createAuthority(name: string, days: number, nowMs: number): Promise<IssuedCertificate> {
   const keys = await newKeys();
   const subject = [{ CN: [checkedName(name)] }];
@@ -64,7 +67,10 @@ export async function createAuthority(name: string, days: number, nowMs: number)
   return { cert, key: await keyPem(keys) };
 }
 
-/** Makes a key and a leaf for it, signed by the authority. @throws {FlotillaError} InvalidArgument where it would be valid for too long, or the authority has expired */
+/**
+ * Makes a key and a leaf for it, signed by the authority.
+ * @throws {FlotillaError} InvalidArgument where it would be valid for too long, or the authority has expired
+ */
 export async function createLeaf(
   authority: Authority,
   request: LeafRequest,
@@ -146,7 +152,10 @@ function renewedNames(
   return [...names.filter(isClaim), ...binding, ...(hosts ?? names.filter((each) => !isClaim(each)))];
 }
 
-/** Reads an authority. @throws {FlotillaError} InvalidArgument where certificate and key cannot be read or do not belong together */
+/**
+ * Reads an authority.
+ * @throws {FlotillaError} InvalidArgument where certificate and key cannot be read or do not belong together
+ */
 export async function openAuthority(cert: string, keyText: string): Promise<Authority> {
   const [certificate] = readCertificates(cert, 'the file of the authority');
   const facts = certificateFacts(certificate);

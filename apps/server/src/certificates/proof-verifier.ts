@@ -16,7 +16,7 @@ export interface ProofVerifierOptions {
   readonly wallClock: () => number;
 }
 
-interface Believed {
+interface Trusted {
   readonly authorities: readonly X509Certificate[];
   readonly own: ReturnType<typeof certificateFacts>;
 }
@@ -32,17 +32,17 @@ const CLIENT_AUTHENTICATION = Buffer.from('06082b06010505070302', 'hex');
  */
 export class CertificateProofVerifier implements ProofVerifier {
   readonly #options: ProofVerifierOptions;
-  #believed: Believed;
+  #trusted: Trusted;
 
   /** @throws {FlotillaError} InvalidArgument where the PEM cannot be read */
   constructor(options: ProofVerifierOptions) {
     this.#options = options;
-    this.#believed = believed(options.tls);
+    this.#trusted = trusted(options.tls);
   }
 
   /** Replaces the trusted authorities. @throws {FlotillaError} InvalidArgument for invalid PEM; nothing changes then */
   reloadTls(tls: Pick<IdentityTexts, 'ca' | 'cert'>): void {
-    this.#believed = believed(tls);
+    this.#trusted = trusted(tls);
   }
 
   verify(bytes: Uint8Array, nonce: Uint8Array): TlsIdentity {
@@ -66,7 +66,7 @@ export class CertificateProofVerifier implements ProofVerifier {
   #judgeCertificate(certificate: X509Certificate): void {
     const nowMs = this.#options.wallClock();
     if (certificate.ca) throw unauthorized('the certificate belongs to an authority (CA:TRUE)');
-    const issuers = this.#believed.authorities.filter(
+    const issuers = this.#trusted.authorities.filter(
       (authority) => authority.ca && certificate.checkIssued(authority) && certificate.verify(authority.publicKey),
     );
     // A renewed authority may be listed together with its previous certificate.
@@ -84,7 +84,7 @@ export class CertificateProofVerifier implements ProofVerifier {
   }
 
   #isOwn(host: string): boolean {
-    if (namesHost(this.#believed.own, host)) return true;
+    if (namesHost(this.#trusted.own, host)) return true;
     return this.#options.addresses().some((address) => parseAddress(address).host === host);
   }
 }
@@ -93,7 +93,7 @@ function isValidAt({ validFrom, validTo }: X509Certificate, nowMs: number): bool
   return nowMs >= Date.parse(validFrom) && nowMs <= Date.parse(validTo);
 }
 
-function believed(tls: Pick<IdentityTexts, 'ca' | 'cert'>): Believed {
+function trusted(tls: Pick<IdentityTexts, 'ca' | 'cert'>): Trusted {
   const [own] = readCertificates(tls.cert, 'tlsCert');
   return { authorities: readCertificates(tls.ca, 'tlsCa'), own: certificateFacts(own) };
 }

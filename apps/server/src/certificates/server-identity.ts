@@ -58,8 +58,8 @@ export async function readIdentityTexts(files: IdentityFiles): Promise<IdentityT
  * @throws {FlotillaError} InvalidConfig naming the setting
  */
 export function judgeIdentity(tls: IdentityTexts, context: IdentityContext): ServerIdentity {
-  const believed = certificatesOf('tlsCa', tls.ca);
-  const authorities = believed.map(certificateFacts);
+  const trusted = certificatesOf('tlsCa', tls.ca);
+  const authorities = trusted.map(certificateFacts);
   for (const facts of authorities) {
     if (facts.role === 'authority') continue;
     throw invalid('tlsCa', `"${facts.commonName}" is not the certificate of an authority (CA:TRUE)`);
@@ -71,7 +71,7 @@ export function judgeIdentity(tls: IdentityTexts, context: IdentityContext): Ser
   }
   judgeRole(facts, context);
   judgeTimes('tlsCert', facts, context.nowMs);
-  const issuer = issuerOf(leaf, chain, believed, context.nowMs);
+  const issuer = issuerOf(leaf, chain, trusted, context.nowMs);
   if (issuer === undefined) {
     const names = authorities.map(({ commonName }) => `"${commonName}"`).join(', ');
     throw invalid('tlsCert', `"${facts.commonName}" is signed by "${facts.issuer}", which is not in tlsCa (${names})`);
@@ -94,7 +94,8 @@ export function hostsNotNamed(facts: CertificateFacts, addresses: readonly strin
 }
 
 /**
- * Whether a certificate names a host: a star stands for one label, the first (RFC 9525, 6.3), and letters of either case are the same (RFC 4343).
+ * Whether a certificate names a host: a star stands for one label, the first (RFC 9525, 6.3), and letters of either
+ * case are the same (RFC 4343).
  *
  * @param host as a URL has it: in lower case
  */
@@ -130,7 +131,8 @@ function judgeRole(facts: CertificateFacts, { nodeId, addresses = [] }: Identity
 function judgeTimes(key: IdentitySetting, { commonName, notBefore, notAfter }: CertificateFacts, nowMs: number): void {
   const now = `now is ${new Date(nowMs).toISOString()}`;
   if (nowMs < notBefore.getTime()) {
-    // The code by which TLS itself reports it. A clock that was not set yet is the usual reason, so that a start waits for it.
+    // The code by which TLS itself reports it. A clock that was not set yet is the usual reason, so that a start waits
+    // for it.
     const cause = Object.assign(new Error('the certificate is not valid yet'), { code: 'CERT_NOT_YET_VALID' });
     throw invalid(key, `"${commonName}" is not valid before ${notBefore.toISOString()}; ${now}`, cause);
   }
@@ -147,14 +149,14 @@ function judgeTimes(key: IdentitySetting, { commonName, notBefore, notAfter }: C
 function issuerOf(
   leaf: X509Certificate,
   chain: readonly X509Certificate[],
-  believed: readonly X509Certificate[],
+  trusted: readonly X509Certificate[],
   nowMs: number,
 ): X509Certificate | undefined {
   let certificate = leaf;
   for (let step = 0; step <= chain.length; step++) {
     const issued = certificate;
     const signed = (by: X509Certificate): boolean => issued.checkIssued(by) && issued.verify(by.publicKey);
-    const authorities = believed.filter(signed);
+    const authorities = trusted.filter(signed);
     const isTimely = ({ validFrom, validTo }: X509Certificate): boolean =>
       nowMs >= Date.parse(validFrom) && nowMs <= Date.parse(validTo);
     const authority = authorities.find(isTimely) ?? authorities[0];

@@ -1,6 +1,6 @@
 import type { FlotillaError } from '@flotilla/errors';
 
-/** After so long a person wants to know what a command waits for, in ms. */
+/** After this long a person wants to know what a command waits for, in ms. */
 export const PATIENCE_MS = 1_200;
 const LOOK_MS = 200;
 

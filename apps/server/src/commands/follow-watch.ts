@@ -16,10 +16,12 @@ export interface WatchListener {
 }
 
 /**
- * Shows the events of a watch until a bound is reached. A watch that begins in the past shows what happened since, and does not count it.
+ * Shows the events of a watch until a bound is reached. A watch that begins in the past shows what happened since, and
+ * does not count it.
  *
  * @param past whether it begins in the past; it then has one group, and `progress` on
- * @returns the cursor to go on from. Where the bound is reached within a batch, that is the place before this batch: nothing is missed.
+ * @returns the cursor to go on from. Where the bound is reached within a batch, that is the place before this batch:
+ * nothing is missed.
  */
 export async function followWatch(
   watch: Watch,

@@ -46,7 +46,10 @@ export function healthCommand(): Command {
     });
 }
 
-/** Where no endpoint is known, as in the container of a server, that server is meant; its HTTP address is in its settings. */
+/**
+ * Where no endpoint is known, as in the container of a server, that server is meant; its HTTP address is in its
+ * settings.
+ */
 async function serverOfThisMachine({ endpoints }: HealthOptions): Promise<string | undefined> {
   if (endpoints !== undefined || process.env['FLOTILLA_ENDPOINTS'] !== undefined) return undefined;
   if ((await findLocalCluster(process.cwd())) !== undefined) return undefined;

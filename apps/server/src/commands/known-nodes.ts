@@ -8,7 +8,10 @@ export function nodeNames(answers: readonly NodeAnswer[]): ReadonlyMap<number, s
   return new Map(named.map(({ id, name }) => [id, name]));
 }
 
-/** The answers without those of nodes that were removed from the cluster, whose addresses may still be among the endpoints. */
+/**
+ * The answers without those of nodes that were removed from the cluster, whose addresses may still be among the
+ * endpoints.
+ */
 export function withoutRemoved(answers: readonly NodeAnswer[]): readonly NodeAnswer[] {
   // A node never comes back under the id that it was removed with.
   const removed = new Set(
@@ -20,8 +23,8 @@ export function withoutRemoved(answers: readonly NodeAnswer[]): readonly NodeAns
 }
 
 /**
- * Voters that nobody can ask, since they have no address: a server that started there with another data folder took it. Groups count on them all
- * the same.
+ * Voters that nobody can ask, since they have no address: a server that started there with another data folder took it.
+ * Groups count on them all the same.
  */
 export function votersWithoutAddress(
   answers: readonly NodeAnswer[],

@@ -14,7 +14,10 @@ export interface SelectorWords extends BytesOptions {
   readonly from?: string | undefined;
 }
 
-/** A key or value as the command line has it: text, or with `--base64` the bytes that it stands for. @throws InvalidArgument */
+/**
+ * A key or value as the command line has it: text, or with `--base64` the bytes that it stands for.
+ * @throws InvalidArgument
+ */
 export function bytesArgument(text: string, { base64 }: BytesOptions): string | Uint8Array {
   if (base64 !== true) return text;
   // As they are shown where they are not UTF-8.

@@ -34,10 +34,10 @@ export function kvWatchCommand(): Command {
     .option('--prev-kv', 'print the previous values')
     .option(
       '--count <events>',
-      'end after so many new events; those that --start-revision shows of the past do not count',
+      'stop after this many new events, not counting those replayed by --start-revision',
       wholeNumber(1, Number.MAX_SAFE_INTEGER),
     )
-    .option('--limit <events>', 'end after so many events, old or new', wholeNumber(1, Number.MAX_SAFE_INTEGER))
+    .option('--limit <events>', 'end after this many events, old or new', wholeNumber(1, Number.MAX_SAFE_INTEGER))
     .action(async (key: string | undefined, end: string | undefined, options: WatchOptions) => {
       const selector = selectorOf({ ...options, key, end });
       await withClient(options, async (client) => {

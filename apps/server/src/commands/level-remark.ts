@@ -1,7 +1,7 @@
 import type { NodeAnswer } from '@flotilla/client';
 
 /**
- * Who keeps the cluster from using what the newest release brings, as the leader of group 0 sees it; undefined: nobody, or the leader does not answer.
+ * Names the nodes that hold back the cluster level. Undefined if there are none, or group 0's leader does not answer.
  */
 export function levelRemark(answers: readonly NodeAnswer[], names: ReadonlyMap<number, string>): string | undefined {
   const reports = answers.flatMap((answer) => (answer.reachable ? [answer.report] : []));

@@ -146,7 +146,10 @@ async function pinOf(text: string): Promise<string> {
   return certificateFacts(readCertificates(pem, text)[0]).spkiPin;
 }
 
-/** A member by id or name. @throws {NotFound} when there is none; {FlotillaError} InvalidArgument when the name is not unique */
+/**
+ * A member by id or name.
+ * @throws {NotFound} when there is none; {FlotillaError} InvalidArgument when the name is not unique
+ */
 export async function memberOf({ admin }: FlotillaClient, idOrName: string): Promise<MemberReport> {
   const members = await admin.members.list();
   const found = members.filter((member) => String(member.id) === idOrName || member.name === idOrName);

@@ -27,7 +27,7 @@ export function recoverCommand(): Command {
     .description('make one stopped server the whole cluster, when the majority is gone for good')
     .requiredOption('--data-folder <folder>', 'data folder of the server; nothing may run on it')
     .option('--yes', 'do it; without it, show what would happen and what may be lost, and ask')
-    .option('--start-lost-groups-empty', 'groups of which this server holds nothing begin anew, without their data')
+    .option('--start-lost-groups-empty', 'start groups empty if this server has no replica of them')
     .option('--json', 'print JSON')
     .action(async (options: RecoverCommandOptions) => {
       process.exitCode = await recover({ ...options, dataFolder: resolve(options.dataFolder) });

@@ -102,7 +102,9 @@ function shown(name: string): string {
   return textOf(new TextEncoder().encode(name));
 }
 
-/** What a person should know of a node beyond its row: why it cannot be reached, what it waits for, and what runs out. */
+/**
+ * What a person should know of a node beyond its row: why it cannot be reached, what it waits for, and what runs out.
+ */
 function remarksOn(node: NodeAnswer, names: ReadonlyMap<number, string>): string[] {
   if (!node.reachable) {
     const reason = node.error.message.replace(`${node.error.code}: `, '');

@@ -20,7 +20,7 @@ export function topCommand(): Command {
   return addConnectionOptions(new Command('top'))
     .description('show nodes, groups, load and moves live; q ends it. Prints once without a terminal or with --json')
     .option('--interval-ms <ms>', 'time over which rates are measured', wholeNumber(100, 3_600_000), 1_000)
-    .option('--count <times>', 'print so many times; 0: until interrupted', wholeNumber(0, Number.MAX_SAFE_INTEGER))
+    .option('--count <times>', 'print this many times; 0: until interrupted', wholeNumber(0, Number.MAX_SAFE_INTEGER))
     .action(async (options: TopOptions) => {
       const isLive = process.stdout.isTTY && options.json !== true && options.count === undefined;
       await withClient(options, async (client) => await (isLive ? showLive : print)(client, options));

@@ -5,8 +5,8 @@ const TARGETS = ['version', 'create', 'mod', 'value'] as const;
 const RELATIONS: readonly string[] = ['=', '!=', '>', '<'];
 
 /**
- * A condition as text: `KEY exists`, `KEY missing`, or `KEY version|create|mod|value =|!=|>|< OPERAND`. Words with spaces stand
- * in double quotes, as JSON strings.
+ * A condition as text: `KEY exists`, `KEY missing`, or `KEY version|create|mod|value =|!=|>|< OPERAND`. Words with
+ * spaces stand in double quotes, as JSON strings.
  *
  * @throws {FlotillaError} InvalidArgument
  */

@@ -126,7 +126,10 @@ function texts(words: readonly Word[]): string {
   return words.map(({ text }) => text).join(' ');
 }
 
-/** In single quotes, within which all three shells take every character but the quote itself as it is; backslashes are not used. */
+/**
+ * In single quotes, within which all three shells take every character but the quote itself as it is; backslashes are
+ * not used.
+ */
 function quoted(text: string): string {
   return `'${text.replaceAll("'", '’')}'`;
 }

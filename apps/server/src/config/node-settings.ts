@@ -35,7 +35,10 @@ function flatName(group: string, key: string): string {
   return group === '' ? key : `${group}${key.charAt(0).toUpperCase()}${key.slice(1)}`;
 }
 
-/** The configuration of the node that these values make. The node itself checks them. @throws {FlotillaError} InvalidConfig for a list of numbers with something else in it */
+/**
+ * The configuration of the node that these values make. The node itself checks them.
+ * @throws {FlotillaError} InvalidConfig for a list of numbers with something else in it
+ */
 export function nodeConfig(values: ReadonlyMap<string, SettingValue>): ClusterNodeConfig {
   return gathered(CLUSTER_SETTINGS, '', values) as ClusterNodeConfig;
 }

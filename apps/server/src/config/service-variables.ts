@@ -1,6 +1,6 @@
 /**
- * Variables that Kubernetes sets in each pod for every service of the namespace, and Docker for every linked container. For a service named
- * flotilla, or flotilla-something, they look like settings of ours.
+ * Variables that Kubernetes sets in each pod for every service of the namespace, and Docker for every linked container.
+ * For a service named flotilla, or flotilla-something, they look like settings of ours.
  */
 const OF_A_SERVICE: readonly { readonly name: RegExp; readonly value: RegExp }[] = [
   { name: /_SERVICE_HOST$/, value: /^[\da-f.:]+$/i },

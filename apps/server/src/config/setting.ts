@@ -1,4 +1,6 @@
-/** What a setting holds. `list` is written with commas on a command line and in the environment, as an array in a file. */
+/**
+ * What a setting holds. `list` is written with commas on a command line and in the environment, as an array in a file.
+ */
 export type SettingKind = 'string' | 'number' | 'boolean' | 'list';
 
 /** One setting of `flotilla serve`, known under one name on the command line, in the environment and in the file. */

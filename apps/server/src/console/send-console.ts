@@ -1,6 +1,6 @@
 import type { ServerResponse } from 'node:http';
 
-/** The page has all in itself, asks this server only, and stands in no frame of another site. */
+/** The page is self-contained, connects only to this server, and cannot be framed. */
 const POLICY =
   "default-src 'none'; script-src 'unsafe-inline'; style-src 'unsafe-inline'; img-src data:; connect-src 'self'; " +
   "base-uri 'none'; form-action 'none'; frame-ancestors 'none'";

@@ -24,7 +24,9 @@ export interface ClusterFile {
   /** Voters of each data group, fixed when the cluster was founded. */
   readonly replicationFactor: number;
   readonly nodes: readonly LocalNode[];
-  /** The cluster was ready once, and a server still has data: servers without any join it, and never found another one. */
+  /**
+   * The cluster was ready once, and a server still has data: servers without any join it, and never found another one.
+   */
   readonly founded?: boolean;
   /** Process id of the `flotilla dev` that runs the servers, or ran them last. */
   readonly supervisor?: number;
@@ -83,7 +85,10 @@ export async function writeClusterFile(folder: string, file: ClusterFile): Promi
   await writeWhole(lastFile(), `${JSON.stringify({ folder: resolve(folder) })}\n`).catch(() => undefined);
 }
 
-/** The local cluster that commands speak to when no endpoint is named: of this folder or one above, else the one started last. */
+/**
+ * The local cluster that commands speak to when no endpoint is named: of this folder or one above, else the one started
+ * last.
+ */
 export async function findLocalCluster(cwd: string): Promise<ClusterFile | undefined> {
   for (let folder = resolve(cwd); ; folder = dirname(folder)) {
     const file = await readClusterFile(defaultFolder(folder));

@@ -61,8 +61,8 @@ export class LocalServers {
   }
 
   /**
-   * Waits until every server is ready, every group has a leader and its full number of voters, and leaders are spread evenly;
-   * `progress` is told how many groups are that far.
+   * Waits until every server is ready, every group has a leader and its full number of voters, and leaders are spread
+   * evenly; `progress` is told how many groups are that far.
    *
    * @throws when a server ends before that, with the place of its log; or when `signal` aborts.
    */
@@ -201,7 +201,7 @@ function refuseSupervised(folder: string, supervisor: number | undefined): void 
   });
 }
 
-/** Whether any server has a data folder. Whoever removed them all wants a new cluster. */
+/** Whether any server has a data folder. If all are gone, the user wants a new cluster. */
 async function hasData(nodes: readonly LocalNode[]): Promise<boolean> {
   const found = await Promise.allSettled(nodes.map(({ folder }) => access(join(folder, 'data'))));
   return found.some(({ status }) => status === 'fulfilled');

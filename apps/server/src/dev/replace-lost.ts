@@ -5,8 +5,8 @@ import { votersWithoutAddress } from '../commands/known-nodes.js';
 import { transportsOf } from '../serve/transports.js';
 
 /**
- * Gives the place of each server whose data was removed to the new node that the same server became: otherwise its groups would go on counting on
- * a node that never comes back. Resolves with whether there was one.
+ * Gives the place of each server whose data was removed to the new node that the same server became: otherwise its
+ * groups would go on counting on a node that never comes back. Resolves with whether there was one.
  */
 export async function replaceLost(endpoints: readonly string[], say: (line: string) => void): Promise<boolean> {
   await using stack = new CleanupStack();

@@ -6,7 +6,10 @@ import { nodeFiles, storageError } from '@flotilla/storage-node';
 /** Only the owner may read it: it holds data. */
 const MODE = 0o600;
 
-/** A large file that is written aside and gets its name once it is whole and durable. Disposing of it before that leaves nothing. */
+/**
+ * A large file that is written aside and gets its name once it is whole and durable. Disposing of it before that leaves
+ * nothing.
+ */
 export class AsideFile implements AsyncDisposable {
   readonly path: string;
   readonly #aside: string;

@@ -7,8 +7,8 @@ import { json, line } from '../output/print.js';
 import { runWhileHeld } from './run-while-held.js';
 
 /**
- * Runs a command while a lock is held, or, without a command, holds the lock until interrupted. Sets the exit code: the command's, or 4 if the lock was
- * lost.
+ * Runs a command while a lock is held, or, without a command, holds the lock until interrupted. Sets the exit code: the
+ * command's, or 4 if the lock was lost.
  *
  * @param told What to print once the lock is held and there is no command
  */

@@ -11,8 +11,8 @@ const GRACE_S = 5;
 const SIGNALLED = 128;
 
 /**
- * Waits for its standard input. A line means that the command has ended. The end of input without one means that `flotilla` was killed: the
- * command must not outlive the lock. Written for any POSIX shell.
+ * Waits for its standard input. A line means that the command has ended. The end of input without one means that
+ * `flotilla` was killed: the command must not outlive the lock. Written for any POSIX shell.
  */
 const GUARD = `read done && exit; kill -TERM "$0" 2>/dev/null || exit; sleep ${GRACE_S}; kill -KILL "$0" 2>/dev/null`;
 
@@ -24,8 +24,8 @@ export interface Held {
 }
 
 /**
- * Runs a command, and stops it if what it runs under is lost, or if this process is killed. Passes signals on. Resolves to the command's exit code, which
- * is 128 + the signal's number if a signal ended it.
+ * Runs a command, and stops it if what it runs under is lost, or if this process is killed. Passes signals on. Resolves
+ * to the command's exit code, which is 128 + the signal's number if a signal ended it.
  *
  * Rejects with InvalidArgument if the command cannot be started.
  */

@@ -5,7 +5,10 @@ import { collectDefaultMetrics, Counter, Gauge, Registry } from 'prom-client';
 /** Before the names that only Flotilla has. */
 const PREFIX = 'flotilla_';
 
-/** Gauges that are named as counters are. Ready-made dashboards ask for them; with the prefix, each exists under a name of its own alone. */
+/**
+ * Gauges that are named as counters are. Ready-made dashboards ask for them; with the prefix, each exists under a name
+ * of its own alone.
+ */
 const MISNAMED: ReadonlySet<string> = new Set([
   'nodejs_active_handles_total',
   'nodejs_active_requests_total',

@@ -19,7 +19,7 @@ const BATCH_CHARACTERS = 65_536;
 const RETRY_MS = 1_000;
 
 /**
- * Stands between a server and whoever reads its log, so that a reader that is slow, gone or out of disk space never slows or ends the server.
+ * Buffers the log, so that a reader that is slow, gone or out of disk space never slows or ends the server.
  * Lines wait in a bounded buffer; once it is full, new ones are dropped and counted.
  */
 export class LogBuffer {
@@ -58,7 +58,10 @@ export class LogBuffer {
     ];
   }
 
-  /** Waits until all lines are written, at most `timeoutMs`. Resolves to whether they are. Lines are not retried after that. */
+  /**
+   * Waits until all lines are written, at most `timeoutMs`. Resolves to whether they are. Lines are not retried after
+   * that.
+   */
   async flush(timeoutMs: number): Promise<boolean> {
     const expired = new Promise<void>((resolve) => {
       const timer = this.#options.runtime.setTimer(timeoutMs, resolve);

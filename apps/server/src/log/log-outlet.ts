@@ -3,7 +3,10 @@ import { denoHere } from '../deno/deno.js';
 
 /** Takes the text of a log. */
 export interface LogOutlet {
-  /** Resolves when the text has left the process. Never blocks the process; rejects with the system's error, after which it may be tried again. */
+  /**
+   * Resolves when the text has left the process. Never blocks the process; rejects with the system's error, after which
+   * it may be tried again.
+   */
   write(text: string): Promise<void>;
 }
 
@@ -18,7 +21,9 @@ export function standardError(): LogOutlet {
   return stream(process.stderr);
 }
 
-/** Pipes, sockets and terminals. Node keeps `process.stderr` usable after an error, such as a pipe whose reader is gone. */
+/**
+ * Pipes, sockets and terminals. Node keeps `process.stderr` usable after an error, such as a pipe whose reader is gone.
+ */
 function stream(target: NodeJS.WriteStream): LogOutlet {
   // An error without a listener would end the process; the callback below reports it.
   target.on('error', () => undefined);

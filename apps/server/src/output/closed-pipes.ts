@@ -4,8 +4,8 @@ import { ExitCode } from '../errors/exit-code.js';
 const OUTLIVES_ITS_READER: ReadonlySet<string> = new Set(['dev', 'serve']);
 
 /**
- * Ends a command without a word when the reader of its output has gone, as in `flotilla kv scan | head`. Any other failure, such as a full disk, is
- * an error.
+ * Ends a command without a word when the reader of its output has gone, as in `flotilla kv scan | head`. Any other
+ * failure, such as a full disk, is an error.
  *
  * @param command name of the command that runs
  */

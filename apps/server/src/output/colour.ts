@@ -3,7 +3,10 @@ import { denoHere } from '../deno/deno.js';
 /** What a colour says. */
 export type Tone = 'good' | 'bad' | 'heading';
 
-/** Codes that begin and end a style (ECMA-48, SGR). `styleText` of Node 22.12 cannot be told which stream the text is for. */
+/**
+ * Codes that begin and end a style (ECMA-48, SGR). `styleText` of Node 22.12 cannot be told which stream the text is
+ * for.
+ */
 const STYLES = { good: [32, 39], bad: [31, 39], heading: [1, 22] } as const;
 
 /** Text in a colour where the stream is a terminal and nobody asked for none (https://no-color.org). */

@@ -14,8 +14,8 @@ const NO_FRAME = Object.fromEntries(
 );
 
 /**
- * A table for people: a head row, aligned columns, no frame. Cells are text or numbers; numbers stand right. Where it is wider than the terminal, long
- * cells go on in further lines.
+ * A table for people: a head row, aligned columns, no frame. Cells are text or numbers; numbers stand right. Where it
+ * is wider than the terminal, long cells go on in further lines.
  */
 export function table(head: readonly string[], rows: readonly (readonly (string | number)[])[]): string {
   const numeric = head.map((_, column) => rows.length > 0 && rows.every((row) => typeof row[column] === 'number'));

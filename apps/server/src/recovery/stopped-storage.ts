@@ -7,7 +7,8 @@ import { openNodeStorage } from '@flotilla/storage-node';
 /**
  * Opens the data folder of a server that does not run. Makes none where there is none.
  *
- * @throws InvalidArgument where it is no data folder; StorageLocked while a server runs on it; StorageCorrupt, StorageFailed
+ * @throws InvalidArgument if it is not a data folder; StorageLocked while a server runs on it; StorageCorrupt,
+ * StorageFailed
  */
 export async function openStoppedStorage(folder: string): ReturnType<typeof openNodeStorage> {
   try {

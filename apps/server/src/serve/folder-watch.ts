@@ -11,8 +11,8 @@ const ADVICE =
   'Then restart it, and replace its node';
 
 /**
- * Notices that the data folder was removed, or another one put in its place, while the server runs. Writes to open files succeed all the same, so
- * nothing else would tell.
+ * Notices that the data folder was removed, or another one put in its place, while the server runs. Writes to open
+ * files succeed all the same, so nothing else would tell.
  */
 export class FolderWatch implements Disposable {
   readonly #folder: string;

@@ -3,8 +3,8 @@ import type { HostMemory } from '@flotilla/runtime';
 import type { Logger } from '../log/logger.js';
 
 /**
- * Set by a server for itself when it starts again with a larger heap: the limit of the heap that it was given, in bytes. Its quota follows from
- * that one, so that deletes bring it back.
+ * Set by a server for itself when it starts again with a larger heap: the limit of the heap that it was given, in
+ * bytes. Its quota follows from that one, so that deletes bring it back.
  */
 export const GIVEN_HEAP_VARIABLE = 'FLOTILLA_GIVEN_HEAP_BYTES';
 
@@ -33,8 +33,8 @@ interface Replaceable {
 const replaceable = process as typeof process & Replaceable;
 
 /**
- * The data does not fit the heap: replaces this process by one with a larger heap, where the system can do that and has the memory. It has to
- * start, or nothing could be deleted.
+ * The data does not fit the heap: replaces this process by one with a larger heap, where the system can do that and has
+ * the memory. It has to start, or nothing could be deleted.
  *
  * @param flush What was logged is written.
  * @returns why the server ends instead

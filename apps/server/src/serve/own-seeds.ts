@@ -3,11 +3,11 @@ import { parseAddress } from '@flotilla/routing';
 import { bindError } from './preconditions.js';
 
 /**
- * Refuses seeds that mean this server by an address at which it does not listen: it would wait for itself for ever. The node recognises every other
- * spelling of its own address by asking there.
+ * Refuses seeds that mean this server by an address at which it does not listen: it would wait for itself for ever. The
+ * node recognises every other spelling of its own address by asking there.
  *
- * An address where a listener can be opened belongs to this machine, and nobody listens there. Addresses of 127.0.0.0/8 are left out: machines that run
- * several servers give each its own.
+ * An address where a listener can be opened belongs to this machine, and nobody listens there. Addresses of 127.0.0.0/8
+ * are left out: machines that run several servers give each its own.
  *
  * @param own Where the server listens, and what it advertises
  * @throws {FlotillaError} InvalidConfig

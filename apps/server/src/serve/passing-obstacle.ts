@@ -19,8 +19,8 @@ const NOT_THERE_YET: ReadonlySet<string> = new Set([
 ]);
 
 /**
- * What a data folder answers while its disk is not mounted, read-only, unreachable or full. Refused permissions belong here: administrators
- * protect an empty mount point by making it unwritable.
+ * What a data folder answers while its disk is not mounted, read-only, unreachable or full. Refused permissions belong
+ * here: administrators protect an empty mount point by making it unwritable.
  */
 const DISK_NOT_READY: ReadonlySet<string> = new Set([
   'ENOENT',

@@ -5,7 +5,8 @@ import { FlotillaError } from '@flotilla/errors';
 import { denoHere } from '../deno/deno.js';
 
 /**
- * Checks that the data folder can be written, before anything is. Where it does not exist, the nearest folder above it counts.
+ * Checks that the data folder can be written, before anything is. Where it does not exist, the nearest folder above it
+ * counts.
  *
  * @throws {FlotillaError} StorageFailed; InvalidConfig where a file has its name
  */
@@ -34,8 +35,8 @@ export async function checkDataFolder(folder: string): Promise<void> {
 }
 
 /**
- * Checks that a disk is mounted: a mount point has another device than the folder above it. Without its disk, a server would begin an empty data
- * folder in its place.
+ * Checks that a disk is mounted: a mount point has another device than the folder above it. Without its disk, a server
+ * would begin an empty data folder in its place.
  *
  * @throws {FlotillaError} StorageFailed
  */
@@ -65,8 +66,8 @@ export interface ListenPlace {
 }
 
 /**
- * Binds an address for a moment, before the data folder is touched: its name must resolve, and this machine must have it. Whether the port is free
- * is left to the listener.
+ * Binds an address for a moment, before the data folder is touched: its name must resolve, and this machine must have
+ * it. Whether the port is free is left to the listener.
  *
  * @throws {FlotillaError} InvalidConfig
  */

@@ -12,7 +12,8 @@ import { stopSignal } from './stop-signal.js';
 const LAST_LINES_MS = 1_000;
 
 /**
- * Runs a server until SIGINT, SIGTERM or a failure. A log that nobody reads neither slows the server nor keeps the process alive.
+ * Runs a server until SIGINT, SIGTERM or a failure. A log that nobody reads neither slows the server nor keeps the
+ * process alive.
  *
  * @param serviceVariables variables that look like settings and were ignored
  */
@@ -31,7 +32,8 @@ export async function runServer(config: ServeConfig, serviceVariables: readonly 
   if (serviceVariables.length > 0) logger.debug('environment.ignored', { variables: serviceVariables.join(' ') });
   const signal = stopSignal(() => process.exit(ExitCode.interrupted));
   let server: Server | undefined;
-  // Without a listener this signal ends a process: a terminal that closes sends it, and so do people who want files to be read again.
+  // Without a listener this signal ends a process: a terminal that closes sends it, and so do people who want files to
+  // be read again.
   process.on('SIGHUP', () => void server?.reloadCertificates());
   let code: ExitCode = ExitCode.ok;
   try {

@@ -43,10 +43,11 @@ export interface StartOptions {
 const HANDOVER_MS = 5_000;
 
 /**
- * Starts a server: HTTP first, so that health checks are answered whatever the rest waits for; then data folder, transports, node and key-value
- * endpoint. What was opened is closed again when a later step fails.
+ * Starts a server: HTTP first, so that health checks are answered whatever the rest waits for; then data folder,
+ * transports, node and key-value endpoint. What was opened is closed again when a later step fails.
  *
- * @throws {FlotillaError} StorageLocked, StorageCorrupt, StorageFailed, InvalidConfig, AddressInUse, IncompatibleVersion
+ * @throws {FlotillaError} StorageLocked, StorageCorrupt, StorageFailed, InvalidConfig, AddressInUse,
+ * IncompatibleVersion
  */
 export async function startServer(
   config: ServeConfig,

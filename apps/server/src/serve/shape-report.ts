@@ -2,7 +2,10 @@ import type { ClusterNode } from '@flotilla/cluster';
 import type { Logger } from '../log/logger.js';
 import type { ServeConfig } from './node-config.js';
 
-/** Warns once the node is ready if it was given another shape than its cluster has: number of groups and voters are fixed when it is founded. */
+/**
+ * Warns once the node is ready if it was given another shape than its cluster has: number of groups and voters are
+ * fixed when it is founded.
+ */
 export function reportShape(
   { node: config, given }: Pick<ServeConfig, 'node' | 'given'>,
   node: Pick<ClusterNode, 'whenReady' | 'status' | 'routing'>,

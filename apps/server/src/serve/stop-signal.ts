@@ -1,9 +1,12 @@
 import { systemRuntime } from '@flotilla/runtime/system';
 
-/** npm and npx pass on a Ctrl-C that the terminal has sent to the server as well: two signals within this time are one (ms). */
+/**
+ * npm and npx pass on a Ctrl-C that the terminal has sent to the server as well: two signals within this time are one
+ * (ms).
+ */
 const SAME_SIGNAL_MS = 250;
 
-/** A signal that SIGINT and SIGTERM abort. Whoever sends another one is in a hurry: `atOnce` is called. */
+/** A signal that SIGINT and SIGTERM abort. A second one calls `atOnce`. */
 export function stopSignal(atOnce: () => void): AbortSignal {
   const controller = new AbortController();
   let firstAt = 0;

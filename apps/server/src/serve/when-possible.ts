@@ -17,8 +17,8 @@ const FIRST_REPORT_AFTER_MS = 10_000;
 const REPORT_AFTER_MAX_MS = 3_600_000;
 
 /**
- * Does one step of a start, again and again while it fails for a reason that may pass by itself. The log says what it waits for at once, and then
- * at growing intervals.
+ * Does one step of a start, again and again while it fails for a reason that may pass by itself. The log says what it
+ * waits for at once, and then at growing intervals.
  *
  * @throws what `attempt` throws if it will not pass, or did not pass in time
  */

@@ -38,11 +38,11 @@ import type { GroupSummary, NodeReport } from './node-report.js';
 /** Membership changes move data, so they need a long timeout. */
 const MEMBERS_TIMEOUT_MS = 600_000;
 
-/** A node that does not tell its status within so long is shown as unreachable, in ms. */
+/** A node that does not tell its status within this long is shown as unreachable, in ms. */
 const STATUS_MS = 1_500;
 /** How often the members are looked at while one leaves, in ms. */
 const LOOK_MS = 250;
-/** A member that is not leaving after so long stays: nobody decided that it should go, in ms. */
+/** A member that is not leaving after this long stays: nobody decided that it should go, in ms. */
 const STAYS_MS = 3_000;
 
 /** Options for `FlotillaAdmin.open`. */
@@ -67,7 +67,10 @@ interface Question<T> {
   readonly request: AdminRequest;
   /** It changes nothing. */
   readonly harmless: boolean;
-  /** Doing it twice comes to the same as doing it once, so it may be sent again after an attempt whose outcome is unknown. */
+  /**
+   * Doing it twice comes to the same as doing it once, so it may be sent again after an attempt whose outcome is
+   * unknown.
+   */
   readonly repeatable: boolean;
   readonly timeoutMs: number;
   readonly signal: AbortSignal | undefined;
@@ -270,7 +273,10 @@ export class FlotillaAdmin implements AdminClient, AsyncDisposable {
     return members;
   }
 
-  /** Asks one node after the other until one answers; what may have been done is asked for again only if it may be done twice. */
+  /**
+   * Asks one node after the other until one answers; what may have been done is asked for again only if it may be done
+   * twice.
+   */
   #ask<T>(question: Question<T>, except?: string): Promise<T> {
     const { runtime, requestTimeoutMs } = this.#parts;
     const takenBy = runtime.now() + requestTimeoutMs;
@@ -303,7 +309,8 @@ export class FlotillaAdmin implements AdminClient, AsyncDisposable {
   }
 
   /**
-   * Waits until a node that was to leave is out of the cluster: the one that was asked may be gone because it was that node.
+   * Waits until a node that was to leave is out of the cluster: the one that was asked may be gone because it was that
+   * node.
    *
    * @throws what became of the question, where the node stays
    */

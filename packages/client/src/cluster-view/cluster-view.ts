@@ -11,11 +11,11 @@ const REFRESH_INTERVAL_MS = 20;
 /** Nodes that are asked for their map at once. */
 const ASKED_AT_ONCE = 3;
 /**
- * An idle client asks for the map about so often, in ms: members that are replaced one by one must not all be gone before it
- * hears of the new ones. Thousands of clients cost a cluster a few hundred small requests a second.
+ * An idle client asks for the map about so often, in ms: members that are replaced one by one must not all be gone
+ * before it hears of the new ones. Thousands of clients cost a cluster a few hundred small requests a second.
  */
 const IDLE_REFRESH_MS = 15_000;
-/** After a connection ended the map is asked for within so long, in ms: not by all clients at the same moment. */
+/** After a connection ended the map is asked for within this long, in ms: not by all clients at the same moment. */
 const LOST_REFRESH_MS = 1_000;
 
 /** Where requests for a group may be sent. */
@@ -139,8 +139,8 @@ export class ClusterView {
   }
 
   /**
-   * The link to the next replica of a group that can be reached, learners only where `learners`; open links go first. Undefined:
-   * none can.
+   * The link to the next replica of a group that can be reached, learners only where `learners`; open links go first.
+   * Undefined: none can.
    */
   replicaLink(group: number, learners: boolean): NodeLink | undefined {
     const placement = this.#map?.routing.groups.get(group);
@@ -161,7 +161,8 @@ export class ClusterView {
   /**
    * Takes in a node's map. A table or topology of a lower version than the known one is not taken.
    *
-   * @throws {FlotillaError} WrongCluster for a map of another cluster, and for one of a member that the cluster was recovered without
+   * @throws {FlotillaError} WrongCluster for a map of another cluster, and for one of a member that the cluster was
+   * recovered without
    */
   learn(map: ClusterMap): void {
     const { links } = this.#options;

@@ -6,7 +6,7 @@ import type { NodeLinks } from '../connection/node-links.js';
 import type { ClusterView } from './cluster-view.js';
 
 const ROUND_BACKOFF: Backoff = { firstMs: 50, maxMs: 1_000 };
-/** Once one endpoint has answered the others have so long to show that they belong to another cluster, in ms. */
+/** Once one endpoint has answered the others have this long to show that they belong to another cluster, in ms. */
 const OTHERS_MS = 250;
 
 /** Errors that a retry cannot fix. */

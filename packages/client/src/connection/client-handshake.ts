@@ -16,8 +16,8 @@ export interface Belonging {
 }
 
 /**
- * The handshake of a client: it has no node id, and belongs to the cluster of the first node that it meets. Where that was
- * recovered without some of its members, the client follows to what it is now, and never back.
+ * The handshake of a client: it has no node id, and belongs to the cluster of the first node that it meets. Where that
+ * was recovered without some of its members, the client follows to what it is now, and never back.
  */
 export function clientHandshake(client: Belonging): Handshake {
   return {

@@ -17,11 +17,14 @@ export interface PulseHost {
   lost(): void;
 }
 
-/** A node is asked for a sign of life once it was silent for so long, in ms. Events may be rare: idle watches must cost little. */
+/**
+ * A node is asked for a sign of life once it was silent for this long, in ms. Events may be rare: idle watches must
+ * cost little.
+ */
 const PATIENCE_MS: { readonly [W in Waiting]: number } = { answers: 400, events: 3_000 };
-/** A live node answers within so long, in ms. */
+/** A live node answers within this long, in ms. */
 const ANSWER_MS = 600;
-/** A connection that carries nothing for so long is broken, in ms. */
+/** A connection that carries nothing for this long is broken, in ms. */
 const KEEP_MS = 15_000;
 
 /**
@@ -86,7 +89,7 @@ export class LinkPulse {
     if (waiting === undefined) return;
     this.#waiting = waiting;
     const now = this.#runtime.now();
-    // Whoever stood still itself has yet to read what came meanwhile.
+    // After a pause of this process, answers may still be unread.
     const stoodStill = now - this.#dueAt > ANSWER_MS / 2;
     const quietMs = PATIENCE_MS[waiting] - (now - this.#since);
     // Below one ms a timer may go off without the clock having moved.

@@ -117,7 +117,9 @@ export class NodeLink {
     if (this.usable) this.#wake();
   }
 
-  /** Sends a request when the bound in flight allows it. Where the address cannot be dialled now, it is lost at once. */
+  /**
+   * Sends a request when the bound in flight allows it. Where the address cannot be dialled now, it is lost at once.
+   */
   send(request: LinkRequest): void {
     request.linkId = 0;
     const refusal = this.#wake();
@@ -163,7 +165,9 @@ export class NodeLink {
     this.#schedule();
   }
 
-  /** Sends on the request lane. Rejects as dialling does, as the transport's `request`, or once the node falls silent. */
+  /**
+   * Sends on the request lane. Rejects as dialling does, as the transport's `request`, or once the node falls silent.
+   */
   async request(body: Uint8Array, signal: AbortSignal): Promise<Uint8Array> {
     const refusal = this.#wake();
     if (refusal !== undefined) throw refusal;

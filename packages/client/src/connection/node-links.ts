@@ -23,7 +23,7 @@ export interface NodeLinksOptions {
 
 /** What nodes say that will never let the client in. */
 const LASTING_REFUSALS: ReadonlySet<ErrorCode> = new Set(['Unauthorized', 'WrongCluster', 'IncompatibleVersion']);
-/** A client that all nodes refuse for so long is not let in again, in ms. */
+/** A client that all nodes refuse for this long is not let in again, in ms. */
 const REFUSED_BY_ALL_MS = 3_000;
 /** The same where some nodes do not answer. */
 const REFUSED_BY_SOME_MS = 30_000;
@@ -76,7 +76,10 @@ export class NodeLinks {
     return this.#transportOf(address) !== undefined;
   }
 
-  /** The link to an address. @throws {FlotillaError} InvalidArgument for a bad address, InvalidConfig without a transport, Shutdown */
+  /**
+   * The link to an address.
+   * @throws {FlotillaError} InvalidArgument for a bad address, InvalidConfig without a transport, Shutdown
+   */
   at(address: string): NodeLink {
     if (this.#closedWith !== undefined) throw this.#closedWith;
     const canonical = canonicalAddress(address);
@@ -106,8 +109,8 @@ export class NodeLinks {
   }
 
   /**
-   * The link to a node: the open one, else the one that led to it before, else one of its addresses. Undefined: there is none
-   * now; other ways to it are being dialled.
+   * The link to a node: the open one, else the one that led to it before, else one of its addresses. Undefined: there
+   * is none now; other ways to it are being dialled.
    */
   ofNode(id: number, info: NodeInfo | undefined): NodeLink | undefined {
     const open = this.#openByNode.get(id);
@@ -124,7 +127,9 @@ export class NodeLinks {
     return before.length === 0 ? named.find((link) => link.usable) : undefined;
   }
 
-  /** The node that is looked for may stand behind an endpoint; further dials are made only where its own addresses fail. */
+  /**
+   * The node that is looked for may stand behind an endpoint; further dials are made only where its own addresses fail.
+   */
   #lookBehindEndpoints(isLost: boolean): void {
     for (const address of this.#options.endpoints) {
       if (!this.reaches(address)) continue;
@@ -134,7 +139,10 @@ export class NodeLinks {
     }
   }
 
-  /** A node was named as leader by another one, so it runs: it is dialled at the next need, however short ago that failed. */
+  /**
+   * A node was named as leader by another one, so it runs: it is dialled at the next need, however short ago that
+   * failed.
+   */
   runs(id: number): void {
     for (const link of this.#all()) if (link.nodeId === id && !link.isOpen) link.forgetFailure();
   }

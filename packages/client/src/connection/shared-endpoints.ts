@@ -13,8 +13,8 @@ interface Search {
 }
 
 /**
- * Endpoints behind which several nodes stand: a load balancer, or a name that resolves to several servers. Each dial may lead
- * to another node, so a node that cannot be reached otherwise is looked for by dialling again.
+ * Endpoints behind which several nodes stand: a load balancer, or a name that resolves to several servers. Each dial
+ * may lead to another node, so a node that cannot be reached otherwise is looked for by dialling again.
  */
 export class SharedEndpoints {
   readonly #runtime: Runtime;

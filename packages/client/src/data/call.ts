@@ -13,7 +13,9 @@ export interface Destination {
   readonly group: number;
   /** The node to ask first, where any may answer; 0 or undefined: any. */
   readonly near?: number;
-  /** For all vShards of a group: how many of its splits are known. After another split, the call fails with WrongOwner. */
+  /**
+   * For all vShards of a group: how many of its splits are known. After another split, the call fails with WrongOwner.
+   */
   readonly splits?: number | undefined;
 }
 

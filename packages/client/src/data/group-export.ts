@@ -17,7 +17,10 @@ import { splitOff } from './spread.js';
 
 /** Options for `exportGroup`. */
 export interface ExportOptions extends CallOptions {
-  /** `stale`: what one replica has, for a group without a leader (default `linearizable`: all that was acknowledged before the export began). */
+  /**
+   * `stale`: what one replica has, for a group without a leader (default `linearizable`: all that was acknowledged
+   * before the export began).
+   */
   readonly consistency?: 'linearizable' | 'stale';
 }
 
@@ -33,7 +36,10 @@ export interface ClusterLayout {
 export interface GroupPage {
   /** The revision that all pages of an export show. */
   readonly revision: number;
-  /** The export begins, or begins anew at a later revision since no replica has the former one any more: forget the pages before. */
+  /**
+   * The export begins, or begins again at a later revision since no replica has the former one any more: forget the
+   * pages before.
+   */
   readonly first: boolean;
   /** Pairs of all keyspaces, as `readStoredPairs` of `@flotilla/kv/protocol` reads them. */
   readonly pairs: Uint8Array;
@@ -54,8 +60,9 @@ const ATTEMPT_DOUBLINGS_MAX = 4;
 const FROM_START = new Uint8Array(0);
 
 /**
- * Reads the whole content of a group at one revision, page by page. It stays with one replica while that answers, and goes on at another at the same
- * revision. Throws GroupNotFound, WrongOwner if the group was split meanwhile, or Timeout, with the last failure, where a page did not come within the time of a request.
+ * Reads the whole content of a group at one revision, page by page. It stays with one replica while that answers, and
+ * goes on at another at the same revision. Throws GroupNotFound, WrongOwner if the group was split meanwhile, or
+ * Timeout, with the last failure, where a page did not come within the time of a request.
  */
 export async function* exportGroup(
   parts: GroupExportParts,

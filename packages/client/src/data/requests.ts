@@ -81,7 +81,10 @@ export interface ScanOptions extends KeyCallOptions {
   readonly bufferedPairsMax?: number;
 }
 
-/** What `compact` drops: history of one group, of a pinned keyspace's group, or of all groups up to a cursor's revisions. */
+/**
+ * What `compact` drops: history of one group, of a pinned keyspace's group, or of all groups up to a cursor's
+ * revisions.
+ */
 export type CompactTarget =
   | { readonly group: number; readonly revision: number }
   | { readonly keyspace: number; readonly revision: number }

@@ -2,7 +2,10 @@ import { FlotillaError } from '@flotilla/errors';
 import type { Runtime, Timer } from '@flotilla/runtime';
 import type { Lease } from './lease-face.js';
 
-/** The part of its time to live for which a lease is relied on: its owner's clock and its leader's may differ in rate by a tenth. */
+/**
+ * The part of its time to live for which a lease is relied on: its owner's clock and its leader's may differ in rate by
+ * a tenth.
+ */
 const RELIED_ON = 0.9;
 
 /** When something was sent, by both clocks: the monotonic one stands still while a machine is suspended. */
@@ -24,8 +27,8 @@ export interface HeldLeaseOwner {
 }
 
 /**
- * A lease that this client has. It counts as lost as soon as its end can be near, by the clock of this process: from when the last keep-alive that was
- * confirmed was sent.
+ * A lease that this client has. It counts as lost as soon as its end can be near, by the clock of this process: from
+ * when the last keep-alive that was confirmed was sent.
  */
 export class HeldLease implements Lease {
   readonly id: number;
@@ -58,7 +61,8 @@ export class HeldLease implements Lease {
   #lookingAtTheClock(): AbortSignal {
     const { signal } = this.#loss;
     let isAborted = false;
-    // The first listener: those that follow must find the signal aborted. `abort` itself must not, or it does nothing on Deno.
+    // The first listener: those that follow must find the signal aborted. `abort` itself must not, or it does nothing
+    // on Deno.
     signal.addEventListener('abort', () => (isAborted = true), { once: true });
     const aborted = (): boolean => {
       if (!this.#isLost) this.#checkTime();

@@ -78,7 +78,7 @@ export class KeptLeases implements HeldLeaseOwner {
       ids.push(lease.id);
       timeoutMs = Math.min(timeoutMs, lease.ttlMs / 3);
     }
-    // Without an answer in time the next attempt finds out anew which group has the lease.
+    // Without an answer in time the next attempt finds out again which group has the lease.
     const answers = await this.#calls.keepAlive(keyspace, group, ids, { timeoutMs }).catch(() => undefined);
     const now = this.runtime.now();
     for (const [at, lease] of leases.entries()) {

@@ -6,26 +6,28 @@ export interface LeaseOptions extends KeyCallOptions {
   /** How long the lease outlives its owner, in ms (default 10,000; at least 1,000). */
   readonly ttlMs?: number;
   /**
-   * A key that will be attached. In keyspace 0 it decides which other keys can be: those with the same hash tag, such as `{user:7}`. In a pinned
-   * keyspace any key can, and this may be left out.
+   * A key that will be attached. In keyspace 0 it decides which other keys can be: those with the same hash tag, such
+   * as `{user:7}`. In a pinned keyspace any key can, and this may be left out.
    */
   readonly key?: BytesLike;
 }
 
 /**
- * A lease that this client keeps alive: keys that are put with `{ lease: lease.id }` are deleted when it ends. It ends by `release`, by `client.close()`,
- * or when the client did not reach the cluster for the time to live.
+ * A lease that this client keeps alive: keys that are put with `{ lease: lease.id }` are deleted when it ends. It ends
+ * by `release`, by `client.close()`, or when the client did not reach the cluster for the time to live.
  */
 export interface Lease extends AsyncDisposable {
   /** For the option `lease` of `put`. */
   readonly id: number;
   readonly ttlMs: number;
   /**
-   * Aborts when the lease is lost, with the error as reason. Every look at `aborted` reads the clock, so that a process that was paused knows it
-   * before it goes on.
+   * Aborts when the lease is lost, with the error as reason. Every look at `aborted` reads the clock, so that a process
+   * that was paused knows it before it goes on.
    */
   readonly signal: AbortSignal;
-  /** Ends the lease and deletes its keys. Never rejects: a lease that cannot be ended now ends after its time to live. */
+  /**
+   * Ends the lease and deletes its keys. Never rejects: a lease that cannot be ended now ends after its time to live.
+   */
   release(): Promise<void>;
 }
 
@@ -47,7 +49,10 @@ export interface Leases {
   grant(options?: LeaseOptions): Promise<{ readonly id: number; readonly ttlMs: number }>;
   /** Starts the time to live again. Resolves to it, or to 0 if the lease has ended. */
   keepAlive(id: number, options?: KeyCallOptions): Promise<number>;
-  /** Ends a lease and deletes its keys: so an operator takes a lock from its holder. Rejects with LeaseExpired if the lease has ended. */
+  /**
+   * Ends a lease and deletes its keys: so an operator takes a lock from its holder. Rejects with LeaseExpired if the
+   * lease has ended.
+   */
   revoke(id: number, options?: KeyCallOptions): Promise<void>;
   /** Reads a lease with its keys; undefined if it has ended. */
   get(id: number, options?: KeyCallOptions): Promise<LeaseInfo | undefined>;

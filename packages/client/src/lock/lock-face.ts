@@ -18,22 +18,26 @@ export type LockOptions = TryLockOptions;
 export interface Lock extends AsyncDisposable {
   readonly name: string;
   /**
-   * Higher than that of all who held the lock before. Send it along with whatever the lock protects: a store that refuses lower numbers than it has seen
-   * is safe from holders that were paused and do not know yet that they lost the lock.
+   * Higher than that of all who held the lock before. Send it along with whatever the lock protects: a store that
+   * refuses lower numbers than it has seen is safe from holders that were paused and do not know yet that they lost the
+   * lock.
    */
   readonly token: number;
-  /** Id of the lease that the lock stands on. */
+  /** Id of the lease that the lock is built on. */
   readonly lease: number;
   /**
-   * Aborts when the lock is lost. Every look at `aborted` reads the clock, so that a process that was paused knows it before it goes on. Does not abort by
-   * `release`.
+   * Aborts when the lock is lost. Every look at `aborted` reads the clock, so that a process that was paused knows it
+   * before it goes on. Does not abort by `release`.
    */
   readonly signal: AbortSignal;
-  /** Gives the lock to whoever waits for it. Never rejects: a lock that cannot be released now is free after its time to live. */
+  /**
+   * Passes the lock to the next waiter. Never rejects: a lock that cannot be released now is free after its time to
+   * live.
+   */
   release(): Promise<void>;
 }
 
-/** Who leads an election. */
+/** The leader of an election. */
 export interface Leader {
   /** What the leader said of itself. */
   readonly value: string;

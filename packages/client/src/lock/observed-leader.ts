@@ -7,8 +7,8 @@ import type { Leader } from './lock-face.js';
 import type { LockKeys } from './lock-keys.js';
 
 /**
- * Gives the leader of an election, then each that follows, and undefined whenever there is none. Leaders between two looks may be missed. Ends with the
- * signal's reason.
+ * Gives the leader of an election, then each that follows, and undefined whenever there is none. Leaders between two
+ * looks may be missed. Ends with the signal's reason.
  */
 export async function* observeLeader(
   client: KeyValueClient,

@@ -60,7 +60,7 @@ export class LivePairs implements LiveView {
       }
       this.#closed = true;
     } catch (error) {
-      // History that the watch still needed is gone: everything is read anew.
+      // History that the watch still needed is gone: everything is read again.
       if (!isFlotillaError(error, 'Compacted')) throw error;
     }
   }

@@ -8,7 +8,10 @@ export interface RegisterOptions extends KeyCallOptions {
   readonly ttlMs?: number;
 }
 
-/** A key that exists as long as this process is alive and connected. After an interruption that was too long, it is written again. */
+/**
+ * A key that exists as long as this process is alive and connected. After an interruption that was too long, it is
+ * written again.
+ */
 export interface Registration extends AsyncDisposable {
   /** Changes the value. */
   update(value: BytesLike): Promise<void>;

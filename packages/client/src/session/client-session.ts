@@ -1,8 +1,8 @@
 import type { PendingRequest } from '../request/pending-request.js';
 
 /**
- * One session: the pair of a client id and a vShard. Its commands are numbered; the server keeps each one's result until it
- * is acknowledged, and answers a repetition from there.
+ * One session: the pair of a client id and a vShard. Its commands are numbered; the server keeps each one's result
+ * until it is acknowledged, and answers a repetition from there.
  */
 export class ClientSession {
   /** 16 bytes; no other session of this client has them. */

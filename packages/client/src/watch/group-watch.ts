@@ -18,7 +18,7 @@ export interface WatchSpec {
   readonly noDelete: boolean;
 }
 
-/** A node that does not begin a watch within so long is left for another, in ms. */
+/** A node that does not begin a watch within this long is left for another, in ms. */
 const START_MS = 3_000;
 
 /** Receives the events of one group's watch. */

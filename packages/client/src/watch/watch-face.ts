@@ -17,8 +17,8 @@ export interface WatchOptions {
   /** Delivers empty batches periodically, so that the cursor advances. */
   readonly progress?: boolean;
   /**
-   * Called when the watch has lost a server in one of its groups, and when servers follow all of them again. No change is
-   * lost in between; it only comes later.
+   * Called when the watch has lost a server in one of its groups, and when servers follow all of them again. No change
+   * is lost in between; it only comes later.
    */
   readonly onConnection?: (connected: boolean) => void;
 }
@@ -42,8 +42,8 @@ export interface WatchBatch {
 }
 
 /**
- * A watch over all groups that hold its keys. Iterating gives batches; events of one group come in order, each once, also
- * across broken connections and other leaders. Between groups there is no order. Iterate it once.
+ * A watch over all groups that hold its keys. Iterating gives batches; events of one group come in order, each once,
+ * also across broken connections and other leaders. Between groups there is no order. Iterate it once.
  */
 export interface Watch extends AsyncIterable<WatchBatch>, AsyncDisposable {
   /** Resolves when every group has begun: changes acknowledged after that are seen. Rejects as the watch does. */

@@ -50,7 +50,7 @@ export interface Membership {
 
 /** Timeout of a join request (ms). It is longer than the server's wait for the groups. */
 const JOIN_ANSWER_TIMEOUT_MS = 8_000;
-/** A seed that says nothing for so long is silent (ms). */
+/** A seed that says nothing for this long is silent (ms). */
 const SURVEY_TIMEOUT_MS = 1_000;
 /** The id of a founder that was given none. */
 export const FOUNDER_ID = 1;
@@ -90,7 +90,10 @@ export class ClusterEntry {
     return agreement.kind === 'found' ? this.#found(agreement.clusterId) : this.#join();
   }
 
-  /** What is behind each seed, in ascending order; those that are this node itself are known from their spelling, or from the first answer on. */
+  /**
+   * What is behind each seed, in ascending order; those that are this node itself are known from their spelling, or
+   * from the first answer on.
+   */
   async #survey(): Promise<SeedFindings> {
     const { config, incarnation, listening } = this.#options;
     const seeds = sortedAddresses(config.seeds);

@@ -6,8 +6,8 @@ import type { SeedFindings } from './seed-survey.js';
 
 const CLUSTER_ID_BYTES = 16;
 /**
- * Wait before the seeds are asked again: doubled each time, up to the maximum (ms). The smallest seed, for which the others wait, is quicker; they find the
- * cluster there when they ask again, in the order in which they started.
+ * Wait before the seeds are asked again: doubled each time, up to the maximum (ms). The smallest seed, for which the
+ * others wait, is quicker; they find the cluster there when they ask again, in the order in which they started.
  */
 const SMALLEST_ASKS_AGAIN_MS = 50;
 const OTHERS_ASK_AGAIN_MS = 250;
@@ -35,8 +35,9 @@ export type FoundingAgreement = { readonly kind: 'join' } | { readonly kind: 'fo
 /**
  * Asks the seeds until one of them belongs to a cluster, or this node may found one.
  *
- * Two nodes may both think that it is up to them, when their lists of seeds differ or both are forced. So a founder first shows the id of its cluster, and
- * then asks all seeds once more: of two that do so at the same time at least one sees the other, and withdraws.
+ * Two nodes may both think that it is up to them, when their lists of seeds differ or both are forced. So a founder
+ * first shows the id of its cluster, and then asks all seeds once more: of two that do so at the same time at least one
+ * sees the other, and withdraws.
  *
  * @throws JoinRejected where a seed refuses to say whether it belongs to a cluster; Aborted
  */
@@ -81,7 +82,7 @@ async function decide(options: FoundingAgreementOptions): Promise<Decision> {
 async function ask(options: FoundingAgreementOptions): Promise<Exclude<FoundingDecision, { kind: 'refused' }>> {
   const { survey, forced, signal } = options;
   const findings = await survey();
-  // Of answers that were given up nothing is to be concluded.
+  // An aborted request proves nothing.
   signal.throwIfAborted();
   const decision = decideFounding(findings, forced);
   if (decision.kind !== 'refused') return decision;

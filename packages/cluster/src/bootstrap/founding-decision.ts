@@ -5,8 +5,9 @@ import type { SeedFinding, SeedFindings } from './seed-survey.js';
 export type FoundingDecision =
   | { readonly kind: 'found' }
   /**
-   * A seed belongs to a cluster, or this node is not a seed and never founds one. `isNext`: no smaller seed is about to join too. Seeds that start
-   * together join one after the other, so that their ids follow the order of their addresses.
+   * A seed belongs to a cluster, or this node is not a seed and never founds one. `isNext`: no smaller seed is about to
+   * join too. Seeds that start together join one after the other, so that their ids follow the order of their
+   * addresses.
    */
   | { readonly kind: 'join'; readonly isNext: boolean }
   /** Ask again later. `reason` says what is missing, for people. */
@@ -15,11 +16,11 @@ export type FoundingDecision =
   | { readonly kind: 'refused'; readonly by: string; readonly error: FlotillaError };
 
 /**
- * Decides whether a cluster may be founded: by the smallest seed, once a majority of the seeds, itself included, says that it belongs to none. The
- * disk of the founder may be lost or not mounted; its neighbours remember the cluster.
+ * Decides whether a cluster may be founded: by the smallest seed, once a majority of the seeds, itself included, says
+ * that it belongs to none. The disk of the founder may be lost or not mounted; its neighbours remember the cluster.
  *
- * No other seed takes the place of the smallest one when that is silent. It may have founded the cluster before the others were started, and be
- * cut off. Only a person can know that it is gone, and says so by `forced`.
+ * No other seed takes the place of the smallest one when that is silent. It may have founded the cluster before the
+ * others were started, and be cut off. Only a person can know that it is gone, and says so by `forced`.
  *
  * @param findings In ascending order of the addresses, the same on all seeds
  */

@@ -15,7 +15,9 @@ export interface FoundingOptions {
   readonly replicationFactor: number;
 }
 
-/** What is known of a cluster that was just founded, before group 0 has any entry: its id, one node, all groups on it. */
+/**
+ * What is known of a cluster that was just founded, before group 0 has any entry: its id, one node, all groups on it.
+ */
 export function foundCluster(options: FoundingOptions): MetadataState {
   const { clusterId, node, dataGroups, replicationFactor } = options;
   const routing = initialRoutingTable({ nodes: [node.id], dataGroups, replicationFactor });
@@ -43,7 +45,10 @@ export function foundingGroups(state: MetadataState, node: number): HeldGroup[] 
   }));
 }
 
-/** The command that brings a founder's decision into group 0; undefined once group 0 has it, or where the node founded nothing. */
+/**
+ * The command that brings a founder's decision into group 0; undefined once group 0 has it, or where the node founded
+ * nothing.
+ */
 export function foundingEntry(state: MetadataState): (MetadataEntry & { readonly kind: 'found' }) | undefined {
   const { index, clusterId, replicationFactor, topology, routing } = state;
   if (index !== 0 || clusterId === undefined) return undefined;

@@ -75,8 +75,9 @@ export async function join(options: JoinClientOptions): Promise<JoinAnswer> {
 }
 
 /**
- * One attempt: all seeds in order, redirects first, no address twice; then those that named a leader which this node could not reach, to have
- * them forward. Returns the answer, or the last error. @throws what is permanent
+ * One attempt: all seeds in order, redirects first, no address twice; then those that named a leader which this node
+ * could not reach, to have them forward. Returns the answer, or the last error.
+ * @throws what is permanent
  */
 async function walk(seeds: readonly string[], options: JoinClientOptions): Promise<JoinAnswer | FlotillaError> {
   const { onEvent, signal } = options;

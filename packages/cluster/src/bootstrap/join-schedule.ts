@@ -9,8 +9,9 @@ export interface JoinSchedule {
 }
 
 /**
- * Wait before an attempt (ms): the ceiling halved once for each attempt that is still to come, at least 1 ms. Attempt 0 is made at once;
- * so would be any above the maximum, which is never made. With 8 attempts and a ceiling of 32 s: 250 ms, 500 ms, 1, 2, 4, 8, 16, 32 s.
+ * Wait before an attempt (ms): the ceiling halved once for each attempt that is still to come, at least 1 ms. Attempt 0
+ * is made at once; so would be any above the maximum, which is never made. With 8 attempts and a ceiling of 32 s: 250
+ * ms, 500 ms, 1, 2, 4, 8, 16, 32 s.
  */
 export function joinDelayMs(attempt: number, schedule: JoinSchedule): number {
   if (attempt <= 0 || attempt > schedule.maxAttempts) return 0;

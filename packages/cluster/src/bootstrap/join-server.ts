@@ -40,8 +40,9 @@ export const JOIN_APPLIED_TIMEOUT_MS = 5_000;
 export const FORWARDED_JOIN_TIMEOUT_MS = 6_500;
 
 /**
- * Lets nodes in: group 0 decides on the node, its id and its groups in one command; each group's own leader, wherever that is, takes it as a
- * learner; and only when all of them have reported so is the joiner answered. A retry finds the node known and waits for what is missing.
+ * Lets nodes in: group 0 decides on the node, its id and its groups in one command; each group's own leader, wherever
+ * that is, takes it as a learner; and only when all of them have reported so is the joiner answered. A retry finds the
+ * node known and waits for what is missing.
  */
 export class JoinServer {
   readonly #options: JoinServerOptions;
@@ -51,7 +52,10 @@ export class JoinServer {
     this.#options = options;
   }
 
-  /** @throws NotReady, NotLeader (with an address to ask), IncompatibleVersion, Unauthorized, UnknownIncarnation, NodeIdCollision, InvalidArgument, LimitExceeded, Timeout */
+  /**
+   * @throws NotReady, NotLeader (with an address to ask), IncompatibleVersion, Unauthorized, UnknownIncarnation,
+   * NodeIdCollision, InvalidArgument, LimitExceeded, Timeout
+   */
   async join(request: JoinRequest, from: Requester, signal: AbortSignal): Promise<JoinAnswer> {
     this.#checkReady();
     if (!this.#options.acting()) throw this.#redirect(from.remote.address);

@@ -11,8 +11,8 @@ export class LogGuard implements LogEngine {
   readonly #claimed: ReadonlySet<number> | undefined;
 
   /**
-   * `established`: groups that had a record in this log. `claimed`: if given, a log that holds any other group belongs to another kind of node and
-   * is refused; otherwise such groups are left to the caller, who drops them.
+   * `established`: groups that had a record in this log. `claimed`: if given, a log that holds any other group belongs
+   * to another kind of node and is refused; otherwise such groups are left to the caller, who drops them.
    */
   constructor(log: LogEngine, established: readonly number[], claimed?: readonly number[]) {
     this.#log = log;

@@ -46,8 +46,8 @@ const INCARNATION_BYTES = 8;
 const CLUSTER_ID_BYTES = 16;
 
 /**
- * The node's catalog in its own words. Every save is one transaction. Saves of the cluster epoch and of what is known of the cluster may
- * follow each other quickly: while one is on its way, later ones are merged into the next.
+ * The node's catalog in its own words. Every save is one transaction. Saves of the cluster epoch and of what is known
+ * of the cluster may follow each other quickly: while one is on its way, later ones are merged into the next.
  */
 export class NodeCatalog {
   readonly #catalog: Catalog;

@@ -1,11 +1,14 @@
 import { parseAddress } from '@flotilla/routing';
 
-/** Names of the one loopback address that servers usually listen on. Others of 127.0.0.0/8 may each have a server of their own. */
+/**
+ * Names of the one loopback address that servers usually listen on. Others of 127.0.0.0/8 may each have a server of
+ * their own.
+ */
 const LOOPBACK: ReadonlySet<string> = new Set(['localhost', '127.0.0.1', '::1']);
 
 /**
- * Whether a seed at which nobody answers means this node all the same: it names the loopback address of the other family, as `ws://[::1]:7101` does
- * for a node that listens on `ws://127.0.0.1:7101`.
+ * Whether a seed at which nobody answers means this node all the same: it names the loopback address of the other
+ * family, as `ws://[::1]:7101` does for a node that listens on `ws://127.0.0.1:7101`.
  *
  * @param own What this node listens on
  */

@@ -24,7 +24,7 @@ const REFUSALS: ReadonlySet<ErrorCode> = new Set(['Unauthorized', 'IncompatibleV
 /**
  * Asks all seeds at once what they are.
  *
- * @param own Incarnation of this node: whoever shows it is this node itself
+ * @param own Incarnation of this node: a seed that reports it is this node itself
  * @param hello Dials an address and resolves with the hello of the node there
  */
 export async function surveySeeds(

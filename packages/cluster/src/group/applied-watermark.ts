@@ -12,8 +12,8 @@ interface Watcher {
 }
 
 /**
- * The highest index whose effects are visible on this node, and those who wait for one. Monotonic: it moves after a batch
- * was applied, and after the state of an installed snapshot was swapped in.
+ * The highest index whose effects are visible on this node, and those who wait for one. Monotonic: it moves after a
+ * batch was applied, and after the state of an installed snapshot was swapped in.
  */
 export class AppliedWatermark {
   #index: number;

@@ -11,8 +11,9 @@ export interface Delivery {
 }
 
 /**
- * Committed entries on their way to the state machine, strictly in log order. It cuts them into runs: commands together,
- * empty entries together, each membership change alone, so that it takes effect exactly between its neighbours.
+ * Committed entries on their way to the state machine, strictly in log order. It cuts them into runs: commands
+ * together, empty entries together, each membership change alone, so that it takes effect exactly between its
+ * neighbours.
  */
 export class ApplyQueue {
   #works: ApplyWork[] = [];

@@ -6,9 +6,9 @@ const BLOCK_BYTES_MAX = 65_536;
 const WASTE_MAX = 4;
 
 /**
- * The memory of one log's commands. A command arrives as a view of a whole frame, which holds the commands of other groups too, and a view keeps
- * the frame in memory. Commands whose frames are much larger are copied into blocks of the log's own. A log is cut at its beginning, so blocks
- * become free one after the other.
+ * The memory of one log's commands. A command arrives as a view of a whole frame, which holds the commands of other
+ * groups too, and a view keeps the frame in memory. Commands whose frames are much larger are copied into blocks of the
+ * log's own. A log is cut at its beginning, so blocks become free one after the other.
  */
 export class CommandBlocks {
   #block = new Uint8Array(0);

@@ -15,7 +15,9 @@ export interface ProposalSink {
 
 /** Where outcomes of reads go. The same rules as for proposals. */
 export interface ReadSink {
-  /** The state machine of this node now shows all that was acknowledged before the read began. `index`: the read index. */
+  /**
+   * The state machine of this node now shows all that was acknowledged before the read began. `index`: the read index.
+   */
   ready(slot: number, group: number, index: number): void;
   failed(slot: number, error: FlotillaError): void;
 }

@@ -11,7 +11,8 @@ import {
 /**
  * The membership change that an entry holds.
  *
- * @throws InvariantViolation for bytes that are none: a committed entry that cannot be read stops its group, it is never skipped.
+ * @throws InvariantViolation for bytes that are none: a committed entry that cannot be read stops its group, it is
+ * never skipped.
  */
 export function readConfChange(entry: Entry): ConfChange | ConfChangeV2 {
   const change = entry.type === EntryType.ConfChange ? decodeConfChange(entry.data) : decodeConfChangeV2(entry.data);

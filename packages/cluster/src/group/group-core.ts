@@ -1,7 +1,10 @@
 import { RawNode } from '@flotilla/raft-core';
 import type { GroupOptions } from './group-parts.js';
 
-/** The core of a group over its recovered log, as this host runs all of its cores: asynchronous writes, and proposals at the leader only. */
+/**
+ * The core of a group over its recovered log, as this host runs all of its cores: asynchronous writes, and proposals at
+ * the leader only.
+ */
 export function groupCore(options: GroupOptions): RawNode {
   const { log, limits, timing, rules, random } = options;
   return new RawNode({

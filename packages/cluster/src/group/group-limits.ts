@@ -23,8 +23,8 @@ export interface GroupLimits {
   /** Bytes of committed entries delivered to the state machine in one turn. */
   readonly applyBytesMax: number;
   /**
-   * Bytes of log entries that all groups of the node hold in memory together. Groups take snapshots, and compact, early enough to stay below half of
-   * it. Commands that arrive faster than that are refused.
+   * Bytes of log entries that all groups of the node hold in memory together. Groups take snapshots, and compact, early
+   * enough to stay below half of it. Commands that arrive faster than that are refused.
    */
   readonly nodeLogBytesMax: number;
   /** Ticks until a read index that went to another leader is asked for again. */
@@ -33,7 +33,10 @@ export interface GroupLimits {
 
 const MIB = 1024 * 1024;
 
-/** A setting for each limit. Without one, a node with little memory keeps less of its logs there than `nodeLogBytesMax` says. */
+/**
+ * A setting for each limit. Without one, a node with little memory keeps less of its logs there than `nodeLogBytesMax`
+ * says.
+ */
 export const GROUP_LIMITS: SettingsFor<GroupLimits> = {
   proposalBytesMax: integer('largest command, in bytes', { min: 1, default: 4 * MIB }),
   proposalsPendingMax: integer('commands in flight in a group', { min: 1, default: 16_384 }),

@@ -38,11 +38,11 @@ export interface LogBytes {
 /**
  * The log of one group as its core reads it: all retained entries in memory, and the place of the newest snapshot.
  *
- * It holds what was handed to the disk, in the order in which it was handed over, durable or not: the core itself knows, by
- * the acknowledgements that it is given, what is durable.
+ * It holds what was handed to the disk, in the order in which it was handed over, durable or not: the core itself
+ * knows, by the acknowledgements that it is given, what is durable.
  *
- * Invariants: entries are contiguous from `firstIndex`; `firstIndex` is at most one past the newest snapshot, so that
- * a peer can always be brought up by the snapshot and the entries.
+ * Invariants: entries are contiguous from `firstIndex`; `firstIndex` is at most one past the newest snapshot, so that a
+ * peer can always be brought up by the snapshot and the entries.
  */
 export class GroupLog implements Storage {
   /** Index and term of the entry before the first one; (0, 0) for a log that begins at 1. */
@@ -143,8 +143,9 @@ export class GroupLog implements Storage {
   }
 
   /**
-   * The newest durable snapshot, for a peer that lags behind the log. A snapshot from before the last membership change is not
-   * offered, for a peer that was added since is not in its configuration and would refuse it; a newer one is asked for instead.
+   * The newest durable snapshot, for a peer that lags behind the log. A snapshot from before the last membership change
+   * is not offered, for a peer that was added since is not in its configuration and would refuse it; a newer one is
+   * asked for instead.
    */
   snapshot(): Snapshot | 'unavailable' {
     const mark = this.#snapshot;
@@ -250,7 +251,10 @@ export class GroupLog implements Storage {
     this.#baseTerm = last.term;
   }
 
-  /** The highest index such that the entries after it are at most `entriesMax` and `bytesMax`: where a compaction that keeps so many would cut. */
+  /**
+   * The highest index such that the entries after it are at most `entriesMax` and `bytesMax`: where a compaction that
+   * keeps this many would cut.
+   */
   cutKeeping(entriesMax: number, bytesMax: number): number {
     let bytes = 0;
     let at = this.#entries.length;

@@ -15,8 +15,8 @@ export interface AppliedConfChange {
 }
 
 /**
- * Takes what happens in the cores of a node, as it happens. Called in the middle of a step: it must not call a node back, and a throw would
- * stop the group.
+ * Takes what happens in the cores of a node, as it happens. Called in the middle of a step: it must not call a node
+ * back, and a throw would stop the group.
  */
 export type GroupTraceSink = (group: number, event: TraceEvent) => void;
 

@@ -18,7 +18,10 @@ export interface GroupHost {
   proposalRefusal(): FlotillaError | undefined;
   /** Bytes that the logs of all groups of this node hold. */
   nodeLogBytes(): number;
-  /** Has the group's hard state written, though nothing but its commit index has moved; the loop tells when it is durable. */
+  /**
+   * Has the group's hard state written, though nothing but its commit index has moved; the loop tells when it is
+   * durable.
+   */
   persistCommit(group: Group): void;
   readonly observer: Required<GroupObserver>;
 }

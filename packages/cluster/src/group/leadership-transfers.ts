@@ -37,7 +37,10 @@ export class LeadershipTransfers {
     for (const { sink } of waiting) sink.done(leader);
   }
 
-  /** Transfers asked at or before `tick` have failed: the core gives them up after an election timeout, and leadership stays. */
+  /**
+   * Transfers asked at or before `tick` have failed: the core gives them up after an election timeout, and leadership
+   * stays.
+   */
   failAskedBy(tick: number, waitedMs: number): void {
     if (this.#waiting.length === 0) return;
     const late = this.#waiting.filter((transfer) => transfer.askedAt <= tick);

@@ -22,7 +22,9 @@ export class LostLog {
     this.#timing = timing;
   }
 
-  /** A heartbeat was stepped, with this result. What ends the group; undefined: all is well, or it is too early to tell. */
+  /**
+   * A heartbeat was stepped, with this result. What ends the group; undefined: all is well, or it is too early to tell.
+   */
   heartbeatTaken({ from, commit }: Message, result: StepResult): FlotillaError | undefined {
     if (result !== 'commit-beyond-log') {
       this.#beyondLog = 0;

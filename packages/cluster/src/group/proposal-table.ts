@@ -5,8 +5,8 @@ const FIRST_CAPACITY = 16;
 const NOTHING = new Float64Array(0);
 
 /**
- * The proposals of one group that were appended to its log and have no outcome, in ascending order of index, as the leader
- * hands indexes out: a ring of columns, allocated with the first proposal.
+ * The proposals of one group that were appended to its log and have no outcome, in ascending order of index, as the
+ * leader hands indexes out: a ring of columns, allocated with the first proposal.
  *
  * The term is part of the key: an entry of another term at a proposal's index is another leader's, and the proposal can
  * never be applied (Raft paper, section 5.3: an entry is identified by index and term).
@@ -43,7 +43,10 @@ export class ProposalTable {
     this.#size++;
   }
 
-  /** The command at (index, term) was applied with `result`: completes the proposal that was made for this index, if any. */
+  /**
+   * The command at (index, term) was applied with `result`: completes the proposal that was made for this index, if
+   * any.
+   */
   applied(index: number, term: number, result: Uint8Array): void {
     const at = this.#takeAt(index);
     if (at < 0) return;

@@ -1,4 +1,6 @@
-/** How much of what followers promise a lease uses: it holds as long as clocks differ in rate by no more than a tenth. */
+/**
+ * How much of what followers promise a lease uses: it holds as long as clocks differ in rate by no more than a tenth.
+ */
 const LEASE_PART = 0.9;
 
 /** Options for a `ReadLease`. */

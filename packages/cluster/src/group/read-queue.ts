@@ -16,8 +16,8 @@ interface ReadBatch {
 }
 
 /**
- * Linearizable reads of one group (thesis, section 6.4). All reads of a turn share one ReadIndex, which the leader confirms by
- * a round of heartbeats; a read is served once this node has applied up to it.
+ * Linearizable reads of one group (thesis, section 6.4). All reads of a turn share one ReadIndex, which the leader
+ * confirms by a round of heartbeats; a read is served once this node has applied up to it.
  *
  * A confirmed index stays right whatever happens to the leader; an unconfirmed one is failed when term or role changes.
  */
@@ -67,8 +67,8 @@ export class ReadQueue {
   }
 
   /**
-   * The core confirmed `context` at `index`. Returns when it had been asked, by this node's clock; undefined for a number that is not known any
-   * more: it was asked again, or failed.
+   * The core confirmed `context` at `index`. Returns when it had been asked, by this node's clock; undefined for a
+   * number that is not known any more: it was asked again, or failed.
    */
   confirmed(context: number, index: number): number | undefined {
     const at = this.#unconfirmed.findIndex((batch) => batch.context === context);
@@ -101,7 +101,10 @@ export class ReadQueue {
     return oldest !== undefined && oldest.askedAt <= tick;
   }
 
-  /** Puts all unconfirmed batches under one question again, asked with `context` at `tick`: a read may always be confirmed later than asked. */
+  /**
+   * Puts all unconfirmed batches under one question again, asked with `context` at `tick`: a read may always be
+   * confirmed later than asked.
+   */
   askAgain(context: number, tick: number, nowMs: number): void {
     const [first, ...others] = this.#unconfirmed;
     if (first === undefined) return;

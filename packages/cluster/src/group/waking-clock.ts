@@ -1,8 +1,9 @@
 import type { Runtime } from '@flotilla/runtime';
 
 /**
- * A clock that also counts the time for which the machine was suspended, in ms. The monotonic clock of Linux stands still meanwhile
- * (clock_gettime(2)), and the wall clock shows it. A wall clock that is set forward looks the same; one that is set back is not followed.
+ * A clock that also counts the time for which the machine was suspended, in ms. The monotonic clock of Linux stands
+ * still meanwhile (clock_gettime(2)), and the wall clock shows it. A wall clock that is set forward looks the same; one
+ * that is set back is not followed.
  */
 export function wakingClock(runtime: Pick<Runtime, 'now' | 'wallClock'>): () => number {
   let seenMs = runtime.now();

@@ -15,7 +15,10 @@ export interface AcceptedConnectionsHost extends Pick<PeerLinksOptions, 'serve' 
   adopt(member: MemberConnection): void;
 }
 
-/** Sorts what listeners accept, whose hellos are judged: clients, nodes that want to join, members, and strangers that may be members. */
+/**
+ * Sorts what listeners accept, whose hellos are judged: clients, nodes that want to join, members, and strangers that
+ * may be members.
+ */
 export class AcceptedConnections {
   readonly #host: AcceptedConnectionsHost;
 

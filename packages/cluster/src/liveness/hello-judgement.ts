@@ -9,7 +9,10 @@ import { notReady } from '../refusals.js';
 export interface LocalIdentity {
   /** Undefined until the node belongs to a cluster. */
   readonly clusterId: string | undefined;
-  /** Of a cluster that this node is about to found: shown to nodes that dial it, so that no two of them found one at the same time. */
+  /**
+   * Of a cluster that this node is about to found: shown to nodes that dial it, so that no two of them found one at the
+   * same time.
+   */
   readonly foundingId?: string | undefined;
   /** 0 until the node has one. */
   readonly nodeId: number;
@@ -106,7 +109,11 @@ export function belowLevel(
   });
 }
 
-/** Judges whether a joiner's certificate is one of the node that it asks to become. @param id 0: any @throws Unauthorized */
+/**
+ * Judges whether a joiner's certificate is one of the node that it asks to become.
+ * @param id 0: any
+ * @throws Unauthorized
+ */
 export function judgeRequestedId(id: number, remote: RemoteIdentity): void {
   const claims = certificateClaims(remote.tls?.names ?? []);
   if (claims.kind !== 'node' || claims.nodeIds.length === 0 || claims.nodeIds.includes(id)) return;
@@ -132,7 +139,8 @@ export function isStranger(hello: Hello, local: LocalIdentity, directory: NodeDi
 }
 
 /**
- * Judges a client's hello: it may not know the cluster, but must not take it for another. One that knew it before a recovery may go on.
+ * Judges a client's hello: it may not know the cluster, but must not take it for another. One that knew it before a
+ * recovery may go on.
  *
  * @throws WrongCluster
  */
@@ -164,8 +172,8 @@ function recoveredWithout(node: string, former: string, present: string): string
 }
 
 /**
- * Why this node must not take part any more, where a refusal says that its cluster was recovered without it; else undefined. Either side may have
- * refused.
+ * Why this node must not take part any more, where a refusal says that its cluster was recovered without it; else
+ * undefined. Either side may have refused.
  *
  * @param clusterId - This node's
  */

@@ -3,7 +3,10 @@ import { FrameKind } from '@flotilla/wire';
 import type { PeerEvents } from '../raft-loop/peer-network.js';
 import { takesNoSnapshots } from './link-errors.js';
 
-/** Passes on what arrives from other nodes: Raft batches and snapshots to the loop once it is attached, all other frames to `control`. */
+/**
+ * Passes on what arrives from other nodes: Raft batches and snapshots to the loop once it is attached, all other frames
+ * to `control`.
+ */
 export class InboundTraffic {
   readonly #control: (node: number, frame: Uint8Array) => void;
   #loop: PeerEvents | undefined;

@@ -13,8 +13,8 @@ export interface JoinLink {
 }
 
 /**
- * Dials an address whose node need not be known, to ask what it is, or to be let in. It may be this node itself: its hello shows the same
- * incarnation.
+ * Dials an address whose node need not be known, to ask what it is, or to be let in. It may be this node itself: its
+ * hello shows the same incarnation.
  *
  * @throws Unreachable, Timeout, Aborted, or what its refusal says
  */

@@ -30,8 +30,8 @@ export interface LinkDiallingOptions {
 }
 
 /**
- * Who dials whom, when and where. Of two nodes the lower id dials first. A node without an address always dials. While a link is missing,
- * the seeds are dialled too, whoever answers: members may have moved.
+ * Who dials whom, when and where. Of two nodes the lower id dials first. A node without an address always dials. While
+ * a link is missing, the seeds are dialled too, whoever answers: members may have moved.
  */
 export class LinkDialling {
   readonly #options: LinkDiallingOptions;
@@ -116,7 +116,10 @@ export class LinkDialling {
     await this.#dialMember(address, undefined);
   }
 
-  /** Dials a node of the cluster: the one of `link`, or whichever is behind the address. Resolves with why it failed; never rejects. */
+  /**
+   * Dials a node of the cluster: the one of `link`, or whichever is behind the address. Resolves with why it failed;
+   * never rejects.
+   */
   async #dialMember(address: string, link: PeerLink | undefined): Promise<FlotillaError | undefined> {
     const { transports, hellos, links, signal, admit, identity, disowned } = this.#options;
     let answered = 0;

@@ -12,8 +12,8 @@ export interface MemberConnectionHost {
 }
 
 /**
- * A connection with a node that calls itself a member. Until it is admitted its frames are dropped, as if they were lost, and it may ask what
- * a node may that has not joined.
+ * A connection with a node that calls itself a member. Until it is admitted its frames are dropped, as if they were
+ * lost, and it may ask what a node may that has not joined.
  */
 export class MemberConnection {
   readonly connection: Connection;

@@ -28,7 +28,7 @@ export interface PeerHellosOptions {
   readonly directory: NodeDirectory;
   /** Whether a node that is not known here may come in to be asked what it knows. */
   readonly asksStrangers: boolean;
-  /** The latest start of a node that was connected here, and where; undefined where starts may be numbered anew. */
+  /** The latest start of a node that was connected here, and where; undefined where starts may be numbered again. */
   readonly latestStart: (
     node: number,
   ) => { readonly hostEpoch: number; readonly address: string | undefined } | undefined;
@@ -90,8 +90,9 @@ export class PeerHellos {
   }
 
   /**
-   * Judges a connected node anew, after the cluster changed: whether the key that it showed is on record for it, and whether it understands the
-   * cluster's level. @throws Unauthorized, IncompatibleVersion
+   * Judges a connected node again, after the cluster changed: whether the key that it showed is on record for it, and
+   * whether it understands the cluster's level.
+   * @throws Unauthorized, IncompatibleVersion
    */
   judgeAgain(node: number, understood: number, remote: RemoteIdentity): void {
     const { directory, identity } = this.#options;

@@ -8,7 +8,10 @@ export interface LinkedNode {
   readonly id: number;
   /** Where it can be dialled; empty: only it dials. */
   readonly addresses: readonly string[];
-  /** Whether it may vote (default true). One that never does, and has no address, is looked for nowhere: it comes and goes as it likes. */
+  /**
+   * Whether it may vote (default true). One that never does, and has no address, is looked for nowhere: it comes and
+   * goes as it likes.
+   */
   readonly voter?: boolean;
 }
 

@@ -27,7 +27,9 @@ export interface PeerLinksOptions {
   readonly epochSeen: (epoch: number) => void;
   /** A link to the node has become usable. Called before the loop is notified. */
   readonly connected?: (node: number, hostEpoch: number) => void;
-  /** The connection to the node was exchanged for another one to the same life of it, without one being missing here. */
+  /**
+   * The connection to the node was exchanged for another one to the same life of it, without one being missing here.
+   */
   readonly reconnected?: (node: number) => void;
   /** The last usable connection to the node is gone; `dropped`: because the node is a member no more. */
   readonly broken?: (node: number, why: BreakKind) => void;
@@ -48,7 +50,10 @@ export type BreakKind = 'reset' | 'dropped';
 export interface LinkTiming {
   readonly redialFirstMs: number;
   readonly redialMaxMs: number;
-  /** The node with the higher id leaves the lower one this long to dial first; after a break no longer than `redialFirstMs`. */
+  /**
+   * The node with the higher id leaves the lower one this long to dial first; after a break no longer than
+   * `redialFirstMs`.
+   */
   readonly higherIdWaitsMs: number;
   readonly dialTimeoutMs: number;
 }

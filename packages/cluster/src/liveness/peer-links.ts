@@ -15,8 +15,9 @@ import { PeerTransports } from './peer-transports.js';
 import { nodeStops } from '../refusals.js';
 
 /**
- * One connection to each known node of the cluster, kept alive: dialled by both sides, and where both dials meet, the one dialled by the
- * lower node id stays. Implements what the loops need of the network, and carries requests between nodes.
+ * One connection to each known node of the cluster, kept alive: dialled by both sides, and where both dials meet, the
+ * one dialled by the lower node id stays. Implements what the loops need of the network, and carries requests between
+ * nodes.
  */
 export class PeerLinks {
   readonly #options: PeerLinksOptions;
@@ -90,7 +91,10 @@ export class PeerLinks {
     };
   }
 
-  /** The nodes to be linked to, this one not among them. Links to nodes that are no longer named are closed, and those to nodes that would not be let in any more. */
+  /**
+   * The nodes to be linked to, this one not among them. Links to nodes that are no longer named are closed, and those
+   * to nodes that would not be let in any more.
+   */
   setPeers(nodes: readonly LinkedNode[]): void {
     if (this.#closed !== undefined) return;
     const wanted = new Set(nodes.map((node) => node.id));
@@ -154,7 +158,10 @@ export class PeerLinks {
     return [...this.#links.values()].toSorted((a, b) => a.node - b.node).map((link) => link.report);
   }
 
-  /** Dials an address whose node need not be known; see `openJoinLink`. @throws Unreachable, Timeout, Aborted, or what its refusal says */
+  /**
+   * Dials an address whose node need not be known; see `openJoinLink`.
+   * @throws Unreachable, Timeout, Aborted, or what its refusal says
+   */
   dialForJoin(address: string, signal: AbortSignal): Promise<JoinLink> {
     return openJoinLink(address, signal, { transports: this.#transports, hellos: this.#hellos });
   }
@@ -285,7 +292,10 @@ export class PeerLinks {
     this.#inbound.connected(node);
   }
 
-  /** Of two connections to one node, the one dialled by the lower id stays; but one of a later start of that node wins over any older. */
+  /**
+   * Of two connections to one node, the one dialled by the lower id stays; but one of a later start of that node wins
+   * over any older.
+   */
   #replaces({ connection, hello }: MemberConnection, link: PeerLink, before: Connection): boolean {
     if (hello.hostEpoch !== link.hostEpoch) return hello.hostEpoch > link.hostEpoch;
     if (connection.dialled === before.dialled) return true;

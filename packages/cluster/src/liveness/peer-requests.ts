@@ -5,7 +5,10 @@ import type { EpochMark } from '../raft-loop/peer-network.js';
 import type { PeerEvent } from './peer-event.js';
 import type { Requester } from './requester.js';
 
-/** One kind of request between nodes: its number on the wire, which is stable, and the byte forms of question and answer. */
+/**
+ * One kind of request between nodes: its number on the wire, which is stable, and the byte forms of question and
+ * answer.
+ */
 export interface RequestKind<Q, A> {
   /** 1 to 255; a retired one is not used again. */
   readonly id: number;
@@ -51,8 +54,9 @@ const FAILED = 1;
 const ANSWER_BYTES_MIN = 2;
 
 /**
- * Typed requests over the request lane: a version, the kind, the sender's cluster epoch, the body; and back a status, then an answer or a
- * typed error. Requests of an unknown kind, and bodies that are not what they should be, are answered with a typed error too.
+ * Typed requests over the request lane: a version, the kind, the sender's cluster epoch, the body; and back a status,
+ * then an answer or a typed error. Requests of an unknown kind, and bodies that are not what they should be, are
+ * answered with a typed error too.
  */
 export class PeerRequests {
   readonly #runtime: Runtime;
@@ -92,7 +96,10 @@ export class PeerRequests {
     });
   }
 
-  /** Asks a member. Rejects with the other side's typed error, Unreachable, ConnectionClosed, Timeout, Aborted, or UnexpectedResponse. */
+  /**
+   * Asks a member. Rejects with the other side's typed error, Unreachable, ConnectionClosed, Timeout, Aborted, or
+   * UnexpectedResponse.
+   */
   async call<Q, A>(node: number, kind: RequestKind<Q, A>, question: Q, options: CallOptions): Promise<A> {
     try {
       return await this.ask(this.#carrier(node), `node ${node}`, kind, question, options);

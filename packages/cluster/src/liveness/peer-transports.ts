@@ -30,7 +30,10 @@ export class PeerTransports {
     return transport === undefined ? Promise.reject(noTransport(address)) : transport.listen(address, accepting);
   }
 
-  /** Dials an address, for no longer than `dialTimeoutMs`. @throws Unreachable, Timeout, Aborted, or what either side's handshake says */
+  /**
+   * Dials an address, for no longer than `dialTimeoutMs`.
+   * @throws Unreachable, Timeout, Aborted, or what either side's handshake says
+   */
   dial(address: string, signal: AbortSignal, handshake: Handshake): Promise<Connection> {
     const transport = this.#transportFor(address);
     if (transport === undefined) return Promise.reject(cannotDial(address));

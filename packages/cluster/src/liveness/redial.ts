@@ -1,8 +1,8 @@
 import { type Backoff, backoffMs, type Runtime, type Timer } from '@flotilla/runtime';
 
 /**
- * Dials again and again until stopped, with waits that double up to a bound. Each wait is drawn from its upper half, so that nodes which
- * lost each other at one moment do not meet again at one moment.
+ * Dials again and again until stopped, with waits that double up to a bound. Each wait is drawn from its upper half, so
+ * that nodes which lost each other at one moment do not meet again at one moment.
  */
 export class Redial {
   readonly #runtime: Runtime;

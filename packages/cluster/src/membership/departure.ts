@@ -9,10 +9,12 @@ import type { MemberCommand, MemberDecision } from './membership-requests.js';
 const DEPARTURE_LEVEL = 2;
 
 /**
- * Decides on group 0's leader that a node leaves; resolves once the decision is applied there. One that has left already has its wish.
+ * Decides on group 0's leader that a node leaves; resolves once the decision is applied there. One that has left
+ * already has its wish.
  *
- * Replicas of every release can decide about a node whose groups keep their voters. Where they refuse, this leader looks at the voters that the groups
- * really have: a node may go that never came to vote, and one of two servers. Such a decision is written with its targets.
+ * Replicas of every release can decide about a node whose groups keep their voters. Where they refuse, this leader
+ * looks at the voters that the groups really have: a node may go that never came to vote, and one of two servers. Such
+ * a decision is written with its targets.
  *
  * @throws {FlotillaError} InvalidArgument, UnsafeMembershipChange, QuorumLost, or what the proposal says
  */

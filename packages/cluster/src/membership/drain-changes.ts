@@ -14,10 +14,11 @@ export function reachableNodes({ metadata, peers }: DecidingLeader): number[] {
 }
 
 /**
- * Calls off the removal of a node. It keeps the replicas that it still has; what has left it already comes back only if the rebalancer finds that even.
- * A node that is not being removed has its wish.
+ * Calls off the removal of a node. It keeps the replicas that it still has; what has left it already comes back only if
+ * the rebalancer finds that even. A node that is not being removed has its wish.
  *
- * @throws {FlotillaError} InvalidArgument for a node that is unknown or out, IncompatibleVersion below cluster level 2, or what the proposal says
+ * @throws {FlotillaError} InvalidArgument for a node that is unknown or out, IncompatibleVersion below cluster level 2,
+ * or what the proposal says
  */
 export async function keepNode(node: number, leader: DecidingLeader, wait: WaitOptions): Promise<MemberDecision> {
   const state = leader.metadata.state;
@@ -40,7 +41,10 @@ export async function keepNode(node: number, leader: DecidingLeader, wait: WaitO
   return { node: 0, index };
 }
 
-/** Has another node take what a draining node still has. @throws {FlotillaError} as `planReplacement` does, or IncompatibleVersion below cluster level 2 */
+/**
+ * Has another node take what a draining node still has.
+ * @throws {FlotillaError} as `planReplacement` does, or IncompatibleVersion below cluster level 2
+ */
 export async function redirectDrain(
   node: number,
   replacement: number,

@@ -8,8 +8,9 @@ export interface FullMember extends QuotaReport {
 }
 
 /**
- * Members without memory for more data, told by themselves to all members they are connected to: a leader that has room must not fill a follower
- * that has none. Soft state: it counts while its member is connected, and is told again at each connection.
+ * Members without memory for more data, told by themselves to all members they are connected to: a leader that has room
+ * must not fill a follower that has none. Soft state: it counts while its member is connected, and is told again at
+ * each connection.
  */
 export class FullMembers {
   readonly #groups: GroupHost;

@@ -14,7 +14,10 @@ export interface GroupHost {
   progress(group: number): ReadonlyMap<number, PeerProgress> | undefined;
   proposeConfChange(group: number, change: ConfChange | ConfChangeV2, options?: WaitOptions): Promise<ConfChanged>;
   transferLeadership(group: number, to: number, options?: WaitOptions): Promise<void>;
-  /** Opens an empty replica, for the group's leader to fill. Status shows `voters` and `learners` until the leader was heard. */
+  /**
+   * Opens an empty replica, for the group's leader to fill. Status shows `voters` and `learners` until the leader was
+   * heard.
+   */
   addGroupAsLearner(
     group: number,
     voters: readonly number[],

@@ -25,9 +25,9 @@ const RETRY_MS = 300;
 /**
  * Keeps true what the cluster has on record of this node: that it serves, and where it is.
  *
- * An address belongs to the node that came last. One that came while this node was away, such as this very server without its disk, may have taken
- * the address and be gone again: then this node takes it back. From a node that is there it does not, or the two would take it from each other for
- * ever.
+ * An address belongs to the node that came last. One that came while this node was away, such as this very server
+ * without its disk, may have taken the address and be gone again: then this node takes it back. From a node that is
+ * there it does not, or the two would take it from each other for ever.
  */
 export class Introduction {
   readonly #options: IntroductionOptions;

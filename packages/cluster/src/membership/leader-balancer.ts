@@ -37,15 +37,16 @@ export interface LeaderBalancerOptions {
 
 /** Maximum number of concurrent transfers. */
 const TRANSFERS_MAX = 2;
-/** A group whose leader moved by load keeps the new one for so long (ms). */
+/** A group whose leader moved by load keeps the new one for this long (ms). */
 const LOAD_REST_MS = 300_000;
 /** Time after a transfer until all nodes know the new leader (ms). */
 const SETTLING_MS = 50;
 
 /**
- * Spreads leadership of data groups evenly within one over the nodes that may lead, then takes busy groups off a node that is asked for much more than others, and off nodes that are being drained, by a few
- * transfers at a time, while this node leads group 0. It waits until no group changed its leader for a while. A group that has none is left alone and
- * holds up no other.
+ * Spreads leadership of data groups evenly within one over the nodes that may lead, then takes busy groups off a node
+ * that is asked for much more than others, and off nodes that are being drained, by a few transfers at a time, while
+ * this node leads group 0. It waits until no group changed its leader for a while. A group that has none is left alone
+ * and holds up no other.
  */
 export class LeaderBalancer {
   readonly #options: LeaderBalancerOptions;
@@ -80,7 +81,10 @@ export class LeaderBalancer {
     if (!this.#underWay.has(group)) this.changed();
   }
 
-  /** What each data group asks of its leader now, in requests a second. It is good for one exchange of leaders, once they are even in number. */
+  /**
+   * What each data group asks of its leader now, in requests a second. It is good for one exchange of leaders, once
+   * they are even in number.
+   */
   weigh(loads: ReadonlyMap<number, number>): void {
     this.#loads = loads;
   }
@@ -164,7 +168,10 @@ export class LeaderBalancer {
   }
 }
 
-/** Voters that are to stay in the group; all of them while none of those does. A leader that is to leave its group cannot take itself out. */
+/**
+ * Voters that are to stay in the group; all of them while none of those does. A leader that is to leave its group
+ * cannot take itself out.
+ */
 function stayingVoters({ routing, targets }: MetadataState, group: number): readonly number[] {
   const voters = routing.groups.get(group)?.voters ?? [];
   const staying = voters.filter((voter) => targets.get(group)?.voters.includes(voter));

@@ -14,8 +14,9 @@ export interface Handover {
 const TRANSFERS_MAX = 16;
 
 /**
- * Moves every leadership off this node before it stops, so that no group has to wait for an election timeout (thesis, section 3.10). Each other
- * voter is asked at most once for a group. So the handover ends, also when several nodes stop together and hand groups to each other.
+ * Moves every leadership off this node before it stops, so that no group has to wait for an election timeout (thesis,
+ * section 3.10). Each other voter is asked at most once for a group. So the handover ends, also when several nodes stop
+ * together and hand groups to each other.
  */
 export class LeadershipHandover {
   readonly #runtime: Runtime;
@@ -80,7 +81,10 @@ export class LeadershipHandover {
     }
   }
 
-  /** The voter to ask next: one that keeps up with the log, with the fewest groups given to it. Undefined if there is none, or no quorum. */
+  /**
+   * The voter to ask next: one that keeps up with the log, with the fewest groups given to it. Undefined if there is
+   * none, or no quorum.
+   */
   #successor(group: number): number | undefined {
     const voters = this.#groups.status(group).members;
     const alive = voters.filter((node) => node !== this.#peers.nodeId && this.#peers.isAlive(node));

@@ -22,13 +22,15 @@ export interface LevelRaiserOptions {
 }
 
 /**
- * Raises the cluster level while this node leads group 0, once two looks in a row found that every member understands the next one. The time
- * between them leaves room to start nodes of two releases together, and to go back when an upgrade goes wrong at once.
+ * Raises the cluster level while this node leads group 0, once two looks in a row found that every member understands
+ * the next one. The time between them leaves room to start nodes of two releases together, and to go back when an
+ * upgrade goes wrong at once.
  *
- * A new cluster need not wait: under its first leader, the level rises as soon as it has a member for each seed, and all understand it.
- * If a seed stays away for one interval, the usual rule applies.
+ * A new cluster need not wait: under its first leader, the level rises as soon as it has a member for each seed, and
+ * all understand it. If a seed stays away for one interval, the usual rule applies.
  *
- * Each new leader commits the level once more. A replica that ran an earlier release when the level rose ignored it, and learns it so.
+ * Each new leader commits the level once more. A replica that ran an earlier release when the level rose ignored it,
+ * and learns it so.
  */
 export class LevelRaiser {
   readonly #options: LevelRaiserOptions;
@@ -76,8 +78,8 @@ export class LevelRaiser {
   }
 
   /**
-   * Raises the level at once if only this node holds it back, which is about to leave. @returns the other nodes that hold it back; none: the cluster is at
-   * the level
+   * Raises the level at once if only this node holds it back, which is about to leave.
+   * @returns the other nodes that hold it back; none: the cluster is at the level
    */
   async raiseWithout(leaving: number, wanted: number): Promise<readonly number[]> {
     const { metadata, peers } = this.#options;

@@ -23,8 +23,8 @@ export interface DecidingLeader {
 }
 
 /**
- * Decides a member command on group 0's leader; resolves once the decision is applied there. What is safe depends on which nodes can be
- * reached now, so that goes into the command, and every replica decides alike.
+ * Decides a member command on group 0's leader; resolves once the decision is applied there. What is safe depends on
+ * which nodes can be reached now, so that goes into the command, and every replica decides alike.
  */
 export async function decideMemberCommand(
   command: MemberCommand,

@@ -9,10 +9,12 @@ import { notReady } from '../refusals.js';
 const NO_CONTEXT = new Uint8Array(0);
 
 /**
- * Changes the members of a group that this node leads, at the word of group 0's leader; resolves once applied. A change that is there
- * already succeeds, so that a retry does no harm. A leader that is to go hands its leadership over first, and the next leader is asked.
+ * Changes the members of a group that this node leads, at the word of group 0's leader; resolves once applied. A change
+ * that is there already succeeds, so that a retry does no harm. A leader that is to go hands its leadership over first,
+ * and the next leader is asked.
  *
- * @throws GroupNotFound, NotLeader, QuorumLost, ConfChangeInProgress, ConfChangeInvalid, NotReady, or what the proposal says
+ * @throws GroupNotFound, NotLeader, QuorumLost, ConfChangeInProgress, ConfChangeInvalid, NotReady, or what the proposal
+ * says
  */
 export async function changeMembership(
   host: GroupHost,

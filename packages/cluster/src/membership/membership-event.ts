@@ -12,5 +12,8 @@ export type MembershipEvent =
       readonly learner: number;
       readonly error: string;
     }
-  /** A node was taken out that lost its address to an older one, `owner`, is gone, and voted nowhere. Told by group 0's leader. */
+  /**
+   * A node was taken out that lost its address to an older one, `owner`, is gone, and voted nowhere. Told by group 0's
+   * leader.
+   */
   | { readonly name: 'member.stray_removed'; readonly node: number; readonly owner: number };

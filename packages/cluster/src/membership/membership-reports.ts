@@ -9,8 +9,9 @@ import type { MetadataGroup } from './metadata-group.js';
 const RETRY_MS = 200;
 
 /**
- * Tells group 0 of the configurations of the groups that this node leads: after each conf change it applied, and when it becomes leader,
- * since its predecessor may have died between the two. A report is made until the state has it; a lower confIndex is ignored there.
+ * Tells group 0 of the configurations of the groups that this node leads: after each conf change it applied, and when
+ * it becomes leader, since its predecessor may have died between the two. A report is made until the state has it; a
+ * lower confIndex is ignored there.
  */
 export class MembershipReports {
   readonly #runtime: Runtime;

@@ -224,7 +224,10 @@ const memberCommand: Codec<MemberCommand> = {
   },
 };
 
-/** Adds, removes or replaces a node, or changes its keys on record; answered once group 0 has decided, not once it is done. */
+/**
+ * Adds, removes or replaces a node, or changes its keys on record; answered once group 0 has decided, not once it is
+ * done.
+ */
 export const MEMBER_COMMAND: RequestKind<MemberCommand, MemberDecision> = {
   id: RequestId.MemberCommand,
   name: 'change of the nodes',

@@ -50,13 +50,19 @@ export class MetadataGroup {
     return this.#options.leadership.acting;
   }
 
-  /** Commits an entry in group 0, wherever its leader is. Rejects with its refusal, NotLeader, NotReady, or an unknown outcome. */
+  /**
+   * Commits an entry in group 0, wherever its leader is. Rejects with its refusal, NotLeader, NotReady, or an unknown
+   * outcome.
+   */
   async propose(entry: MetadataEntry, wait: WaitOptions = {}): Promise<MetadataOutcome> {
     const { index, term, result } = await this.#proposals.send(encodeMetadataEntry(entry), wait);
     return { index, term, ...decodeMetadataResult(result) };
   }
 
-  /** Commits an entry that only group 0's leader may decide on. Rejects with NotLeader or NotReady if this node does not lead. */
+  /**
+   * Commits an entry that only group 0's leader may decide on. Rejects with NotLeader or NotReady if this node does not
+   * lead.
+   */
   async proposeAsLeader(entry: MetadataEntry, wait: WaitOptions): Promise<MetadataOutcome> {
     if (!this.acting) throw redirect(this.#options.leaders);
     return this.propose(entry, wait);

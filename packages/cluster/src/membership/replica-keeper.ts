@@ -18,8 +18,8 @@ export interface ReplicaKeeperOptions {
 }
 
 /**
- * Which replicas this node holds: a replica is in the catalog before its first record is in the log, and out of it before its log is dropped,
- * so that a crash between the two leaves nothing that a restart does not finish.
+ * Which replicas this node holds: a replica is in the catalog before its first record is in the log, and out of it
+ * before its log is dropped, so that a crash between the two leaves nothing that a restart does not finish.
  */
 export class ReplicaKeeper {
   readonly #options: ReplicaKeeperOptions;

@@ -18,11 +18,12 @@ export interface StrayRemovalOptions {
 }
 
 /**
- * Takes strays out of the cluster while this node leads group 0. A server that starts once without its disk joins as another node at the same address.
- * When it is back with its disk, the older node takes its address back, and the newer one is a stray: it has no address, and no process.
+ * Takes strays out of the cluster while this node leads group 0. A server that starts once without its disk joins as
+ * another node at the same address. When it is back with its disk, the older node takes its address back, and the newer
+ * one is a stray: it has no address, and no process.
  *
- * Only a node goes that votes in no group, so no data can be lost with it. Every member sees how a stray lost its address; after a restart of all of
- * them nobody knows, and the stray waits for `members remove`.
+ * Only a node goes that votes in no group, so no data can be lost with it. Every member sees how a stray lost its
+ * address; after a restart of all of them nobody knows, and the stray waits for `members remove`.
  */
 export class StrayRemoval {
   readonly #options: StrayRemovalOptions;

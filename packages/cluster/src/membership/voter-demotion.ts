@@ -13,8 +13,8 @@ const NO_CONTEXT = new Uint8Array(0);
 const VOTERS_MIN = 4;
 
 /**
- * The voter that becomes a learner, where a removal left an even number of voters (`isSteadyVoterCount`): one that is not heard of, or else the one
- * with the highest id. Undefined: none; the number is right, or is about to change.
+ * The voter that becomes a learner, where a removal left an even number of voters (`isSteadyVoterCount`): one that is
+ * not heard of, or else the one with the highest id. Undefined: none; the number is right, or is about to change.
  */
 export function demotionOf(state: MetadataState, led: Omit<LedGroup, 'caughtUp'>): number | undefined {
   const { group, leader, conf, isHeard } = led;
@@ -31,7 +31,10 @@ export function demotionOf(state: MetadataState, led: Omit<LedGroup, 'caughtUp'>
   return isQuorumHeard(kept, isHeard) ? demoted : undefined;
 }
 
-/** Has a group that this node leads demote a voter, if there is one to be demoted. What fails is tried again when the cluster changes next. */
+/**
+ * Has a group that this node leads demote a voter, if there is one to be demoted. What fails is tried again when the
+ * cluster changes next.
+ */
 export async function demoteVoter(host: GroupHost, group: number, state: MetadataState, peers: Peers): Promise<void> {
   const isHeard = (node: number): boolean => node === host.nodeId || peers.isAlive(node);
   const nodeId = demotionOf(state, { group, leader: host.nodeId, conf: host.status(group).confState, isHeard });

@@ -19,7 +19,10 @@ export interface AppliedEntry {
   readonly result: MetadataResult | FlotillaError;
 }
 
-/** Applies one command of group 0. Pure and deterministic. User commands are the business of their own applier and change only the index. */
+/**
+ * Applies one command of group 0. Pure and deterministic. User commands are the business of their own applier and
+ * change only the index.
+ */
 export function applyMetadata(before: MetadataState, entry: MetadataEntry, place: EntryPlace): AppliedEntry {
   const state: MetadataState = { ...before, index: place.index };
   try {
@@ -64,7 +67,10 @@ function applied(state: MetadataState, entry: MetadataEntry, place: EntryPlace):
   }
 }
 
-/** One bump for each acquisition of group 0's leadership, and each has a term of its own: a second one in a term is a retry. */
+/**
+ * One bump for each acquisition of group 0's leadership, and each has a term of its own: a second one in a term is a
+ * retry.
+ */
 function bumped(state: MetadataState, term: number): MetadataState {
   if (term <= state.epochTerm) return state;
   return { ...state, epoch: state.epoch + 1, epochTerm: term };

@@ -1,8 +1,9 @@
 import type { ClusterTopology } from '@flotilla/routing';
 
 /**
- * The cluster level of this build. Raise it by one when a release needs log entries, formats or requests that the previous release cannot read,
- * and ask `mayUse` before such a thing is written. Levels: 1, the first release; 2, the level itself in the state of group 0.
+ * The cluster level of this build. Raise it by one when a release needs log entries, formats or requests that the
+ * previous release cannot read, and ask `mayUse` before such a thing is written. Levels: 1, the first release; 2, the
+ * level itself in the state of group 0.
  */
 export const CLUSTER_LEVEL = 2;
 
@@ -15,8 +16,8 @@ export interface LevelOutlook {
 }
 
 /**
- * The highest level up to `wanted` that every member understands. A member that is not connected might run any release, so it holds the level
- * back. A node that never votes comes and goes as it likes: it counts only while it is connected.
+ * The highest level up to `wanted` that every member understands. A member that is not connected might run any release,
+ * so it holds the level back. A node that never votes comes and goes as it likes: it counts only while it is connected.
  *
  * @param understoodBy The level that a connected node named in its hello; undefined: it is not connected
  */

@@ -14,8 +14,8 @@ export function sameKnowledge(a: MetadataState, b: MetadataState): boolean {
 export type ViewListener = (state: MetadataState, previous: MetadataState) => void;
 
 /**
- * What this node knows of the cluster: one view, whether it comes from group 0's state machine on this node, from a push of group 0's
- * leader, from a join answer or from the catalog. It only moves forward, by group 0's index.
+ * What this node knows of the cluster: one view, whether it comes from group 0's state machine on this node, from a
+ * push of group 0's leader, from a join answer or from the catalog. It only moves forward, by group 0's index.
  */
 export class ClusterView {
   #state: MetadataState;

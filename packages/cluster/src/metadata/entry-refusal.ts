@@ -6,7 +6,10 @@ import type { ClusterChange, MetadataEntry } from './metadata-entry.js';
 /** Ids are given by counting up from the highest one, so a new node must leave room above it. */
 export const NODE_ID_MAX: number = 2 ** 52;
 
-/** Why a command must not enter the log of group 0; undefined: it may. Old logs may hold what is refused here, and `applyMetadata` applies it. */
+/**
+ * Why a command must not enter the log of group 0; undefined: it may. Old logs may hold what is refused here, and
+ * `applyMetadata` applies it.
+ */
 export function entryRefusal(entry: MetadataEntry): FlotillaError | undefined {
   switch (entry.kind) {
     case 'batch':

@@ -22,7 +22,10 @@ export type TopologyChange =
   | { readonly kind: 'activate'; readonly node: number; readonly incarnation: string }
   /** Reserves an id for a new node. 0 means the next free one. */
   | { readonly kind: 'reserve'; readonly node: number }
-  /** A node is to be emptied, and taken out once it is. `reachable`: nodes that the proposer could reach, so that every replica decides alike. */
+  /**
+   * A node is to be emptied, and taken out once it is. `reachable`: nodes that the proposer could reach, so that every
+   * replica decides alike.
+   */
   | {
       readonly kind: 'drain';
       readonly node: number;
@@ -32,7 +35,10 @@ export type TopologyChange =
     }
   /** A drained node is out. */
   | { readonly kind: 'decommission'; readonly node: number }
-  /** Puts keys of a node on record, and takes others off it: SHA-256 of the SubjectPublicKeyInfo, 64 hexadecimal digits each. */
+  /**
+   * Puts keys of a node on record, and takes others off it: SHA-256 of the SubjectPublicKeyInfo, 64 hexadecimal digits
+   * each.
+   */
   | {
       readonly kind: 'pin';
       readonly node: number;
@@ -65,13 +71,14 @@ export type MetadataEntry =
   /** The first command of each new leader of group 0. */
   | { readonly kind: 'epoch-bump'; readonly node: number }
   /**
-   * From here on the cluster uses what this level brings. `nodes` is the number of nodes, past ones included, that the leader knew when it
-   * asked them all: a node that was let in since may not understand the level, and then nothing changes.
+   * From here on the cluster uses what this level brings. `nodes` is the number of nodes, past ones included, that the
+   * leader knew when it asked them all: a node that was let in since may not understand the level, and then nothing
+   * changes.
    */
   | { readonly kind: 'level'; readonly level: number; readonly nodes: number }
   /**
-   * A node is to be emptied, and taken out once it is. The leader of group 0 decided where its groups go, so replicas only check that nothing changed
-   * since: `topologyVersion` is what it saw. Needs cluster level 2.
+   * A node is to be emptied, and taken out once it is. The leader of group 0 decided where its groups go, so replicas
+   * only check that nothing changed since: `topologyVersion` is what it saw. Needs cluster level 2.
    */
   | {
       readonly kind: 'departure';
@@ -80,8 +87,8 @@ export type MetadataEntry =
       readonly targets: readonly GroupTarget[];
     }
   /**
-   * Groups are to live elsewhere. The leader of group 0 decided where, and replicas only check that nothing changed since: the versions are what it
-   * saw. Needs cluster level 2.
+   * Groups are to live elsewhere. The leader of group 0 decided where, and replicas only check that nothing changed
+   * since: the versions are what it saw. Needs cluster level 2.
    */
   | {
       readonly kind: 'placement';
@@ -120,8 +127,8 @@ const Topology = { Admit: 1, Activate: 2, Reserve: 3, Drain: 4, Decommission: 5,
 const Routing = { MoveVshard: 1 } as const;
 
 /**
- * A level travels as the report of a group that cannot exist. Releases of level 1 ignore such a report, so a replica that was put back to one at
- * the moment in which the level rose does not stop at the entry.
+ * A level travels as the report of a group that cannot exist. Releases of level 1 ignore such a report, so a replica
+ * that was put back to one at the moment in which the level rose does not stop at the entry.
  */
 const LEVEL_GROUP = 2 ** 52;
 
@@ -195,7 +202,8 @@ export function encodeMetadataEntry(entry: MetadataEntry): Uint8Array {
 /**
  * Reads a command of group 0.
  *
- * @throws {FlotillaError} MalformedFrame, or IncompatibleVersion for a command of a later version: group 0 then stops on this node.
+ * @throws {FlotillaError} MalformedFrame, or IncompatibleVersion for a command of a later version: group 0 then stops
+ * on this node.
  */
 export function decodeMetadataEntry(bytes: Uint8Array): MetadataEntry {
   try {

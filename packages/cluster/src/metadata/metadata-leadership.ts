@@ -42,7 +42,10 @@ export class MetadataLeadership {
   readonly #options: MetadataLeadershipOptions;
   readonly #bumped: ProposalSink;
   readonly #founded: ProposalSink;
-  /** The term in which this node leads; 0: it does not. Slots of proposals are terms, so that late outcomes are told apart. */
+  /**
+   * The term in which this node leads; 0: it does not. Slots of proposals are terms, so that late outcomes are told
+   * apart.
+   */
   #term = 0;
   #acting = false;
   #stopped = false;

@@ -3,7 +3,10 @@ import type { ClusterView } from './cluster-view.js';
 import type { MetadataState } from './metadata-state.js';
 import { MetadataStateMachine } from './metadata-state-machine.js';
 
-/** Group 0's state machine on this node, which is made anew each time the group is opened. What it applies, the view learns. */
+/**
+ * Group 0's state machine on this node, which is made again each time the group is opened. What it applies, the view
+ * learns.
+ */
 export class MetadataReplica {
   readonly #view: ClusterView;
   readonly #user: (() => StateMachine) | undefined;

@@ -16,8 +16,8 @@ const STATE_LENGTH_BYTES = 5;
 const STATE_BYTES_MAX = 64 * 1024 * 1024;
 
 /**
- * The state machine of group 0. A command that cannot be decoded throws, which stops group 0 on this node, loudly: skipping it would let
- * replicas drift apart. A command that is refused changes nothing, on all replicas alike.
+ * The state machine of group 0. A command that cannot be decoded throws, which stops group 0 on this node, loudly:
+ * skipping it would let replicas drift apart. A command that is refused changes nothing, on all replicas alike.
  */
 export class MetadataStateMachine implements StateMachine {
   #state: MetadataState = EMPTY_METADATA;

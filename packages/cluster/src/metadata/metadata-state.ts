@@ -38,7 +38,9 @@ export interface MetadataState {
   readonly routing: RoutingTable;
   /** Where groups are to live, decided in the log: each group is led from what it is to this. Its `confIndex` is 0. */
   readonly targets: ReadonlyMap<number, GroupPlacement>;
-  /** The cluster level: what needs a higher one must not be written yet. It never falls. `apply` must not depend on it. */
+  /**
+   * The cluster level: what needs a higher one must not be written yet. It never falls. `apply` must not depend on it.
+   */
   readonly level: number;
   /** Oldest first. A group takes part in at most one. */
   readonly splits: readonly PendingSplit[];
@@ -58,7 +60,10 @@ export const EMPTY_METADATA: MetadataState = {
   splits: [],
 };
 
-/** The format that every release reads. It has no room for a level, so it is written while the cluster is at the first one. */
+/**
+ * The format that every release reads. It has no room for a level, so it is written while the cluster is at the first
+ * one.
+ */
 const FIRST_VERSION = 1;
 /** Version 1, followed by the level and the pending splits. */
 const VERSION = 2;

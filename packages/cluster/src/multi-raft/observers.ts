@@ -3,8 +3,8 @@ import type { AppliedConfChange, GroupObserver } from '../group/group-observer.j
 import type { LeaderChange } from '../group/group-status.js';
 
 /**
- * Fans events out to all observers, in the order in which they were added. An observer that throws is a bug: the throw is
- * raised as an uncaught error, after the turn, and disturbs neither the group nor the other observers.
+ * Fans events out to all observers, in the order in which they were added. An observer that throws is a bug: the throw
+ * is raised as an uncaught error, after the turn, and disturbs neither the group nor the other observers.
  */
 export class Observers implements Required<GroupObserver> {
   #observers: readonly GroupObserver[];

@@ -4,8 +4,8 @@ import type { Proposed, ProposalSink, ReadSink } from '../group/completion-sink.
 import { aborted } from '../refusals.js';
 
 /**
- * Slots of promises: the promise API as a thin wrapper over the sinks, one promise a request. A slot is free again when its
- * request is completed; giving up waiting rejects the promise and leaves the slot to its request.
+ * Slots of promises: the promise API as a thin wrapper over the sinks, one promise a request. A slot is free again when
+ * its request is completed; giving up waiting rejects the promise and leaves the slot to its request.
  */
 class PromiseSlots<T> {
   readonly #resolve: ((value: T) => void)[] = [];

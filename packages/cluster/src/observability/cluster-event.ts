@@ -30,7 +30,10 @@ export type GroupEvent =
 export type NodeEvent =
   | { readonly name: 'lifecycle.changed'; readonly phase: LifecyclePhase; readonly detail: string }
   | { readonly name: 'catalog.save_failed'; readonly error: string }
-  /** The disk has no room for the log: nothing is acknowledged, and leadership moves away, until `storage.room`. `worker` is always 0. */
+  /**
+   * The disk has no room for the log: nothing is acknowledged, and leadership moves away, until `storage.room`.
+   * `worker` is always 0.
+   */
   | { readonly name: 'storage.full'; readonly worker: number; readonly error: string }
   | { readonly name: 'storage.room'; readonly worker: number };
 

@@ -34,8 +34,8 @@ interface Registration {
 }
 
 /**
- * The numbers of one node by name. Registering a name again replaces its reader: a part that was restarted keeps its series.
- * Iteration is in order of name.
+ * The numbers of one node by name. Registering a name again replaces its reader: a part that was restarted keeps its
+ * series. Iteration is in order of name.
  */
 export class MetricsRegistry implements Iterable<MetricFamily> {
   readonly #families = new Map<string, Registration>();

@@ -2,7 +2,9 @@ import { invariant } from '@flotilla/errors';
 import type { AppendWork, Entry, HardState, Message } from '@flotilla/raft-core';
 import type { GroupWrite, LogBatch, SnapshotMark } from '@flotilla/storage';
 
-/** What the durability of a batch means for one group: messages to release, and the commit index that the disk knows. */
+/**
+ * What the durability of a batch means for one group: messages to release, and the commit index that the disk knows.
+ */
 export interface Release {
   readonly group: number;
   /** 0: the batch held no hard state of the group. */
@@ -50,8 +52,8 @@ interface GroupQueue {
 }
 
 /**
- * Gathers the writes of all groups while one is in flight, and merges them in order: the last hard state wins, entries with a
- * lower first index replace the suffix, an installed snapshot replaces what came before it.
+ * Gathers the writes of all groups while one is in flight, and merges them in order: the last hard state wins, entries
+ * with a lower first index replace the suffix, an installed snapshot replaces what came before it.
  *
  * A hard state that moves nothing but the commit index causes no write; it rides on the group's next one. Responses
  * leave when all earlier writes of their group are durable.
@@ -74,7 +76,10 @@ export class AppendQueue {
     return this.#pending.length > 0 || this.#waiters.length > 0;
   }
 
-  /** Queues a work of a group's core. Returns the responses that may leave at once, because nothing of the group is on its way to the disk. */
+  /**
+   * Queues a work of a group's core. Returns the responses that may leave at once, because nothing of the group is on
+   * its way to the disk.
+   */
   add(group: number, work: AppendWork): readonly Message[] {
     const queue = this.#queue(group);
     const { entries, snapshot, hardState, responses } = work;

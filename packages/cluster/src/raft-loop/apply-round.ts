@@ -1,8 +1,9 @@
 import type { Group } from '../group/group.js';
 
 /**
- * Groups with committed entries to deliver. A round serves group 0 first, then the data groups in turn, each within its own bounds;
- * at least one data group is served in every round, so that a busy group 0 holds nobody up for more than a turn.
+ * Groups with committed entries to deliver. A round serves group 0 first, then the data groups in turn, each within its
+ * own bounds; at least one data group is served in every round, so that a busy group 0 holds nobody up for more than a
+ * turn.
  */
 export class ApplyRound {
   readonly #waiting = new Set<Group>();
@@ -15,7 +16,10 @@ export class ApplyRound {
     this.#waiting.add(group);
   }
 
-  /** Delivers until all had their share or `isOver`; calls `applied` after each group that applied entries. Those with more left come last in the next round. */
+  /**
+   * Delivers until all had their share or `isOver`; calls `applied` after each group that applied entries. Those with
+   * more left come last in the next round.
+   */
   run(isOver: () => boolean, applied: (group: Group, entries: number) => void): void {
     if (this.#waiting.size === 0) return;
     const round = [...this.#waiting];

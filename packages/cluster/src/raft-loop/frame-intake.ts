@@ -19,8 +19,8 @@ export interface FrameIntakeParts {
 }
 
 /**
- * Frames of other nodes on their way into the groups' cores. Nothing that a peer sends does more than count: malformed frames,
- * messages to unknown groups or former incarnations, in the name of a third node, or that the core refuses.
+ * Frames of other nodes on their way into the groups' cores. Nothing that a peer sends does more than count: malformed
+ * frames, messages to unknown groups or former incarnations, in the name of a third node, or that the core refuses.
  */
 export class FrameIntake {
   readonly #parts: FrameIntakeParts;

@@ -37,8 +37,8 @@ export interface Opening {
 }
 
 /**
- * Recovers log and snapshots, restores the state machines, and opens the groups. A group whose stored state is damaged is opened as
- * stopped: it takes no part, and the others are not disturbed.
+ * Recovers log and snapshots, restores the state machines, and opens the groups. A group whose stored state is damaged
+ * is opened as stopped: it takes no part, and the others are not disturbed.
  *
  * @throws StorageFailed, StorageCorrupt, IncompatibleVersion where the whole log or store cannot be read.
  */

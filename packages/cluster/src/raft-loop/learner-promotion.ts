@@ -1,8 +1,9 @@
 import type { ConfChange, ConfChangeV2, ConfState } from '@flotilla/raft-core';
 
 /**
- * Decides on promotion of learners. The loop asks for a led group at most once a turn, only about a learner that has caught up
- * (its match is at or above the commit index, and not 0) and only while no other conf change is in flight in that group.
+ * Decides on promotion of learners. The loop asks for a led group at most once a turn, only about a learner that has
+ * caught up (its match is at or above the commit index, and not 0) and only while no other conf change is in flight in
+ * that group.
  */
 export interface LearnerPromotion {
   /**

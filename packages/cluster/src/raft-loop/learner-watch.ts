@@ -3,7 +3,10 @@ import type { Group } from '../group/group.js';
 import type { LearnerPromotion } from './learner-promotion.js';
 
 interface Watched {
-  /** Commit index at the last tick; undefined until there was one, and after a promotion was refused: it is offered again a tick later. */
+  /**
+   * Commit index at the last tick; undefined until there was one, and after a promotion was refused: it is offered
+   * again a tick later.
+   */
   commitAtTick: number | undefined;
   /** Learners that are to stay learners, as far as is known. */
   readonly declined: Set<number>;
@@ -12,11 +15,11 @@ interface Watched {
 }
 
 /**
- * Finds learners that have caught up, and has them promoted: at most one for each led group and turn, and never while another
- * membership change of the group is in flight.
+ * Finds learners that have caught up, and has them promoted: at most one for each led group and turn, and never while
+ * another membership change of the group is in flight.
  *
- * Caught up: the learner holds all that was committed one tick ago, and the leader has committed in its own term, without which its
- * commit index may be far behind what is truly committed (such as 0 after a restart of all nodes).
+ * Caught up: the learner holds all that was committed one tick ago, and the leader has committed in its own term,
+ * without which its commit index may be far behind what is truly committed (such as 0 after a restart of all nodes).
  */
 export class LearnerWatch {
   readonly #promotion: LearnerPromotion;
@@ -75,7 +78,8 @@ export class LearnerWatch {
       if (watched.declined.has(learner)) continue;
       const change = this.#promotion.promote(group.id, learner, group.confState, isHeard, caughtUp);
       if (change === 'later') {
-        // Asked again with whatever is heard next: at a tick, check-quorum may just have forgotten all. A group that sleeps hears nothing.
+        // Asked again with whatever is heard next: at a tick, check-quorum may just have forgotten all. A group that
+        // sleeps hears nothing.
         group.startClock();
         continue;
       }
@@ -86,7 +90,8 @@ export class LearnerWatch {
       group.requests.addConfChange(change, {
         applied: (index) => this.#promotion.proposed?.(group.id, learner, index, undefined),
         failed: (error: FlotillaError) => {
-          // Refused at once, as during a transfer of leadership, it would be proposed again in this very instant, for ever.
+          // Refused at once, as during a transfer of leadership, it would be proposed again in this very instant, for
+          // ever.
           watched.commitAtTick = undefined;
           this.#promotion.proposed?.(group.id, learner, 0, error);
         },

@@ -26,11 +26,12 @@ export interface LogWriterParts {
 const ROOM_RETRY_MS = 500;
 
 /**
- * Writes what the append queue gathers: one batch in flight at a time, all groups together, the next one as soon as it has landed.
- * Nobody waits for it.
+ * Writes what the append queue gathers: one batch in flight at a time, all groups together, the next one as soon as it
+ * has landed. Nobody waits for it.
  *
- * A batch that the log has no room for is not done at all (`LogEngine`), and stays in flight: to the groups it is a write that takes long.
- * The very same batch is tried again until it lands; what comes later gathers behind it, and never overtakes.
+ * A batch that the log has no room for is not done at all (`LogEngine`), and stays in flight: to the groups it is a
+ * write that takes long. The very same batch is tried again until it lands; what comes later gathers behind it, and
+ * never overtakes.
  */
 export class LogWriter {
   readonly #parts: LogWriterParts;

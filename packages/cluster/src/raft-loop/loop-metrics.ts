@@ -1,6 +1,9 @@
 import { DurationHistogram } from './duration-histogram.js';
 
-/** What may go wrong in a turn without stopping the loop, but for `storage` and `internal`, which do. A bounded set: labels of a metric. */
+/**
+ * What may go wrong in a turn without stopping the loop, but for `storage` and `internal`, which do. A bounded set:
+ * labels of a metric.
+ */
 export const LOOP_ERROR_KINDS = [
   'malformed_frame',
   'inbox_full',

@@ -33,8 +33,8 @@ export class LoopTicks {
   }
 
   /**
-   * Takes the tick that is due. Where the loop lags behind its input, messages that would keep an election from happening may be waiting:
-   * then the tick waits until they are taken, but no longer than some ticks.
+   * Takes the tick that is due. Where the loop lags behind its input, messages that would keep an election from
+   * happening may be waiting: then the tick waits until they are taken, but no longer than some ticks.
    */
   take(lags: boolean): boolean {
     if (this.#dueAt === undefined) return false;

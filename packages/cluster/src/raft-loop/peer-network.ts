@@ -2,7 +2,8 @@ import type { IncomingStream } from '@flotilla/transport';
 import type { SnapshotStreams } from '../snapshot/snapshot-sender.js';
 
 /**
- * The connections to other nodes, as the loop uses them. Best effort: frames of one connection arrive in order or not at all.
+ * The connections to other nodes, as the loop uses them. Best effort: frames of one connection arrive in order or not
+ * at all.
  *
  * There is at most one usable connection a peer; which one, and when to dial again, is not the loop's business.
  */
@@ -10,8 +11,8 @@ export interface PeerNetwork extends SnapshotStreams {
   /** Called once, before anything is delivered. */
   attach(events: PeerEvents): void;
   /**
-   * Queues one frame. False, and the frame is dropped, when there is no connection or its queue is full; the loop then reports
-   * the peer unreachable to its groups. The bytes are not changed later.
+   * Queues one frame. False, and the frame is dropped, when there is no connection or its queue is full; the loop then
+   * reports the peer unreachable to its groups. The bytes are not changed later.
    */
   send(node: number, frame: Uint8Array): boolean;
   /** The disk failed: break all connections at once, so that leadership moves. */

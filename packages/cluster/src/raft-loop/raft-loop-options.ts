@@ -17,7 +17,10 @@ export interface RaftLoopOptions {
   readonly tickMs?: number;
   /** Work of one turn until the loop yields (default 5 ms). */
   readonly turnBudgetMs?: number;
-  /** A write that takes longer silences this node until it ends, so that leadership moves away from a disk that hangs (default 5,000 ms). */
+  /**
+   * A write that takes longer silences this node until it ends, so that leadership moves away from a disk that hangs
+   * (default 5,000 ms).
+   */
   readonly diskStallMs?: number;
   /** Bytes of frames that may wait for a turn; what comes beyond is dropped (default 256 MiB). */
   readonly inboxBytesMax?: number;

@@ -6,8 +6,9 @@ const ATTEMPTS = 5;
 const BACKOFF = { firstMs: 200, maxMs: 1_600 };
 
 /**
- * Restores a state machine from a snapshot, and calls `done` at once, with nothing awaited in between. A read that fails is tried again: unlike a
- * failed write it leaves nothing in doubt, and a state machine takes all of a snapshot or nothing. Damage, and whatever else, is not.
+ * Restores a state machine from a snapshot, and calls `done` at once, with nothing awaited in between. A read that
+ * fails is tried again: unlike a failed write it leaves nothing in doubt, and a state machine takes all of a snapshot
+ * or nothing. Damage, and whatever else, is not.
  */
 export async function restoreInAttempts(
   restore: () => Promise<void>,

@@ -106,7 +106,10 @@ export class SnapshotInstallation {
     );
   }
 
-  /** The core accepted a received snapshot, and this turn's batch has its mark: restores the state machine once that is durable. */
+  /**
+   * The core accepted a received snapshot, and this turn's batch has its mark: restores the state machine once that is
+   * durable.
+   */
   accepted(group: Group, snapshot: Snapshot): void {
     const stored = this.#received.get(group);
     this.#received.delete(group);

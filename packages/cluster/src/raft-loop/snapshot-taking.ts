@@ -20,8 +20,8 @@ export interface SnapshotTakingOptions {
 }
 
 /**
- * Takes snapshots of a group's own state, by policy or on demand. The order: pin the state, write it, make its mark durable in the log, and with it cut
- * the log, then remove older snapshots.
+ * Takes snapshots of a group's own state, by policy or on demand. The order: pin the state, write it, make its mark
+ * durable in the log, and with it cut the log, then remove older snapshots.
  */
 export class SnapshotTaking {
   readonly #options: SnapshotTakingOptions;
@@ -95,7 +95,10 @@ export class SnapshotTaking {
     return durable;
   }
 
-  /** Where to cut the log: not behind a snapshot that is being sent to a peer, unless the log has grown far beyond the policy. */
+  /**
+   * Where to cut the log: not behind a snapshot that is being sent to a peer, unless the log has grown far beyond the
+   * policy.
+   */
   #cut(group: Group, index: number): number {
     const policy = this.#policy;
     const cut = cutBehind(group, index, policy);

@@ -8,7 +8,7 @@ export class Absences {
     for (const node of members) if (heard.has(node) || !this.#heardAtMs.has(node)) this.#heardAtMs.set(node, nowMs);
   }
 
-  /** Nodes that were missed at every look for so long. */
+  /** Nodes that were missed at every look for this long. */
   longerThan(durationMs: number, nowMs: number): Set<number> {
     return new Set([...this.#heardAtMs].filter(([, atMs]) => nowMs - atMs >= durationMs).map(([node]) => node));
   }

@@ -9,7 +9,10 @@ export interface ElectionGate {
   electing(): readonly number[];
 }
 
-/** A group is electing if nobody leads it and a majority of its voters is there. One without a majority may stay so for days, and holds up nobody. */
+/**
+ * A group is electing if nobody leads it and a majority of its voters is there. One without a majority may stay so for
+ * days, and holds up nobody.
+ */
 export class LeaderlessGate implements ElectionGate {
   readonly #metadata: Pick<MetadataAuthority, 'state'>;
   readonly #leaders: Pick<LeaderFinder, 'leaderOf'>;

@@ -8,7 +8,9 @@ export interface LoadProvider {
   read(): Promise<readonly NodeLoad[]>;
 }
 
-/** Asks all members that are alive, at once. One that does not answer is left out: it keeps its replicas and gets none. */
+/**
+ * Asks all members that are alive, at once. One that does not answer is left out: it keeps its replicas and gets none.
+ */
 export class AskedLoads implements LoadProvider {
   readonly #own: OwnLoad;
   readonly #peers: Peers;

@@ -6,13 +6,19 @@ import type { PlannedSplit } from './split-plan.js';
 
 /** Brings the moves of a sweep on their way. */
 export interface MoveDispatcher {
-  /** `state` is what the moves were planned from: where it changed since, nothing may move. Resolves once the moves are decided, not once they are done. */
+  /**
+   * `state` is what the moves were planned from: where it changed since, nothing may move. Resolves once the moves are
+   * decided, not once they are done.
+   */
   dispatch(moves: readonly PlannedMove[], state: MetadataState): Promise<void>;
   /** Begins a split. Without this method, the rebalancer splits no group. */
   split?(split: PlannedSplit): Promise<void>;
 }
 
-/** Commits the moves in group 0, all at once; there the targets are checked against what changed since. The placement driver does the rest. */
+/**
+ * Commits the moves in group 0, all at once; there the targets are checked against what changed since. The placement
+ * driver does the rest.
+ */
 export class TargetDispatcher implements MoveDispatcher {
   readonly #metadata: Pick<MetadataAuthority, 'propose'>;
 

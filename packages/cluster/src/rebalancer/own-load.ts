@@ -5,7 +5,7 @@ import { canFork } from '../session/session-state-machine.js';
 import type { ClientTraffic } from './client-traffic.js';
 import type { GroupTotals, NodeLoad } from './node-load.js';
 
-/** The part of a processor is measured over at least so long (ms). */
+/** The part of a processor is measured over at least this long (ms). */
 const WINDOW_MS = 10_000;
 
 /** Options for an `OwnLoad`. */

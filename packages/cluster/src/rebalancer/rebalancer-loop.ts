@@ -28,9 +28,9 @@ export interface RebalancerLoopOptions extends Partial<SplitThresholds> {
   readonly dispatcher: MoveDispatcher;
   /** From the end of a sweep to the next one (ms). */
   readonly intervalMs: number;
-  /** A kick waits for so long, and all kicks of that time are one (ms). */
+  /** A kick waits for this long, and all kicks of that time are one (ms). */
   readonly kickDelayMs: number;
-  /** A node that nobody hears for so long loses its replicas to others (ms); 0: never. */
+  /** A node that nobody hears for this long loses its replicas to others (ms); 0: never. */
   readonly replaceDeadAfterMs: number;
   /** Told of every sweep that was not a dry run. */
   readonly swept: (report: SweepReport) => void;
@@ -53,12 +53,13 @@ export interface RebalancerMetrics {
   lastSweepDurationSeconds: number;
 }
 
-/** A group that moved by load stays where it is for so many intervals. */
+/** A group that moved by load stays where it is for this many intervals. */
 const COOLING_INTERVALS = 10;
 
 /**
- * Looks again and again at where replicas are and how busy the nodes are, and moves replicas while its node leads group 0. The first sweep comes a full
- * interval after the start. Sweeps never overlap, and a tick that was missed is not made up.
+ * Looks again and again at where replicas are and how busy the nodes are, and moves replicas while its node leads group
+ * 0. The first sweep comes a full interval after the start. Sweeps never overlap, and a tick that was missed is not
+ * made up.
  */
 export class RebalancerLoop {
   readonly metrics: RebalancerMetrics = {
@@ -99,7 +100,9 @@ export class RebalancerLoop {
     this.metrics.up = 0;
   }
 
-  /** Something changed that may call for moves: the next sweep comes soon. Kicks during a sweep bring one more after it. */
+  /**
+   * Something changed that may call for moves: the next sweep comes soon. Kicks during a sweep bring one more after it.
+   */
   kick(): void {
     this.#kicked = true;
     this.#wake?.();

@@ -93,7 +93,9 @@ export class Rebalancer {
     return this.#loop.metrics;
   }
 
-  /** Sweeps from time to time until the signal is aborted, unless the configuration says that nothing moves by itself. */
+  /**
+   * Sweeps from time to time until the signal is aborted, unless the configuration says that nothing moves by itself.
+   */
   start(stopping: AbortSignal): void {
     if (this.#options.config.rebalanceIntervalMs > 0) void this.#loop.run(stopping);
   }
@@ -103,7 +105,10 @@ export class Rebalancer {
     if (this.#options.metadata.acting) this.#loop.kick();
   }
 
-  /** Has group 0's leader sweep, or tell of its sweeps. Rejects with IncompatibleVersion below cluster level 2, or as `throughLeader` does. */
+  /**
+   * Has group 0's leader sweep, or tell of its sweeps. Rejects with IncompatibleVersion below cluster level 2, or as
+   * `throughLeader` does.
+   */
   async ask(question: RebalanceQuestion, wait: WaitOptions = {}): Promise<readonly SweepReport[]> {
     // A leader of an earlier release would not know the question.
     checkRebalanceLevel(this.#options.metadata.state);

@@ -25,12 +25,16 @@ export interface SweepPlan {
 
 /** Groups that are on their way to their targets at one time: what moves competes with what is served. */
 const MOVING_GROUPS_MAX = 4;
-/** Above this part of a processor a node is busy. Then one group moves at a time: copies cost something, and may be what relieves the node. */
+/**
+ * Above this part of a processor a node is busy. Then one group moves at a time: copies cost something, and may be what
+ * relieves the node.
+ */
 const CPU_MAX = 0.8;
 
 /**
- * Which replicas move now. First those that heal a group, then those that spread over failure domains, then those that even out how many replicas the nodes
- * hold, and at last, if all groups are at rest, busy ones off the node that writes the most. Equal findings give equal plans.
+ * Which replicas move now. First those that heal a group, then those that spread over failure domains, then those that
+ * even out how many replicas the nodes hold, and at last, if all groups are at rest, busy ones off the node that writes
+ * the most. Equal findings give equal plans.
  */
 export function planSweep(findings: SweepFindings): SweepPlan {
   const { state, loads, rates, leaders, dead, cooling } = findings;

@@ -26,17 +26,21 @@ export interface ClusterRecoveryOptions {
 
 /** How a recovery is done. */
 export interface RecoverOptions {
-  /** Groups of which this node holds nothing begin anew without data. Without it, such a group refuses the recovery. */
+  /**
+   * Groups of which this node holds nothing begin again without data. Without it, such a group refuses the recovery.
+   */
   readonly startLostGroupsEmpty?: boolean;
   /** Called with the state machine of each data group once it has the whole log, before its state is written. */
   readonly replayed?: (group: number, machine: StateMachine) => void;
 }
 
 /**
- * Makes one stopped node the whole cluster, when the majority is gone for good. It keeps all that it has of each group, the end of the logs
- * included, and becomes the only voter everywhere. The cluster gets its next incarnation, so that members of the former one are refused.
+ * Makes one stopped node the whole cluster, when the majority is gone for good. It keeps all that it has of each group,
+ * the end of the logs included, and becomes the only voter everywhere. The cluster gets its next incarnation, so that
+ * members of the former one are refused.
  *
- * The new state of each group is staged beside the old one, and one save of the catalog decides: a crash leaves the node as it was, or recovered.
+ * The new state of each group is staged beside the old one, and one save of the catalog decides: a crash leaves the
+ * node as it was, or recovered.
  */
 export class ClusterRecovery {
   readonly report: ClusterRecoveryReport;
@@ -94,8 +98,8 @@ export class ClusterRecovery {
   /**
    * Makes the node the whole cluster. Resolves with the id of the cluster.
    *
-   * @throws UnsafeMembershipChange where the data of groups would be lost and `startLostGroupsEmpty` does not say so; StorageFull, StorageFailed:
-   * the node is as it was
+   * @throws UnsafeMembershipChange where the data of groups would be lost and `startLostGroupsEmpty` does not say so;
+   * StorageFull, StorageFailed: the node is as it was
    */
   async recover(options: RecoverOptions = {}): Promise<string> {
     const lost = this.report.groups.filter(({ role }) => role === 'none').map(({ group }) => group);
@@ -158,7 +162,10 @@ export class ClusterRecovery {
   }
 }
 
-/** What the node knows of the cluster: by its replica of group 0, or, where it knows more than that or has none, by its catalog. */
+/**
+ * What the node knows of the cluster: by its replica of group 0, or, where it knows more than that or has none, by its
+ * catalog.
+ */
 async function latestMetadata(
   { storage, metadataStateMachine }: ClusterRecoveryOptions,
   { record }: StoredNode,

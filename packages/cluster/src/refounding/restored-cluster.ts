@@ -24,9 +24,15 @@ export interface RestoreClusterOptions {
   readonly replicationFactor: number;
   /** The data group of each vShard. */
   readonly vshards: readonly number[];
-  /** The state of each data group, in the form of its state machine's snapshot. Each is read to its end before the next one is asked for. */
+  /**
+   * The state of each data group, in the form of its state machine's snapshot. Each is read to its end before the next
+   * one is asked for.
+   */
   readonly groups: AsyncIterable<{ readonly group: number; readonly state: PinnedSnapshot }>;
-  /** Id of a cluster that is gone for good: its clients go on with this one, which is its next incarnation. Without it the cluster is another one. */
+  /**
+   * Id of a cluster that is gone for good: its clients go on with this one, which is its next incarnation. Without it
+   * the cluster is another one.
+   */
   readonly replaces?: string;
 }
 
@@ -34,11 +40,12 @@ export interface RestoreClusterOptions {
 const FIRST = { index: 1, term: 1 };
 
 /**
- * Makes the storage of a node that founded a cluster with the given data. The node is to be started with it as after any stop; others then join.
- * One save of the catalog decides, as in a recovery: after a crash the storage still belongs to no cluster, or the restore is whole.
+ * Makes the storage of a node that founded a cluster with the given data. The node is to be started with it as after
+ * any stop; others then join. One save of the catalog decides, as in a recovery: after a crash the storage still
+ * belongs to no cluster, or the restore is whole.
  *
- * Resolves with the id of the cluster. Rejects with InvalidArgument where the storage belongs to a cluster, with StorageFull, StorageFailed, or with
- * what `groups` throws.
+ * Resolves with the id of the cluster. Rejects with InvalidArgument where the storage belongs to a cluster, with
+ * StorageFull, StorageFailed, or with what `groups` throws.
  */
 export async function restoreCluster(options: RestoreClusterOptions): Promise<string> {
   const { storage, runtime, replaces, nodeId = FOUNDER_ID } = options;

@@ -12,8 +12,8 @@ export interface SoleMemberOptions {
 }
 
 /**
- * What group 0 knows once one node is the whole cluster: it votes alone in every group, and the others were never there. Their ids stay taken.
- * Versions go up, so that clients take the new view for the later one.
+ * What group 0 knows once one node is the whole cluster: it votes alone in every group, and the others were never
+ * there. Their ids stay taken. Versions go up, so that clients take the new view for the later one.
  */
 export function soleMemberState(state: MetadataState, options: SoleMemberOptions): MetadataState {
   const { clusterId, node, indexes, index } = options;

@@ -2,7 +2,7 @@ import type { Catalog, LogEngine, RecoveredGroup, SnapshotStore, StoredSnapshot 
 import { finishStaged } from '../bootstrap/finish-staged.js';
 import { NodeCatalog, type NodeRecord } from '../bootstrap/node-catalog.js';
 
-/** The storage of a node that does not run, as `ClusterNode.start` takes it. Whoever opened it closes it. */
+/** The storage of a node that does not run, as `ClusterNode.start` takes it. The caller closes it. */
 export interface StoppedNode {
   readonly catalog: Catalog;
   readonly snapshots: SnapshotStore;

@@ -41,8 +41,8 @@ export class StoredReplica {
   }
 
   /**
-   * Brings a fresh state machine to the end of the log, beyond what is known to be committed: a majority may have had these entries, and then they
-   * were acknowledged.
+   * Brings a fresh state machine to the end of the log, beyond what is known to be committed: a majority may have had
+   * these entries, and then they were acknowledged.
    */
   async replay(machine: StateMachine, store: SnapshotStore): Promise<void> {
     const { restoreFrom, log } = this.#plan;

@@ -24,8 +24,8 @@ interface Checkpoint {
 }
 
 /**
- * Ends idle sessions of the groups that this node leads: it measures time, and proposes the end; the log decides. A session that
- * was used meanwhile is kept, for the proposal names the last sequence that was seen.
+ * Ends idle sessions of the groups that this node leads: it measures time, and proposes the end; the log decides. A
+ * session that was used meanwhile is kept, for the proposal names the last sequence that was seen.
  *
  * A new leader begins to measure when it is elected, so a session lives at least its own time after a change of leader.
  */
@@ -103,7 +103,9 @@ export class SessionExpiry implements Disposable {
   }
 }
 
-/** Drops checkpoints that decide nothing any more, and every second one of too many: sessions then live a little longer. */
+/**
+ * Drops checkpoints that decide nothing any more, and every second one of too many: sessions then live a little longer.
+ */
 function thinned(checkpoints: Checkpoint[], decidedMs: number): Checkpoint[] {
   const needed = checkpoints.findIndex(({ atMs }) => atMs > decidedMs);
   const kept = needed > 1 ? checkpoints.slice(needed - 1) : checkpoints;

@@ -16,7 +16,8 @@ export function chunkHeader(chunk: Uint8Array): Uint8Array {
 /**
  * Cuts a stream of pieces into the chunks that were framed, each verified.
  *
- * @throws MalformedFrame for a chunk that is longer than `chunkBytesMax`, empty, damaged, or cut short by the stream's end.
+ * @throws MalformedFrame for a chunk that is longer than `chunkBytesMax`, empty, damaged, or cut short by the stream's
+ * end.
  */
 export async function* readChunks(
   pieces: AsyncIterable<Uint8Array>,

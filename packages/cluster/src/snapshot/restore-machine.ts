@@ -2,8 +2,8 @@ import type { SnapshotStore, StoredSnapshot } from '@flotilla/storage';
 import type { StateMachine } from '../state-machine.js';
 
 /**
- * Restores a state machine from a stored snapshot. A machine may stop reading before the end, or fail: the snapshot is read to its end
- * all the same, where its checksum is verified, and its file is closed in every case.
+ * Restores a state machine from a stored snapshot. A machine may stop reading before the end, or fail: the snapshot is
+ * read to its end all the same, where its checksum is verified, and its file is closed in every case.
  *
  * @throws StorageCorrupt, or what the machine throws
  */

@@ -6,7 +6,9 @@ import { DEFAULT_SNAPSHOT_POLICY, type SnapshotPolicy } from './snapshot-policy.
 /** How snapshots are taken and carried. */
 export interface SnapshotOptions {
   readonly policy: SnapshotPolicy;
-  /** Bytes of commands that the logs of all groups may hold together: many groups compact earlier than `policy` says. */
+  /**
+   * Bytes of commands that the logs of all groups may hold together: many groups compact earlier than `policy` says.
+   */
   readonly nodeBytesMax: number;
   /** Entries that those logs may hold together. */
   readonly nodeEntriesMax: number;
@@ -32,7 +34,10 @@ export interface SnapshotOptions {
 const HEAP_SHARE = 1 / 4;
 const MEMORY_SHARE = 1 / 4;
 
-/** What the logs of a node may hold together where its options do not say: less than the defaults where the process has little memory. */
+/**
+ * What the logs of a node may hold together where its options do not say: less than the defaults where the process has
+ * little memory.
+ */
 export function nodeLogBounds(
   memory: HostMemory | undefined,
 ): Pick<SnapshotOptions, 'nodeBytesMax' | 'nodeEntriesMax'> {

@@ -1,6 +1,9 @@
 import type { Group } from '../group/group.js';
 
-/** When a group takes a snapshot of its own state, and how much of the log it keeps behind it for peers that lag a little. */
+/**
+ * When a group takes a snapshot of its own state, and how much of the log it keeps behind it for peers that lag a
+ * little.
+ */
 export interface SnapshotPolicy {
   /** Applied entries since the newest snapshot. */
   readonly entriesMax: number;
@@ -32,7 +35,10 @@ export function sharedPolicy(
   return { entriesMax, bytesMax, keepEntries, keepBytes };
 }
 
-/** How much is applied between snapshots, and how much of the log is kept: together half of `most`, of which a quarter is kept. */
+/**
+ * How much is applied between snapshots, and how much of the log is kept: together half of `most`, of which a quarter
+ * is kept.
+ */
 function shared(applied: number, kept: number, most: number): readonly [number, number] {
   const half = Math.floor(most / 2);
   if (applied + kept <= half) return [applied, kept];

@@ -25,7 +25,10 @@ export type Received =
 /** What identifies the bytes of a kept partial. */
 type PartialIdentity = Pick<SnapshotStreamHeader, 'size' | 'checksum'> & Pick<SnapshotMark, 'index' | 'term'>;
 
-/** Writes snapshots that other nodes stream here. A broken transfer leaves a partial file, and the next transfer goes on from its end. */
+/**
+ * Writes snapshots that other nodes stream here. A broken transfer leaves a partial file, and the next transfer goes on
+ * from its end.
+ */
 export class SnapshotReceiver {
   readonly #parts: SnapshotReceiverParts;
   readonly #partials = new Map<number, PartialIdentity>();
@@ -37,7 +40,10 @@ export class SnapshotReceiver {
     this.#parts = parts;
   }
 
-  /** Writes what a stream brings; one stream a group at a time. Rejects with MalformedFrame, Timeout, Aborted, or what storage says. */
+  /**
+   * Writes what a stream brings; one stream a group at a time. Rejects with MalformedFrame, Timeout, Aborted, or what
+   * storage says.
+   */
   async receive(header: SnapshotStreamHeader, mark: SnapshotMark, stream: IncomingStream): Promise<Received> {
     const abort = new AbortController();
     if (this.#stopped) abort.abort(transferAborted());
@@ -67,7 +73,7 @@ export class SnapshotReceiver {
     return { kind: 'complete', stored };
   }
 
-  /** Goes on with the partial file of exactly these bytes, or begins anew. */
+  /** Goes on with the partial file of exactly these bytes, or begins again. */
   async #openWriter(mark: SnapshotMark, { group, size, checksum }: SnapshotStreamHeader): Promise<SnapshotWriter> {
     const kept = this.#partials.get(group);
     const isOther =

@@ -58,14 +58,16 @@ interface Running {
 const PAUSE_GROWTH_MAX = 64;
 
 /**
- * Streams snapshots to peers that lag behind the log: few at a time, throttled, in checksummed chunks, and going on where an
- * earlier transfer broke. Every MsgSnap that the core emits is followed by a report of success or failure.
+ * Streams snapshots to peers that lag behind the log: few at a time, throttled, in checksummed chunks, and going on
+ * where an earlier transfer broke. Every MsgSnap that the core emits is followed by a report of success or failure.
  */
 export class SnapshotSender {
   readonly #parts: SnapshotSenderParts;
   readonly #lanes: Lanes;
   readonly #throttle: Throttle;
-  /** Consecutive failures by group and peer: they make the next attempt wait, and ask first what the peer holds already. */
+  /**
+   * Consecutive failures by group and peer: they make the next attempt wait, and ask first what the peer holds already.
+   */
   readonly #failures = new Map<string, number>();
   readonly #running = new Map<string, Running>();
   readonly #ended = new Set<Promise<TransferEnd>>();
@@ -77,8 +79,9 @@ export class SnapshotSender {
   }
 
   /**
-   * Sends the snapshot that a leader's MsgSnap names, or a newer one; resolves when the transfer has ended. A transfer to the same peer in the same
-   * term goes on instead, and this call resolves to undefined at once. One of an earlier term is aborted, and its call resolves to undefined.
+   * Sends the snapshot that a leader's MsgSnap names, or a newer one; resolves when the transfer has ended. A transfer
+   * to the same peer in the same term goes on instead, and this call resolves to undefined at once. One of an earlier
+   * term is aborted, and its call resolves to undefined.
    */
   async send(request: SnapshotRequest): Promise<TransferEnd | undefined> {
     const { group, message } = request;
@@ -97,7 +100,10 @@ export class SnapshotSender {
     return end;
   }
 
-  /** Index of the oldest snapshot of the group that is being sent: neither its file nor the log behind it should go meanwhile. */
+  /**
+   * Index of the oldest snapshot of the group that is being sent: neither its file nor the log behind it should go
+   * meanwhile.
+   */
   oldestSending(group: number): number {
     let oldest = Infinity;
     for (const running of this.#running.values()) {
@@ -151,7 +157,10 @@ export class SnapshotSender {
     return this.#stream(request, stored, answer.offset, signal);
   }
 
-  /** Opens a stream, sends the content from `offset` on (none of it where undefined, which asks what the peer holds), and gives the answer. */
+  /**
+   * Opens a stream, sends the content from `offset` on (none of it where undefined, which asks what the peer holds),
+   * and gives the answer.
+   */
   async #stream(
     request: SnapshotRequest,
     stored: StoredSnapshot,

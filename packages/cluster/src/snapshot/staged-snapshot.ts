@@ -18,7 +18,8 @@ export function soleVoter(node: number): ConfState {
 }
 
 /**
- * Writes a state as a partial snapshot. It has no effect, and a later start removes it, unless `publishStaged` completes it.
+ * Writes a state as a partial snapshot. It has no effect, and a later start removes it, unless `publishStaged`
+ * completes it.
  *
  * @throws StorageFull, StorageFailed: nothing of it stays
  */
@@ -44,8 +45,8 @@ export async function stageSnapshot(
 }
 
 /**
- * Completes staged snapshots of groups whose one voter is `node`. The start of the groups then finds each beyond its log, and installs it. May be
- * repeated after a crash at any place.
+ * Completes staged snapshots of groups whose one voter is `node`. The start of the groups then finds each beyond its
+ * log, and installs it. May be repeated after a crash at any place.
  *
  * @throws StorageCorrupt where one is not there any more, StorageFailed
  */

@@ -1,7 +1,9 @@
 import { FlotillaError } from '@flotilla/errors';
 import { delay, type Runtime, withDeadline } from '@flotilla/runtime';
 
-/** Resolves as `step` does. Rejects with Timeout after `ms`, and as soon as the signal aborts. The step itself goes on. */
+/**
+ * Resolves as `step` does. Rejects with Timeout after `ms`, and as soon as the signal aborts. The step itself goes on.
+ */
 export function within<T>(
   runtime: Runtime,
   operation: string,

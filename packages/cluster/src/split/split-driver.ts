@@ -103,7 +103,9 @@ export class SplitDriver {
     };
   }
 
-  /** Commits a step in group 0. If this node lags behind group 0, it pauses so that it does not repeat the step at once. */
+  /**
+   * Commits a step in group 0. If this node lags behind group 0, it pauses so that it does not repeat the step at once.
+   */
   async #report(entry: SplitEntry): Promise<void> {
     const { metadata, runtime, stopping } = this.#options;
     const { index } = await metadata.propose(entry, { signal: stopping });

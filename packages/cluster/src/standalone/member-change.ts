@@ -15,7 +15,11 @@ const KINDS = {
   remove: ConfChangeType.RemoveNode,
 } as const;
 
-/** The core's form of a membership change. Several changes take effect together, by joint consensus (thesis, section 4.3). @throws InvalidArgument */
+/**
+ * The core's form of a membership change. Several changes take effect together, by joint consensus (thesis, section
+ * 4.3).
+ * @throws InvalidArgument
+ */
 export function confChangeOf(changes: readonly MemberChange[]): ConfChangeV2 {
   if (changes.length === 0) throw invalidArgument('changes', 'must name at least one member');
   return {

@@ -1,7 +1,10 @@
 import { crc32c, toHex, utf8Encode } from '@flotilla/bytes';
 import { badArgument, check, FlotillaError, record, shown, TEXT } from '@flotilla/errors';
 
-/** The address of `id` among the members. @throws InvalidArgument if an id is not a positive safe integer, or `id` is not a member */
+/**
+ * The address of `id` among the members.
+ * @throws InvalidArgument if an id is not a positive safe integer, or `id` is not a member
+ */
 export function ownAddress(id: number, members: ReadonlyMap<number, string>): string {
   if (typeof record('members', members)['get'] !== 'function') throw badArgument('members', 'be a Map', members);
   for (const [member, url] of members) {

@@ -3,7 +3,10 @@ import type { Catalog } from '@flotilla/storage';
 import { NodeCatalog } from '../bootstrap/node-catalog.js';
 import type { HeldGroup } from '../membership/group-host.js';
 
-/** The catalog of a node without a cluster: it lists the groups, so that a ClusterNode refuses the folder instead of dropping them. */
+/**
+ * The catalog of a node without a cluster: it lists the groups, so that a ClusterNode refuses the folder instead of
+ * dropping them.
+ */
 export interface StandaloneCatalog {
   readonly groups: readonly HeldGroup[];
   save(groups: readonly HeldGroup[]): Promise<void>;

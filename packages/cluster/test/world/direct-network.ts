@@ -20,7 +20,10 @@ export interface SentFrame {
   readonly frame: Uint8Array;
 }
 
-/** A network of PeerNetworks in one process and one virtual time, without any transport. Frames may be reordered by unequal delays. */
+/**
+ * A network of PeerNetworks in one process and one virtual time, without any transport. Frames may be reordered by
+ * unequal delays.
+ */
 export class DirectNetwork {
   readonly faults: FrameFaults = { delay: () => 1, lost: () => false, doubled: () => false };
   readonly sent: SentFrame[] = [];

@@ -2,8 +2,8 @@ import { Role } from '@flotilla/raft-core';
 import type { RaftWorld } from './raft-world.js';
 
 /**
- * The five properties of Raft (paper, figure 3), watched from outside over one group, and the host's own promises beside them.
- * Each check may be called at any time; it throws with what it saw.
+ * The five properties of Raft (paper, figure 3), watched from outside over one group, and the host's own promises
+ * beside them. Each check may be called at any time; it throws with what it saw.
  */
 export class RaftInvariants {
   readonly #world: RaftWorld;
@@ -56,7 +56,8 @@ export class RaftInvariants {
     }
     this.#leaderLogs.set(key, { term, last });
     const { raw } = this.#world.node(node).groups.set.get(this.#group)!;
-    // Leader completeness: whatever anyone applied is in the log of every later leader, or compacted away under a snapshot of it.
+    // Leader completeness: whatever anyone applied is in the log of every later leader, or compacted away under a
+    // snapshot of it.
     for (const [index, identity] of this.#applied) {
       const appliedTerm = Number(identity.split('/')[0]);
       if (appliedTerm > term || index < raw.firstIndex) continue;

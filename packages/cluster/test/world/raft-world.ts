@@ -21,7 +21,10 @@ export interface RaftWorldOptions {
   readonly snapshotting?: Partial<SnapshotOptions>;
   readonly promotion?: LearnerPromotion;
   readonly observer?: (node: number) => GroupObserver;
-  /** The real storage over files in memory, in place of a log and snapshots that only play at it; what a crash leaves of unsynced writes is up to chance. */
+  /**
+   * The real storage over files in memory, in place of a log and snapshots that only play at it; what a crash leaves of
+   * unsynced writes is up to chance.
+   */
   readonly files?: boolean;
   /** Hosts are watched, so that idle groups stop their clocks. */
   readonly quiescence?: boolean;

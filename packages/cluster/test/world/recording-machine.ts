@@ -8,7 +8,9 @@ export interface Applied {
   readonly text: string;
 }
 
-/** A state machine that remembers all it applied; the result of a command is its text and how many there were before it. */
+/**
+ * A state machine that remembers all it applied; the result of a command is its text and how many there were before it.
+ */
 export class RecordingMachine implements StateMachine {
   applied: Applied[] = [];
   /** Sizes of the batches that `apply` was given. */

@@ -95,7 +95,7 @@ export function encodeNumbers(...numbers: readonly number[]): Uint8Array {
   return writer.take();
 }
 
-/** Reads so many numbers, and nothing behind them. @throws MalformedBytes */
+/** Reads this many numbers, and nothing behind them. @throws MalformedBytes */
 export function decodeNumbers(bytes: Uint8Array, count: number): readonly number[] {
   const reader = new ByteReader(bytes);
   const numbers = Array.from({ length: count }, () => reader.varint());

@@ -18,7 +18,7 @@ import {
 export type BackupPart =
   | { readonly kind: 'head'; readonly head: BackupHead }
   | { readonly kind: 'group'; readonly group: number; readonly revision: number }
-  /** Views of the block: to be copied by whoever keeps them. */
+  /** Views of the block: copy them to keep them. */
   | { readonly kind: 'pairs'; readonly pairs: readonly StoredPair[] };
 
 interface Block {
@@ -27,10 +27,11 @@ interface Block {
 }
 
 /**
- * Reads a backup from its bytes, cut anywhere, in memory for one block. Every part was checked when it is given out, and the whole once the iteration
- * ends.
+ * Reads a backup from its bytes, cut anywhere, in memory for one block. Every part was checked when it is given out,
+ * and the whole once the iteration ends.
  *
- * Throws InvalidArgument for what is no backup, IncompatibleVersion for a later version, StorageCorrupt with the offset for a damaged or incomplete one.
+ * Throws InvalidArgument if the file is not a backup, IncompatibleVersion for a later version, StorageCorrupt with the
+ * offset for a damaged or incomplete one.
  *
  * @param name - Of the file, for errors
  */

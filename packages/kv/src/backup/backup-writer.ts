@@ -17,8 +17,8 @@ export interface BackupMark {
 }
 
 /**
- * Makes the bytes of a backup, to be written one after the other: the head, then for each group a beginning, pages of pairs and an end, then the end.
- * Keeps nothing but the checksum.
+ * Makes the bytes of a backup, to be written one after the other: the head, then for each group a beginning, pages of
+ * pairs and an end, then the end. Keeps nothing but the checksum.
  */
 export class BackupWriter {
   #length = 0;

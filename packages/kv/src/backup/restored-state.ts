@@ -5,10 +5,11 @@ import { SKIPPED_REVISIONS } from '../store/kv-store.js';
 import { SnapshotWriter } from '../store/snapshot-codec.js';
 
 /**
- * The state of a key-value group with these pairs, streamed without a store in between. Keys keep their revisions and versions. The group goes on at
- * a higher revision than clients can have seen since the backup, and has no history below it. Keys that were attached to a lease are left out.
+ * The state of a key-value group with these pairs, streamed without a store in between. Keys keep their revisions and
+ * versions. The group goes on at a higher revision than clients can have seen since the backup, and has no history
+ * below it. Keys that were attached to a lease are left out.
  *
- * It has the form of a state machine for the sake of whoever wraps one; it takes no command.
+ * It is a state machine only so that it can be wrapped, and accepts no commands.
  */
 export class RestoredState implements StateMachine {
   readonly #revision: number;

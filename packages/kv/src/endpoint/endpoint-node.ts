@@ -1,6 +1,9 @@
 import type { ClusterNode } from '@flotilla/cluster';
 
-/** What the endpoint needs of a node: a part of `ClusterNode`. Without what is optional, a quota counts the stores of this node alone. */
+/**
+ * What the endpoint needs of a node: a part of `ClusterNode`. Without what is optional, a quota counts the stores of
+ * this node alone.
+ */
 export type EndpointNode = Pick<
   ClusterNode,
   | 'nodeId'

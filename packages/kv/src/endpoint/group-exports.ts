@@ -21,7 +21,7 @@ export interface GroupExportsOptions {
   readonly reads: Pick<Reads, 'checkReplayed'>;
 }
 
-/** A revision is kept for so long after a page of it was asked for (ms). */
+/** A revision is kept for this long after a page of it was asked for (ms). */
 const KEPT_MS = 30_000;
 
 /** Steps after which a page ends, however little is in it: where most keys were deleted, it would take too long. */
@@ -35,8 +35,8 @@ interface KeptRevision {
 }
 
 /**
- * Hands out the whole content of groups, page by page, each at one revision. Nothing is known of who reads: a page that is asked for keeps its
- * revision for a while, and any replica that still has the revision can give the next page.
+ * Hands out the whole content of groups, page by page, each at one revision. Nothing is known of who reads: a page that
+ * is asked for keeps its revision for a while, and any replica that still has the revision can give the next page.
  */
 export class GroupExports {
   readonly #options: GroupExportsOptions;
@@ -47,7 +47,10 @@ export class GroupExports {
     this.#options = options;
   }
 
-  /** The bytes of a page. Rejects with GroupNotFound, Compacted, FutureRevision, Overloaded, or as a linearizable read does. */
+  /**
+   * The bytes of a page. Rejects with GroupNotFound, Compacted, FutureRevision, Overloaded, or as a linearizable read
+   * does.
+   */
   async page({ group, revision, from, stale, splits }: ExportRequest, signal: AbortSignal): Promise<Uint8Array> {
     if (revision === 0) {
       if (stale) this.#options.reads.checkReplayed(group);
@@ -81,7 +84,7 @@ export class GroupExports {
     for (let step = 0; next !== undefined && step < PAGE_STEPS_MAX && writer.length < RANGE_PAGE_BYTES; step++) {
       signal.throwIfAborted();
       next = this.#step(store, revision, next, writer);
-      // The index may change between two steps: each begins anew where the last one stopped.
+      // The index may change between two steps: each begins again where the last one stopped.
       if (next !== undefined) await new Promise<void>((turn) => this.#options.runtime.nextTurn(turn));
     }
     if (next === undefined) this.#release(keyOf(group, revision));
@@ -127,7 +130,7 @@ export class GroupExports {
     kept.store.unpin(kept.pin);
   }
 
-  /** Gives up all revisions that are kept. */
+  /** Releases all pinned revisions. */
   stop(): void {
     for (const key of this.#kept.keys()) this.#release(key);
   }

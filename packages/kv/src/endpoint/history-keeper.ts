@@ -15,7 +15,10 @@ import type { Leadership } from './leadership.js';
 export interface HistoryPolicy {
   /** Versions (default 100,000). */
   readonly versions: number;
-  /** Bytes of versions, by estimate (default 16 MiB). Less where the histories of all groups would take more than an eighth of the quota. */
+  /**
+   * Bytes of versions, by estimate (default 16 MiB). Less where the histories of all groups would take more than an
+   * eighth of the quota.
+   */
   readonly bytes: number;
 }
 
@@ -25,7 +28,10 @@ export const DEFAULT_HISTORY_POLICY: HistoryPolicy = { versions: 100_000, bytes:
 const EXCESS = 2;
 /** Part of the quota that the histories of all groups may take together. */
 const QUOTA_SHARE = 1 / 8;
-/** Part of the policy that is kept while writes are refused for want of memory: deletes make room only once they are compacted. */
+/**
+ * Part of the policy that is kept while writes are refused by the quota: deletes make room only once they are
+ * compacted.
+ */
 const EXCEEDED_SHARE = 1 / 64;
 
 /**
@@ -40,7 +46,9 @@ export class HistoryKeeper implements ProposalSink {
   readonly #leadership: Leadership;
   readonly #policy: HistoryPolicy;
   readonly #runtime: Runtime;
-  /** Commands that were proposed to a group and come next, the last one being a compaction or what makes one possible. */
+  /**
+   * Commands that were proposed to a group and come next, the last one being a compaction or what makes one possible.
+   */
   readonly #busy = new Map<number, Command[]>();
   /** Groups whose compacted versions are being dropped. */
   readonly #dropping = new Set<number>();
@@ -114,8 +122,8 @@ export class HistoryKeeper implements ProposalSink {
   }
 
   /**
-   * Whether deletes that were to make room are all of the last revision, and stay in the history until there is a later one: none will come while
-   * writes are refused.
+   * Whether deletes that were to make room are all of the last revision, and stay in the history until there is a later
+   * one: none will come while writes are refused.
    */
   #isStuck(group: number, { history, revision }: KvStore): boolean {
     const isLast = history.end - history.first > 2 && history.at(history.first).mod === revision;

@@ -30,8 +30,9 @@ export interface KvEndpointOptions {
   /** Overrides of the default history policy, for the groups that this node leads. */
   readonly history?: Partial<HistoryPolicy>;
   /**
-   * Bytes of memory that the data of this node may take: above it, writes that add data are refused with QuotaExceeded. Left out, it follows
-   * from the memory of the process, where the runtime knows it, and that bound holds beside a given one, too. 0: no bound at all.
+   * Bytes of memory that the data of this node may take: above it, writes that add data are refused with QuotaExceeded.
+   * Left out, it follows from the memory of the process, where the runtime knows it, and that bound holds beside a
+   * given one, too. 0: no bound at all.
    */
   readonly quotaBytes?: number;
   /** Fields that the host adds to the answer of `nodeStatus`, such as its process id; they must survive JSON. */

@@ -31,7 +31,8 @@ interface Expiry {
 }
 
 /**
- * Measures leases in the groups that this node leads, and proposes to end those whose time is over; the log decides. Followers measure nothing.
+ * Measures leases in the groups that this node leads, and proposes to end those whose time is over; the log decides.
+ * Followers measure nothing.
  */
 export class LeaseKeeper implements ProposalSink {
   readonly #node: EndpointNode;
@@ -106,10 +107,11 @@ export class LeaseKeeper implements ProposalSink {
   }
 
   /**
-   * Starts the time to live of leases again, once a quorum has confirmed that this node leads the group in `term`. So no later leader can have begun to
-   * measure before.
+   * Starts the time to live of leases again, once a quorum has confirmed that this node leads the group in `term`. So
+   * no later leader can have begun to measure before.
    *
-   * @returns the time to live of each lease, 0 for those that have ended. @throws {FlotillaError} NotLeader
+   * @returns the time to live of each lease, 0 for those that have ended.
+   * @throws {FlotillaError} NotLeader
    */
   keepAlive(group: number, term: number, keyspace: number, ids: readonly number[]): number[] {
     const { clock, leases } = this.#led(group, term);
@@ -151,7 +153,8 @@ export class LeaseKeeper implements ProposalSink {
   }
 
   /**
-   * The time that this node has lived through. While a node stands still, keep-alives wait to be read: such time does not count against leases.
+   * The time that this node has lived through. While a node stands still, keep-alives wait to be read: such time does
+   * not count against leases.
    */
   #now(): number {
     const now = this.#runtime.now();

@@ -10,8 +10,8 @@ const COUNT_MS = 1_000;
 const SESSION_BYTES = 900;
 
 /**
- * Gives the quota of a node its bounds, and tells it what the node keeps in memory beside the stores. Where the runtime does not know the
- * memory of the process, only the operator's bound holds, which is on the stores alone.
+ * Gives the quota of a node its bounds, and tells it what the node keeps in memory beside the stores. Where the runtime
+ * does not know the memory of the process, only the operator's bound holds, which is on the stores alone.
  */
 export class MemoryWatch {
   readonly #node: EndpointNode;

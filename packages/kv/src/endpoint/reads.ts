@@ -43,8 +43,8 @@ interface Scan extends Read {
 }
 
 /**
- * A replica that hears of no leader for so long after its start answers stale reads from what it knows to be committed, in ms:
- * there may be no quorum, and nobody else to ask.
+ * A replica that hears of no leader for this long after its start answers stale reads from what it knows to be
+ * committed, in ms: there may be no quorum, and nobody else to ask.
  */
 const ALONE_MS = 3_000;
 
@@ -132,8 +132,9 @@ export class Reads implements ReadSink {
   }
 
   /**
-   * A replica that has not replayed its log shows a state that was long past before it stopped: it answers stale reads only once it has. How
-   * much of its log is committed it hears from a leader; where none comes, it answers with what was committed to its knowledge.
+   * A replica that has not replayed its log shows a state that was long past before it stopped: it answers stale reads
+   * only once it has. How much of its log is committed it hears from a leader; where none comes, it answers with what
+   * was committed to its knowledge.
    *
    * @throws {FlotillaError} NotReady until then, GroupNotFound
    */

@@ -36,7 +36,10 @@ export function notLeader(
   });
 }
 
-/** Too few voters of the group can be reached from this node to elect a leader; undefined: enough can, or it is not known. */
+/**
+ * Too few voters of the group can be reached from this node to elect a leader; undefined: enough can, or it is not
+ * known.
+ */
 export function quorumLost(node: EndpointNode, group: number): FlotillaError<'QuorumLost'> | undefined {
   const known = node.reachableVoters?.(group);
   if (known === undefined) return undefined;

@@ -9,8 +9,9 @@ const OPERATIONS = ['range', 'put', 'delete', 'txn', 'compact', 'lease', 'sessio
 export type MeteredOperation = (typeof OPERATIONS)[number];
 
 /**
- * How requests end, as metrics name it. `redirected`: another node is to be asked, which clients do by themselves. `refused`: the request itself cannot be
- * done. `unavailable`: this node could not serve it now, and did not. `unknown`: it may have been applied.
+ * How requests end, as metrics name it. `redirected`: another node is to be asked, which clients do by themselves.
+ * `refused`: the request itself cannot be done. `unavailable`: this node could not serve it now, and did not.
+ * `unknown`: it may have been applied.
  */
 const OUTCOMES = ['ok', 'redirected', 'refused', 'unavailable', 'unknown'] as const;
 /** How a request ended. */
@@ -58,7 +59,10 @@ export class RequestMeter {
     this.#runtime = runtime;
   }
 
-  /** The moment, for `Metered.begun`. The clock is read once for all that happens in one job: it costs more than all the rest here. */
+  /**
+   * The moment, for `Metered.begun`. The clock is read once for all that happens in one job: it costs more than all the
+   * rest here.
+   */
   now(): number {
     if (!this.#isFresh) {
       this.#now = (this.#runtime.now() * 1_000) | 0;

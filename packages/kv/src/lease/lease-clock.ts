@@ -1,14 +1,17 @@
 import type { Lease } from './lease.js';
 import type { LeaseTable } from './lease-table.js';
 
-/** Leases that one expiry ends at most, and keys that it deletes, unless a single lease has more: it is one step of the group. */
+/**
+ * Leases that one expiry ends at most, and keys that it deletes, unless a single lease has more: it is one step of the
+ * group.
+ */
 const EXPIRED_MAX = 1_000;
 
 /**
  * Measures the time to live of a group's leases while this node leads it in one term.
  *
- * No lease ends early: a new leader does not know when a lease was last kept alive, and gives each its whole time again. The clock only says that a time
- * is over. The lease ends when the log says so.
+ * No lease ends early: a new leader does not know when a lease was last kept alive, and gives each its whole time
+ * again. The clock only says that a time is over. The lease ends when the log says so.
  */
 export class LeaseClock {
   readonly term: number;

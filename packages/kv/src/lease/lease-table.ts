@@ -6,10 +6,11 @@ import { RenewalOrder } from './renewal-order.js';
 export type PinnedLease = Pick<Lease, 'keyspace' | 'id' | 'ttlMs'>;
 
 /**
- * The leases of a group, in the order in which they were granted. Only commands change which leases there are, so all replicas agree. No clock is
- * read here.
+ * The leases of a group, in the order in which they were granted. Only commands change which leases there are, so all
+ * replicas agree. No clock is read here.
  *
- * A lease of the sharded keyspace names its vShard in its id, and its keys are of that vShard: a vShard that leaves the group takes whole leases along.
+ * A lease of the sharded keyspace names its vShard in its id, and its keys are of that vShard: a vShard that leaves the
+ * group takes whole leases along.
  */
 export class LeaseTable {
   readonly #leases = new Map<number | string, Lease>();
@@ -38,7 +39,10 @@ export class LeaseTable {
     return this.#leases.values();
   }
 
-  /** Leases by their time to live, each list in the order in which its leases end. There are few times to live: see `roundedTtl`. */
+  /**
+   * Leases by their time to live, each list in the order in which its leases end. There are few times to live: see
+   * `roundedTtl`.
+   */
   orders(): IterableIterator<RenewalOrder> {
     return this.#orders.values();
   }
@@ -105,8 +109,8 @@ export class LeaseTable {
 }
 
 /**
- * The time to live that a lease gets: the wanted one, rounded up to three significant digits. So leases have at most some thousand different times,
- * and looking for those that are over costs little.
+ * The time to live that a lease gets: the wanted one, rounded up to three significant digits. So leases have at most
+ * some thousand different times, and looking for those that are over costs little.
  */
 export function roundedTtl(ttlMs: number): number {
   let unit = 1;

@@ -1,11 +1,14 @@
 /** Memory that a lease takes beside its keys, in bytes; measured on Node 24. */
 export const LEASE_BYTES = 235;
-/** Memory that the first key of a lease takes, beside the key itself, in bytes; measured on Node 24. Further keys take less. */
+/**
+ * Memory that the first key of a lease takes, beside the key itself, in bytes; measured on Node 24. Further keys take
+ * less.
+ */
 export const ATTACHMENT_BYTES = 115;
 
 /**
- * A lease of a group. Its name, time to live and keys are replicated. What only the leader knows, when it was last kept alive, is beside them and
- * never part of the state: a new leader starts anew.
+ * A lease of a group. Its name, time to live and keys are replicated. What only the leader knows, when it was last kept
+ * alive, is beside them and never part of the state: a new leader starts again.
  */
 export class Lease {
   readonly keyspace: number;

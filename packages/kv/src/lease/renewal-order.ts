@@ -1,8 +1,8 @@
 import type { Lease } from './lease.js';
 
 /**
- * Leases with one time to live, the one that was renewed longest ago first: the order in which they end. So each step costs the same, however many
- * leases there are. A linked list through the leases themselves.
+ * Leases with one time to live, the one that was renewed longest ago first: the order in which they end. So each step
+ * costs the same, however many leases there are. A linked list through the leases themselves.
  */
 export class RenewalOrder {
   #first: Lease | undefined;

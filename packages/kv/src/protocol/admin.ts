@@ -4,9 +4,9 @@ import { invalidArgument } from './command-check.js';
 import { decodeExportBody, encodeExportBody, type ExportRequest } from './group-export.js';
 
 /**
- * Requests with one reply, on the request lane of a connection. A request is a byte of kind: `map` or `ping`, with nothing
- * behind it, `admin`, with an {@link AdminRequest} as JSON, or `export`, with an {@link ExportRequest}. A reply is a byte 0 and
- * the map (`decodeClusterMap`), the result as JSON, or nothing; or a byte 1 and an encoded error.
+ * Requests with one reply, on the request lane of a connection. A request is a byte of kind: `map` or `ping`, with
+ * nothing behind it, `admin`, with an {@link AdminRequest} as JSON, or `export`, with an {@link ExportRequest}. A reply
+ * is a byte 0 and the map (`decodeClusterMap`), the result as JSON, or nothing; or a byte 1 and an encoded error.
  */
 const RequestKind = { map: 1, admin: 2, export: 3, ping: 4 } as const;
 const REPLY_OK = 0;
@@ -37,13 +37,20 @@ export type AdminRequest =
     }
   /** Hands a group's leadership to one of its voters; answered when it leads. */
   | { readonly op: 'transfer'; readonly group: number; readonly to: number }
-  /** Has the rebalancer look now, and move replicas unless it is a dry run; answered with a {@link RebalanceReport} once the moves are decided. */
+  /**
+   * Has the rebalancer look now, and move replicas unless it is a dry run; answered with a {@link RebalanceReport} once
+   * the moves are decided.
+   */
   | { readonly op: 'rebalance'; readonly dryRun: boolean }
   /** What the last sweeps of the rebalancer did, oldest first: a list of {@link RebalanceReport}. */
   | { readonly op: 'rebalanceLog' }
-  /** Splits vShards off into a new group, by default half of them; answered with a {@link SplitReport} when it is done. */
+  /**
+   * Splits vShards off into a new group, by default half of them; answered with a {@link SplitReport} when it is done.
+   */
   | { readonly op: 'split'; readonly group: number; readonly vshards?: readonly number[] }
-  /** Gives a vShard its own group with a replica on a node; answered with a {@link MigrationReport} when it is there. */
+  /**
+   * Gives a vShard its own group with a replica on a node; answered with a {@link MigrationReport} when it is there.
+   */
   | { readonly op: 'migrate'; readonly vshard: number; readonly node: number }
   /** Size and revisions of the key-value store of each group that the asked node holds. */
   | { readonly op: 'stores' };
@@ -157,12 +164,18 @@ export function encodeAdminRequest(request: AdminRequest): Uint8Array {
   return tagged(RequestKind.admin, utf8Encode(JSON.stringify(request)));
 }
 
-/** The bytes of a request for a page of a group. Nodes of the first release do not know it: they reply with MalformedFrame. */
+/**
+ * The bytes of a request for a page of a group. Nodes of the first release do not know it: they reply with
+ * MalformedFrame.
+ */
 export function encodeExportRequest(request: ExportRequest): Uint8Array {
   return tagged(RequestKind.export, encodeExportBody(request));
 }
 
-/** Decodes a request, every field of it checked. @throws {FlotillaError} MalformedFrame, LimitExceeded or InvalidArgument */
+/**
+ * Decodes a request, every field of it checked.
+ * @throws {FlotillaError} MalformedFrame, LimitExceeded or InvalidArgument
+ */
 export function decodeLaneRequest(bytes: Uint8Array): LaneRequest {
   if (bytes[0] === RequestKind.map && bytes.length === 1) return { kind: 'map' };
   if (bytes[0] === RequestKind.export) return { kind: 'export', request: decodeExportBody(bytes.subarray(1)) };
@@ -265,7 +278,10 @@ export function decodeReply(bytes: Uint8Array): Uint8Array {
   throw malformed('a reply that begins with neither 0 nor 1');
 }
 
-/** The JSON value of a reply; its shape is the operation's. @throws {FlotillaError} the error that it carries, or MalformedFrame */
+/**
+ * The JSON value of a reply; its shape is the operation's.
+ * @throws {FlotillaError} the error that it carries, or MalformedFrame
+ */
 export function decodeJsonReply(bytes: Uint8Array): unknown {
   return parse(decodeReply(bytes), 'reply');
 }

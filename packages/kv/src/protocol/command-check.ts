@@ -160,8 +160,9 @@ interface BranchWrites {
 }
 
 /**
- * What a branch writes, itself and through its transactions. A key may be put once, and not both put and deleted, by the
- * operations of one branch; the two branches of one nested transaction exclude each other and may name the same key.
+ * What a branch writes, itself and through its transactions. A key may be put once, and not both put and deleted, by
+ * the operations of one branch; the two branches of one nested transaction exclude each other and may name the same
+ * key.
  */
 function writesOf(operations: readonly Operation[]): BranchWrites {
   const puts = new Set<string>();

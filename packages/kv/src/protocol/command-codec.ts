@@ -17,11 +17,13 @@ import type {
   TxnOperation,
 } from './operation.js';
 
-/** Version of the form of commands; the first byte of each. Commands are in the log, so every version stays readable. */
+/**
+ * Version of the form of commands; the first byte of each. Commands are in the log, so every version stays readable.
+ */
 export const COMMAND_VERSION = 1;
 /**
- * Version of commands that need leases. The form is the same, but a replica of the first release would refuse what others do: so it must not get
- * such a command, and stops if it does.
+ * Version of commands that need leases. The form is the same, but a replica of the first release would refuse what
+ * others do: so it must not get such a command, and stops if it does.
  */
 export const LEASE_COMMAND_VERSION = 2;
 
@@ -61,7 +63,10 @@ const RANGE_AT_REVISION = 64;
 const RANGE_FILTERED = 128;
 const COMPARE_HAS_END = 1;
 
-/** A key that is too long is still read, up to this, so that it can be refused by its own error rather than as malformed. */
+/**
+ * A key that is too long is still read, up to this, so that it can be refused by its own error rather than as
+ * malformed.
+ */
 const KEY_BYTES_READ_MAX = REQUEST_BYTES_MAX;
 
 /** Reused, so that encoding a command allocates only the result. */
@@ -215,10 +220,11 @@ function writeCompare(writer: ByteWriter, compare: Compare): void {
 }
 
 /**
- * Reads a command; keys and values are views of `bytes`. Says whether the bytes are a command, not whether it may be done:
- * that is `checkCommand`'s.
+ * Reads a command; keys and values are views of `bytes`. Says whether the bytes are a command, not whether it may be
+ * done: that is `checkCommand`'s.
  *
- * @throws {FlotillaError} IncompatibleVersion for a version above {@link LEASE_COMMAND_VERSION}, MalformedFrame for anything else.
+ * @throws {FlotillaError} IncompatibleVersion for a version above {@link LEASE_COMMAND_VERSION}, MalformedFrame for
+ * anything else.
  */
 export function decodeCommand(bytes: Uint8Array): Command {
   const reader = new ByteReader(bytes);

@@ -21,7 +21,9 @@ export interface Cursor {
   readonly scope: number;
   /** Ascending by group. */
   readonly positions: readonly GroupPosition[];
-  /** The scan goes on after this key (before it, where descending); undefined: it is done, or the cursor is a watch's. */
+  /**
+   * The scan goes on after this key (before it, where descending); undefined: it is done, or the cursor is a watch's.
+   */
   readonly after: Uint8Array | undefined;
 }
 

@@ -8,8 +8,8 @@ const SHORT_FORM_MAX = 247;
 const GROUP_SPAN = 2 ** 20;
 
 /**
- * The bytes that a keyspace puts before its keys, as a one-byte string: one byte below 248, else 247 + n and then n bytes,
- * high ones first. Prefixes sort as their ids do, and none is the beginning of another.
+ * The bytes that a keyspace puts before its keys, as a one-byte string: one byte below 248, else 247 + n and then n
+ * bytes, high ones first. Prefixes sort as their ids do, and none is the beginning of another.
  */
 export function keyspacePrefix(keyspace: number): string {
   if (keyspace <= SHORT_FORM_MAX) return String.fromCharCode(keyspace);

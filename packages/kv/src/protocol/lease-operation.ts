@@ -2,8 +2,8 @@ import { VSHARD_COUNT, vshardOfKey } from '@flotilla/routing';
 import { SHARDED_KEYSPACE } from './keyspace.js';
 
 /**
- * Creates a lease. In the sharded keyspace a lease belongs to the vShard that the lowest 10 bits of its id name, and only keys of that vShard can
- * be attached to it; in a pinned keyspace any key can.
+ * Creates a lease. In the sharded keyspace a lease belongs to the vShard that the lowest 10 bits of its id name, and
+ * only keys of that vShard can be attached to it; in a pinned keyspace any key can.
  */
 export interface LeaseGrantOperation {
   readonly kind: 'leaseGrant';

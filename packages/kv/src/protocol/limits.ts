@@ -1,6 +1,6 @@
 /**
- * Bounds of the key-value data. They are constants, not configuration: replicas that disagreed on a bound would disagree
- * on a command's outcome.
+ * Bounds of the key-value data. They are constants, not configuration: replicas that disagreed on a bound would
+ * disagree on a command's outcome.
  */
 
 /** Bytes of a user's key. The empty key is refused. */

@@ -24,7 +24,10 @@ export interface KeyValue {
 
 /** What an answer to a range may be sorted by. */
 export type SortTarget = 'key' | 'version' | 'create' | 'mod' | 'value';
-/** Direction of a sort. `none` leaves keys ascending, and sorts any other target ascending. Ties stand in ascending order of keys. */
+/**
+ * Direction of a sort. `none` leaves keys ascending, and sorts any other target ascending. Ties stand in ascending
+ * order of keys.
+ */
 export type SortOrder = 'none' | 'ascend' | 'descend';
 
 /** Reads a key or a range. */
@@ -40,7 +43,10 @@ export interface RangeOperation extends KeyRange {
   readonly keysOnly: boolean;
   /** Returns only the count. */
   readonly countOnly: boolean;
-  /** `total`: all keys in the range, whatever limit and filters say; `returned`: those in the answer, so that a scan can stop early. */
+  /**
+   * `total`: all keys in the range, whatever limit and filters say; `returned`: those in the answer, so that a scan can
+   * stop early.
+   */
   readonly count: 'total' | 'returned';
   /** Bounds of revisions, both inclusive; 0: none. They filter what the range found. */
   readonly minModRevision: number;
@@ -75,8 +81,8 @@ export type CompareTarget = 'version' | 'create' | 'mod' | 'value';
 export type CompareRelation = 'equal' | 'notEqual' | 'greater' | 'less';
 
 /**
- * One condition of a transaction. Over a range it must hold for every key. Where nothing is found, numbers compare as 0 and
- * a compare of values does not hold.
+ * One condition of a transaction. Over a range it must hold for every key. Where nothing is found, numbers compare as 0
+ * and a compare of values does not hold.
  */
 export interface Compare extends KeyRange {
   readonly target: CompareTarget;
@@ -86,8 +92,9 @@ export interface Compare extends KeyRange {
 }
 
 /**
- * If all compares hold then `success`, else `failure`, as one step with at most one new revision. Compares, also those of
- * nested transactions, see the state before the first operation; operations run in order, and each sees those before it.
+ * If all compares hold then `success`, else `failure`, as one step with at most one new revision. Compares, also those
+ * of nested transactions, see the state before the first operation; operations run in order, and each sees those before
+ * it.
  */
 export interface TxnOperation {
   readonly kind: 'txn';
@@ -105,7 +112,10 @@ export interface CompactOperation {
   readonly revision: number;
 }
 
-/** An operation on one keyspace. It is proposed to a group; a range, a keep-alive and a list of leases are read from the group instead. */
+/**
+ * An operation on one keyspace. It is proposed to a group; a range, a keep-alive and a list of leases are read from the
+ * group instead.
+ */
 export interface Command {
   readonly keyspace: number;
   readonly operation: Operation | CompactOperation | LeaseWriteOperation | LeaseReadOperation;

@@ -14,8 +14,8 @@ const OPENING = 0x7b;
 const CLOSING = 0x7d;
 
 /**
- * The vShard that holds all keys of a range: that of the key where it stands alone, that of the hash tag where all keys of
- * the range begin with the same tag, such as those with the prefix `{user:7}`. Undefined: the range is spread.
+ * The vShard that holds all keys of a range: that of the key where it stands alone, that of the hash tag where all keys
+ * of the range begin with the same tag, such as those with the prefix `{user:7}`. Undefined: the range is spread.
  */
 export function vshardOfRange(range: KeyRange): number | undefined {
   if (range.end === undefined) return vshardOfKey(range.key);
@@ -34,11 +34,12 @@ function throughHashTag(key: Uint8Array): Uint8Array | undefined {
 }
 
 /**
- * The vShard that a command belongs to; undefined where it concerns a whole group: a pinned keyspace, a compaction, leases of
- * several vShards, or a range or delete outside of a transaction that is spread over vShards, of which each group does its part.
+ * The vShard that a command belongs to; undefined where it concerns a whole group: a pinned keyspace, a compaction,
+ * leases of several vShards, or a range or delete outside of a transaction that is spread over vShards, of which each
+ * group does its part.
  *
- * @throws {FlotillaError} TxnSpansVShards for a transaction of keyspace 0 that touches two vShards, InvalidArgument for one
- * with a range that no hash tag holds together.
+ * @throws {FlotillaError} TxnSpansVShards for a transaction of keyspace 0 that touches two vShards, InvalidArgument for
+ * one with a range that no hash tag holds together.
  */
 export function vshardOfCommand(command: Command): number | undefined {
   const { operation } = command;

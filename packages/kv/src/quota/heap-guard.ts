@@ -6,8 +6,8 @@ const FULL_FROM = 0.85;
 const LOOK_EVERY = 1 / 64;
 
 /**
- * Notices that the data outgrows the heap although writes are refused: as a server starts whose heap is smaller than it was, or while leaders of an
- * earlier release go on writing.
+ * Notices that the data outgrows the heap although writes are refused: as a server starts whose heap is smaller than it
+ * was, or while leaders of an earlier release go on writing.
  */
 export class HeapGuard {
   readonly #memory: () => HostMemory;
@@ -21,7 +21,7 @@ export class HeapGuard {
     this.#outgrown = outgrown;
   }
 
-  /** The stores take so many bytes of the heap; whether that is too much. */
+  /** The stores take this many bytes of the heap; whether that is too much. */
   isFull(storeBytes: number): boolean {
     if (this.#isFull || storeBytes < this.#lookFrom) return this.#isFull;
     const { heapLimitBytes, heapUsedBytes } = this.#memory();

@@ -11,9 +11,15 @@ export interface QuotaBound {
 
 /** Of the heap: what a server without data takes. */
 const IDLE_HEAP_BYTES = 20 * 1_048_576;
-/** Part of the heap that may be in use for good: beyond it the engine spends its time on collecting garbage, and then ends the process. */
+/**
+ * Part of the heap that may be in use for good: beyond it the engine spends its time on collecting garbage, and then
+ * ends the process.
+ */
 const HEAP_SHARE = 0.75;
-/** Part of the machine's or container's memory that data may take; the rest is for garbage, for connections and for the system. */
+/**
+ * Part of the machine's or container's memory that data may take; the rest is for garbage, for connections and for the
+ * system.
+ */
 const MEMORY_SHARE = 0.7;
 
 /**

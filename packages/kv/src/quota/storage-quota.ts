@@ -24,8 +24,8 @@ const EXCEEDED_UNTIL = 0.9;
 const NOTHING: KvStoreMemory = { heapBytes: 0, valueBytes: 0 };
 
 /**
- * Keeps the data of a node within the memory that it may take. Above a bound, writes that add data are refused before they
- * enter the log, so that replicas never differ over it; reads, deletes and compactions go on, and make room again.
+ * Keeps the data of a node within the memory that it may take. Above a bound, writes that add data are refused before
+ * they enter the log, so that replicas never differ over it; reads, deletes and compactions go on, and make room again.
  *
  * What is counted is what the stores take, their history included, and what the node tells of its logs and sessions.
  */
@@ -53,7 +53,10 @@ export class StorageQuota {
     this.#fullMemberOf = fullMemberOf;
   }
 
-  /** Calls back, once, when the data outgrows the heap although writes are refused. Without it the engine ends the process. */
+  /**
+   * Calls back, once, when the data outgrows the heap although writes are refused. Without it the engine ends the
+   * process.
+   */
   guardHeap(memory: () => HostMemory, outgrown: () => void): void {
     this.#guard = new HeapGuard(memory, outgrown);
   }
@@ -149,7 +152,10 @@ export class StorageQuota {
   }
 }
 
-/** The state that follows when so large a part of a bound is used. Each is left later than it is entered, so that it does not flicker. */
+/**
+ * The state that follows when so large a part of a bound is used. Each is left later than it is entered, so that it
+ * does not flicker.
+ */
 function next(state: QuotaState, share: number): QuotaState {
   if (share >= 1 || (state === 'exceeded' && share >= EXCEEDED_UNTIL)) return 'exceeded';
   if (share >= LOW_FROM || (state !== 'room' && share >= LOW_UNTIL)) return 'low';

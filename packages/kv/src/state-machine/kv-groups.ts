@@ -5,14 +5,15 @@ import { StorageQuota } from '../quota/storage-quota.js';
 import { KvStateMachine } from './kv-state-machine.js';
 
 /**
- * The key-value stores of a node's groups: makes the state machine of each group that the node opens, and finds it again for
- * reads and watches.
+ * The key-value stores of a node's groups: makes the state machine of each group that the node opens, and finds it
+ * again for reads and watches.
  */
 export class KvGroups {
   /** Keeps the data of all groups within the memory that it may take, once it has bounds. */
   readonly quota: StorageQuota = new StorageQuota();
   /**
-   * Whether commands with leases may be written: every replica must know them, and an endpoint must end leases whose time is over. The endpoint sets it.
+   * Whether commands with leases may be written: every replica must know them, and an endpoint must end leases whose
+   * time is over. The endpoint sets it.
    */
   mayUseLeases: () => boolean = () => false;
   readonly #machines = new Map<number, KvStateMachine>();
@@ -85,7 +86,9 @@ export class KvGroups {
   }
 }
 
-/** Whether it is cluster's SessionStateMachine, which is not named here: those who do without sessions would load it. */
+/**
+ * Whether it is cluster's SessionStateMachine, which is not named here: those who do without sessions would load it.
+ */
 function hasSessions(
   machine: StateMachine,
 ): machine is StateMachine & { readonly sessions: { readonly size: number; readonly bytes: number } } {

@@ -79,8 +79,8 @@ export class KvStateMachine implements StateMachine {
   }
 
   /**
-   * Drops compacted versions, looking at no more than `max`, as `apply` does after each batch. When they go is up to each replica, and changes
-   * no answer.
+   * Drops compacted versions, looking at no more than `max`, as `apply` does after each batch. When they go is up to
+   * each replica, and changes no answer.
    */
   dropCompacted(max: number = COMPACTION_STEP): void {
     if (!this.#store.compactionPending) return;
@@ -101,8 +101,8 @@ export class KvStateMachine implements StateMachine {
   }
 
   /**
-   * Keeps commands of an unknown version out of the log, since they would stop the group everywhere, and those for which there is no room.
-   * All else is answered by `apply`.
+   * Keeps commands of an unknown version out of the log, since they would stop the group everywhere, and those for
+   * which there is no room. All else is answered by `apply`.
    */
   refusal(command: Uint8Array): FlotillaError | undefined {
     const version = command[0];

@@ -5,7 +5,8 @@ const SLACK_MAX = 4_096;
 
 /**
  * All versions above the compaction point in the order in which they were written: by revision, and within one by their
- * place in the transaction. A position counts versions since the store began, and stays valid while earlier ones are dropped.
+ * place in the transaction. A position counts versions since the store began, and stays valid while earlier ones are
+ * dropped.
  */
 export class History {
   #versions: (Version | undefined)[] = [];
@@ -51,8 +52,8 @@ export class History {
   }
 
   /**
-   * Drops the versions before `position`. Their places are emptied at once: a place that keeps its version keeps its value in memory.
-   * A slice loses them too, so its reader pins the revision that the slice begins with.
+   * Drops the versions before `position`. Their places are emptied at once: a place that keeps its version keeps its
+   * value in memory. A slice loses them too, so its reader pins the revision that the slice begins with.
    */
   dropBefore(position: number): void {
     this.#versions.fill(undefined, this.#first - this.#base, position - this.#base);
@@ -70,7 +71,10 @@ export class History {
   }
 }
 
-/** Versions [from, to) of an array that only ever grows behind `to`. None of them is dropped while their revisions are pinned. */
+/**
+ * Versions [from, to) of an array that only ever grows behind `to`. None of them is dropped while their revisions are
+ * pinned.
+ */
 export interface HistorySlice {
   readonly versions: readonly (Version | undefined)[];
   readonly from: number;

@@ -28,8 +28,8 @@ function compareKeys(a: string, b: string): number {
 }
 
 /**
- * The newest version of every key, by composite key: found by hash where the key is known, in the order of bytes where a
- * range is walked. Writing to a key that is there changes neither structure.
+ * The newest version of every key, by composite key: found by hash where the key is known, in the order of bytes where
+ * a range is walked. Writing to a key that is there changes neither structure.
  */
 export class KeyIndex {
   readonly #byKey = new Map<string, KeyEntry>();

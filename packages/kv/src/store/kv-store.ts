@@ -9,7 +9,10 @@ import { type KeyEntry, KeyIndex } from './key-index.js';
 import { ValueArena } from './value-arena.js';
 import { Version, VERSION_BYTES, versionAt } from './version.js';
 
-/** Revisions that are skipped where a store may be behind what clients have seen: more than a cluster writes between two backups. */
+/**
+ * Revisions that are skipped where a store may be behind what clients have seen: more than a cluster writes between two
+ * backups.
+ */
 export const SKIPPED_REVISIONS = 1_000_000_000;
 
 /** Protects the versions visible at `revision` and later from compaction. */
@@ -54,13 +57,14 @@ export interface StoreContents {
 }
 
 /**
- * The multi-version store of one group, in memory: etcd v3's data model, without its codec. One revision counter for all
- * keys; the empty store has revision 1; the writes between two commits share one revision and become visible together.
+ * The multi-version store of one group, in memory: etcd v3's data model, without its codec. One revision counter for
+ * all keys; the empty store has revision 1; the writes between two commits share one revision and become visible
+ * together.
  *
  * Compaction takes effect at once for readers, and drops versions in pieces, later, when nothing pins them.
  */
 export class KvStore {
-  /** Who is attached follows from the live versions, once they are committed. */
+  /** Lease attachments follow from the live versions, once they are committed. */
   readonly leases: LeaseTable = new LeaseTable();
   #index = new KeyIndex();
   readonly #history = new History();
@@ -114,7 +118,10 @@ export class KvStore {
     };
   }
 
-  /** What the store takes now. Unlike `stats` it depends on the order of writes and compactions, not only on what is held. */
+  /**
+   * What the store takes now. Unlike `stats` it depends on the order of writes and compactions, not only on what is
+   * held.
+   */
   get memory(): KvStoreMemory {
     return { heapBytes: this.#heapBytes, valueBytes: this.#arena.bytes };
   }
@@ -160,7 +167,9 @@ export class KvStore {
     return revision;
   }
 
-  /** Writes a key at the next revision and returns the live version before. Not visible as a revision until `commit`. */
+  /**
+   * Writes a key at the next revision and returns the live version before. Not visible as a revision until `commit`.
+   */
   put(key: string, value: Uint8Array, lease: number): Version | undefined {
     const newest = this.#index.get(key);
     const mod = this.#revision + 1;
@@ -212,7 +221,10 @@ export class KvStore {
     for (let at = end - this.#pending; at < end; at++) this.#attach(this.#history.at(at));
   }
 
-  /** Moves a key to the lease that its new version names. A version in a snapshot may name one that has ended since: its key is deleted later on. */
+  /**
+   * Moves a key to the lease that its new version names. A version in a snapshot may name one that has ended since: its
+   * key is deleted later on.
+   */
   #attach({ key, lease, prev }: Version): void {
     const before = prev === undefined ? 0 : prev.lease;
     if (before !== lease) this.leases.moved(key, keyspaceOfKey(key), before, lease);
@@ -246,8 +258,8 @@ export class KvStore {
   }
 
   /**
-   * Goes on at a higher revision and gives up all below it, for a store that takes the place of one that may have gone further: a revision that
-   * was seen there does not come again for another write, and who follows changes is told to read anew.
+   * Goes on at a higher revision and gives up all below it, for a store that takes the place of one that may have gone
+   * further: a revision that was seen there does not come again for another write, and watchers must read again.
    */
   skipTo(revision: number): void {
     invariant(revision >= this.#revision, () => `revision ${revision} is below ${this.#revision}`);
@@ -330,8 +342,8 @@ export class KvStore {
   }
 
   /**
-   * The contents as of now, which can be read while later writes go on: versions are never changed, and the pin keeps them
-   * from being dropped. The caller unpins it when it has read them.
+   * The contents as of now, which can be read while later writes go on: versions are never changed, and the pin keeps
+   * them from being dropped. The caller unpins it when it has read them.
    */
   pinContents(): StoreContents {
     invariant(this.#pending === 0, () => `${this.#pending} writes are not committed`);
@@ -348,7 +360,10 @@ export class KvStore {
     };
   }
 
-  /** Gives vShards away and returns their contents: keys, history and leases, at the same revisions. The caller unpins them. */
+  /**
+   * Gives vShards away and returns their contents: keys, history and leases, at the same revisions. The caller unpins
+   * them.
+   */
   fork(split: Split): StoreContents {
     const contents = this.pinContents();
     const leaving = NO_SPLITS.with(split);
@@ -361,7 +376,10 @@ export class KvStore {
     return { ...contents, leases, splits: NO_SPLITS, includes: ({ key }) => isForeign(leaving, key) };
   }
 
-  /** Adds a version from a snapshot, in the order of the snapshot: those from before the compaction point, then the history. */
+  /**
+   * Adds a version from a snapshot, in the order of the snapshot: those from before the compaction point, then the
+   * history.
+   */
   load(version: Version, value: Uint8Array, where: 'base' | 'history'): void {
     this.#arena.own(version, value);
     version.prev = this.#index.get(version.key);

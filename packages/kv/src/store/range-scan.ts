@@ -9,8 +9,8 @@ import { type Version, versionAt } from './version.js';
 export const UNCOMMITTED: number = Number.MAX_SAFE_INTEGER;
 
 /**
- * One range operation over one store, done in as many steps as its caller likes: a long scan need not hold up the groups of
- * a node. Between steps the caller keeps the revision pinned.
+ * One range operation over one store, done in as many steps as its caller likes: a long scan need not hold up the
+ * groups of a node. Between steps the caller keeps the revision pinned.
  */
 export class RangeScan {
   readonly #store: KvStore;
@@ -53,7 +53,10 @@ export class RangeScan {
     return this.#seen;
   }
 
-  /** Looks at up to `keys` more keys, deleted ones included, but stops after `seenMax` that exist; true once the scan is done. */
+  /**
+   * Looks at up to `keys` more keys, deleted ones included, but stops after `seenMax` that exist; true once the scan is
+   * done.
+   */
   advance(keys: number, seenMax: number = Number.MAX_SAFE_INTEGER): boolean {
     if (this.#done) return true;
     if (this.#range.single) this.#visitSingle();

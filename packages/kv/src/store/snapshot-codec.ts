@@ -31,9 +31,10 @@ const COMPOSITE_KEY_BYTES_MAX = KEY_BYTES_MAX + 8;
 const EMPTY = new Uint8Array(0);
 
 /**
- * The contents of a store as bytes, in pieces of about 128 KiB: a head with both revisions, then the leases, then the live versions from
- * before the compaction point in the order of keys, then the history from the compaction point on in the order of writes,
- * then the number of records and a CRC32C of all before it. Equal states give equal bytes, whatever led to them.
+ * The contents of a store as bytes, in pieces of about 128 KiB: a head with both revisions, then the leases, then the
+ * live versions from before the compaction point in the order of keys, then the history from the compaction point on in
+ * the order of writes, then the number of records and a CRC32C of all before it. Equal states give equal bytes,
+ * whatever led to them.
  */
 export function* encodeSnapshot(contents: StoreContents): Generator<Uint8Array, void, undefined> {
   const { splits, includes } = contents;
@@ -72,7 +73,10 @@ export function* encodeSnapshot(contents: StoreContents): Generator<Uint8Array, 
 /** What a snapshot says of a live version, beside its key. */
 export type SnapshotVersion = Pick<Version, 'mod' | 'create' | 'version' | 'lease' | 'value'>;
 
-/** Writes a snapshot record by record, for those who have no store: live versions in the order of keys, then the history. */
+/**
+ * Writes a snapshot record by record, for those who have no store: live versions in the order of keys, then the
+ * history.
+ */
 export class SnapshotWriter {
   readonly #writer = new ByteWriter(WRITER_BYTES);
   #crc = 0;
@@ -151,7 +155,10 @@ export class SnapshotWriter {
   }
 }
 
-/** The version below the compaction point that still shows there: the newest at or before it, unless that is in the history itself or a delete. */
+/**
+ * The version below the compaction point that still shows there: the newest at or before it, unless that is in the
+ * history itself or a delete.
+ */
 function baseOf(newest: Version, compactRevision: number): Version | undefined {
   let version: Version | undefined = newest;
   while (version !== undefined && version.mod > compactRevision) version = version.prev;

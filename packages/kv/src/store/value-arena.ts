@@ -18,9 +18,9 @@ export interface ValueSlab {
 }
 
 /**
- * Copies values out of the arrays that they arrived in, which are parts of larger frames, into slabs: an array of its own
- * for each value costs several times as much. Slabs that are mostly out of use are emptied into the current one, so that
- * memory stays within 1 / {@link USED_MIN} of what is in use.
+ * Copies values out of the arrays that they arrived in, which are parts of larger frames, into slabs: an array of its
+ * own for each value costs several times as much. Slabs that are mostly out of use are emptied into the current one, so
+ * that memory stays within 1 / {@link USED_MIN} of what is in use.
  */
 export class ValueArena {
   #current: ValueSlab | undefined;
@@ -70,7 +70,7 @@ export class ValueArena {
     return slab;
   }
 
-  /** The version was dropped: its value is gone. Who holds a view of it keeps the slab's memory. */
+  /** The version was dropped: its value is gone. A remaining view keeps the slab in memory. */
   release(version: Version): void {
     const { slab } = version;
     if (slab === undefined) return;

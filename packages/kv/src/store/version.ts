@@ -10,7 +10,7 @@ const EMPTY = new Uint8Array(0);
  * One write of one key. A key's versions form a chain from the newest back, so that readers of an old revision keep
  * what they see while later writes go on.
  *
- * Invariant: only the place of the value changes, when its slab is given up, and `prev`, which compaction cuts.
+ * Invariant: only the place of the value changes, when its slab is freed, and `prev`, which compaction cuts.
  */
 export class Version {
   /** Composite key: the keyspace's prefix, then the user's key, one character a byte. */
@@ -22,7 +22,10 @@ export class Version {
   /** Writes since creation, from 1; 0: this is a delete. */
   readonly version: number;
   readonly lease: number;
-  /** Where the value is, from `valueStart` on; undefined for an empty one, and once the version is dropped. The arena's to change. */
+  /**
+   * Where the value is, from `valueStart` on; undefined for an empty one, and once the version is dropped. The arena's
+   * to change.
+   */
   slab: ValueSlab | undefined;
   valueStart: number;
   valueLength: number;

@@ -53,8 +53,8 @@ export interface WatchSink {
 }
 
 /**
- * `synced`: has all events up to the hub's position. `behind`: waits for its turn to be brought up. `paused`: its sink had no
- * room. `ended`: for good.
+ * `synced`: has all events up to the hub's position. `behind`: waits for its turn to be brought up. `paused`: its sink
+ * had no room. `ended`: for good.
  */
 type WatcherState = 'synced' | 'behind' | 'paused' | 'ended';
 

@@ -6,8 +6,8 @@ export interface Watching {
 }
 
 /**
- * Which watchers a key concerns. Watches of one key and of one prefix, which are nearly all, are found by hash; only other
- * ranges are looked through one by one.
+ * Which watchers a key concerns. Watches of one key and of one prefix, which are nearly all, are found by hash; only
+ * other ranges are looked through one by one.
  */
 export class WatchIndex<W extends Watching> {
   readonly #byKey = new Map<string, Set<W>>();

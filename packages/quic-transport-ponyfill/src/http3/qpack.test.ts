@@ -39,7 +39,8 @@ describe('field sections (RFC 9204, section 4.5)', () => {
   });
 
   test('a literal name in the Huffman code', () => {
-    // custom-key: custom-value (the strings of RFC 7541, appendix C.4.3); a name of 8 bytes exceeds its prefix of 3 bits.
+    // custom-key: custom-value (the strings of RFC 7541, appendix C.4.3); a name of 8 bytes exceeds its prefix of 3
+    // bits.
     expect(decoded('0000 2f01 25a849e95ba97d7f 89 25a849e95bb8e8b4bf')).toStrictEqual([['custom-key', 'custom-value']]);
   });
 

@@ -1,4 +1,5 @@
-// The listener for pages as a process on Deno: orders as JSON in the arguments, ports as a line of JSON on standard output.
+// The listener for pages as a process on Deno: orders as JSON in the arguments, ports as a line of JSON on standard
+// output.
 import type { ListenerOrder } from './web-transport-listener.js';
 import { startWebTransportListener } from './web-transport-listener.js';
 

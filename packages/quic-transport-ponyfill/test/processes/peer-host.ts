@@ -1,4 +1,5 @@
-// The other side of the conformance suite: sessions that are listened for or dialled, here or in a process on another runtime.
+// The other side of the conformance suite: sessions that are listened for or dialled, here or in a process on another
+// runtime.
 import { conformancePeer } from '../../src/conformance.js';
 import {
   type CloseInfo,

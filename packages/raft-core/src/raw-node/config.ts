@@ -8,7 +8,10 @@ export type ReadOnlyOption = 'safe' | 'lease-based';
 export interface RawNodeConfig {
   /** This node's id: a positive integer that never changes for this log. */
   readonly id: number;
-  /** A follower campaigns after `electionTicks + electionJitter(electionTicks)` ticks without a leader. Must exceed `heartbeatTicks`. */
+  /**
+   * A follower campaigns after `electionTicks + electionJitter(electionTicks)` ticks without a leader. Must exceed
+   * `heartbeatTicks`.
+   */
   readonly electionTicks: number;
   /** Ticks between two heartbeats of a leader. */
   readonly heartbeatTicks: number;

@@ -84,7 +84,9 @@ function lie(roll: Dice, node: RawNode): Message {
   });
 }
 
-/** Does all Readys, as a host would; a membership change that cannot be applied is made void, as a careful host does. */
+/**
+ * Does all Readys, as a host would; a membership change that cannot be applied is made void, as a careful host does.
+ */
 function work(node: RawNode, storage: MemoryStorage, roll: Dice): void {
   while (node.hasReady()) {
     const ready = node.ready();

@@ -4,9 +4,9 @@ import type { Traced, TraceKind } from './trace-kind.js';
 
 /**
  * `no-leader`: `… no leader at term …; dropping proposal`, INFO. `not-leader`: `… not forwarding to leader … at term …;
- * dropping proposal`, INFO. `transferring`: `… [term …] transfer leadership to … is in progress; dropping proposal`, DEBUG.
- * `uncommitted-size`: `… appending new entries to log would exceed uncommitted entry size limit; dropping proposal`, WARN.
- * `removed`: no line.
+ * dropping proposal`, INFO. `transferring`: `… [term …] transfer leadership to … is in progress; dropping proposal`,
+ * DEBUG. `uncommitted-size`: `… appending new entries to log would exceed uncommitted entry size limit; dropping
+ * proposal`, WARN. `removed`: no line.
  */
 export interface ProposalDropped extends Traced<typeof TraceKind.ProposalDropped> {
   readonly reason: ProposalRefusal;

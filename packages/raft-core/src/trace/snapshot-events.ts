@@ -32,7 +32,10 @@ export interface SnapshotReported extends Traced<typeof TraceKind.SnapshotReport
   readonly progress: ProgressStatus;
 }
 
-/** `log [committed=…, applied=…, applying=…, unstable.offset=…, unstable.offsetInProgress=…, len(unstable.Entries)=…] starts to restore snapshot [index: …, term: …]`. INFO. */
+/**
+ * `log [committed=…, applied=…, applying=…, unstable.offset=…, unstable.offsetInProgress=…, len(unstable.Entries)=…]
+ * starts to restore snapshot [index: …, term: …]`. INFO.
+ */
 export interface SnapshotRestoreStarted extends Traced<typeof TraceKind.SnapshotRestoreStarted> {
   readonly commit: number;
   readonly applied: number;

@@ -24,7 +24,10 @@ export interface TransferAborted extends Traced<typeof TraceKind.TransferAborted
   readonly transferee: number;
 }
 
-/** `immediately`: `… sends MsgTimeoutNow to … immediately as … already has up-to-date log`; else `… sent MsgTimeoutNow to … after received MsgAppResp`. INFO. */
+/**
+ * `immediately`: `… sends MsgTimeoutNow to … immediately as … already has up-to-date log`; else `… sent MsgTimeoutNow
+ * to … after received MsgAppResp`. INFO.
+ */
 export interface TimeoutNowSent extends Traced<typeof TraceKind.TimeoutNowSent> {
   readonly to: number;
   readonly immediately: boolean;

@@ -20,12 +20,12 @@ export interface DeparturePlanInput {
 }
 
 /**
- * New targets for all groups that are to live on `remove`, without it. Unlike `planRemoval` it judges a group by the voters that it has, not by those
- * that it is to have. So a node can go that never came to vote, or that is away
- * while the others are a quorum, and two servers can become one.
+ * New targets for all groups that are to live on `remove`, without it. Unlike `planRemoval` it judges a group by the
+ * voters that it has, not by those that it is to have. So a node can go that never came to vote, or that is away while
+ * the others are a quorum, and two servers can become one.
  *
- * @throws {FlotillaError} UnsafeMembershipChange if a group would lose a living one of three or more voters and no other node can take its place, or if
- * the node is the last one; QuorumLost if too few voters can be reached
+ * @throws {FlotillaError} UnsafeMembershipChange if a group would lose a living one of three or more voters and no
+ * other node can take its place, or if the node is the last one; QuorumLost if too few voters can be reached
  */
 export function planDeparture(input: DeparturePlanInput): GroupTarget[] {
   return [...input.targets.values()]

@@ -23,9 +23,10 @@ export interface LeaderBalanceOptions {
 }
 
 /**
- * Transfers that make leadership as even over the eligible nodes as the groups' voters allow: within one, where any node can
- * take any group. First the groups of nodes that may not lead, then from the fullest nodes; where no direct transfer helps, a
- * chain of them through other nodes, from its far end on, so that each prefix of the plan is no less even than what was.
+ * Transfers that make leadership as even over the eligible nodes as the groups' voters allow: within one, where any
+ * node can take any group. First the groups of nodes that may not lead, then from the fullest nodes; where no direct
+ * transfer helps, a chain of them through other nodes, from its far end on, so that each prefix of the plan is no less
+ * even than what was.
  *
  * Deterministic, and empty where nothing can be gained; no group stands in a plan twice.
  */
@@ -80,7 +81,9 @@ class Board {
     this.#add(transfer.to, 1);
   }
 
-  /** Each group that is led by a node that may not lead, or is not among its voters, to the emptiest of those that may. */
+  /**
+   * Each group that is led by a node that may not lead, or is not among its voters, to the emptiest of those that may.
+   */
   evictions(): LeaderTransfer[] {
     const planned = new Map(this.#load);
     const transfers: LeaderTransfer[] = [];
@@ -95,9 +98,10 @@ class Board {
   }
 
   /**
-   * The shortest of all chains that pass a group on from a node to one that leads at least two fewer; of equal ones that from
-   * the fullest node. Empty: none. In a shortest chain every node between the ends leads exactly one fewer than the source,
-   * else a part of the chain would be a shorter one; so taken from its far end on, no step makes leadership less even.
+   * The shortest of all chains that pass a group on from a node to one that leads at least two fewer; of equal ones
+   * that from the fullest node. Empty: none. In a shortest chain every node between the ends leads exactly one fewer
+   * than the source, else a part of the chain would be a shorter one; so taken from its far end on, no step makes
+   * leadership less even.
    */
   improvement(): LeaderTransfer[] {
     const sources = [...this.#load].sort(([a, loadA], [b, loadB]) => loadB - loadA || a - b);

@@ -17,14 +17,18 @@ export interface PieceMove {
 
 /** A node that is asked for less, in requests a second, is never hot. */
 const HOT_MIN = 100;
-/** A node is hot if it carries so much more than the mean. What is below is left alone, so that small changes of load move nothing. */
+/**
+ * A node is hot if it carries so much more than the mean. What is below is left alone, so that small changes of load
+ * move nothing.
+ */
 const TOLERANCE = 0.2;
 /** A move must bring two nodes closer by at least so much of the mean. */
 const GAIN_MIN = 0.1;
 
 /**
- * Takes load off the hottest node, by one move or by an exchange of two pieces, whichever brings it and a colder node closest together. Nodes that carried
- * equally many pieces within one still do. Empty: no node is hot, or nothing helps. Deterministic.
+ * Takes load off the hottest node, by one move or by an exchange of two pieces, whichever brings it and a colder node
+ * closest together. Nodes that carried equally many pieces within one still do. Empty: no node is hot, or nothing
+ * helps. Deterministic.
  */
 export function planLoadExchange(pieces: readonly LoadPiece[], nodes: Iterable<number>): PieceMove[] {
   const carried = new Map([...nodes].toSorted((a, b) => a - b).map((node) => [node, [] as LoadPiece[]]));

@@ -36,7 +36,10 @@ export class ReplicaBoard {
     return this.groupsOf(node).size;
   }
 
-  /** How many voters of a group, `node` and `without` left out, share the failure domain of `node`. A node that names none shares it with nobody. */
+  /**
+   * How many voters of a group, `node` and `without` left out, share the failure domain of `node`. A node that names
+   * none shares it with nobody.
+   */
   neighbours(group: number, node: number, without?: number): number {
     const domain = this.#domains.get(node);
     if (domain === undefined) return 0;

@@ -13,8 +13,8 @@ export interface ReplicaLoadPlanInput extends ReplicaPlanInput {
 }
 
 /**
- * One move or one exchange of followers that takes writes off the node that has the most; empty while any group moves. Nodes keep holding equally many
- * replicas, and no group gets two more into one failure domain.
+ * One move or one exchange of followers that takes writes off the node that has the most; empty while any group moves.
+ * Nodes keep holding equally many replicas, and no group gets two more into one failure domain.
  */
 export function planReplicaLoad(input: ReplicaLoadPlanInput): PlannedMove[] {
   const { topology, targets, reachable, domains, leaders, writes, cooling } = input;

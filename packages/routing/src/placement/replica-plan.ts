@@ -26,7 +26,10 @@ export interface ReplicaPlanInput {
   readonly movingMax: number;
 }
 
-/** Why a replica moves: its group has too few living ones; two share a failure domain; its node holds more than others, or writes more. */
+/**
+ * Why a replica moves: its group has too few living ones; two share a failure domain; its node holds more than others,
+ * or writes more.
+ */
 export type MoveReason = 'repair' | 'spread' | 'even' | 'load';
 
 /** A move, and why. */
@@ -35,12 +38,13 @@ export interface PlannedMove extends ReplicaMove {
 }
 
 /**
- * Moves of replicas that heal groups, spread them over failure domains, and make the nodes hold equally many, in this order. At most one for each
- * group; plan again when they are done.
+ * Moves of replicas that heal groups, spread them over failure domains, and make the nodes hold equally many, in this
+ * order. At most one for each group; plan again when they are done.
  *
- * A replica whose node is there stays, unless its move separates two replicas of one failure domain or brings two nodes closer to holding equally
- * many. No move takes a group below the voters that it has. Nodes that drain, never vote, have no address or are away get nothing. Equal inputs give
- * equal plans, and a plan that was carried out is followed by an empty one.
+ * A replica whose node is there stays, unless its move separates two replicas of one failure domain or brings two nodes
+ * closer to holding equally many. No move takes a group below the voters that it has. Nodes that drain, never vote,
+ * have no address or are away get nothing. Equal inputs give equal plans, and a plan that was carried out is followed
+ * by an empty one.
  */
 export function planReplicaMoves(input: ReplicaPlanInput): PlannedMove[] {
   return new ReplicaPlan(input).moves();
@@ -124,7 +128,10 @@ class ReplicaPlan {
     this.#add('spread', group, from, to);
   }
 
-  /** Moves one replica from a node to another that holds at least two fewer; the widest difference first. Returns whether there was one. */
+  /**
+   * Moves one replica from a node to another that holds at least two fewer; the widest difference first. Returns
+   * whether there was one.
+   */
   #even(): boolean {
     const load = (node: number): number => this.#board.loadOf(node);
     const fullest = this.#homes.toSorted((a, b) => load(b) - load(a) || a - b);
@@ -142,7 +149,10 @@ class ReplicaPlan {
     return false;
   }
 
-  /** Of the groups that can move without two replicas in one failure domain more than now: one that `from` does not lead, and a small one. */
+  /**
+   * Of the groups that can move without two replicas in one failure domain more than now: one that `from` does not
+   * lead, and a small one.
+   */
   #groupToMove(from: number, to: number): number | undefined {
     const { leaders, sizes } = this.#input;
     const board = this.#board;

@@ -15,8 +15,8 @@ export interface ReturnPlanInput {
 }
 
 /**
- * New targets for the groups that a draining node has not left yet, with the node: it keeps what it still has, and whoever was to take its place
- * and does not vote yet is not needed any more.
+ * New targets for the groups that a draining node has not left yet, with the node: it keeps what it still has, and
+ * whoever was to take its place and does not vote yet is not needed any more.
  */
 export function planReturn({ targets, table, node, replicationFactor }: ReturnPlanInput): GroupTarget[] {
   const { id, voter } = node;

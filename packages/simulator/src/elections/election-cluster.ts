@@ -18,7 +18,7 @@ export interface ElectionTime {
   readonly terms: number;
 }
 
-/** A segment just large enough: disks are no part of the figures. */
+/** A segment just large enough: disks are not part of the figures. */
 const SEGMENT_BYTES = 32_768;
 /** Longest wait for anything, virtual ms. */
 const PATIENCE_MS = 120_000;
@@ -84,8 +84,8 @@ class Server {
 }
 
 /**
- * Real servers of one Raft group (`RaftNode`, with its engine, links and core) in a world of virtual time, whose leader is killed again and
- * again.
+ * Real servers of one Raft group (`RaftNode`, with its engine, links and core) in a world of virtual time, whose leader
+ * is killed again and again.
  */
 export class ElectionCluster {
   readonly world: VirtualWorld;

@@ -28,8 +28,8 @@ export interface ElectionFigure {
 }
 
 /**
- * The simulated WAN of the thesis, section 9.4 (`leaderelection:simulation`): five servers, each message 30 to 40 ms under way, timeouts of
- * 300 to 600 ms. The leader beats twice in the shortest timeout, as in the figures before it.
+ * The simulated WAN of the thesis, section 9.4 (`leaderelection:simulation`): five servers, each message 30 to 40 ms
+ * under way, timeouts of 300 to 600 ms. The leader beats twice in the shortest timeout, as in the figures before it.
  */
 function wan(failed: number): ElectionSetup {
   return {

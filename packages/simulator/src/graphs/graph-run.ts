@@ -44,7 +44,7 @@ const TICK_MS = 50;
 const ELECTION_MS = 500;
 /** A stable leader must emerge within this many election timeouts. */
 const SETTLED_ELECTIONS = 10;
-/** Watched for so long after that; there must be fewer changes than minutes. */
+/** Watched for this long after that; there must be fewer changes than minutes. */
 const WATCHED_MS = 120_000;
 const MINUTE_MS = 60_000;
 const LATENCY_MS = 2;
@@ -140,7 +140,10 @@ export class GraphRun {
     };
   }
 
-  /** A cluster at rest, under the leader that is wanted. Clients write all the time, unless the logs must be level when the links are cut. */
+  /**
+   * A cluster at rest, under the leader that is wanted. Clients write all the time, unless the logs must be level when
+   * the links are cut.
+   */
   async #start(): Promise<void> {
     const cluster = this.#cluster;
     cluster.background('start', cluster.start());

@@ -16,7 +16,7 @@ export function graphTable(outcomes: readonly GraphOutcome[]): string {
     .join('\n');
 }
 
-/** One line for all: graphs, of which so many served, refused, and violations. */
+/** One line for all: graphs, of which this many served, refused, and violations. */
 export function graphSummary(outcomes: readonly GraphOutcome[]): string {
   const violations = outcomes.filter(({ violation }) => violation !== undefined).length;
   const served = outcomes.filter((outcome) => outcome.served).length;

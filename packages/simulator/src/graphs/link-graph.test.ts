@@ -15,7 +15,8 @@ test('three machines have 64 sets of cut directions, each once', () => {
 describe('what a graph obliges to', () => {
   test('of three machines two that hear each other must serve; else nobody may lead', () => {
     const graphs = directedCuts();
-    // Three pairs of machines, each hears both ways, one way, the other, or not at all: 3^3 leave no pair that hears both ways.
+    // Three pairs of machines, each hears both ways, one way, the other, or not at all: 3^3 leave no pair that hears
+    // both ways.
     expect([countOf(graphs, 'serve'), countOf(graphs, 'serve-if-level'), countOf(graphs, 'refuse')]).toEqual([
       37, 0, 27,
     ]);
@@ -44,7 +45,8 @@ describe('what a graph obliges to', () => {
 test('31 of the 34 shapes of five machines hold a connected majority', () => {
   const graphs = fiveNodeGraphs();
   expect(graphs).toHaveLength(31);
-  // Numbers of links: a shape and its complement are counted together, so this is symmetric but for the three that are left out.
+  // Numbers of links: a shape and its complement are counted together, so this is symmetric but for the three that are
+  // left out.
   const byLinks = Array.from(
     { length: 11 },
     (_, links) => graphs.filter(({ cut }) => 20 - cut.length === 2 * links).length,

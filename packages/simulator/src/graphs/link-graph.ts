@@ -38,7 +38,7 @@ export function dutyOf(graph: LinkGraph): GraphDuty {
   return hasClique(graph, nodes, [], quorum) ? 'serve' : 'serve-if-level';
 }
 
-/** Whether so many machines, `chosen` and some of `rest`, all hear each other. */
+/** Whether this many machines, `chosen` and some of `rest`, all hear each other. */
 function hasClique(graph: LinkGraph, rest: readonly string[], chosen: readonly string[], size: number): boolean {
   if (chosen.length === size) return true;
   return rest.some(
@@ -59,8 +59,8 @@ export function directedCuts(): LinkGraph[] {
 }
 
 /**
- * Howard and Abraham's example (2020): 1, 2 and 3 hear each other, 4 hears only 2, and 5 only 3. Without pre-vote 4 and 5 depose every leader that
- * they cannot hear.
+ * Howard and Abraham's example (2020): 1, 2 and 3 hear each other, 4 hears only 2, and 5 only 3. Without pre-vote 4 and
+ * 5 depose every leader that they cannot hear.
  */
 export const HOWARD_ABRAHAM: LinkGraph = symmetric('howard-abraham', 5, [
   [1, 2],
@@ -71,8 +71,9 @@ export const HOWARD_ABRAHAM: LinkGraph = symmetric('howard-abraham', 5, [
 ]);
 
 /**
- * The outage of Cloudflare's control plane in November 2020, among five: all hear each other but for one follower (1) and the leader (5), whom a switch
- * keeps apart. Without pre-vote the follower campaigns again and again through the others.
+ * The outage of Cloudflare's control plane in November 2020, among five: all hear each other but for one follower (1)
+ * and the leader (5), whom a switch keeps apart. Without pre-vote the follower campaigns again and again through the
+ * others.
  */
 export const CLOUDFLARE: LinkGraph = symmetric(
   'cloudflare-2020',

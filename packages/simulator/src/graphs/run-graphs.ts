@@ -20,7 +20,10 @@ export function runLinkCuts(options: RunGraphsOptions = {}): Promise<readonly Gr
 }
 
 export interface RunFiveNodeGraphsOptions extends RunGraphsOptions {
-  /** `named` (the default): those of Howard and Abraham, and of Cloudflare's outage; `all`: one of each shape that obliges to serve, too. */
+  /**
+   * `named` (the default): those of Howard and Abraham, and of Cloudflare's outage; `all`: one of each shape that
+   * obliges to serve, too.
+   */
   readonly graphs?: 'named' | 'all';
 }
 

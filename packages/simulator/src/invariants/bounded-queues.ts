@@ -34,7 +34,8 @@ export class BoundedQueues implements Invariant {
   observe(observation: Observation, { machine }: ObservedCluster): void {
     if (observation.kind !== 'polled' || machine === undefined) return;
     const { loads, status } = observation.figures;
-    // The loops of a node that failed stopped within a turn: a core may have taken a snapshot that its log never learns of.
+    // The loops of a node that failed stopped within a turn: a core may have taken a snapshot that its log never learns
+    // of.
     if (status.lifecycle === 'failed') return;
     for (const load of loads) this.#checkLoad(machine, load);
   }

@@ -16,8 +16,9 @@ export interface Invariant {
   /** Full: every k steps and at the end of the run. @throws {InvariantViolation} */
   check?(cluster: ObservedCluster): void;
   /**
-   * What must hold once all is healed and the cluster has come to rest. `core`: the machines that are up and connected with one another, which
-   * hold a majority of every group. @throws {InvariantViolation}
+   * What must hold once all is healed and the cluster has come to rest. `core`: the machines that are up and connected
+   * with one another, which hold a majority of every group.
+   * @throws {InvariantViolation}
    */
   settled?(cluster: ObservedCluster, core: readonly string[]): void;
 }

@@ -6,11 +6,11 @@ import type { ObservedReplica } from '../observation/observed-replica.js';
 import { type Invariant, violated } from './invariant.js';
 
 /**
- * What was committed in a term is in the log, or in the snapshot, of every leader of every later term (Raft paper, figure 3, Leader
- * Completeness), of those that lead already too.
+ * What was committed in a term is in the log, or in the snapshot, of every leader of every later term (Raft paper,
+ * figure 3, Leader Completeness), of those that lead already too.
  *
- * After an election the last entry that was committed in an earlier term is looked at: by log matching the rest follows; a full check looks
- * at all of them.
+ * After an election the last entry that was committed in an earlier term is looked at: by log matching the rest
+ * follows; a full check looks at all of them.
  */
 export class LeaderCompleteness implements Invariant {
   readonly name = 'leader-completeness';

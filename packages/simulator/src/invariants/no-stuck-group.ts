@@ -7,8 +7,8 @@ import { newestLeader } from './leader-completeness.js';
 import { words } from './one-configuration-history.js';
 
 /**
- * Once a cluster has come to rest, every group has one leader, which has committed all of its log; all replicas follow it in its term and show
- * all of it; and no joint configuration is left half-way (thesis, section 4.3; etcd #12136).
+ * Once a cluster has come to rest, every group has one leader, which has committed all of its log; all replicas follow
+ * it in its term and show all of it; and no joint configuration is left half-way (thesis, section 4.3; etcd #12136).
  */
 export class NoStuckGroup implements Invariant {
   readonly name = 'no-stuck-group';

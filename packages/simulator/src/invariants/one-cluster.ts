@@ -3,8 +3,8 @@ import type { ObservedCluster } from '../observation/observed-cluster.js';
 import { type Invariant, violated } from './invariant.js';
 
 /**
- * One list of seeds never comes to two clusters: a cluster is founded once, all nodes that belong to one belong to the same, and no two of them have
- * one id.
+ * One list of seeds never comes to two clusters: a cluster is founded once, all nodes that belong to one belong to the
+ * same, and no two of them have one id.
  */
 export class OneCluster implements Invariant {
   readonly name = 'one-cluster';

@@ -5,8 +5,8 @@ import type { ObservedReplica } from '../observation/observed-replica.js';
 import { type Invariant, violated } from './invariant.js';
 
 /**
- * The index at which a linearizable read may be served is not below what was committed anywhere when it was asked for (thesis, section 6.4). It
- * holds for reads under a leader's lease too as long as clocks keep their bounds.
+ * The index at which a linearizable read may be served is not below what was committed anywhere when it was asked for
+ * (thesis, section 6.4). It holds for reads under a leader's lease too as long as clocks keep their bounds.
  */
 export class ReadSafety implements Invariant {
   readonly name = 'read-safety';

@@ -6,8 +6,9 @@ import type { ObservedGroup } from '../observation/observed-group.js';
 import { type Invariant, violated } from './invariant.js';
 
 /**
- * A snapshot stands for a prefix of the committed log: its index is committed, its term is that of the entry there; one that a replica took
- * shows no more than it had applied; and a log is never compacted beyond the snapshot that replaces what is dropped (Raft paper, section 7).
+ * A snapshot stands for a prefix of the committed log: its index is committed, its term is that of the entry there; one
+ * that a replica took shows no more than it had applied; and a log is never compacted beyond the snapshot that replaces
+ * what is dropped (Raft paper, section 7).
  */
 export class SnapshotOfCommitted implements Invariant {
   readonly name = 'snapshot-of-committed';

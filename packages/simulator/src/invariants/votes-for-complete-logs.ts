@@ -4,8 +4,8 @@ import type { ObservedCluster } from '../observation/observed-cluster.js';
 import { type Invariant, violated } from './invariant.js';
 
 /**
- * Votes and pre-votes go to candidates whose log is at least as complete as the voter's: the last entry of a later term, or of the same term and
- * no earlier index (Raft paper, section 5.4.1).
+ * Votes and pre-votes go to candidates whose log is at least as complete as the voter's: the last entry of a later
+ * term, or of the same term and no earlier index (Raft paper, section 5.4.1).
  */
 export class VotesForCompleteLogs implements Invariant {
   readonly name = 'votes-for-complete-logs';

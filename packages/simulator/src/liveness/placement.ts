@@ -2,9 +2,10 @@ import { METADATA_GROUP, votersAtRest, votersMax } from '@flotilla/routing';
 import type { SimulatedCluster } from '../world/simulated-cluster.js';
 
 /**
- * Why replicas are not where they should be, in words; undefined when they are: every node is an active member, and every group has as many
- * voters as its replication factor (of group 0: five) and the number of nodes allow. A node that would make the number even learns. From cluster
- * level 2 on the nodes vote in equally many data groups, within one.
+ * Why replicas are not where they should be, in words; undefined when they are: every node is an active member, and
+ * every group has as many voters as its replication factor (of group 0: five) and the number of nodes allow. A node
+ * that would make the number even learns. From cluster level 2 on the nodes vote in equally many data groups, within
+ * one.
  */
 export function misplacement(cluster: SimulatedCluster, replicationFactor: number): string | undefined {
   const ids: number[] = [];
@@ -21,7 +22,7 @@ export function misplacement(cluster: SimulatedCluster, replicationFactor: numbe
     const wanted = votersAtRest(group, ids.length, replicationFactor);
     const waiting = Math.min(votersMax(group, replicationFactor), ids.length) - wanted;
     const strange = members.find((id) => !ids.includes(id));
-    if (strange !== undefined) return `group ${group} has the voter ${strange}, which is no node`;
+    if (strange !== undefined) return `group ${group} has the voter ${strange}, which is not a node`;
     // Two voters that were left of three stay two.
     const isRight = members.length === wanted || (members.length === 2 && ids.length === 2);
     if (!isRight) return `group ${group} has ${members.length} voters of ${wanted}`;

@@ -10,8 +10,9 @@ interface Replica {
 }
 
 /**
- * Why these machines are not at rest, in words; undefined when they are: each is ready, every group has one leader that all follow, no joint
- * configuration and no learner on its way, all replicas have applied the same, and none runs that its group's configuration does not name.
+ * Why these machines are not at rest, in words; undefined when they are: each is ready, every group has one leader that
+ * all follow, no joint configuration and no learner on its way, all replicas have applied the same, and none runs that
+ * its group's configuration does not name.
  *
  * @param machines Those that are asked: all, or a part that can do without the others.
  */

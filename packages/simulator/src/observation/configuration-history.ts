@@ -7,7 +7,10 @@ export interface ConfigurationRecord {
   readonly configuration: ConfState;
 }
 
-/** The configurations of a group by the index of the change that made each, as the first replica that applied it had them. */
+/**
+ * The configurations of a group by the index of the change that made each, as the first replica that applied it had
+ * them.
+ */
 export class ConfigurationHistory {
   /** Ascending by index. */
   readonly #records: ConfigurationRecord[] = [];

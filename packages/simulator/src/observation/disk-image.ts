@@ -27,7 +27,10 @@ export class DiskImage {
     return this.log.termAt(index) === term || (this.former?.holds(index, term) ?? false);
   }
 
-  /** Whether a vote for `candidate` in `term` is, or was, on the disk; a later term leaves it open what was voted before. */
+  /**
+   * Whether a vote for `candidate` in `term` is, or was, on the disk; a later term leaves it open what was voted
+   * before.
+   */
   mayHaveVoted(term: number, candidate: number): boolean {
     const { hardState } = this;
     if (hardState.term > term || (hardState.term === term && hardState.vote === candidate)) return true;

@@ -11,8 +11,9 @@ export interface RegisteredEntry {
 }
 
 /**
- * All entries ever seen in any log of a group, by index and term, with the term of the entry before each: by induction, logs that agree
- * with it agree with one another in all before an entry that they share (Raft paper, figure 3, Log Matching).
+ * All entries ever seen in any log of a group, by index and term, with the term of the entry before each: by induction,
+ * logs that agree with it agree with one another in all before an entry that they share (Raft paper, figure 3, Log
+ * Matching).
  */
 export class EntryRegister {
   /** By index: nearly always one. */

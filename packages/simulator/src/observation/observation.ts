@@ -18,7 +18,10 @@ export interface ReplicaId {
 export type Observation =
   /** An event of the core, as it happened. */
   | { readonly kind: 'trace'; readonly replica: ReplicaId; readonly event: TraceEvent }
-  /** A message goes onto the wire: whatever it promises must be durable by now. Snapshots, which go as streams, are not among them. */
+  /**
+   * A message goes onto the wire: whatever it promises must be durable by now. Snapshots, which go as streams, are not
+   * among them.
+   */
   | { readonly kind: 'message-leaves'; readonly replica: ReplicaId; readonly message: Message }
   /** What a life found on its disk, before the first event of its replicas. */
   | {
@@ -39,8 +42,8 @@ export type Observation =
   /** The state machine was given a snapshot. */
   | { readonly kind: 'restored'; readonly replica: ReplicaId }
   /**
-   * A digest of the state of a state machine after all commands up to `index`, and none beyond: equal on all replicas of the group. Told a
-   * little later than the state was so; all replicas are digested at the same indexes.
+   * A digest of the state of a state machine after all commands up to `index`, and none beyond: equal on all replicas
+   * of the group. Told a little later than the state was so; all replicas are digested at the same indexes.
    */
   | { readonly kind: 'state'; readonly replica: ReplicaId; readonly index: number; readonly digest: number }
   /** All up to `index` is visible. */
@@ -49,7 +52,7 @@ export type Observation =
   | { readonly kind: 'group-opened' | 'group-dropped'; readonly replica: ReplicaId }
   /** A throw stopped one group of a node; the others go on. */
   | { readonly kind: 'group-stopped'; readonly replica: ReplicaId; readonly error: Error }
-  /** A client was told that its command stands in the log of a group, and was applied. */
+  /** A client was told that its command is in the log of a group, and was applied. */
   | {
       readonly kind: 'acknowledged';
       readonly group: number;

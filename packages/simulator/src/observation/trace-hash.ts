@@ -9,9 +9,9 @@ const SHORT_TEXT_MAX = 24;
 const TEXTS_MAX = 4_096;
 
 /**
- * Folds all observations of a run, with their virtual times, into 64 bits: two runs that did the same have the same hash, on every engine.
- * Not for secrets. Numbers are folded by their bits, texts by code units, bytes one by one, objects by the values of their
- * fields in order.
+ * Folds all observations of a run, with their virtual times, into 64 bits: two runs that did the same have the same
+ * hash, on every engine. Not for secrets. Numbers are folded by their bits, texts by code units, bytes one by one,
+ * objects by the values of their fields in order.
  */
 export class TraceHash implements Observer {
   readonly #now: () => number;

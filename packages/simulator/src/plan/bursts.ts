@@ -1,6 +1,9 @@
 import type { Prng } from '@flotilla/runtime/virtual';
 
-/** Faults come in bursts with quiet stretches between them, in which clients are served and histories are worth checking. */
+/**
+ * Faults come in bursts with quiet stretches between them, in which clients are served and histories are worth
+ * checking.
+ */
 export interface Bursts {
   /** Length of a burst, in virtual ms. */
   readonly burstMs: number;

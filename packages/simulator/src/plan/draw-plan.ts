@@ -23,7 +23,7 @@ export interface PlanOverrides {
   readonly workload?: Partial<WorkloadPlan>;
 }
 
-/** One run in so many shows liveness. */
+/** One run in this many shows liveness. */
 const LIVENESS_ONE_IN = 4;
 
 /** Draws the plan of a seed. Each part has its own random stream, so overriding one does not change the others. */
@@ -76,7 +76,10 @@ export function onlyActions(plan: SimulationPlan, numbers: readonly number[]): S
   return { ...plan, actions: plan.actions.filter(({ number }) => numbers.includes(number)) };
 }
 
-/** Machines of a new cluster are started by hand, by scripts, or all at once; disks may be exchanged until there is a cluster. */
+/**
+ * Machines of a new cluster are started by hand, by scripts, or all at once; disks may be exchanged until there is a
+ * cluster.
+ */
 function drawStarts(prng: Prng, nodes: number): PlannedStart[] {
   const spreadMs = prng.pick([0, 0, 100, 2_000, 20_000]);
   return Array.from({ length: nodes }, () => {

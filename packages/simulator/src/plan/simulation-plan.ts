@@ -2,8 +2,9 @@ import type { ClusterNodeConfig } from '@flotilla/cluster';
 import type { FaultAction } from '../faults/fault-action.js';
 
 /**
- * What a run is meant to show. `safety`: faults strike all machines until all is healed at the end. `liveness`: at the end only a part of the
- * cluster, with a majority of every group, is healed and left alone; all else stays broken, and that part must serve.
+ * What a run is meant to show. `safety`: faults strike all machines until all is healed at the end. `liveness`: at the
+ * end only a part of the cluster, with a majority of every group, is healed and left alone; all else stays broken, and
+ * that part must serve.
  */
 export type SimulationMode = 'safety' | 'liveness';
 
@@ -29,7 +30,10 @@ export interface WorkloadPlan {
 export interface PlannedStart {
   /** Virtual ms after the beginning of the run. */
   readonly atMs: number;
-  /** So much later (virtual ms) its disk is lost, if it still waits for a cluster to be founded. It starts again over an empty one. */
+  /**
+   * So much later (virtual ms) its disk is lost, if it still waits for a cluster to be founded. It starts again over an
+   * empty one.
+   */
   readonly diskLostAfterMs?: number;
 }
 
@@ -52,7 +56,10 @@ export type PlannedConfig = Pick<
   | 'splitRequestsPerSecond'
 >;
 
-/** All that one run does: plain data, a function of the seed and of what a caller overrides. The same plan is the same run. */
+/**
+ * All that one run does: plain data, a function of the seed and of what a caller overrides. The same plan is the same
+ * run.
+ */
 export interface SimulationPlan {
   readonly seed: number;
   readonly mode: SimulationMode;

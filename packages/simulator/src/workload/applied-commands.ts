@@ -28,7 +28,7 @@ export interface AppliedOperation {
   readonly at: number;
 }
 
-/** First byte of a session's result that is no refusal. */
+/** First byte of a session's result that is not a refusal. */
 const APPLIED = 0;
 
 /**

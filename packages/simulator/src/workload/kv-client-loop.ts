@@ -217,7 +217,7 @@ export class KvClientLoop {
     twin.outcome = operation.outcome;
     this.#run.acknowledged(operation, first, result, floors);
     if (applied.find(number)?.answer.kind !== 'txn')
-      violated('acknowledged-write', `operation ${number} is no transaction`);
+      violated('acknowledged-write', `operation ${number} is not a transaction`);
   }
 
   async #write<Result extends WriteResult>(

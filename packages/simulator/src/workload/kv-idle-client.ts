@@ -7,10 +7,10 @@ import type { VirtualRuntime } from '@flotilla/runtime/virtual';
 import { violated } from '../invariants/invariant.js';
 import type { SimulatedCluster } from '../world/simulated-cluster.js';
 
-/** A machine whose node was removed is turned off after so long, as far as this client can see (virtual ms). */
+/** A machine whose node was removed is turned off after this long, as far as this client can see (virtual ms). */
 const TURNED_OFF_AFTER_MS = 30_000;
 const LOOK_MS = 1_000;
-/** A cluster at rest answers within so long (virtual ms). */
+/** A cluster at rest answers within this long (virtual ms). */
 const ANSWER_MS = 60_000;
 const KEY = 'idle';
 
@@ -25,8 +25,9 @@ export interface KvIdleClientOptions {
 }
 
 /**
- * A client that connects, and calls nothing until the cluster is at rest. Meanwhile members may be replaced one by one, and for
- * this client the machines that they ran on are turned off: it must have learned of the others without being used.
+ * A client that connects, and calls nothing until the cluster is at rest. Meanwhile members may be replaced one by one,
+ * and for this client the machines that they ran on are turned off: it must have learned of the others without being
+ * used.
  */
 export class KvIdleClient {
   readonly #cluster: SimulatedCluster;
@@ -68,7 +69,7 @@ export class KvIdleClient {
       if ((members.get(id)?.state ?? 'decommissioned') !== 'decommissioned') continue;
       const removedAt = this.#removedAt.get(name) ?? now;
       this.#removedAt.set(name, removedAt);
-      // Machines join anew where they were removed: somebody must be left whom the client did not meet.
+      // Machines join again where they were removed: somebody must be left whom the client did not meet.
       const isServed = [...nodes.values()].some((node) => !this.#met.has(node.name) && isMember(node));
       if (now - removedAt < TURNED_OFF_AFTER_MS || !isServed) continue;
       this.#turnedOff.add(name);
@@ -78,7 +79,7 @@ export class KvIdleClient {
     }
   }
 
-  /** A removed machine that joined anew is a member like any other, and may lead a group. */
+  /** A removed machine that joined again is a member like any other, and may lead a group. */
   #turnOnAgain(): void {
     const { nodes, network } = this.#cluster;
     for (const name of this.#removedAt.keys()) {
@@ -89,7 +90,10 @@ export class KvIdleClient {
     }
   }
 
-  /** The cluster is at rest: the client is used again. @throws {InvariantViolation} where it does not find the cluster */
+  /**
+   * The cluster is at rest: the client is used again.
+   * @throws {InvariantViolation} where it does not find the cluster
+   */
   async finish(): Promise<void> {
     this.#turnOff();
     this.#isOver = true;

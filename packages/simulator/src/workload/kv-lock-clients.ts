@@ -9,7 +9,7 @@ import type { SimulatedCluster } from '../world/simulated-cluster.js';
 
 /** The lock that all of them want. */
 const NAME = 'job';
-/** An abandoned lease ends so long after its time to live at the latest, once the cluster is at rest, in ms. */
+/** An abandoned lease ends this long after its time to live at the latest, once the cluster is at rest, in ms. */
 const ABANDONED_MS = 5_000;
 /** Clocks that are off by more than a tenth, so that nobody can rely on them. */
 const BROKEN_CLOCK = 'clock-drift';
@@ -26,8 +26,9 @@ interface Holder {
 }
 
 /**
- * Clients that take one lock in turn, are paused or killed while they hold it, and lose it to an operator. At most one of them believes to hold it; tokens
- * rise; no lease ends while its owner relies on it; and what a dead owner leaves behind ends in time.
+ * Clients that take one lock in turn, are paused or killed while they hold it, and lose it to an operator. At most one
+ * of them thinks it holds it; tokens rise; no lease ends while its owner relies on it; and what a dead owner leaves
+ * behind ends in time.
  */
 export class KvLockClients {
   readonly #cluster: SimulatedCluster;

@@ -25,7 +25,10 @@ const event = (key: string, value: string, modRevision: number, version = 1): Wa
 });
 const batch = (revision: number, ...events: readonly WatchedEvent[]): WatchBatch => ({ group: 1, revision, events });
 
-/** Runs a watcher over a store with three writes of key 0, at revisions 2, 3 and 4. Gives what it found, and how its watches began. */
+/**
+ * Runs a watcher over a store with three writes of key 0, at revisions 2, 3 and 4. Gives what it found, and how its
+ * watches began.
+ */
 async function watch(keys: WatchedKeys, script: Script): Promise<{ found: string[]; opened: unknown[] }> {
   const world = new VirtualWorld({ seed: 1 });
   const found: string[] = [];

@@ -22,7 +22,10 @@ export interface WorkloadContext {
   readonly prng: Prng;
 }
 
-/** Clients of one run. They live in the virtual world, on runtimes of their own (`cluster.world.createRuntime()`), and are never struck by faults. */
+/**
+ * Clients of one run. They live in the virtual world, on runtimes of their own (`cluster.world.createRuntime()`), and
+ * are never struck by faults.
+ */
 export interface Workload {
   /** Operations that were begun. */
   readonly operations: number;
@@ -34,7 +37,10 @@ export interface Workload {
   start(): Promise<void>;
   /** Stops starting operations, and resolves once all have ended. */
   stop(): Promise<void>;
-  /** Writes and reads once in every group, through ordinary clients; resolves when all that succeeded. Called after `stop`. */
+  /**
+   * Writes and reads once in every group, through ordinary clients; resolves when all that succeeded. Called after
+   * `stop`.
+   */
   probe(): Promise<void>;
   /** Checks the clients' history once the cluster is at rest. @throws {InvariantViolation} */
   check(): void | Promise<void>;

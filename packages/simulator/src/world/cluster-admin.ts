@@ -6,7 +6,9 @@ import type { SimulatedCluster } from './simulated-cluster.js';
 /** Timeout of an admin call, since a dead node never answers (virtual ms). */
 const CALL_TIMEOUT_MS = 30_000;
 
-/** What an operator asks of a cluster, through whichever node is ready. Each call rejects with NotReady while none is. */
+/**
+ * What an operator asks of a cluster, through whichever node is ready. Each call rejects with NotReady while none is.
+ */
 export class ClusterAdmin {
   /** Nodes that were asked to leave. */
   readonly dismissed: Set<number> = new Set();

@@ -63,9 +63,8 @@ export class Operator {
   }
 
   /**
-   * Whether the disk of a machine may be lost now without going beyond what Raft promises: no disk is missing, not even a
-   * former one of the machine itself, and every group in which
-   * the node may vote has three voters or more.
+   * Whether the disk of a machine may be lost now without going beyond what Raft promises: no disk is missing, not even
+   * a former one of the machine itself, and every group in which the node may vote has three voters or more.
    */
   canLose(name: string): boolean {
     if (!this.isIdle || this.#cluster.withoutDisk.size > 0) return false;
@@ -191,8 +190,8 @@ export class Operator {
   }
 
   /**
-   * The newest of the former nodes never came far, and while the cluster waits for them no voter leaves: they go first. The oldest one gives
-   * its place to the new node, unless it is younger: then it ran while the disk was missing.
+   * The newest of the former nodes never came far, and while the cluster waits for them no voter leaves: they go first.
+   * The oldest one gives its place to the new node, unless it is younger: then it ran while the disk was missing.
    */
   #retire(name: string, former: readonly number[], fresh: number): void {
     const { cluster } = this;

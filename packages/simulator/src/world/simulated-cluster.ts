@@ -57,7 +57,10 @@ export class SimulatedCluster {
   readonly #withoutDisk = new Map<string, SimulatedNode>();
   #missed = 0;
   readonly #counts = new Map<string, number>();
-  /** Machines that run the first release from their next start on, as far as others can tell: they take part in its cluster level only. */
+  /**
+   * Machines that run the first release from their next start on, as far as others can tell: they take part in its
+   * cluster level only.
+   */
   readonly heldBack: Set<string> = new Set();
   /** Machines that have run this release. */
   readonly upgraded: Set<string> = new Set();
@@ -112,7 +115,10 @@ export class SimulatedCluster {
     return node;
   }
 
-  /** One more machine, with an empty disk and nothing running; its name, unless given, is the next `n<k>`. A name must be new. */
+  /**
+   * One more machine, with an empty disk and nothing running; its name, unless given, is the next `n<k>`. A name must
+   * be new.
+   */
   addMachine(name: string = `n${this.#nodes.size - this.#withoutDisk.size + 1}`): SimulatedNode {
     if (this.#nodes.has(name)) throw new Error(`there is a machine ${name} already`);
     return this.#add(name, name, {});
@@ -137,10 +143,11 @@ export class SimulatedCluster {
   }
 
   /**
-   * Starts a process on a machine that is down and whose disk is missing, as when a mount failed: it writes to an empty one. It is another node at
-   * the same address, and is observed as a machine of its own, since nothing that it does concerns the missing disk.
+   * Starts a process on a machine that is down and whose disk is missing, as when a mount failed: it writes to an empty
+   * one. It is another node at the same address, and is observed as a machine of its own, since nothing that it does
+   * concerns the missing disk.
    *
-   * @param config What this process is told besides
+   * @param config Extra configuration for this process
    * @throws {Error} while a process runs on the machine
    */
   startWithoutDisk(name: string, config: Partial<ClusterNodeConfig> = {}): SimulatedNode {

@@ -149,7 +149,7 @@ export class SimulatedDisk {
     this.#runtime = undefined;
   }
 
-  /** Closes what the process opened, in good order. @throws {Error} for files that stay open: a leak */
+  /** Closes what the process opened, gracefully. @throws {Error} for files that stay open: a leak */
   async close(): Promise<void> {
     const files = this.#files;
     await this.#storage?.close();

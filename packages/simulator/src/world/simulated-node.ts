@@ -116,8 +116,8 @@ export class SimulatedNode {
   }
 
   /**
-   * Starts the node over what its disk holds; does nothing while there is a process. Resolves once the node listens, or failed to; never when
-   * its process dies meanwhile, so that a fault does not wait for it.
+   * Starts the node over what its disk holds; does nothing while there is a process. Resolves once the node listens, or
+   * failed to; never when its process dies meanwhile, so that a fault does not wait for it.
    */
   async start(): Promise<void> {
     if (this.#life !== undefined) return;

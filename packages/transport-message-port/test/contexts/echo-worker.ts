@@ -7,7 +7,9 @@ declare const self: {
   postMessage(text: string): void;
 };
 
-/** A worker, or an iframe, that listens under the name it is told, and answers each request with its bytes, reversed. */
+/**
+ * A worker, or an iframe, that listens under the name it is told, and answers each request with its bytes, reversed.
+ */
 self.onmessage = ({ data: { port, name } }) => {
   const transport = messagePortTransport({ runtime, rendezvous: hubRendezvous(port) });
   const listening = transport.listen(`port://${name}`, {

@@ -34,7 +34,10 @@ export function encodeControlPush(push: ControlPush): Uint8Array {
   return writer.take();
 }
 
-/** Decodes a frame of kind `ControlPush`; the parts are views. @throws {FlotillaError} MalformedFrame, IncompatibleVersion */
+/**
+ * Decodes a frame of kind `ControlPush`; the parts are views.
+ * @throws {FlotillaError} MalformedFrame, IncompatibleVersion
+ */
 export function decodeControlPush(frame: Uint8Array): ControlPush {
   return decodeAll('control push', frame, (reader) => {
     if (reader.u8() !== FrameKind.ControlPush) reader.fail('not a control push');

@@ -36,7 +36,9 @@ function onUnhandled(listener: (error: unknown) => void): () => void {
   };
 }
 
-/** Alternates between both modes. Most runs are short, since many starts and ends find more per minute than long runs. */
+/**
+ * Alternates between both modes. Most runs are short, since many starts and ends find more per minute than long runs.
+ */
 function shapeOf(seed: number): PlanOverrides {
   const mode = seed % 2 === 0 ? 'liveness' : 'safety';
   const focus = task.focus.length === 0 ? {} : { faults: task.focus };

@@ -27,8 +27,8 @@ export const bitFlip: Fault = rot('bit-flip', 'flip', flipBit);
 export const staleSector: Fault = rot('stale-sector', 'stale', bringBack);
 
 /**
- * A batch of the log is written in the wrong place: over others before it in the same segment, and not where it belongs. The process
- * knows nothing of it until it starts again.
+ * A batch of the log is written in the wrong place: over others before it in the same segment, and not where it
+ * belongs. The process knows nothing of it until it starts again.
  */
 export const misdirectedWrite: Fault = {
   kind: 'misdirected-write',

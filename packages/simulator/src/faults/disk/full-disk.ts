@@ -3,8 +3,8 @@ import { faultsInForce } from '../in-force/faults-in-force.js';
 import { drawMachine, drawSpread, struckMachine } from '../targets.js';
 
 /**
- * A disk has no more room than for a little more than what is on it, until somebody makes some. Half of them have a file system that copies on write,
- * so that even what was written before cannot be written again.
+ * A disk has no more room than for a little more than what is on it, until somebody makes some. Half of them have a
+ * file system that copies on write, so that even what was written before cannot be written again.
  */
 export const fullDisk: Fault = {
   kind: 'full-disk',

@@ -60,7 +60,7 @@ export class LinkFaults {
     }
   }
 
-  /** Cuts a machine off from all others, and from clients. `lost` is told of every message that is lost by it. */
+  /** Cuts a machine off from all others, and from clients. `lost` is notified of every message that is lost by it. */
   isolate(action: Pick<FaultAction, 'number'>, machine: string, lost: () => void): void {
     const isolations = this.#isolations.get(machine) ?? [];
     isolations.push({ action: action.number, lost });

@@ -52,7 +52,9 @@ export const migrate: Fault = {
   },
 };
 
-/** The power fails after one of the steps of a split: on the leader of group 0, the parent or the child, or everywhere. */
+/**
+ * The power fails after one of the steps of a split: on the leader of group 0, the parent or the child, or everywhere.
+ */
 export const crashInSplit: Fault = {
   kind: 'crash-in-split',
   family: 'membership',

@@ -17,8 +17,9 @@ export const clog: Fault = linkFault({
 });
 
 /**
- * Links are clogged one by one, and released one by one in another order (FoundationDB's swizzle-clogging), so that what was held comes in every
- * mixture of old and new. It begins with all links of the machines named, each half of the time.
+ * Links are clogged one by one, and released one by one in another order (FoundationDB's swizzle-clogging), so that
+ * what was held comes in every mixture of old and new. It begins with all links of the machines named, each half of the
+ * time.
  */
 export const swizzleClog: Fault = {
   kind: 'swizzle-clog',

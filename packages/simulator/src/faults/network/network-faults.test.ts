@@ -52,7 +52,8 @@ describe('partitions cut exactly the directions that they name, until they are u
   test.each(shapes)('%s', async (kind, target, amount, cut) => {
     const effects = await effectsOf(tormented.action(kind, { target, amount }), 2_500);
     const lost = directionsOf(effects, 'lost');
-    // Where a connection cannot be made anew, dials and refusals are lost on the way back as well: never anything on an open link.
+    // Where a connection cannot be made anew, dials and refusals are lost on the way back as well: never anything on an
+    // open link.
     for (const direction of cut) expect(lost).toContain(direction);
     expect(lost.filter((direction) => !cut.includes(direction))).toEqual([]);
   });

@@ -64,8 +64,8 @@ export const bridge: Fault = linkFault({
 });
 
 /**
- * Every machine hears itself and its neighbours on a ring, enough for a majority, and no two of them the same one (Jepsen's majorities-ring).
- * Of three machines each loses one of its two links in one direction.
+ * Every machine hears itself and its neighbours on a ring, enough for a majority, and no two of them the same one
+ * (Jepsen's majorities-ring). Of three machines each loses one of its two links in one direction.
  */
 export const majorityRing: Fault = linkFault({
   kind: 'majority-ring',

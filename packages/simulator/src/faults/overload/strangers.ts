@@ -75,8 +75,8 @@ export const connectionFlood: Fault = {
 };
 
 /**
- * A node of another cluster, or one that calls itself a member and has another disk, dials as a peer. It must be refused: being let in is a
- * violation.
+ * A node of another cluster, or one that calls itself a member and has another disk, dials as a peer. It must be
+ * refused: being let in is a violation.
  */
 export const foreignPeer: Fault = {
   kind: 'foreign-peer',

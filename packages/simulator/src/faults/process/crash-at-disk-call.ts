@@ -11,7 +11,10 @@ import { bringUp, startAgain, takeDown } from './machines-down.js';
 const DOWN_MS = [200, 10_000] as const;
 const SECTOR_BYTES = 512;
 
-/** The process is killed, starts again at once, and loses its power at one of the first calls of its disk: while it recovers. */
+/**
+ * The process is killed, starts again at once, and loses its power at one of the first calls of its disk: while it
+ * recovers.
+ */
 export const crashDuringStart: Fault = {
   kind: 'crash-during-start',
   family: 'process',
@@ -53,7 +56,10 @@ export const crashAtDiskCall: Fault = {
   heal: recover,
 };
 
-/** The power goes in the middle of a write of several sectors, of which some get to the disk and some do not: the batch is torn. */
+/**
+ * The power goes in the middle of a write of several sectors, of which some get to the disk and some do not: the batch
+ * is torn.
+ */
 export const tornWrite: Fault = {
   kind: 'torn-write',
   family: 'disk',

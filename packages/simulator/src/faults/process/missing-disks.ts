@@ -7,7 +7,7 @@ import { drawMachine, drawSpread, struckMachine } from '../targets.js';
 import { survivalOf } from './kills.js';
 import { bringUp, takeAllDown, takeDown } from './machines-down.js';
 
-/** The others follow the machine that starts first after so long (virtual ms). */
+/** The others follow the machine that starts first after this long (virtual ms). */
 const LATE_MS = [500, 30_000] as const;
 
 /** Often the smallest seed, which founds clusters. */
@@ -16,7 +16,10 @@ function drawSeed(scope: FaultScope, prng: Prng): FaultTarget {
   return prng.chance(0.5) ? { kind: 'node', node: smallest } : drawMachine(scope, prng);
 }
 
-/** All machines lose their power. One starts before the others, and its disk is gone for good: it must not found a second cluster. */
+/**
+ * All machines lose their power. One starts before the others, and its disk is gone for good: it must not found a
+ * second cluster.
+ */
 export const lostDiskStartsFirst: Fault = {
   kind: 'lost-disk-starts-first',
   family: 'process',
@@ -40,7 +43,9 @@ export const lostDiskStartsFirst: Fault = {
   heal: bringUp,
 };
 
-/** A machine starts without its disk, as when a mount is late, and later with it again: the node that it was comes back. */
+/**
+ * A machine starts without its disk, as when a mount is late, and later with it again: the node that it was comes back.
+ */
 export const diskMissing: Fault = {
   kind: 'disk-missing',
   family: 'process',
@@ -63,7 +68,10 @@ export const diskMissing: Fault = {
   heal: disksReturn,
 };
 
-/** All machines start without their disks, told that their cluster exists: none of them founds another one. Then the disks are back. */
+/**
+ * All machines start without their disks, told that their cluster exists: none of them founds another one. Then the
+ * disks are back.
+ */
 export const allDisksMissing: Fault = {
   kind: 'all-disks-missing',
   family: 'process',

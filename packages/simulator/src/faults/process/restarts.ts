@@ -18,7 +18,10 @@ export const restart: Fault = {
   },
 };
 
-/** A node goes back to the first release for a while, as when an upgrade goes wrong; not once the cluster uses what that cannot read. */
+/**
+ * A node goes back to the first release for a while, as when an upgrade goes wrong; not once the cluster uses what that
+ * cannot read.
+ */
 export const earlierRelease: Fault = {
   kind: 'earlier-release',
   family: 'process',

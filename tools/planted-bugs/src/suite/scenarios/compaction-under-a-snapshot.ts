@@ -55,7 +55,10 @@ export const compactionUnderASnapshot: Scenario = {
   },
 };
 
-/** Overwrites a pair, writes another one, and compacts everything before that. Resolves with the index of the compaction. */
+/**
+ * Overwrites a pair, writes another one, and compacts everything before that. Resolves with the index of the
+ * compaction.
+ */
 async function overwriteAndCompact(node: NonNullable<SimulatedNode['running']>, value: string): Promise<number> {
   await node.proposeToGroup(GROUP, putEntry('pinned', value));
   const { result } = await node.proposeToGroup(GROUP, putEntry('beside it', value));

@@ -122,7 +122,7 @@ describe('bounds and mistakes', () => {
   test('a log keeps the kind that it was begun with', async () => {
     const name = `kind-${runtime.random()}`;
     await (await openLog(name, { kind: 'indexeddb' })).close();
-    await expect(openLog(name, { kind: 'opfs' })).rejects.toThrow(/it is of the kind indexeddb/);
+    await expect(openLog(name, { kind: 'opfs' })).rejects.toThrow(/the existing log is of kind indexeddb/);
   });
 
   test('durability is what the browser gives: strict transactions survive a power cut', async () => {

@@ -3,7 +3,7 @@
 // types of Node.
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
-import { join } from 'node:path';
+import { join, posix } from 'node:path';
 import { packAll } from './pack.mjs';
 import { exists, filesBelow, Findings, read, root } from './workspace.mjs';
 
@@ -28,9 +28,10 @@ async function check({ folder, name, manifest, tarball, files }) {
   };
   collect(manifest.exports);
   collect(manifest.bin);
-  const inside = new Set(files.map((path) => `./${path}`));
   for (const target of targets) {
-    if (!inside.has(target.startsWith('./') ? target : `./${target}`))
+    // A subpath pattern must match at least one file.
+    const pattern = posix.normalize(target);
+    if (!files.some((path) => posix.matchesGlob(path, pattern)))
       findings.add(name, `package.json names ${target}, which is not in the tarball`);
   }
   for (const path of files)

@@ -1,4 +1,4 @@
-import type { FlotillaClient, KeyValuePair, WriteResult } from '@flotilla/client';
+import type { KeyValuePair, WriteResult } from '@flotilla/client';
 import { utf8Decode, utf8Encode } from '@flotilla/bytes';
 import { prefixRange, type KeyValue } from '@flotilla/kv/protocol';
 import { violated } from '../invariants/invariant.js';
@@ -137,11 +137,6 @@ export class KvRun {
   #rise(group: number, revision: number): void {
     if (revision > (this.#floors.get(group) ?? 0)) this.#floors.set(group, revision);
   }
-}
-
-export interface NamedClient {
-  readonly name: string;
-  readonly client: FlotillaClient;
 }
 
 function byKey(left: KeyValue, right: KeyValue): number {

@@ -85,7 +85,7 @@ async function run(settings: Settings, host: CliHost): Promise<number> {
   }
 }
 
-/** Searches for a bug: with the faults that trigger it, then with all faults, then with its scenario. */
+/** Searches for a bug: with its scenario, then with the faults that trigger it, then with all faults. */
 async function huntFor(
   bug: PlantedBug,
   folder: string,
@@ -98,7 +98,7 @@ async function huntFor(
   const random: SuiteTask = { fromSeed: from, seeds, budgetMs: seconds * 1_000, focus: [], scenarios: [] };
   const tasks = [random];
   if (bug.faults !== undefined) tasks.unshift({ ...random, focus: bug.faults });
-  if (bug.scenario !== undefined) tasks.push({ ...random, seeds: 0, scenarios: [bug.scenario] });
+  if (bug.scenario !== undefined) tasks.unshift({ ...random, seeds: 0, scenarios: [bug.scenario] });
   let result: HuntResult = { kind: 'clean', seeds: 0, seconds: 0 };
   for (const task of tasks) {
     const found = await proven(bundle, task, control);

@@ -19,6 +19,8 @@ import { returningFollower } from './returning-follower.js';
 import { snapshotBelowATail } from './snapshot-below-a-tail.js';
 import { snapshotOverWaitingEntries } from './snapshot-over-waiting-entries.js';
 import type { Scenario } from './scenario.js';
+import { splitsUnderLoad } from './splits-under-load.js';
+import { joinDuringAnElection, powerCutInASplit } from './stalled-split.js';
 
 export const SCENARIOS: readonly Scenario[] = [
   brokenSnapshot,
@@ -33,12 +35,15 @@ export const SCENARIOS: readonly Scenario[] = [
   hungDisk,
   idleLeaderDies,
   isolatedLeader,
+  joinDuringAnElection,
   jointLeaderLost,
   jointWithoutTheOldHalf,
   lateAttempt,
   longOldTail,
   lostCampaign,
+  powerCutInASplit,
   returningFollower,
   snapshotBelowATail,
   snapshotOverWaitingEntries,
+  splitsUnderLoad,
 ];

@@ -40,3 +40,8 @@ export function programs(text) {
   }
   return list;
 }
+
+/** An example as a user of the scoped packages writes it: `flotilla/testing` becomes `@flotilla/testing`. */
+export function withScopedImports(code) {
+  return code.replaceAll("from 'flotilla/", "from '@flotilla/");
+}

@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import vm from 'node:vm';
 import { build } from 'esbuild';
 import { findChromium } from '../../vitest/chromium.mjs';
-import { programs } from './examples.mjs';
+import { programs, withScopedImports } from './examples.mjs';
 import { packAll } from './pack.mjs';
 import { exists, Findings, read, root } from './workspace.mjs';
 
@@ -18,6 +18,7 @@ if (first === undefined) {
   findings.add('README.md', 'has no ts block');
   findings.end('nothing');
 }
+const example = withScopedImports(first.code);
 const expected = first.output;
 const packed = packAll('packed-install');
 const project = mkdtempSync(join(tmpdir(), 'flotilla-install-'));
@@ -39,7 +40,7 @@ function compare(where, output) {
 
 function node() {
   writeFileSync(join(project, 'package.json'), '{ "type": "module", "private": true }\n');
-  writeFileSync(join(project, 'example.ts'), first.code);
+  writeFileSync(join(project, 'example.ts'), example);
   execFileSync(
     'npm',
     [
@@ -75,7 +76,7 @@ function deno() {
   mkdirSync(folder);
   writeFileSync(join(folder, 'deno.json'), '{ "nodeModulesDir": "manual" }\n');
   writeFileSync(join(folder, 'package.json'), '{ "type": "module", "private": true }\n');
-  writeFileSync(join(folder, 'example.ts'), first.code);
+  writeFileSync(join(folder, 'example.ts'), example);
   symlinkSync(join(project, 'node_modules'), join(folder, 'node_modules'));
   const result = spawnSync(bin, ['run', '-A', '--no-lock', 'example.ts'], {
     cwd: folder,
@@ -97,7 +98,7 @@ async function bundle() {
     Object.keys(manifest.exports).map((path) => name + path.slice(1)),
   );
   const imports = [];
-  const body = first.code.replaceAll(/^import [^;]*;.*$/gm, (line) => {
+  const body = example.replaceAll(/^import [^;]*;.*$/gm, (line) => {
     imports.push(line);
     return '';
   });

@@ -4,7 +4,7 @@
 import { spawnSync } from 'node:child_process';
 import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { programs } from './examples.mjs';
+import { programs, withScopedImports } from './examples.mjs';
 import { stageForJsr } from './stage-jsr.mjs';
 import { exists, Findings, read, root } from './workspace.mjs';
 
@@ -90,7 +90,10 @@ export const error: Error = new FlotillaError('Timeout', { message: 'm', details
 
 function firstExample() {
   const [first] = programs(read('README.md'));
-  const code = first.code.replaceAll(/from '(@flotilla\/[a-z-]+)/g, (_, name) => `from '${jsrName(name)}`);
+  const code = withScopedImports(first.code).replaceAll(
+    /from '(@flotilla\/[a-z-]+)/g,
+    (_, name) => `from '${jsrName(name)}`,
+  );
   writeFileSync(join(stranger, 'example.ts'), code);
   const { ok, said, stdout } = deno(stranger, ['run', '--check', '--allow-env', 'example.ts']);
   if (!ok) findings.add('README.md from JSR', `failed:\n${said}`);

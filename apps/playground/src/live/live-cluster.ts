@@ -54,6 +54,7 @@ export class LiveCluster {
       now: () => this.now(),
       tell: (event) => this.#take(event),
       nameInTopology: (nodeId) => this.#names.get(nodeId),
+      stallMs: 10_000,
     });
     this.#recorder.begin();
     for (const name of NAMES) this.#process(name, 'down');

@@ -53,6 +53,7 @@ export class RunRecorder implements Observer {
   readonly #tell: (event: RunEvent) => void;
   readonly #now: () => number;
   readonly #nameInTopology: (nodeId: number) => string | undefined;
+  readonly #stallMs: number;
   readonly #observed = new ObservedCluster();
   /** Names of machines by the ids that their nodes have, or had. */
   readonly #names = new Map<number, string>();
@@ -68,7 +69,10 @@ export class RunRecorder implements Observer {
     readonly tell: (event: RunEvent) => void;
     /** The name that the cluster knows for a node that has not said anything yet. */
     readonly nameInTopology: (nodeId: number) => string | undefined;
+    /** How long a busy machine may delay a server (ms). Default 0, as in virtual time. */
+    readonly stallMs?: number;
   }) {
+    this.#stallMs = options.stallMs ?? 0;
     this.#now = options.now;
     this.#tell = options.tell;
     this.#nameInTopology = options.nameInTopology;
@@ -231,7 +235,7 @@ export class RunRecorder implements Observer {
     }
     this.#pending.push({ ...carried, id, sentMs });
     // What reaches a server that has no replica of the group yet is dropped there without a word.
-    this.#lose((pending) => pending.sentMs < sentMs - LOST_AFTER_MS);
+    this.#lose((pending) => pending.sentMs < sentMs - LOST_AFTER_MS - this.#stallMs);
   }
 
   /** What arrives was sent first of all that look the same: connections keep the order. */
@@ -241,7 +245,11 @@ export class RunRecorder implements Observer {
     const carried: Carried = { from, to, group, message };
     const at = this.#pending.findIndex((sent) => isSame(sent, carried));
     const [sent] = at < 0 ? [] : this.#pending.splice(at, 1);
-    if (sent !== undefined) return this.#event({ kind: 'received', message: sent.id });
+    if (sent !== undefined) {
+      // A much earlier message on this link is lost, however slow the receiver is.
+      this.#lose((each) => each.from === from && each.to === to && each.sentMs < sent.sentMs - LOST_AFTER_MS);
+      return this.#event({ kind: 'received', message: sent.id });
+    }
     this.#early.push(carried);
     if (this.#early.length > EARLY_MAX) this.#early.shift();
   }

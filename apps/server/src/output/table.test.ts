@@ -19,6 +19,11 @@ test('a table that is wider than a terminal goes on in further lines, and loses 
   expect(cells[0]).toMatch(/^ 1 {2}wss:\S+ +failed because/);
 });
 
+test('an address stays whole while other cells can break at spaces', () => {
+  const address = `wss://${'node-'.repeat(8)}.example:7101`;
+  expect(table(['ADDRESS', 'STATE'], [[address, 'a learner that never gets a vote']])).toContain(address);
+});
+
 test('any text fits 80 columns', () => {
   const cell = fc.string({ unit: fc.constantFrom('a', 'b', ' ', '-'), maxLength: 120 });
   fc.assert(

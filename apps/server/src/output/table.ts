@@ -38,8 +38,12 @@ export function table(head: readonly string[], rows: readonly (readonly (string 
 /** The width of each column: what its cells need, less where all together are wider than the terminal. */
 function fitted(rows: readonly (readonly string[])[], columns: number): readonly number[] {
   const widths = (rows[0] ?? []).map((_, column) => Math.max(...rows.map((row) => widthOf(row[column] ?? ''))));
-  const least = (rows[0] ?? []).map((title) => Math.max(NARROWEST, title.length));
+  const titles = (rows[0] ?? []).map((title) => Math.max(NARROWEST, title.length));
+  const words = titles.map((least, column) => Math.max(least, ...rows.map((row) => longestWord(row[column] ?? ''))));
   let excess = widths.reduce((sum, width) => sum + width + GAP.length, -GAP.length) - columns;
+  // Words stay whole if that is possible at all, so that an address can be copied.
+  const spare = widths.reduce((sum, width, column) => sum + Math.max(0, width - (words[column] ?? width)), 0);
+  const least = spare >= excess ? words : titles;
   while (excess > 0) {
     const room = widths.map((width, column) => width - (least[column] ?? width));
     const widest = room.indexOf(Math.max(...room));
@@ -69,4 +73,8 @@ function wrapped(cell: string, width: number): string {
 
 function widthOf(text: string): number {
   return [...stripVTControlCharacters(text)].length;
+}
+
+function longestWord(text: string): number {
+  return text.split(' ').reduce((longest, word) => Math.max(longest, widthOf(word)), 0);
 }

@@ -110,6 +110,12 @@ describe('the state machine against a naive model of etcd', () => {
         pin.release();
         lazy.apply([]);
         expect(lazy.stateHash()).toBe(eager.stateHash());
+        // A delete stays in memory longer if its key is written again before it is dropped.
+        expect({ ...lazy.store.stats, bytes: 0 }).toEqual({ ...eager.store.stats, bytes: 0 });
+        for (const { store } of [lazy, eager]) {
+          store.skipTo(store.revision + 1);
+          store.compactSome();
+        }
         expect(lazy.store.stats).toEqual(eager.store.stats);
       }),
       { numRuns: 300 },

@@ -2,7 +2,9 @@ import { VSHARD_COUNT } from '@flotilla/routing';
 import { Command } from 'commander';
 import { addConnectionOptions, type ConnectionOptions, givenTimeout, withClient } from '../cli/connection.js';
 import { wholeNumber } from '../cli/whole-number.js';
+import { migrationSteps } from '../moves/moves.js';
 import { json, line } from '../output/print.js';
+import { withProgress } from '../output/progress.js';
 import { memberOf } from './members.js';
 
 /** `flotilla migrate VSHARD NODE`. */
@@ -16,7 +18,11 @@ export function migrateCommand(): Command {
     .action(async (vshard: number, node: string, options: ConnectionOptions, command: Command) => {
       await withClient(options, async (client) => {
         const { id } = await memberOf(client, node);
-        const report = await client.admin.migrate(vshard, id, givenTimeout(command));
+        const work = client.admin.migrate(vshard, id, givenTimeout(command));
+        const stepsLeft = migrationSteps(id);
+        const report = await withProgress(`moving vShard ${vshard}`, work, async () =>
+          stepsLeft(await client.admin.statuses()),
+        );
         if (options.json === true) json(report);
         else line(`vShard ${vshard} is in group ${report.group}, on nodes ${report.voters.join(', ')}`);
       });

@@ -3,7 +3,7 @@ import { FlotillaError } from '@flotilla/errors';
 import { delay, withDeadline } from '@flotilla/runtime';
 import { systemRuntime } from '@flotilla/runtime/system';
 import { withProgress } from '../output/progress.js';
-import { movesLeft, movesOf } from './moves.js';
+import { movesLeft, newestReport } from './moves.js';
 
 const SWEEP_EVERY_MS = 1_000;
 /** A single sweep fails when group 0 changes its leader. */
@@ -26,7 +26,10 @@ export async function untilEven(
       details: { operation: 'rebalancing', ms },
     });
   const work = withDeadline(systemRuntime, { ms, expired }, async (signal): Promise<RebalanceReport> => {
-    const isAtRest = async (): Promise<boolean> => movesOf(await admin.statuses({ signal })).length === 0;
+    const isAtRest = async (): Promise<boolean> => {
+      const report = newestReport(await admin.statuses({ signal }));
+      return report?.moves?.length === 0 && report.splits?.length === 0;
+    };
     for (let failures = 0; ;) {
       // A sweep also does nothing while earlier moves hold it back, so it only counts between two looks at rest.
       const wasAtRest = await isAtRest();

@@ -40,6 +40,7 @@ export interface TopFigures {
   readonly nodes: readonly TopNode[];
   readonly groups: readonly TopGroup[];
   readonly moves: readonly MoveReport[];
+  readonly splits: NonNullable<NodeReport['splits']>;
 }
 
 /** The cluster as of `now`, with the rates since `before`. */
@@ -69,7 +70,7 @@ export function topFigures(before: TopSample, now: TopSample): TopFigures {
     const own = loads.filter((load) => load.group === group);
     return { group, leader: leader ?? null, voters, vshardCount, lag, ...combined(own, highest) };
   });
-  return { nodes, groups, moves: movesOf(answers) };
+  return { nodes, groups, moves: movesOf(answers), splits: newestReport(answers)?.splits ?? [] };
 }
 
 /** Includes groups of which no replica answers. */

@@ -8,17 +8,18 @@ const LOAD_TITLES = ['WRITES/S', 'READS/S', 'KEYS', 'SIZE'];
 
 /** The figures for people, in at most `rows` lines. Groups come last and the busiest first, so quiet ones are cut. */
 export function topLines(figures: TopFigures, rows: number = Number.POSITIVE_INFINITY): readonly string[] {
-  const { nodes, groups, moves } = figures;
+  const { nodes, groups, moves, splits } = figures;
   const moveRows = moves.map(({ group, from, to, phase }) => [
     `group ${group}`,
     from.join(' ') || '-',
     to.join(' ') || '-',
     phase,
   ]);
+  for (const { group, child } of splits) moveRows.push([`group ${group}`, '-', `group ${child}`, 'splitting']);
   const parts = [
     `${summary(figures)}\n`,
     table(['ID', 'NAME', 'STATE', 'LEADS/HOLDS', 'BUSY', ...LOAD_TITLES], nodes.map(nodeRow)),
-    ...(moves.length === 0 ? [] : [table(['MOVING', 'FROM', 'TO', 'PHASE'], moveRows)]),
+    ...(moveRows.length === 0 ? [] : [table(['MOVING', 'FROM', 'TO', 'PHASE'], moveRows)]),
     table(
       ['GROUP', 'LEADER', 'VOTERS', 'VSHARDS', 'TRAILS BY', ...LOAD_TITLES],
       groups.toSorted(byUrgency).map(groupRow),
@@ -29,14 +30,14 @@ export function topLines(figures: TopFigures, rows: number = Number.POSITIVE_INF
   return [...lines.slice(0, rows - 1), `… ${lines.length - rows + 1} more lines: flotilla top --count 1`];
 }
 
-function summary({ nodes, groups, moves }: TopFigures): string {
+function summary({ nodes, groups, moves, splits }: TopFigures): string {
   const up = nodes.filter(({ state }) => state !== 'unreachable').length;
   const led = groups.filter(({ leader }) => leader !== null).length;
   const total = (field: keyof Load): number => groups.reduce((sum, group) => sum + group[field], 0);
   return [
     toned(`${up}/${nodes.length} nodes up`, up === nodes.length ? 'good' : 'bad'),
     toned(`${led}/${groups.length} groups led`, led === groups.length && led > 0 ? 'good' : 'bad'),
-    `${moves.length} moving`,
+    `${moves.length + splits.length} moving`,
     `${total('writesPerSecond')} writes/s`,
     `${total('readsPerSecond')} reads/s`,
   ].join(', ');

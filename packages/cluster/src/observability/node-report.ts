@@ -49,6 +49,7 @@ export function nodeStatusOf(facts: NodeFacts): NodeStatus {
     peers: peerReports(facts),
     otherGroups: otherGroupReports(facts),
     moves: moveReports(metadata),
+    splits: metadata.splits.map(({ parent, child }) => ({ group: parent, child })),
   };
 }
 

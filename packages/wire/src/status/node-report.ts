@@ -83,4 +83,6 @@ export interface NodeReport {
   readonly otherGroups?: readonly OtherGroupReport[] | undefined;
   /** Moves in the whole cluster, as of `metadataIndex`. Missing in reports of the first release. */
   readonly moves?: readonly MoveReport[] | undefined;
+  /** Splits that have begun and not ended. Missing in reports of the first release. */
+  readonly splits?: readonly { readonly group: number; readonly child: number }[] | undefined;
 }

@@ -4,6 +4,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { connect } from '../../server/e2e/harness/client.js';
 import { temporaryFolder } from '../../server/e2e/harness/program.js';
 import { Servers } from '../../server/e2e/harness/servers.js';
+import { until } from '../../server/e2e/harness/until.js';
 import { chromiumPath } from './chromium-path.js';
 import { OpenBrowser } from './open-browser.js';
 
@@ -31,7 +32,7 @@ describe.skipIf(chromiumPath() === undefined)('the console of a server', () => {
   });
 
   test('says of each group what the server says', async () => {
-    await page.getByTestId('standing').getByText('All groups of this server have a leader.').waitFor();
+    await page.getByTestId('standing').getByText('All groups have a leader.').waitFor();
     const status = await servers.list[0]?.status();
     expect(status?.groups).toHaveLength(GROUPS + 1);
     for (const { group, leader, term } of status?.groups ?? []) {
@@ -53,6 +54,20 @@ describe.skipIf(chromiumPath() === undefined)('the console of a server', () => {
     do await outside.client.put(`key ${writes}`, 'value');
     while (++writes < 30);
     await requests.getByText('put ok').waitFor();
+  });
+
+  test('shows the group that a split made', async () => {
+    await using outside = await connect(servers.endpoints);
+    for (const server of servers.list)
+      await until('splits are allowed', async () => (await server.status()).clusterLevel !== 1);
+    const { child } = await outside.client.admin.split(1);
+    await page.getByTestId(`group-${child}`).getByRole('cell', { name: '256', exact: true }).waitFor();
+    await page.getByRole('region', { name: 'Moves' }).waitFor();
+  });
+
+  test.each([768, 390])('nothing overflows at %i px', async (width) => {
+    await page.setViewportSize({ width, height: 800 });
+    await page.waitForFunction(() => document.documentElement.scrollWidth === innerWidth);
   });
 
   test('says when a server is gone', async () => {

@@ -62,6 +62,8 @@ async function act(page: Page, node: string, label: string): Promise<void> {
 /** Lets virtual time pass until something holds in the page. */
 async function playUntil(page: Page, condition: () => boolean): Promise<void> {
   await page.getByLabel('Speed').selectOption({ label: '4 ×' });
+  // A replay starts playing by itself when it is ready, and a click at that moment would pause it.
+  await page.waitForFunction(() => !flotilla.player.isWaiting);
   if ((await page.getByTestId('play').textContent()) === 'Play') await page.getByTestId('play').click();
   await page.waitForFunction(condition);
   await page.getByTestId('play').click();

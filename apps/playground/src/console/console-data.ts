@@ -1,10 +1,28 @@
 import type { NodeStatus } from '@flotilla/cluster';
 
 /** What `/status` of a server answers, as far as the console shows it. */
-export type ConsoleStatus = Pick<NodeStatus, 'id' | 'name' | 'lifecycle' | 'lifecycleDetail' | 'groups' | 'peers'> & {
+export type ConsoleStatus = Pick<
+  NodeStatus,
+  'id' | 'name' | 'lifecycle' | 'lifecycleDetail' | 'groups' | 'peers' | 'otherGroups' | 'moves' | 'splits'
+> & {
   readonly version: string;
   readonly uptimeMs: number;
 };
+
+type HeldGroup = NodeStatus['groups'][number];
+
+/** A group of the cluster. Term and log are known only if this server holds a replica. */
+export type ConsoleGroup = NonNullable<NodeStatus['otherGroups']>[number] & Partial<HeldGroup>;
+
+/** All groups of the cluster, ascending. */
+export function groupsOf({ groups, otherGroups = [] }: ConsoleStatus): readonly ConsoleGroup[] {
+  return [...groups, ...otherGroups].sort((a, b) => a.group - b.group);
+}
+
+/** The other servers, without those that were taken out. */
+export function peersOf({ peers }: ConsoleStatus): ConsoleStatus['peers'] {
+  return peers.filter(({ state }) => state !== 'decommissioned');
+}
 
 /** One server's answers of one moment. */
 export interface ConsoleData {

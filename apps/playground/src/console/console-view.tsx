@@ -2,7 +2,15 @@ import type { VNode } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
 import { type Choice, Ring } from '../view/ring.js';
 import { TimeLine } from '../view/time-line.js';
-import { type ConsoleData, type ConsoleStatus, readConsoleData, type Sample } from './console-data.js';
+import {
+  type ConsoleData,
+  type ConsoleStatus,
+  groupsOf,
+  peersOf,
+  readConsoleData,
+  type Sample,
+} from './console-data.js';
+import { FinishedMoves } from './finished-moves.js';
 import { latencies } from './latency.js';
 import { namesOf, StatusRecorder } from './status-recorder.js';
 
@@ -19,6 +27,7 @@ interface Shown {
 }
 
 const recorder = new StatusRecorder();
+const finished = new FinishedMoves();
 
 /** What one server says of its cluster, now and in the last minutes. Reads only. */
 export function ConsoleView(): VNode {
@@ -54,6 +63,7 @@ export function ConsoleView(): VNode {
                 <Groups status={status} shown={group} show={showGroup} />
               </div>
             </div>
+            <Moves status={status} />
             <div class="card">
               <h2>Group {group} in the last minutes</h2>
               <TimeLine {...{ record: recorder.record, timeMs, group, choose }} pxPerMs={PX_PER_MS} />
@@ -80,7 +90,10 @@ function useServer(): Shown & { readonly earlier: readonly Sample[] } {
       const timeMs = performance.now();
       try {
         const data = await readConsoleData(AbortSignal.any([gone.signal, AbortSignal.timeout(10 * EVERY_MS)]));
-        if (data.status !== undefined) recorder.take(data.status, timeMs);
+        if (data.status !== undefined) {
+          recorder.take(data.status, timeMs);
+          finished.take(data.status, new Date());
+        }
         setShown({ data, failure: undefined, timeMs });
         setHistory((before) => [...before, data.metrics].slice(-LATENCY_ANSWERS));
       } catch (error) {
@@ -106,13 +119,15 @@ function Standing(props: {
   const { status, waitsFor, failure } = props;
   if (failure !== undefined) return <Says kind="lost" says="This server does not answer." more={failure} />;
   if (status === undefined) return <Says kind="none" says="This server is starting." more={waitsFor} />;
-  const orphans = status.groups.filter(({ leader }) => leader === 0).map(({ group }) => group);
-  const away = status.peers.filter(({ connected, state }) => !connected && state !== 'decommissioned');
+  const orphans = groupsOf(status)
+    .filter(({ leader }) => leader === 0)
+    .map(({ group }) => group);
+  const away = peersOf(status).filter(({ connected }) => !connected);
   const more =
     away.length === 0
-      ? `All ${status.peers.length + 1} servers are connected. Version ${status.version}.`
+      ? `All ${peersOf(status).length + 1} servers are connected. Version ${status.version}.`
       : `Not connected: ${away.map(({ id, name }) => name || `node ${id}`).join(', ')}.`;
-  if (orphans.length === 0) return <Says kind="all" says="All groups of this server have a leader." more={more} />;
+  if (orphans.length === 0) return <Says kind="all" says="All groups have a leader." more={more} />;
   return (
     <Says kind="lost" says={`Without a leader: ${orphans.map((group) => `group ${group}`).join(', ')}.`} more={more} />
   );
@@ -148,7 +163,7 @@ function Groups(props: {
           </tr>
         </thead>
         <tbody>
-          {status.groups.map((group) => (
+          {groupsOf(status).map((group) => (
             <tr key={group.group} data-testid={`group-${group.group}`}>
               <th scope="row">
                 {group.group === 0 ? (
@@ -160,21 +175,56 @@ function Groups(props: {
                 )}
               </th>
               <td>{group.leader === 0 ? <em>none</em> : nameOf(group.leader)}</td>
-              <td>{group.term}</td>
-              <td>{group.commitIndex}</td>
-              <td>{group.lag}</td>
+              <td>{group.term ?? '–'}</td>
+              <td>{group.commitIndex ?? '–'}</td>
+              <td>{group.lag ?? '–'}</td>
               <td>{group.group === 0 ? '' : group.vshardCount}</td>
               <td>
                 {group.voters.map(nameOf).join(', ')}
-                {group.learners.length === 0 ? null : ` · moving to ${group.learners.map(nameOf).join(', ')}`}
-                {group.stopped === null ? null : <em> stopped: {group.stopped}</em>}
+                {group.learners.length === 0 ? null : ` · learners: ${group.learners.map(nameOf).join(', ')}`}
+                {typeof group.stopped !== 'string' ? null : <em> stopped: {group.stopped}</em>}
               </td>
             </tr>
           ))}
         </tbody>
       </table>
-      <p class="note">“Behind”: entries that are committed, and that this server has not applied yet.</p>
+      <p class="note">
+        “Behind”: entries that are committed, and that this server has not applied yet. “–”: this server has no replica
+        of the group.
+      </p>
     </div>
+  );
+}
+
+const PHASES = {
+  starting: 'opening the new replica',
+  copying: 'copying the data',
+  leaving: 'removing the old replica',
+} as const;
+
+/** Groups that move now, and those that have arrived since the page was opened. */
+function Moves({ status }: { readonly status: ConsoleStatus }): VNode {
+  const names = namesOf(status);
+  const list = (ids: readonly number[]): string => ids.map((id) => names.get(id) ?? `node ${id}`).join(', ') || '–';
+  const rows = [
+    ...(status.splits ?? []).map(({ group, child }) => ({
+      group,
+      from: [],
+      to: [],
+      state: `splitting off group ${child}`,
+    })),
+    ...(status.moves ?? []).map((move) => ({ ...move, state: PHASES[move.phase] })),
+    ...finished.latest.map((move) => ({ ...move, state: `done at ${move.at.toLocaleTimeString()}` })),
+  ].map(({ group, from, to, state }) => [group === 0 ? 'metadata' : `group ${group}`, list(from), list(to), state]);
+  return (
+    <section class="card" aria-label="Moves">
+      <h2>Moves</h2>
+      {rows.length === 0 ? (
+        <p class="note">No group is moving.</p>
+      ) : (
+        <Figures titles={['Group', 'From', 'To', 'State']} rows={rows} />
+      )}
+    </section>
   );
 }
 
@@ -191,7 +241,7 @@ function Servers({ status, metrics }: { readonly status: ConsoleStatus; readonly
       <h2>Other servers</h2>
       <Figures
         titles={['Server', 'State', 'Address', 'Behind']}
-        rows={status.peers.map(({ id, state, connected, address, addresses, error }) => [
+        rows={peersOf(status).map(({ id, state, connected, address, addresses, error }) => [
           names.get(id) ?? '',
           connected ? state : `${state}, not connected${error === null ? '' : `: ${error}`}`,
           address ?? addresses[0] ?? '',
@@ -223,8 +273,8 @@ function Figures({
           </tr>
         </thead>
         <tbody>
-          {rows.map(([name, ...figures]) => (
-            <tr key={name}>
+          {rows.map(([name, ...figures], row) => (
+            <tr key={row}>
               <th scope="row">{name}</th>
               {figures.map((figure, at) => (
                 <td key={titles[at + 1]}>{figure}</td>

@@ -1,7 +1,7 @@
 import { EMPTY_STATE, stateAfter } from '../run/cluster-state.js';
 import type { Role, RunEvent } from '../run/run-event.js';
 import { RunRecord } from '../run/run-record.js';
-import type { ConsoleStatus } from './console-data.js';
+import { type ConsoleStatus, groupsOf, peersOf } from './console-data.js';
 
 /** What is older is forgotten (ms). */
 const MEMORY_MS = 600_000;
@@ -15,18 +15,28 @@ export class StatusRecorder {
   take(status: ConsoleStatus, atMs: number): void {
     const names = namesOf(status);
     const nameOf = (id: number): string => names.get(id) ?? `node ${id}`;
-    const known = [
-      { id: status.id, connected: true },
-      ...status.peers.filter(({ state }) => state !== 'decommissioned'),
-    ];
+    const known = [{ id: status.id, connected: true }, ...peersOf(status)];
     for (const { id, connected } of known.sort((a, b) => a.id - b.id)) {
       const node = nameOf(id);
       const state = connected ? 'up' : 'down';
       if (this.#state.nodes.get(node)?.process !== state)
         this.#tell({ atMs, kind: 'process', node, nodeId: id, state });
     }
-    for (const { group, role, term, leader, voters, learners, commitIndex } of status.groups) {
+    for (const node of this.#state.nodes.keys()) {
+      if (!known.some(({ id }) => nameOf(id) === node)) this.#tell({ atMs, kind: 'left', node });
+    }
+    this.#takeGroups(status, nameOf, atMs);
+    this.record.append([], atMs);
+    this.record.forget(atMs - MEMORY_MS);
+  }
+
+  #takeGroups(status: ConsoleStatus, nameOf: (id: number) => string, atMs: number): void {
+    for (const { group, role = 'follower', term = 0, leader, voters, learners, commitIndex = 0 } of groupsOf(status)) {
       if (group === 0) continue;
+      const holders = new Set([...voters, ...learners].map(nameOf));
+      for (const { name: node, replicas } of this.#state.nodes.values()) {
+        if (replicas.has(group) && !holders.has(node)) this.#tell({ atMs, kind: 'closed', node, group });
+      }
       const before = this.#state.members.get(group);
       const members = { voters: voters.map(nameOf), learners: learners.map(nameOf) };
       if (JSON.stringify(before) !== JSON.stringify(members)) this.#tell({ atMs, kind: 'members', group, ...members });
@@ -38,8 +48,6 @@ export class StatusRecorder {
         this.#tell({ atMs, kind: 'replica', node: nameOf(id), group, facts });
       }
     }
-    this.record.append([], atMs);
-    this.record.forget(atMs - MEMORY_MS);
   }
 
   #tell(event: RunEvent): void {

@@ -14,7 +14,7 @@ import { takePlace } from './place.js';
 import { type Standing, standingOf } from '../run/standing.js';
 import { StoredKeys } from './stored-keys.js';
 
-const ABILITIES: Abilities = { nodesMax: 0, links: ['cut', 'whole'], pauses: false };
+const ABILITIES: Abilities = { nodesMax: 0, groupsMax: 0, links: ['cut', 'whole'], pauses: false };
 /** Width of a second in the time line (px), in ms. */
 const PX_PER_MS = 0.05;
 

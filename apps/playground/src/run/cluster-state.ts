@@ -50,6 +50,8 @@ export function stateAfter(state: ClusterState, event: RunEvent): ClusterState {
       return withReplica(state, event, (replica) => ({ ...replica, ...event.facts }));
     case 'log':
       return withReplica(state, event, (replica) => ({ ...replica, log: logAfter(replica.log, event) }));
+    case 'left':
+      return { ...state, nodes: without(state.nodes, event.node) };
     case 'closed':
       return withNode(state, event.node, (node) => ({ ...node, replicas: without(node.replicas, event.group) }));
     case 'members': {

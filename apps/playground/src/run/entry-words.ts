@@ -6,6 +6,7 @@ const PURPOSES: Readonly<Record<EntryKind, string>> = {
     'A new leader begins its term with an entry that says nothing: once that is committed, so is everything before it.',
   members: 'Who belongs to the group is written in the log, too, so that all agree on who counts for a majority.',
   session: 'A client makes itself known, so that a write that it has to send twice is done once.',
+  split: 'A split is written in the log, too, so that all servers divide the keys between the same two writes.',
 };
 
 /** What an entry in a server's log means, and how certain it is. */

@@ -4,7 +4,7 @@ import type { LinkState, TimedDeed } from './run-plan.js';
 export type Role = 'follower' | 'candidate' | 'leader' | 'pre-candidate';
 
 /** What an entry of a log is for. */
-export type EntryKind = 'write' | 'leader' | 'members' | 'session';
+export type EntryKind = 'write' | 'leader' | 'members' | 'session' | 'split';
 
 /** An entry of a log, as the page shows it. */
 export interface LoggedEntry {
@@ -85,6 +85,8 @@ export type RunEvent = { readonly atMs: number } & (
       readonly from: number;
       readonly entries: readonly LoggedEntry[];
     }
+  /** A node was taken out of the cluster. */
+  | { readonly kind: 'left'; readonly node: string }
   | { readonly kind: 'closed'; readonly node: string; readonly group: number }
   | {
       readonly kind: 'members';

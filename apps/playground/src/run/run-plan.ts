@@ -3,6 +3,8 @@ export type Deed =
   | { readonly kind: 'kill' | 'start' | 'wipe' | 'pause' | 'resume'; readonly node: string }
   /** One more machine joins the cluster. */
   | { readonly kind: 'add' }
+  /** A group gives half of its vShards to a new one. */
+  | { readonly kind: 'split'; readonly group: number }
   /** Both directions between two nodes. A slow link takes ten times as long. */
   | { readonly kind: 'link'; readonly a: string; readonly b: string; readonly state: LinkState }
   | { readonly kind: 'put'; readonly key: string; readonly value: string; readonly timeoutMs?: number }
@@ -84,6 +86,8 @@ function isDeed(value: unknown): value is TimedDeed {
       return isNode(deed['node']);
     case 'add':
       return true;
+    case 'split':
+      return isInteger(deed['group'], 1, LIMITS.groups);
     case 'link':
       return isNode(deed['a']) && isNode(deed['b']) && ['whole', 'cut', 'slow'].includes(String(deed['state']));
     case 'put':

@@ -198,7 +198,8 @@ export class RunRecord {
   /** The last index of a group's log when the run began: entries up to there tell how the cluster was founded. */
   foundingIndex(group: number): number {
     const logs = [...this.stateAt(0).nodes.values()].map(({ replicas }) => replicas.get(group)?.log ?? []);
-    return Math.max(0, ...logs.map((log) => log.at(-1)?.index ?? 0));
+    // The child of a split does not exist at time 0. It begins with a snapshot at index 1.
+    return Math.max(1, ...logs.map((log) => log.at(-1)?.index ?? 0));
   }
 
   /** What a replica is from one time to another. */

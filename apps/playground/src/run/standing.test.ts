@@ -59,3 +59,9 @@ describe('what can be written', () => {
     expect(standing(state)).toBe('lost');
   });
 });
+
+test('any server may fail only if the others are a majority, and can talk', () => {
+  expect(standingOf(cluster(['up', 'up', 'up'], ['leader']), []).more).toContain('any one of them may fail');
+  expect(standingOf(cluster(['up', 'up'], ['leader'], ['n1']), []).more).toContain('n1 is needed');
+  expect(standingOf(cluster(['up', 'up', 'paused'], ['leader']), []).more).not.toContain('may fail');
+});

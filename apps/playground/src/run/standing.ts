@@ -11,10 +11,11 @@ export interface Standing {
 /** Machines that lost their disk and whose place nobody has filled: a group counts on them, and they know nothing of it. */
 export function lostMachines({ nodes, members }: ClusterState): readonly string[] {
   const lost = new Set<string>();
-  for (const [group, { voters }] of members) {
+  for (const { voters } of members.values()) {
     for (const voter of voters) {
       const name = machineOf(voter);
-      if (name !== voter || nodes.get(name)?.replicas.has(group) !== true) lost.add(name);
+      // A machine with other replicas has its disk: it has only not applied a split yet.
+      if (name !== voter || (nodes.get(name)?.replicas.size ?? 0) === 0) lost.add(name);
     }
   }
   return [...lost].sort();
@@ -42,7 +43,7 @@ export function standingOf(state: ClusterState, lost: readonly string[]): Standi
     return {
       kind: 'all',
       says: 'Everything can be read and written.',
-      more: down.length === 0 ? 'All servers are up: any one of them may fail.' : `${list(down)} down, and not missed.`,
+      more: down.length === 0 ? allUp(state, groups) : `${list(down)} down, and not missed.`,
     };
   }
   const isAll = waiting.length === groups.length;
@@ -61,6 +62,18 @@ export function standingOf(state: ClusterState, lost: readonly string[]): Standi
     says: `${subject} can be written: there is no leader.`,
     more: 'The servers elect one as soon as a majority can talk to each other.',
   };
+}
+
+function allUp(state: ClusterState, groups: readonly number[]): string {
+  const isSpare = (spare: string): boolean =>
+    groups.every((group) => hasMajority(state, group, (name) => name !== spare));
+  const needed = [...state.nodes.keys()].filter((name) => !isSpare(name));
+  if (needed.length > 0) return `All servers are up, but ${list(needed)} needed for a majority.`;
+  const isDisturbed =
+    [...state.links.values()].includes('cut') || [...state.nodes.values()].some(({ process }) => process === 'paused');
+  return isDisturbed
+    ? 'Not all servers hear each other. A majority is enough.'
+    : 'All servers are up: any one of them may fail.';
 }
 
 /** Whether more than half of a group's voters are so. */

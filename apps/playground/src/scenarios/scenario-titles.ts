@@ -7,4 +7,5 @@ export const SCENARIO_TITLES: ReadonlyMap<string, string> = new Map([
   ['lost-disk', 'A lost disk'],
   ['growth', 'Adding servers'],
   ['many-groups', 'Many groups'],
+  ['split', 'A split under load'],
 ]);

@@ -1,5 +1,5 @@
 import type { ClusterState } from '../run/cluster-state.js';
-import type { MessageKind } from '../run/run-event.js';
+import type { CallOutcome, MessageKind } from '../run/run-event.js';
 import type { Deed, RunSetup } from '../run/run-plan.js';
 
 /** A story that real nodes play. Its words are said when the run comes to them, with the names of this run. */
@@ -29,6 +29,8 @@ export interface Stage {
   until(condition: (state: ClusterState) => boolean, withinMs?: number): Promise<void>;
   /** Lets time pass until the latest client call has its answer. */
   answered(): Promise<void>;
+  /** Lets time pass until all client calls have ended; resolves to their outcomes in order of arrival. */
+  outcomes(): Promise<readonly CallOutcome[]>;
   /** Lets time pass until a message of that kind arrives. */
   arrived(kind: MessageKind): Promise<void>;
   /** @throws {StoryMissed} unless it holds */

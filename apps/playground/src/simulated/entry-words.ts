@@ -1,4 +1,5 @@
 import { utf8Decode } from '@flotilla/bytes';
+import { decodeSplitCommand } from '@flotilla/cluster';
 import { decodeCommand } from '@flotilla/kv/protocol';
 import {
   asConfChangeV2,
@@ -22,6 +23,8 @@ export function loggedEntry(entry: Entry, nameOf: (nodeId: number) => string): L
 function meaningOf(entry: Entry, nameOf: (nodeId: number) => string): readonly [EntryKind, string] {
   if (entry.type !== EntryType.Normal) return ['members', changeText(entry, nameOf)];
   if (entry.data.length === 0) return ['leader', 'new leader'];
+  const split = decodeSplitCommand(entry.data);
+  if (split !== undefined) return ['split', split.kind === 'fork' ? 'split' : 'split done'];
   const envelope = decodeSessionEnvelope(entry.data);
   if (envelope.kind === 'register') return ['session', 'a client joins'];
   if (envelope.kind === 'expire') return ['session', 'a client left'];

@@ -57,6 +57,8 @@ export class RunRecorder implements Observer {
   readonly #observed = new ObservedCluster();
   /** Names of machines by the ids that their nodes have, or had. */
   readonly #names = new Map<number, string>();
+  /** Groups whose members were told. */
+  readonly #introduced = new Set<number>();
   readonly #cut = new Set<string>();
   #pending: Pending[] = [];
   readonly #early: Carried[] = [];
@@ -145,6 +147,8 @@ export class RunRecorder implements Observer {
     if (replica === undefined) return;
     switch (event.kind) {
       case TraceKind.NodeStarted:
+        // The child of a split begins with its members, and never applies a change that names them.
+        if (!this.#introduced.has(group)) this.#members(group);
         return this.#whole(replica);
       case TraceKind.RoleChanged:
       case TraceKind.VoteCast:
@@ -197,6 +201,7 @@ export class RunRecorder implements Observer {
     const group = this.#observed.groups.get(id);
     const configuration = group?.configuration ?? [...(group?.replicas.values() ?? [])][0]?.configuration;
     if (id === 0 || configuration === undefined) return;
+    if (configuration.voters.length > 0) this.#introduced.add(id);
     const names = (ids: readonly number[]): string[] => ids.map((nodeId) => this.#memberName(nodeId));
     const voters = [...new Set([...configuration.voters, ...configuration.votersOutgoing])];
     this.#event({ kind: 'members', group: id, voters: names(voters), learners: names(configuration.learners) });

@@ -31,6 +31,9 @@ export class VirtualRun {
   #client: FlotillaClient | undefined;
   #beginMs = 0;
   #calls = 0;
+  /** As told last; undefined before the run begins. */
+  #vshards: readonly number[] | undefined;
+  #routingVersion = 0;
   #crash: Error | undefined;
 
   private constructor(setup: RunSetup) {
@@ -61,7 +64,12 @@ export class VirtualRun {
       // Clocks that tick in the same instant would make elections collide.
       clock: (name) => ({ offsetMs: (3 * Number(name.slice(1))) % TICK_MS }),
       application: kvApplication,
-      observer: this.#recorder,
+      observer: {
+        observe: (observation) => {
+          this.#recorder.observe(observation);
+          if (this.#vshards !== undefined) this.#routing();
+        },
+      },
       story: new Story({ now: () => this.#world.now(), kept: false }),
       onCrash: (error) => (this.#crash ??= error),
     });
@@ -137,6 +145,8 @@ export class VirtualRun {
         const node = this.#cluster.addMachine();
         return this.#start(node.name);
       }
+      case 'split':
+        return this.#cluster.background('split', this.#cluster.admin.split(deed.group));
       case 'link':
         return this.#link(deed.a, deed.b, deed.state);
       case 'put':
@@ -200,8 +210,15 @@ export class VirtualRun {
     );
   }
 
+  /** Tells of vShards that changed their group, as soon as any node knows it. */
   #routing(): void {
-    const groups = this.#cluster.readyNode()?.routing().vshards ?? [];
-    this.events.push({ atMs: this.now(), kind: 'routing', groups: [...groups] });
+    for (const { running } of this.#cluster.nodes.values()) {
+      const routing = running?.routing();
+      if (routing === undefined || routing.version <= this.#routingVersion) continue;
+      this.#routingVersion = routing.version;
+      if (routing.vshards.every((group, vshard) => group === this.#vshards?.[vshard])) continue;
+      this.#vshards = [...routing.vshards];
+      this.events.push({ atMs: this.now(), kind: 'routing', groups: this.#vshards });
+    }
   }
 }

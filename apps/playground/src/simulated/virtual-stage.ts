@@ -1,5 +1,5 @@
 import { type ClusterState, EMPTY_STATE, leaderOf, stateAfter } from '../run/cluster-state.js';
-import type { MessageKind, RunEvent } from '../run/run-event.js';
+import type { CallOutcome, MessageKind, RunEvent } from '../run/run-event.js';
 import { type Deed, DEED_STEP_MS } from '../run/run-plan.js';
 import { GROUP, type Scenario, type Stage, StoryMissed } from '../scenarios/scenario.js';
 import { VirtualRun } from './virtual-run.js';
@@ -77,6 +77,14 @@ class VirtualStage implements Stage {
     const { events } = this.#run;
     const call = events.findLast((event) => event.kind === 'called')?.call.id;
     return this.#until(() => events.some((event) => event.kind === 'returned' && event.call === call), PATIENCE_MS);
+  }
+
+  async outcomes(): Promise<readonly CallOutcome[]> {
+    const { events } = this.#run;
+    const calls = events.filter(({ kind }) => kind === 'called').length;
+    const ended = (): CallOutcome[] => events.flatMap((event) => (event.kind === 'returned' ? [event.outcome] : []));
+    await this.#until(() => ended().length === calls, PATIENCE_MS);
+    return ended();
   }
 
   arrived(kind: MessageKind): Promise<void> {

@@ -9,6 +9,8 @@ import { type Choice, roleWord } from './ring.js';
 export interface Abilities {
   /** Servers that it may have; the button for one more goes when there are so many. */
   readonly nodesMax: number;
+  /** A group can be split while there are fewer groups than this. */
+  readonly groupsMax: number;
   readonly links: readonly LinkState[];
   /** Whether a server can be paused. */
   readonly pauses: boolean;
@@ -25,16 +27,19 @@ export interface ChoicePanelProps {
 
 /** What can be done to the server or link that was chosen, or what the message says. */
 export function ChoicePanel(props: ChoicePanelProps): VNode {
-  const { state, choice, act, abilities } = props;
+  const { state, group, choice, act, abilities } = props;
+  const isReading = choice?.kind === 'message' || choice?.kind === 'entry';
   return (
     <div class="choice" aria-live="polite" data-testid="choice">
       <Chosen {...props} />
-      {choice?.kind === 'message' ||
-      choice?.kind === 'entry' ||
-      state.nodes.size === 0 ||
-      state.nodes.size >= abilities.nodesMax ? null : (
+      {isReading || state.nodes.size === 0 || state.nodes.size >= abilities.nodesMax ? null : (
         <button type="button" onClick={() => act({ kind: 'add' })}>
           Add a server
+        </button>
+      )}
+      {isReading || !state.routing.includes(group) || state.members.size >= abilities.groupsMax ? null : (
+        <button type="button" onClick={() => act({ kind: 'split', group })}>
+          Split group {group}
         </button>
       )}
     </div>

@@ -15,6 +15,8 @@ export function deedWords(deed: Deed): string {
       return `${deed.node} goes on`;
     case 'add':
       return 'one more server';
+    case 'split':
+      return `split group ${deed.group}`;
     case 'link':
       return deed.state === 'whole' ? 'mended' : deed.state;
     case 'put':

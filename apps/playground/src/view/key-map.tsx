@@ -31,6 +31,12 @@ export function KeyMap({ routing, groups, nodes, shown, show }: KeyMapProps): VN
   const leaders = new Map(groups.map((each) => [each.group, each.leader]));
   const leader = group === undefined ? undefined : leaders.get(group);
   const shadeOf = (name: string | undefined): string => (name === undefined ? 'nobody' : `shade${nodes.indexOf(name)}`);
+  // In the order of their numbers, the vShards of a group would be scattered all over the map.
+  const cells = routing.map((owner, id) => ({ owner, id })).sort((a, b) => a.owner - b.owner);
+  const target = Math.max(
+    0,
+    cells.findIndex(({ id }) => id === vshard),
+  );
   return (
     <section class="card key-map" aria-label="Where keys live">
       <h2>Where keys live</h2>
@@ -50,20 +56,17 @@ export function KeyMap({ routing, groups, nodes, shown, show }: KeyMapProps): VN
         </span>
       </p>
       <svg viewBox={`0 0 ${COLUMNS} ${ROWS}`} role="img" aria-label={`${VSHARD_COUNT} vShards by group and leader`}>
-        {routing.map((each, at) => (
-          <rect
-            key={at}
-            class={`${shadeOf(leaders.get(each))} ${each === shown ? 'shown' : ''}`}
-            x={(at % COLUMNS) + 0.06}
-            y={Math.floor(at / COLUMNS) + 0.06}
-            width="0.88"
-            height="0.88"
+        {groups.map((each) => (
+          <path
+            key={each.group}
+            class={`${shadeOf(each.leader)} ${each.group === shown ? 'shown' : ''}`}
+            d={cells.map(({ owner }, at) => (owner === each.group ? square(at) : '')).join('')}
           />
         ))}
         <rect
           class="target"
-          x={(vshard % COLUMNS) - 0.15}
-          y={Math.floor(vshard / COLUMNS) - 0.15}
+          x={Math.floor(target / ROWS) - 0.15}
+          y={(target % ROWS) - 0.15}
           width="1.3"
           height="1.3"
           rx="0.3"
@@ -79,9 +82,13 @@ export function KeyMap({ routing, groups, nodes, shown, show }: KeyMapProps): VN
         ))}
       </ul>
       <p class="note">
-        Keys are spread over {VSHARD_COUNT.toLocaleString('en')} vShards, vShards over groups. A shade is the server
+        Keys are spread over {VSHARD_COUNT.toLocaleString('en')} vShards, here sorted by group. A shade is the server
         that leads.
       </p>
     </section>
   );
+}
+
+function square(cell: number): string {
+  return `M${Math.floor(cell / ROWS)}.06 ${cell % ROWS}.06h.88v.88h-.88z`;
 }

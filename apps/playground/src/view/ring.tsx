@@ -4,6 +4,7 @@ import { messageWords } from '../run/message-words.js';
 import type { LoggedEntry, SentMessage } from '../run/run-event.js';
 import { type Flight, isHeartbeat, LOSS_SHOWN_MS, type RunRecord } from '../run/run-record.js';
 import type { LinkState } from '../run/run-plan.js';
+import { shownNodes } from './shown-nodes.js';
 import { termClass } from './term-colour.js';
 
 /** What is chosen in the picture, to be acted on or explained. */
@@ -56,7 +57,7 @@ function placesOf(names: readonly string[]): ReadonlyMap<string, Point> {
 export function Ring(props: RingProps): VNode {
   const { record, timeMs, group, choice, choose } = props;
   const state = record.stateAt(timeMs);
-  const nodes = [...state.nodes.values()];
+  const nodes = shownNodes(state, group);
   const places = placesOf(nodes.map(({ name }) => name));
   const pairs = nodes.flatMap((a, at) => nodes.slice(at + 1).map((b) => [a.name, b.name] as const));
   return (
@@ -151,7 +152,7 @@ function ledGroups(state: ClusterState, name: string): string | undefined {
   const groups = [...state.members.keys()].sort((a, b) => a - b);
   if (groups.length < 2) return undefined;
   const led = groups.filter((group) => leaderOf(state, group) === name);
-  return led.length === 0 ? 'leads none' : `leads ${led.join(', ')}`;
+  return led.length === 1 ? `leads group ${led.join()}` : `leads ${led.length || 'no'} groups`;
 }
 
 function RingNode(
@@ -169,14 +170,17 @@ function RingNode(
     word !== 'learner';
   const patience = waits ? record.patienceAt(name, group, timeMs, waitMaxMs) : 0;
   const isChosen = choice?.kind === 'node' && choice.node === name;
-  const term = replica === undefined ? '' : `term ${replica.term}`;
+  const term = replica === undefined || replica.term === 0 ? '' : `term ${replica.term}`;
+  const said = node.process === 'down' ? (downWord ?? word) : word;
+  // An election or a pause matters more than what else the server leads.
+  const isAtWork = ['leader', 'follower', 'no copy'].includes(word);
   const around = 2 * Math.PI * WAIT_RADIUS;
   return (
     <g
       class={`node ${word.replace(' ', '-')} ${termClass(replica?.term ?? 0)} ${isChosen ? 'chosen' : ''}`}
       data-testid={`node-${name}`}
       transform={`translate(${at.x} ${at.y})`}
-      {...button(`${name}: ${word}${term === '' ? '' : `, ${term}`}`, () => choose({ kind: 'node', node: name }))}
+      {...button(`${name}: ${said}${term === '' ? '' : `, ${term}`}`, () => choose({ kind: 'node', node: name }))}
     >
       <circle r={WAIT_RADIUS} class="halo" />
       {patience > 0 ? (
@@ -194,8 +198,8 @@ function RingNode(
       <text y="14" class="term">
         {term}
       </text>
-      <text y={at.y < HEIGHT / 3 ? -WAIT_RADIUS - 8 : WAIT_RADIUS + 18} class="role">
-        {node.process === 'down' ? (downWord ?? word) : (ledGroups(state, name) ?? word)}
+      <text y={at.y < 0.45 * HEIGHT ? -WAIT_RADIUS - 8 : WAIT_RADIUS + 18} class="role">
+        {isAtWork ? (ledGroups(state, name) ?? word) : said}
       </text>
     </g>
   );

@@ -18,7 +18,7 @@ import { TimeLine } from './time-line.js';
 
 /** What free play begins with. */
 const FREE_PLAY: RunPlan = { seed: 1, nodes: 3, groups: 1, preVote: true, deeds: [] };
-const ABILITIES: Abilities = { nodesMax: 7, links: ['cut', 'slow', 'whole'], pauses: true };
+const ABILITIES: Abilities = { nodesMax: 7, groupsMax: 8, links: ['cut', 'slow', 'whole'], pauses: true };
 const PX_PER_MS = 3.2;
 /** Twice the election timeout of the simulated nodes (ms). */
 const WAIT_MAX_MS = 300;
@@ -45,7 +45,7 @@ export function SimulationView({ player }: { readonly player: Player }): VNode {
           <StoryCard player={player} />
         </div>
         <div class="card written">
-          <h2>{groups.length > 1 ? `Logs of group ${group}` : 'Logs'}</h2>
+          <h2>{state.members.size > 1 ? `Logs of group ${group}` : 'Logs'}</h2>
           <Logs state={state} group={group} foundingIndex={record.foundingIndex(group)} choose={choose} />
         </div>
       </div>
@@ -91,6 +91,7 @@ function ScenarioChoice({ player, chosen }: { readonly player: Player; readonly 
         aria-pressed={open === undefined}
         onClick={() => {
           chosen();
+          player.showGroup(1);
           player.openPlan({ ...FREE_PLAY, seed: 1 + Math.floor(Math.random() * 1_000_000) });
         }}
       >

@@ -1,8 +1,10 @@
 import type { VNode } from 'preact';
 import type { Role } from '../run/run-event.js';
+import type { TimedDeed } from '../run/run-plan.js';
 import { type Flight, isHeartbeat, type RunRecord } from '../run/run-record.js';
 import type { Choice } from './ring.js';
 import { deedWords } from './deed-words.js';
+import { shownNodes } from './shown-nodes.js';
 import { termClass } from './term-colour.js';
 import { useWidth } from './use-width.js';
 
@@ -11,6 +13,7 @@ const TOP_PX = 34;
 /** Room for names of servers: at least so much, and more for long ones. */
 const LEFT_MIN_PX = 34;
 const PX_PER_LETTER = 9;
+const DEED_PX_PER_LETTER = 6.8;
 /** Part of its way after which a lost message ends: between two lanes. */
 const LOST_WAY = 0.4;
 /** Room to the right of the present. */
@@ -29,7 +32,7 @@ export interface TimeLineProps {
 /** The last moments: a lane for each server, a line for each message. The present is at the right edge. */
 export function TimeLine({ record, timeMs, group, choose, pxPerMs }: TimeLineProps): VNode {
   const [place, width] = useWidth<HTMLDivElement>(1100);
-  const names = [...record.stateAt(timeMs).nodes.keys()];
+  const names = shownNodes(record.stateAt(timeMs), group).map(({ name }) => name);
   const left = Math.max(LEFT_MIN_PX, ...names.map((name) => PX_PER_LETTER * name.length));
   const seenMs = Math.max(0, width - left - AHEAD_PX) / pxPerMs;
   const fromMs = timeMs - seenMs;
@@ -72,7 +75,7 @@ export function TimeLine({ record, timeMs, group, choose, pxPerMs }: TimeLinePro
             .map((deed, at, deeds) => (
               <g key={at} class="deed">
                 <path d={`M${xOf(deed.atMs)} 4V${height - 6}`} />
-                {deeds[at - 1]?.atMs === deed.atMs ? null : (
+                {!hasRoom(deed, deeds[at + 1], pxPerMs) ? null : (
                   <text x={xOf(deed.atMs) + 4} y="13">
                     {deedWords(deed)}
                   </text>
@@ -82,8 +85,14 @@ export function TimeLine({ record, timeMs, group, choose, pxPerMs }: TimeLinePro
           <path class="now" d={`M${xOf(timeMs)} 4V${height - 4}`} />
         </svg>
       </svg>
+      <p class="note">Time runs to the right. Thick lane: leader. Dashed: candidate. Colours are terms.</p>
     </div>
   );
+}
+
+/** Of deeds that are close together, only the last has a label. */
+function hasRoom(deed: TimedDeed, next: TimedDeed | undefined, pxPerMs: number): boolean {
+  return next === undefined || (next.atMs - deed.atMs) * pxPerMs > deedWords(deed).length * DEED_PX_PER_LETTER;
 }
 
 function laneClass(role: Role | 'down' | 'paused' | 'none'): string {

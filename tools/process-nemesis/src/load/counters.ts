@@ -22,10 +22,12 @@ const REST_MS = 5;
 export class Counters {
   readonly #counters: Counter[];
   readonly #signal: AbortSignal;
+  readonly #restMs: number;
   acknowledged = 0;
   indeterminate = 0;
 
-  constructor(prefix: string, writers: number, signal: AbortSignal) {
+  constructor(prefix: string, writers: number, signal: AbortSignal, slowdown = 1) {
+    this.#restMs = REST_MS * slowdown;
     this.#signal = signal;
     this.#counters = Array.from({ length: writers }, (_, place) => ({
       key: `${prefix}${place}`,
@@ -57,7 +59,7 @@ export class Counters {
           return;
         }
       }
-      await sleep(REST_MS, this.#signal);
+      await sleep(this.#restMs, this.#signal);
     }
   }
 

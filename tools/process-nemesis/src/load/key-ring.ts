@@ -22,10 +22,13 @@ interface Key {
 /** The keys that clients use. */
 export class KeyRing {
   readonly #prefix: string;
+  readonly #tag: string;
   readonly #keys: Key[];
   readonly #all: string[] = [];
 
-  constructor(prefix: string) {
+  /** Every second key has the `tag`. */
+  constructor(prefix: string, tag = '') {
+    this.#tag = tag;
     this.#prefix = prefix;
     this.#keys = Array.from({ length: KEYS }, () => this.#fresh());
   }
@@ -52,7 +55,7 @@ export class KeyRing {
   }
 
   #fresh(): Key {
-    const name = `${this.#prefix}${this.#all.length}`;
+    const name = `${this.#prefix}${this.#all.length % 2 === 0 ? this.#tag : ''}${this.#all.length}`;
     this.#all.push(name);
     return { name, operations: 0, indeterminate: 0 };
   }

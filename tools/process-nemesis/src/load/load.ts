@@ -34,6 +34,10 @@ export interface LoadOptions {
   readonly signal: AbortSignal;
   /** Ends the watches. */
   readonly watching: AbortSignal;
+  /** Multiplies the pauses between requests (default 1). */
+  readonly slowdown?: number;
+  /** A hash tag, such as `{hot}`, for all counters and every second register, so that one vShard has most of the load. */
+  readonly hotTag?: string;
 }
 
 /** All clients of one round, with their results. */
@@ -46,9 +50,9 @@ export class Load {
 
   constructor(options: LoadOptions) {
     this.#options = options;
-    const { prefix, signal } = options;
-    this.keys = new KeyRing(`${prefix}register/`);
-    this.counters = new Counters(`${prefix}counter/`, COUNTERS, signal);
+    const { prefix, signal, slowdown = 1, hotTag = '' } = options;
+    this.keys = new KeyRing(`${prefix}register/`, hotTag);
+    this.counters = new Counters(`${prefix}counter/${hotTag}`, COUNTERS, signal, slowdown);
     this.watchers = ['floating', 'pinned'].map((name) => new Watcher(name, `${prefix}register/`));
   }
 
@@ -85,6 +89,7 @@ export class Load {
     const worker = new Worker({
       name,
       habit,
+      slowdown: this.#options.slowdown ?? 1,
       keys: this.keys,
       ledger: this.ledger,
       random,

@@ -17,6 +17,8 @@ const THINK_MS: Readonly<Record<Habit, number>> = { mixed: 12, reads: 4 };
 export interface WorkerOptions {
   readonly name: string;
   readonly habit: Habit;
+  /** Multiplies its pauses. */
+  readonly slowdown: number;
   readonly keys: KeyRing;
   readonly ledger: Ledger;
   readonly random: Prng;
@@ -39,12 +41,12 @@ export class Worker {
 
   /** Works until the signal aborts. */
   async run(): Promise<void> {
-    const { connection, signal, keys, random, habit } = this.#options;
+    const { connection, signal, keys, random, habit, slowdown } = this.#options;
     await using connected = await connect(connection);
     if (connected === undefined) return;
     while (!signal.aborted) {
       await this.#do(connected.client, keys.draw(random));
-      await sleep(random.float() * THINK_MS[habit], signal);
+      await sleep(random.float() * THINK_MS[habit] * slowdown, signal);
     }
   }
 

@@ -13,7 +13,7 @@ export interface FleetOptions {
   /** Parent folder of all data. */
   readonly folder: string;
   readonly program: string;
-  readonly preload: string;
+  readonly preload: string | undefined;
   /** Number of members of a healthy cluster. */
   readonly members: number;
   /** Number of additional places for new members. */
@@ -29,8 +29,9 @@ export interface FleetOptions {
 export class Fleet implements AsyncDisposable {
   readonly places: readonly ServerProcess[];
   readonly network: Network;
-  readonly members: number;
-  readonly groups: number;
+  /** What `settled` expects. Whoever changes the size of the cluster for good sets them. */
+  members: number;
+  groups: number;
   /** Number of voters per data group in a healthy cluster. */
   readonly replicas: number;
 
@@ -144,7 +145,9 @@ export class Fleet implements AsyncDisposable {
       if (leader === undefined) return `group ${group} has no leader`;
       const { voters, learners, commitIndex } = leader.view;
       const wanted = group === 0 ? Math.min(5, this.members) : this.replicas;
-      if (voters.length !== wanted || learners.length > 0) {
+      // A fourth voter would not let group 0 survive more failures, so it may stay a learner.
+      const waiting = wanted === 4 ? 1 : 0;
+      if (voters.length + learners.length !== wanted || learners.length > waiting) {
         return `group ${group} has voters ${voters.join(' ')} and learners ${learners.join(' ')}`;
       }
       for (const voter of voters) {

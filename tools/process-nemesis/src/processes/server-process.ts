@@ -22,7 +22,7 @@ export interface ServerProcessOptions {
   /** Path of the flotilla program. */
   readonly program: string;
   /** A module that the process loads first. */
-  readonly preload: string;
+  readonly preload: string | undefined;
   readonly listenPort: number;
   readonly httpPort: number;
   /** Ports to use in place of others when connecting. */
@@ -109,7 +109,8 @@ export class ServerProcess {
     const log = openSync(this.log, 'a');
     // Settings in the environment of the user must not affect the servers.
     const inherited = Object.fromEntries(Object.entries(process.env).filter(([name]) => !name.startsWith('FLOTILLA_')));
-    const child = spawn(process.execPath, ['--import', preload, program, 'serve', '--config', config], {
+    const imports = preload === undefined ? [] : ['--import', preload];
+    const child = spawn(process.execPath, [...imports, program, 'serve', '--config', config], {
       cwd: folder,
       env: { ...inherited, NEMESIS_DIALS: JSON.stringify(dials) },
       stdio: ['ignore', log, log],

@@ -1,9 +1,7 @@
-import type { NodeReport } from '@flotilla/client';
 import { Prng } from '@flotilla/runtime/virtual';
+import { checkFinalState } from '../checks/final-state.js';
 import { checkHistory } from '../checks/linearizable.js';
-import { compareReplicas, readAll } from '../checks/replicas.js';
 import { Load } from '../load/load.js';
-import { connect } from '../load/test-client.js';
 import { type FaultTally, runLanes } from '../nemesis/lanes.js';
 import type { Operator } from '../nemesis/operator.js';
 import { settle } from '../nemesis/settle.js';
@@ -13,7 +11,7 @@ import { sleep, within } from '../processes/until.js';
 
 /** Time for the cluster to settle after the faults, in ms. Includes joins and snapshots on a busy machine. */
 const SETTLE_MS = 120_000;
-/** Time limit in ms for a watch to start, to report all events after the last write, and to end. */
+/** Time limit in ms for a watch to start, and to end. */
 const WATCH_MS = 60_000;
 /** Time in which clients must be served after the faults, in ms. */
 const SERVE_MS = 1_000;
@@ -71,7 +69,7 @@ export async function runRound(options: RoundOptions): Promise<RoundResult> {
     working.abort();
     await within('finishing the requests in progress', ended, SETTLE_MS);
     say('the clients have finished');
-    const verified = await verify(fleet, load, await fleet.settled(SETTLE_MS), prefix);
+    const verified = await checkFinalState(fleet, load, await fleet.settled(SETTLE_MS), prefix);
     problems.push(...verified.problems);
     ({ compared } = verified);
     watching.abort();
@@ -105,35 +103,4 @@ async function strike(options: RoundOptions, load: Load): Promise<void> {
   } finally {
     clearTimeout(timer);
   }
-}
-
-/** Checks a settled cluster without any other load. */
-async function verify(
-  fleet: Fleet,
-  load: Load,
-  reports: ReadonlyMap<number, NodeReport>,
-  prefix: string,
-): Promise<{ readonly problems: readonly string[]; readonly compared: number }> {
-  await using fresh = await connect({
-    endpoints: () => fleet.endpoints,
-    pinnedTo: undefined,
-    options: { requestTimeoutMs: SETTLE_MS },
-    signal: AbortSignal.timeout(SETTLE_MS),
-  });
-  if (fresh === undefined) return { problems: ['a new client cannot connect'], compared: 0 };
-  const { client } = fresh;
-  const { ledger, keys, counters, watchers } = load;
-  const registers = new Map<string, number | undefined>(keys.all.map((key) => [key, ledger.groups.get(key)]));
-  const final = await readAll(client, keys.all, ledger);
-  for (const watcher of watchers) {
-    await watcher.reaches(final, WATCH_MS);
-    watcher.compare(ledger.acknowledged, ledger.refused);
-  }
-  const problems = await counters.problems(client);
-  const everything = new Map([...registers, ...counters.keys()]);
-  const all = new Map([...final, ...(await readAll(client, [...counters.keys().keys()]))]);
-  const replicas = await compareReplicas(fleet, reports, everything, all);
-  // The next rounds use the same cluster, so the checked data is deleted.
-  await client.delete({ prefix });
-  return { problems: [...problems, ...replicas.problems], compared: replicas.compared };
 }

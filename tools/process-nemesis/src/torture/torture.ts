@@ -1,4 +1,3 @@
-import { appendFileSync } from 'node:fs';
 import { cp, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -10,6 +9,7 @@ import { Operator } from '../nemesis/operator.js';
 import type { NemesisKind } from '../plan/plan.js';
 import { diskKind } from '../processes/disk.js';
 import { Fleet } from '../processes/fleet.js';
+import { story } from '../report/story.js';
 import { runRound } from './round.js';
 
 /** Time for the first members to create the cluster, in ms. */
@@ -191,16 +191,6 @@ class Run {
     await Promise.all(fleet.places.map(async (server) => await server.stop()));
     this.problems.push(...unexpectedEnds(fleet), ...(await this.logs.problems(fleet.places)));
   }
-}
-
-/** Writes the story of the run to a file, with the time since the start, and passes each line to `tell`. */
-function story(folder: string, tell: (line: string) => void): (text: string) => void {
-  const begun = performance.now();
-  return (text) => {
-    const line = `${((performance.now() - begun) / 1_000).toFixed(1).padStart(8)} s  ${text}`;
-    appendFileSync(join(folder, 'story.log'), `${line}\n`);
-    tell(line);
-  };
 }
 
 /** Unexpected exits, each reported once. */

@@ -1,0 +1,41 @@
+#!/usr/bin/env node
+import { mkdtemp, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { Command } from 'commander';
+import { playGrowth } from './growth/growth.js';
+import { judgeLatency } from './growth/latency-verdict.js';
+import { story } from './report/story.js';
+
+const QUIET_MS = 10_000;
+
+const { latency } = new Command('growth')
+  .description('real servers grow, heal, split and shrink under load; checks the results and latency of their clients')
+  .option('--no-latency', 'do not measure or judge latency, as on a busy machine')
+  .showHelpAfterError()
+  .parse()
+  .opts<{ readonly latency: boolean }>();
+
+// Exit handlers stop the servers.
+for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.once(signal, () => process.exit(130));
+
+const print = (line: string): void => void process.stdout.write(`${line}\n`);
+const folder = await mkdtemp(join(tmpdir(), 'flotilla-growth-'));
+
+async function play(): Promise<readonly string[]> {
+  const program = fileURLToPath(import.meta.resolve('@flotilla/server/bin/flotilla.js'));
+  const report = await playGrowth({ folder, program, quietMs: latency ? QUIET_MS : 0, say: story(folder, print) });
+  if (report.problems.length > 0) return report.problems;
+  print(`${report.operations} operations: linearizable, none lost; ${report.events} events: the watches missed none`);
+  if (!latency) return [];
+  const { lines, problems } = judgeLatency(report);
+  for (const line of lines) print(line);
+  return problems;
+}
+
+const problems = await play().catch((error: Error) => [error.message]);
+for (const problem of problems) print(`problem: ${problem}`);
+if (problems.length === 0) await rm(folder, { recursive: true, force: true, maxRetries: 5 });
+print(problems.length === 0 ? 'PASSED' : `FAILED; data, logs and history: ${folder}`);
+process.exitCode = problems.length === 0 ? 0 : 1;

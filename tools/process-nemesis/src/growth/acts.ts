@@ -1,0 +1,95 @@
+import type { FlotillaClient, MemberReport } from '@flotilla/client';
+import { vshardOfKey } from '@flotilla/routing';
+import type { Load } from '../load/load.js';
+import type { Fleet } from '../processes/fleet.js';
+import { until } from '../processes/until.js';
+
+/** Keys with this tag are in the hot vShard. */
+export const HOT_TAG = '{hot}';
+/** Time limit for anything that the story waits for, in ms. Generous, for a busy machine. */
+export const PATIENCE_MS = 180_000;
+
+/** What an act works with. */
+export interface Scene {
+  readonly fleet: Fleet;
+  readonly client: FlotillaClient;
+  readonly load: Load;
+}
+
+/** The story, in order. An act resolves to what came of it, or throws. */
+export const ACTS: ReadonlyMap<string, (scene: Scene) => Promise<string>> = new Map([
+  ['three servers join', grow],
+  ['a server dies for good', kill],
+  ['the hot vShard moves', migrate],
+  ['a server is drained', drain],
+]);
+
+async function grow(scene: Scene): Promise<string> {
+  const { fleet } = scene;
+  const seeds = fleet.endpoints;
+  for (const server of fleet.places) server.start(seeds);
+  return await untilEven(scene);
+}
+
+async function kill(scene: Scene): Promise<string> {
+  const victim = scene.fleet.at(1);
+  await victim.kill();
+  return `${victim.name} was replaced without a command; ${await untilEven(scene)}`;
+}
+
+async function migrate(scene: Scene): Promise<string> {
+  const { fleet, client, load } = scene;
+  const vshard = vshardOfKey(new TextEncoder().encode(HOT_TAG));
+  const { group: parent } = await client.put(HOT_TAG, 'before');
+  const home = living(fleet, await client.admin.members.list()).find(({ voterOf }) => !voterOf.includes(parent));
+  if (home === undefined) throw new Error(`all servers vote in group ${parent}`);
+  const { voters } = await client.admin.migrate(vshard, home.id, { timeoutMs: PATIENCE_MS });
+  const { group } = await client.put(HOT_TAG, 'after');
+  if (group === parent || !voters.includes(home.id)) {
+    throw new Error(`vShard ${vshard} did not move to node ${home.id}: it is in group ${group} on ${voters.join(' ')}`);
+  }
+  fleet.groups++;
+  const even = await untilEven(scene);
+  for (const key of load.keys.all) if (key.includes(HOT_TAG)) load.ledger.groups.set(key, group);
+  return `vShard ${vshard} left group ${parent} for the new group ${group} on ${home.name}; ${even}`;
+}
+
+async function drain(scene: Scene): Promise<string> {
+  const leaving = scene.fleet.at(0);
+  const { id } = await leaving.report(PATIENCE_MS);
+  leaving.tolerateEnd();
+  await scene.client.admin.members.remove(id, { timeoutMs: PATIENCE_MS });
+  await leaving.stop();
+  return `${leaving.name} is out; ${await untilEven(scene)}`;
+}
+
+/** Waits until the running servers hold all data, equally much each. Fails if a group is seen short of voters. */
+async function untilEven({ fleet, client }: Scene): Promise<string> {
+  fleet.members = fleet.running.length;
+  const groups = Array.from({ length: fleet.groups }, (_, at) => at + 1);
+  let shortage: string | undefined;
+  const look = async (): Promise<string> => {
+    const members = await client.admin.members.list();
+    const up = living(fleet, members);
+    for (const group of groups) {
+      const count = votersOf(members, group);
+      // The server that answers may not know a new group yet.
+      if (count > 0 && count < fleet.replicas) shortage = `group ${group} had only ${count} voters`;
+    }
+    const counts = up.map(({ voterOf }) => voterOf.filter((group) => group !== 0).length);
+    const state = `replicas per server: ${counts.join(' ')}`;
+    const isWhole = groups.every((group) => [up, members].every((some) => votersOf(some, group) === fleet.replicas));
+    const isEven = up.length === fleet.members && Math.max(...counts) - Math.min(...counts) <= 1;
+    if (shortage === undefined && isWhole && isEven && votersOf(up, 0) === votersOf(members, 0)) return state;
+    throw new Error(shortage ?? state);
+  };
+  return await until('spreading the groups', look, PATIENCE_MS, () => shortage !== undefined);
+}
+
+function living(fleet: Fleet, members: readonly MemberReport[]): MemberReport[] {
+  return members.filter(({ name }) => fleet.running.some((server) => server.name === name));
+}
+
+function votersOf(members: readonly MemberReport[], group: number): number {
+  return members.filter(({ voterOf }) => voterOf.includes(group)).length;
+}

@@ -1,0 +1,113 @@
+import type { FlotillaClient } from '@flotilla/client';
+import { Prng } from '@flotilla/runtime/virtual';
+import { checkFinalState } from '../checks/final-state.js';
+import { checkHistory } from '../checks/linearizable.js';
+import { ServerLogs } from '../checks/server-log.js';
+import { Load } from '../load/load.js';
+import { connect } from '../load/test-client.js';
+import { Fleet } from '../processes/fleet.js';
+import { sleep, until, within } from '../processes/until.js';
+import { ACTS, HOT_TAG, PATIENCE_MS, type Scene } from './acts.js';
+import { PutProbe } from './put-probe.js';
+
+const PREFIX = 'growth/';
+/** The load is steady, and leaves room: six servers and their clients share one machine. */
+const SLOWDOWN = 30;
+const STILL_SWEEPS = 6;
+/** By default, a dead server is waited for for ten minutes. */
+const SETTINGS = { replaceDeadAfterMs: 5_000, rebalanceIntervalMs: 2_000 };
+
+/** Options for `playGrowth`. */
+export interface GrowthOptions {
+  readonly folder: string;
+  /** Path of the flotilla program. */
+  readonly program: string;
+  /** For how long the quiet cluster is warmed up, and then measured, in ms. */
+  readonly quietMs: number;
+  readonly say: (text: string) => void;
+}
+
+/** Latencies of puts, in ms. */
+export interface Latencies {
+  readonly quiet: readonly number[];
+  readonly byAct: ReadonlyMap<string, readonly number[]>;
+}
+
+/** The result of the story. */
+export interface GrowthReport extends Latencies {
+  readonly operations: number;
+  readonly events: number;
+  /** Empty if all checks passed. */
+  readonly problems: readonly string[];
+}
+
+/** Lets real servers grow, heal, split and shrink under load, and checks what their clients saw. Throws if an act fails. */
+export async function playGrowth(options: GrowthOptions): Promise<GrowthReport> {
+  const { folder, program } = options;
+  const random = new Prng('growth');
+  const shape = { members: 3, spares: 3, groups: 8, disk: 'none', preload: undefined } as const;
+  await using fleet = await Fleet.layOut({ ...shape, folder, program, settings: SETTINGS, random });
+  fleet.found();
+  await fleet.settled(PATIENCE_MS);
+  await using connected = await connect({
+    endpoints: () => fleet.endpoints,
+    pinnedTo: undefined,
+    options: { requestTimeoutMs: PATIENCE_MS },
+    signal: AbortSignal.timeout(PATIENCE_MS),
+  });
+  if (connected === undefined) throw new Error('a client cannot connect');
+  const { client } = connected;
+  const [working, watching] = [new AbortController(), new AbortController()];
+  const signals = { signal: working.signal, watching: watching.signal };
+  const load = new Load({ ...signals, fleet, prefix: PREFIX, random, slowdown: SLOWDOWN, hotTag: HOT_TAG });
+  const probe = new PutProbe();
+  try {
+    const { ended } = await within('starting the watches', load.start(), PATIENCE_MS);
+    const probed = probe.run(client, working.signal);
+    const latencies = await playActs({ fleet, client, load }, probe, options);
+    working.abort();
+    await within('finishing the requests in progress', Promise.all([ended, probed]), PATIENCE_MS);
+    await untilStill(client);
+    return {
+      ...latencies,
+      problems: [...probe.failures, ...(await problemsOf(fleet, load, folder))],
+      operations: load.ledger.outcomes.ok + load.counters.acknowledged,
+      events: load.watchers.reduce((sum, { events }) => sum + events, 0),
+    };
+  } finally {
+    working.abort();
+    watching.abort();
+  }
+}
+
+async function playActs(scene: Scene, probe: PutProbe, { quietMs, say }: GrowthOptions): Promise<Latencies> {
+  say('three servers are under load');
+  await sleep(quietMs);
+  const quiet = probe.lap();
+  await sleep(quietMs);
+  const byAct = new Map<string, readonly number[]>();
+  for (const [title, act] of ACTS) {
+    say(title);
+    byAct.set(title, probe.lap());
+    say(`  ${await act(scene)}`);
+  }
+  return { quiet, byAct };
+}
+
+/** No replica may move while replicas are compared. Each sweep halves the load that the rebalancer remembers. */
+async function untilStill({ admin }: FlotillaClient): Promise<void> {
+  for (let sweep = 0; sweep < STILL_SWEEPS; sweep++) {
+    await until('ending all moves', async () => (await admin.rebalance()).remark === 'placement is even', PATIENCE_MS);
+  }
+}
+
+async function problemsOf(fleet: Fleet, load: Load, folder: string): Promise<string[]> {
+  return [
+    ...(await checkFinalState(fleet, load, await fleet.settled(PATIENCE_MS), PREFIX)).problems,
+    ...load.ledger.complaints,
+    ...load.watchers.flatMap(({ problems }) => problems),
+    ...(await checkHistory(load.ledger.history(), folder, 'history')),
+    ...fleet.places.flatMap(({ unexpectedEnds }) => unexpectedEnds),
+    ...(await new ServerLogs().problems(fleet.places)),
+  ];
+}

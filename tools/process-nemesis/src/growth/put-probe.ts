@@ -1,0 +1,38 @@
+import type { FlotillaClient } from '@flotilla/client';
+import { sleep } from '../processes/until.js';
+
+const EVERY_MS = 10;
+const KEYS = 100;
+
+/** Times puts to all groups. It does not wait for one before the next, so a stall counts for as long as it lasts. */
+export class PutProbe {
+  readonly failures: string[] = [];
+  #latenciesMs: number[] = [];
+
+  /** Returns a list that receives the latencies of the puts that begin from now until the next call. */
+  lap(): readonly number[] {
+    this.#latenciesMs = [];
+    return this.#latenciesMs;
+  }
+
+  /** Puts until the signal aborts, and waits for all answers. */
+  async run(client: FlotillaClient, signal: AbortSignal): Promise<void> {
+    const puts: Promise<void>[] = [];
+    while (!signal.aborted) {
+      puts.push(this.#put(client, `probe/${puts.length % KEYS}`, this.#latenciesMs));
+      await sleep(EVERY_MS, signal);
+    }
+    await Promise.all(puts);
+  }
+
+  async #put(client: FlotillaClient, key: string, latenciesMs: number[]): Promise<void> {
+    const beginMs = performance.now();
+    await client.put(key, 'value').catch((error: Error) => this.failures.push(`put of ${key}: ${error.message}`));
+    latenciesMs.push(performance.now() - beginMs);
+  }
+}
+
+/** The value that 99 % do not exceed; NaN without any. */
+export function p99(values: readonly number[]): number {
+  return values.toSorted((a, b) => a - b)[Math.ceil(0.99 * values.length) - 1] ?? Number.NaN;
+}

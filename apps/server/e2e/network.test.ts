@@ -156,20 +156,20 @@ describe('bad input from the network, under load', () => {
   });
 
   test('a node of another cluster is refused, and both clusters go on', async () => {
-    await using other = await Servers.start(join(folder.path, 'other'), { count: 2, groups: 1, voters: 2 });
+    await using other = await Servers.start(join(folder.path, 'other'), { groups: 1 });
     const own = (await other.statuses())[0]?.clusterId;
     expect(own).not.toBe(connected.client.clusterId);
-    const [stranger, friend] = other.list;
+    const [stranger, ...friends] = other.list;
     // Alone it has no quorum, and looks for its own at every address that it was given.
-    await friend?.stop();
+    for (const friend of friends) await friend.stop();
     await stranger?.stop();
     await stranger?.start({ seeds: [...servers.endpoints, ...other.endpoints] });
     await until('the refusal is in a log of the cluster that it does not belong to', () =>
       servers.list.some(({ running }) => running.stderr.includes(`speaks for cluster ${own}`)),
     );
-    await friend?.start();
-    const statuses = await other.settled(2);
-    expect(statuses.map((status) => status.clusterId)).toEqual([own, own]);
+    for (const friend of friends) await friend.start();
+    const statuses = await other.settled();
+    expect(statuses.map((status) => status.clusterId)).toEqual([own, own, own]);
     const members = await connected.client.admin.members.list();
     expect(members.map((member) => member.id).toSorted()).toEqual([1, 2, 3]);
     await expectUnharmed();

@@ -78,16 +78,16 @@ describe('a configuration that cannot be is refused', () => {
     expectRefusal(
       ran,
       2,
-      /unknown setting "elektionTimeoutMs" in .*flotilla\.json; did you mean "electionTimeoutMs"\?/,
+      /unknown setting "elektionTimeoutMs" in .*flotilla\.json, line 1; did you mean "electionTimeoutMs"\?/,
     );
   });
 
   test.concurrent('a value of another kind in the file', async () => {
-    expectRefusal(await serve([], {}, '{"numGroups": "8"}'), 2, /numGroups in .*flotilla\.json must be a number/);
+    expectRefusal(await serve([], {}, '{"numGroups": "8"}'), 2, /numGroups in .*flotilla\.json, line 1 must be a number/);
   });
 
   test.concurrent('a file that is no JSON, or is not there', async () => {
-    expectRefusal(await serve([], {}, '{"numGroups": 8'), 2, /flotilla\.json is no JSON/);
+    expectRefusal(await serve([], {}, '{"numGroups": 8'), 2, /flotilla\.json is not valid JSON/);
     expectRefusal(await serve(['--config', '/nowhere/at-all.json']), 2, /\/nowhere\/at-all\.json cannot be read/);
   });
 

@@ -1,3 +1,4 @@
+import { setTimeout as delay } from 'node:timers/promises';
 import { median } from '../core/median.js';
 import type { Flags, Measurement } from '../figures/measurement.js';
 import type { Row, Table } from '../figures/table.js';
@@ -26,6 +27,8 @@ async function measure(flags: Flags): Promise<Table> {
   let before = await grow(Math.min(FIRST_GROUPS, Math.min(...sizes) - 1));
   for (const groups of sizes) {
     const now = await grow(groups);
+    // The forced garbage collection goes on in other threads for a moment.
+    await delay(1_000);
     const shares = await members.onVoters((voter) => voter.call('cpuShare', seconds));
     rows.push({
       groups,

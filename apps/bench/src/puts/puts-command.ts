@@ -20,7 +20,7 @@ local servers. --beside takes the flotilla command of another build, to compare 
   measure,
 };
 
-const WARM_UP_SECONDS = 3;
+const WARM_UP_SECONDS = 4;
 
 interface Run extends Load {
   /** CPU time of all servers per request, in µs. */
@@ -35,7 +35,7 @@ async function measure(flags: Flags): Promise<Table> {
   await using other = peer.isMeasured ? peer : undefined;
   await using flotilla = await startFlotilla(valueBytes);
   // Many clients write all keys. Few clients take other paths through the code, which must be compiled too.
-  for (const clients of [256, 4]) {
+  for (const clients of [256, 16, 1]) {
     for (const store of [flotilla, other]) await store?.load('put', clients, WARM_UP_SECONDS);
   }
   const rows: Row[] = [];

@@ -127,13 +127,12 @@ export class SessionTable {
 
   /** Removes the sessions of these vShards and returns them, least recently used first. */
   extract(vshards: ReadonlySet<number>): Session[] {
-    const leaving = [...this.#sessions].filter(([, { vshard }]) => vshards.has(vshard));
-    for (const [key, session] of leaving) {
-      this.#sessions.delete(key);
+    const leaving = [...this.#byUse].filter(({ vshard }) => vshards.has(vshard));
+    for (const session of leaving) {
+      this.#remove(session);
       this.#large.delete(session);
-      this.#bytes -= session.bytes;
     }
-    return leaving.map(([, session]) => session);
+    return leaving;
   }
 
   /** The client holds the results up to `sequence`. */

@@ -82,7 +82,8 @@ export async function run(
   const timer = setTimeout(() => running.child.kill('SIGKILL'), deadlineMs);
   const ran = await running.ended;
   clearTimeout(timer);
-  return ran;
+  // Whether a successful command had to wait depends on the machine.
+  return ran.code === 0 ? { ...ran, stderr: ran.stderr.replace(/^flotilla: still trying: .*\n/, '') } : ran;
 }
 
 /** A folder of its own below the system's temporary one; removed by `Symbol.asyncDispose`. */

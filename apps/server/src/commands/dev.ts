@@ -106,7 +106,7 @@ async function watch(servers: LocalServers, stopping: AbortSignal, say: (line: s
 
 function endText(code: number | null, signal: string | null): string {
   if (signal !== null) return `died by ${signal}`;
-  if (code === null) return 'ended, how is not known';
+  if (code === null) return 'ended for an unknown reason';
   return code === 0 ? 'was stopped' : `died with exit code ${code}`;
 }
 
@@ -138,8 +138,9 @@ function aborted(signal: AbortSignal): Promise<'interrupted'> {
 /** The command as the user has to type it. A package fetched only for this run must be called by its package name. */
 function typed(): string {
   const place = fileURLToPath(import.meta.url);
-  if (denoHere() !== undefined && /[\\/](node_modules|npm)[\\/]/.test(place)) return 'deno run -A npm:@flotilla/server';
-  return /[\\/]_npx[\\/]/.test(place) ? 'npx @flotilla/server' : 'npx flotilla';
+  const name = /[\\/]@flotilla[\\/]server[\\/]/.test(place) ? '@flotilla/server' : 'flotilla';
+  if (denoHere() !== undefined && /[\\/](node_modules|npm)[\\/]/.test(place)) return `deno run -A npm:${name}`;
+  return /[\\/]_npx[\\/]/.test(place) ? `npx ${name}` : 'npx flotilla';
 }
 
 function quoted(path: string): string {

@@ -51,7 +51,6 @@ export function judgeMember(
   if (known === undefined) throw notReady(`node ${nodeId} at ${remote.address} is not known here yet`);
   if (known.state === 'decommissioned') throw removedFromCluster(nodeId);
   if (known.incarnation !== incarnation) throw unknownIncarnation(nodeId, known.incarnation, incarnation);
-  judgeLevel(understoodLevel(hello), nodeId, local);
   if (expected !== undefined && expected !== nodeId) {
     throw new FlotillaError('UnexpectedResponse', {
       message: `${remote.address} answers as node ${nodeId}, not as node ${expected}`,
@@ -59,6 +58,7 @@ export function judgeMember(
     });
   }
   judgePin(known, remote);
+  judgeLevel(understoodLevel(hello), nodeId, local);
 }
 
 /**

@@ -62,7 +62,7 @@ describe('the nodes of a cluster change under load', () => {
     await rm(wiped.data, { recursive: true });
     const { code, stderr } = await (await wiped.start({ nodeId: wipedId })).ended;
     const said = stderr.trimEnd().split('\n').at(-1);
-    expect(said).toMatch(new RegExp(`^flotilla serve: UnknownIncarnation: .*node ${wipedId} .*disk.*must not vote`));
+    expect(said).toMatch(new RegExp(`^flotilla: UnknownIncarnation: .*node ${wipedId} .*disk.*must not vote`));
     expect(said).toContain('members replace');
     expect(stderr, 'no stack').not.toMatch(/^\s+at /m);
     expect(code).toBe(6);

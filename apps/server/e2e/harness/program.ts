@@ -2,6 +2,7 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { mkdir, mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { ExitCode } from '../../src/errors/exit-code.js';
 import { hasEnded, willEnd } from './leftovers.js';
 import { commandLine, type CommandLine, runtimeOfCommands } from './runtimes.js';
 
@@ -82,8 +83,9 @@ export async function run(
   const timer = setTimeout(() => running.child.kill('SIGKILL'), deadlineMs);
   const ran = await running.ended;
   clearTimeout(timer);
-  // Whether a successful command had to wait depends on the machine.
-  return ran.code === 0 ? { ...ran, stderr: ran.stderr.replace(/^flotilla: still trying: .*\n/, '') } : ran;
+  if (ran.code === ExitCode.unavailable || ran.code === ExitCode.outcomeUnknown) return ran;
+  // Whether a command had to wait for its answer depends on the machine.
+  return { ...ran, stderr: ran.stderr.replaceAll(/^flotilla: still trying: .*\n/gm, '') };
 }
 
 /** A folder of its own below the system's temporary one; removed by `Symbol.asyncDispose`. */

@@ -76,7 +76,7 @@ describe('typed as it stands', () => {
       shell,
       'flotilla serve --data-folder data/3 --listen ws://127.0.0.1:7103 --http http://127.0.0.1:7203 2>/dev/null >/dev/null &',
     );
-    const [readOut = ''] = await commandsOf('disaster-recovery.md', 'Read out several servers');
+    const [readOut = ''] = await commandsOf('disaster-recovery.md', 'Combine several servers');
     expect(await type(shell, readOut)).toContain('rest.backup: 50 keys of 8 groups');
     shell.killAll();
 

@@ -49,7 +49,8 @@ describe('servers whose disks are missing', () => {
       await rm(data, { recursive: true });
       await rename(`${data}.away`, data);
     }
-    for (const server of servers.list) await server.start({ existingCluster: false });
+    const defaults = { existingCluster: false, joinRetryMaxAttempts: undefined, joinRetryMaxBackoffMs: undefined };
+    for (const server of servers.list) await server.start(defaults);
     await servers.settled();
     await expectKept();
   });

@@ -92,10 +92,12 @@ describe('locks of real processes', () => {
     const { client } = connected;
     for (const how of ['killed', 'revoked'] as const) {
       const file = join(folder.path, how);
-      const script = `trap 'echo stopped >> ${file}; exit' TERM; echo $$ > ${file}; while :; do sleep 0.1; done`;
+      const script = `trap 'echo stopped >> ${file}; exit' TERM; trap 'echo hangup >> ${file}' HUP; echo $$ > ${file}; while :; do sleep 0.1; done`;
       const running = flotilla('lock', how, '--ttl-ms', String(TTL_MS), '--', 'sh', '-c', script);
       const text = async (): Promise<string> => await readFile(file, 'utf8').catch(() => '');
       await until('the command runs', async () => (await text()) !== '', 60_000);
+      running.child.kill('SIGHUP');
+      await until('a signal is passed on', async () => (await text()).includes('hangup'), 60_000);
       if (how === 'killed') running.child.kill('SIGKILL');
       else for (const { id } of await client.leases.list()) await client.leases.revoke(id);
       await until('the command is stopped', async () => (await text()).includes('stopped'), 60_000);

@@ -41,7 +41,7 @@ async function dashboardExpressions(): Promise<readonly string[]> {
 async function documentedMetrics(): Promise<ReadonlyMap<string, readonly string[]>> {
   const rows = (await fileOf('docs/monitoring.md'))
     .split('\n')
-    .filter((line) => /^\| `[a-z0-9_]+` \| \w+ \|/.test(line));
+    .filter((line) => /^\| `[a-z0-9_]+` +\| \w+ +\|/.test(line));
   const cells = rows.map((row) => row.split('|').map((cell) => cell.trim().replaceAll('`', '')));
   return new Map(cells.map(([, name = '', ...rest]) => [name, rest]));
 }

@@ -11,10 +11,10 @@ const GRACE_S = 5;
 const SIGNALLED = 128;
 
 /**
- * Waits for its standard input. A line means that the command has ended. The end of input without one means that
- * `flotilla` was killed: the command must not outlive the lock. Written for any POSIX shell.
+ * A POSIX shell script that reads the command's pid, then a line when the command has ended. If its input ends before
+ * that line, `flotilla` was killed, and the command must not outlive the lock.
  */
-const GUARD = `read done && exit; kill -TERM "$0" 2>/dev/null || exit; sleep ${GRACE_S}; kill -KILL "$0" 2>/dev/null`;
+const GUARD = `read pid || exit; read done && exit; kill -TERM "$pid" || exit; sleep ${GRACE_S}; kill -KILL "$pid"`;
 
 /** What a command runs under. */
 export interface Held {
@@ -34,15 +34,17 @@ export async function runWhileHeld([file = '', ...args]: readonly string[], held
   const hasTerminal = process.stdin.isTTY;
   const ownGroup = !hasTerminal && process.platform !== 'win32';
   const env = { ...process.env, FLOTILLA_LOCK_TOKEN: String(held.token) };
-  const child = spawn(file, args, { stdio: 'inherit', detached: ownGroup, env });
-  const ended = exitOf(child, file);
-  const target = child.pid === undefined ? undefined : ownGroup ? -child.pid : child.pid;
   const send = (signal: NodeJS.Signals): void => signalTo(target, signal);
   const passOn = (signal: NodeJS.Signals): void => {
     if (!hasTerminal || signal !== 'SIGINT') send(signal);
   };
   for (const signal of PASSED_ON) process.on(signal, passOn);
-  const guard = target === undefined ? undefined : guardOf(target);
+  // Before the command, which would otherwise run unguarded while the guard starts.
+  const guard = startGuard();
+  const child = spawn(file, args, { stdio: 'inherit', detached: ownGroup, env });
+  const ended = exitOf(child, file);
+  const target = child.pid === undefined ? undefined : ownGroup ? -child.pid : child.pid;
+  guard?.stdin?.write(`${target ?? ''}\n`);
   let kill: NodeJS.Timeout | undefined;
   const stop = (): void => {
     process.stderr.write(`flotilla: ${(held.signal.reason as Error).message}; stopping the command\n`);
@@ -60,9 +62,9 @@ export async function runWhileHeld([file = '', ...args]: readonly string[], held
   }
 }
 
-function guardOf(target: number): ChildProcess | undefined {
+function startGuard(): ChildProcess | undefined {
   if (process.platform === 'win32') return undefined;
-  const guard = spawn('/bin/sh', ['-c', GUARD, String(target)], {
+  const guard = spawn('/bin/sh', ['-c', GUARD], {
     stdio: ['pipe', 'ignore', 'ignore'],
     detached: true,
   });

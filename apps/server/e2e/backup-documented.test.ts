@@ -67,6 +67,11 @@ describe('typed as it stands', () => {
     await using connected = await connect([1, 2, 3].map((id) => `ws://127.0.0.1:${shell.peers}${id}`));
     const { client } = connected;
     for (let key = 0; key < 50; key++) await client.put(`key ${key}`, String(key));
+    // Without a majority, a server reads only what its disk knows to be committed. An idle group has stored that.
+    await until('the survivor is idle', async () => {
+      const [status] = await statusesAt([`http://127.0.0.1:${shell.http}3`]);
+      return status?.groups.every(({ quiescent }) => quiescent);
+    });
     const former = client.clusterId;
     shell.killAll();
     await type(shell, 'cp -r data/1 former-member');

@@ -5,6 +5,11 @@ import type { ClusterView } from '../metadata/cluster-view.js';
 import type { GroupHost } from './group-host.js';
 import { METADATA_PULL } from './membership-requests.js';
 
+interface Versions {
+  readonly topologyVersion: number;
+  readonly routingVersion: number;
+}
+
 /** Options for `MetadataPulls`. */
 export interface MetadataPullsOptions {
   readonly runtime: Runtime;
@@ -21,7 +26,8 @@ export interface MetadataPullsOptions {
  */
 export class MetadataPulls {
   readonly #options: MetadataPullsOptions;
-  #behindSinceMs: number | undefined;
+  /** Versions that another node has and this one lacks, and since when that is known. */
+  #behind: (Versions & { readonly sinceMs: number }) | undefined;
   #pulling = false;
 
   constructor(options: MetadataPullsOptions) {
@@ -30,26 +36,27 @@ export class MetadataPulls {
 
   /** A heartbeat said which versions another node holds. */
   heard(node: number, topologyVersion: number, routingVersion: number): void {
-    const { runtime, view, groups, replicaPatienceMs } = this.#options;
-    const { topology, routing } = view.state;
-    if (topologyVersion <= topology.version && routingVersion <= routing.version) {
-      if (topologyVersion === topology.version && routingVersion === routing.version) this.#behindSinceMs = undefined;
-      return;
-    }
-    this.#behindSinceMs ??= runtime.now();
+    const { runtime, groups, replicaPatienceMs } = this.#options;
+    const heard = { topologyVersion, routingVersion };
+    if (this.#has(heard)) return;
+    // Only catching up ends the wait. A node with the same versions may be just as far behind.
+    if (this.#behind === undefined || this.#has(this.#behind)) this.#behind = { ...heard, sinceMs: runtime.now() };
     const patienceMs = groups.hasGroup(METADATA_GROUP) ? replicaPatienceMs : 0;
-    if (!this.#pulling && runtime.now() - this.#behindSinceMs >= patienceMs) void this.#pull(node);
+    if (!this.#pulling && runtime.now() - this.#behind.sinceMs >= patienceMs) void this.#pull(node);
+  }
+
+  #has({ topologyVersion, routingVersion }: Versions): boolean {
+    const { topology, routing } = this.#options.view.state;
+    return topologyVersion <= topology.version && routingVersion <= routing.version;
   }
 
   async #pull(node: number): Promise<void> {
-    const { view, peers, runtime } = this.#options;
+    const { view, peers } = this.#options;
     this.#pulling = true;
     try {
       view.offer(await peers.call(node, METADATA_PULL, undefined));
-      this.#behindSinceMs = undefined;
     } catch {
-      // The next heartbeat retries. The failure was reported as an event.
-      this.#behindSinceMs ??= runtime.now();
+      // The next heartbeat asks again; the failure was reported as an event.
     }
     this.#pulling = false;
   }

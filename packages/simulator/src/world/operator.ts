@@ -172,6 +172,15 @@ export class Operator {
     else if (!this.#isNamed(name, fresh)) this.#recovered(name);
   }
 
+  /** The admission of an abandoned machine may be committed, or become known, long after it died. */
+  #watchFor(name: string): void {
+    this.#later(10 * LOOK_MS, () => {
+      const nodes = this.cluster.readyNode()?.topology().nodes.values() ?? [];
+      if ([...nodes].some((info) => isFormer(info, name, 0))) this.abandoned(name);
+      else this.#watchFor(name);
+    });
+  }
+
   #takeOut(name: string): void {
     const { cluster } = this;
     const known = cluster.readyNode()?.topology();
@@ -179,6 +188,7 @@ export class Operator {
     const left = [...known.nodes.values()].find((info) => isFormer(info, name, 0));
     if (left === undefined) {
       this.#abandoned.delete(name);
+      this.#watchFor(name);
       return;
     }
     cluster.story.note(`operator: removes node ${left.id}, which never comes back`, { node: name });

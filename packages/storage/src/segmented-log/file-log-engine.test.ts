@@ -1,4 +1,4 @@
-import { describe, test } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { logEngineConformance, logEngineCrashConformance } from '../conformance.js';
 import { checkedLogEngine } from '../log/checked-log-engine.js';
 import { teeLogEngine } from '../log/tee-log-engine.js';
@@ -52,4 +52,11 @@ describe('checkedLogEngine in the face of crashes', () => {
     { describe, test },
     { open: async (files) => checkedLogEngine(await openIn(files, 8192)), rounds: 2, randomRuns: 20 },
   );
+});
+
+test('a log that is closed while it recovers leaves no file open', async () => {
+  const files = new MemoryFiles();
+  const log = await openIn(files, 4096);
+  await Promise.all([log.recover(), log.close()]);
+  expect(files.openHandles).toEqual([]);
 });

@@ -81,6 +81,7 @@ export class FileLogEngine implements LogEngine {
   #lastSequence = 0;
   #failure: FlotillaError | undefined;
   #state: 'new' | 'recovering' | 'open' | 'closing' = 'new';
+  #recovering: Promise<unknown> | undefined;
   #draining: Promise<void> | undefined;
   #preparing: Promise<void> | undefined;
   #compacting: Promise<void> | undefined;
@@ -126,11 +127,19 @@ export class FileLogEngine implements LogEngine {
   async recover(): Promise<readonly RecoveredGroup[]> {
     if (this.#state !== 'new') throw failed('recover', this.#folder, 'the log is already recovered, or closed');
     this.#state = 'recovering';
+    const recovered = this.#recover();
+    // The caller gets the error; `close` only waits.
+    this.#recovering = recovered.catch(() => undefined);
+    return await recovered;
+  }
+
+  async #recover(): Promise<readonly RecoveredGroup[]> {
     try {
       const found = await findLog(this.#files, this.#folder, this.#expectedId);
       const logId = await this.#openFound(found);
       if (this.#expectedId === undefined) await this.#onLogId?.(logId);
       this.#shape.reset(found.groups);
+      if (this.#state === 'closing') return found.groups;
       this.#state = 'open';
       this.#startBackground();
       return found.groups;
@@ -192,6 +201,7 @@ export class FileLogEngine implements LogEngine {
 
   async #close(): Promise<void> {
     this.#state = 'closing';
+    await this.#recovering;
     await this.#draining;
     await this.#preparing;
     await this.#compacting;

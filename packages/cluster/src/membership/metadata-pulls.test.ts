@@ -1,0 +1,19 @@
+import { VirtualWorld } from '@flotilla/runtime/virtual';
+import { expect, test, vi } from 'vitest';
+import { ClusterView } from '../metadata/cluster-view.js';
+import { MetadataPulls, type MetadataPullsOptions } from './metadata-pulls.js';
+
+test('a replica of group 0 that stays behind pulls, even while it hears a node that is just as far behind', async () => {
+  const world = new VirtualWorld();
+  const view = new ClusterView();
+  const call = vi.fn<() => Promise<unknown>>(async () => view.state);
+  const parts = { groups: { hasGroup: () => true }, peers: { call } } as unknown as MetadataPullsOptions;
+  const pulls = new MetadataPulls({ ...parts, runtime: world.createRuntime(), view, replicaPatienceMs: 500 });
+  for (let beat = 0; beat <= 5; beat++) {
+    expect(call).not.toHaveBeenCalled();
+    pulls.heard(2, 0, 0);
+    pulls.heard(3, 0, 1);
+    await world.advance(100);
+  }
+  expect(call).toHaveBeenCalledOnce();
+});

@@ -13,10 +13,11 @@ describe('one data folder, now under Node, now under Deno', () => {
   beforeAll(async () => {
     folder = await temporaryFolder();
     const place = join(folder.path, 'node-1');
-    const ports = await freePorts(2);
-    const settings = { numGroups: 2, compactionEntries: 50, seeds: [`ws://127.0.0.1:${ports[0]}`] };
-    onNode = new TestServer('node-1', place, ports, settings, 'node');
-    onDeno = new TestServer('node-1', place, ports, settings, 'deno');
+    // A server opens its HTTP port before its data folder, so each needs its own.
+    const [peers = 0, http = 0, otherHttp = 0] = await freePorts(3);
+    const settings = { numGroups: 2, compactionEntries: 50, seeds: [`ws://127.0.0.1:${peers}`] };
+    onNode = new TestServer('node-1', place, [peers, http], settings, 'node');
+    onDeno = new TestServer('node-1', place, [peers, otherHttp], settings, 'deno');
   });
   afterAll(async () => {
     for (const server of [onNode, onDeno]) if (server.isRunning) await server.kill();

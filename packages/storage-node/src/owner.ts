@@ -69,6 +69,8 @@ export async function isAlive(owner: Owner): Promise<boolean | undefined> {
     if (codeOf(error) === 'ESRCH') return false;
     if (codeOf(error) !== 'EPERM') throw error;
   }
+  // A killed process keeps its pid until its parent reaps it, which may be never in a container.
+  if ((await statusOf(owner.pid))?.[0] === 'Z') return false;
   const started = await startOf(owner.pid);
   if (owner.started === undefined || started === undefined) return undefined;
   return owner.started === started;
@@ -82,10 +84,15 @@ export async function inodeOf(folder: string): Promise<string> {
 /** Boot id and tick at which a process started, if /proc has them. */
 async function startOf(pid: number): Promise<string | undefined> {
   if (!PROC_IS_OPEN) return undefined;
-  const stat = await readIfThere(`/proc/${pid}/stat`);
   const boot = await readIfThere('/proc/sys/kernel/random/boot_id');
-  const ticks = stat?.slice(stat.lastIndexOf(')') + 2).split(' ')[19];
+  const ticks = (await statusOf(pid))?.[19];
   return ticks === undefined || boot === undefined ? undefined : `${boot.trim()}/${ticks}`;
+}
+
+/** The fields of /proc/PID/stat after the process name. */
+async function statusOf(pid: number): Promise<readonly string[] | undefined> {
+  const text = PROC_IS_OPEN ? await readIfThere(`/proc/${pid}/stat`) : undefined;
+  return text?.slice(text.lastIndexOf(')') + 2).split(' ');
 }
 
 async function pidNamespace(): Promise<string | undefined> {

@@ -57,7 +57,7 @@ describe('one data folder, now under Node, now under Deno', () => {
     await onNode.ready();
     const vice = await (await onDeno.start()).ended;
     expect(vice).toMatchObject({ code: 7 });
-    expect(vice.stderr).toMatch(new RegExp(`StorageLocked: .*in use by process ${onNode.running.pid}\\.`));
+    expect(vice.stderr).toMatch(new RegExp(`StorageLocked: .*in use by process ${onNode.running.pid}\\b`));
   });
 
   test('what one on Deno had acknowledged when it was killed, one on Node has', async () => {

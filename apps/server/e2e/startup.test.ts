@@ -83,7 +83,11 @@ describe('a configuration that cannot be is refused', () => {
   });
 
   test.concurrent('a value of another kind in the file', async () => {
-    expectRefusal(await serve([], {}, '{"numGroups": "8"}'), 2, /numGroups in .*flotilla\.json, line 1 must be a number/);
+    expectRefusal(
+      await serve([], {}, '{"numGroups": "8"}'),
+      2,
+      /numGroups in .*flotilla\.json, line 1 must be a number/,
+    );
   });
 
   test.concurrent('a file that is no JSON, or is not there', async () => {

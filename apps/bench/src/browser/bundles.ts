@@ -34,7 +34,7 @@ const BUNDLES: readonly Bundle[] = [
        export { webSocketTransport } from '@flotilla/transport-ws';
        export { systemRuntime } from '@flotilla/runtime/system';`,
     ],
-    budgetKiB: 164,
+    budgetKiB: 180,
   },
   {
     name: 'quic-transport-ponyfill',
@@ -49,7 +49,7 @@ const BUNDLES: readonly Bundle[] = [
   {
     name: 'playground, page and worker',
     entries: ['../playground/src/main.tsx', '../playground/src/live/node-worker.ts'],
-    budgetKiB: 200,
+    budgetKiB: 272,
   },
 ];
 

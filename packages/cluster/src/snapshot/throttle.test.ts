@@ -96,3 +96,11 @@ describe('Exclusive and Lanes', () => {
     expect([most, order, lanes.isFull]).toEqual([2, [0, 1, 2, 3, 4, 5, 6], false]);
   });
 });
+
+test('a step that fails after its transfer was aborted leaves no unhandled rejection', async () => {
+  const world = new VirtualWorld();
+  const signal = AbortSignal.abort(new Error('aborted'));
+  const step = Promise.reject(new Error('the connection broke'));
+  await expect(within(world.createRuntime(), 'a step', 10, signal, step)).rejects.toThrow('aborted');
+  await world.advance(10);
+});

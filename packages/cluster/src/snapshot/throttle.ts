@@ -13,6 +13,8 @@ export function within<T>(
 ): Promise<T> {
   const expired = (): Error =>
     new FlotillaError('Timeout', { message: `${operation}: no progress for ${ms} ms`, details: { operation, ms } });
+  // The step has begun, and nobody awaits it if the signal is already aborted. Its failure must not end the process.
+  if (signal.aborted) step.catch(() => undefined);
   return withDeadline(runtime, { ms, signal, expired }, () => step);
 }
 

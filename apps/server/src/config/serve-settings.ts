@@ -29,7 +29,7 @@ export const SERVE_SETTINGS: readonly Setting[] = [
   {
     name: 'blockingWrites',
     kind: 'boolean',
-    default: true,
+    default: false,
     description: 'write to a fast disk without the thread pool; a disk that hangs then also stops health checks',
   },
   {

@@ -68,7 +68,7 @@ export function serveConfig(
     http: text('http') ?? '',
     dataFolder,
     dataMount: mountOf(dataFolder, text('dataMount')),
-    blockingWrites: flag('blockingWrites') ?? true,
+    blockingWrites: flag('blockingWrites') ?? false,
     given: new Set([...sources].filter(([, source]) => source !== 'default').map(([name]) => name)),
     tls,
     listenPages,

@@ -37,7 +37,7 @@ export interface RaftBatchEncoderOptions {
  * columns, then the other messages in the order in which they were added. Reuse one instance per peer; `finish` empties
  * it.
  *
- * Each byte of an entry is copied once. Small frames are views of a shared array. No message is referenced after
+ * Each byte of an entry is copied once, into a frame of exactly the right length. No message is referenced after
  * `finish`.
  */
 export class RaftBatchEncoder {
@@ -45,7 +45,6 @@ export class RaftBatchEncoder {
   readonly #to: number;
   readonly #targetBytes: number;
   readonly #frameBytesMax: number;
-  readonly #writer = new ByteWriter(0);
   #heartbeats: HeartbeatColumns = emptyHeartbeatColumns();
   #responses: HeartbeatColumns = emptyHeartbeatColumns();
   #groups: number[] = [];
@@ -141,13 +140,12 @@ export class RaftBatchEncoder {
         if (grown + SECTION_BYTES_MAX > this.#targetBytes && !(bare && messagesEnd === messages)) break;
         length = grown;
       }
-      const writer = this.#writer;
-      writer.reserveShared(length + varintLength(messagesEnd - messages));
+      const writer = new ByteWriter(length + varintLength(messagesEnd - messages));
       this.#writeHeader(writer, clusterEpoch);
       writeHeartbeatColumns(writer, this.#heartbeats, heartbeats, heartbeatsEnd);
       writeHeartbeatColumns(writer, this.#responses, responses, responsesEnd);
       this.#writeMessages(writer, messages, messagesEnd);
-      frames.push(writer.cut());
+      frames.push(writer.take());
       heartbeats = heartbeatsEnd;
       responses = responsesEnd;
       messages = messagesEnd;

@@ -22,7 +22,8 @@ test('bundled for a page, the package names neither Node nor the native library'
   const inputs = Object.keys(result.metafile.inputs);
   expect(inputs.some((path) => path.endsWith('src/browser.ts'))).toBe(true);
   expect(inputs.filter((path) => path.includes('@currentspace') || path.startsWith('node:'))).toEqual([]);
-  expect(result.outputFiles[0]?.text).not.toMatch(/["']node:|@currentspace/);
+  // The default runtime asks `process?.getBuiltinModule` for its memory, which no bundler resolves.
+  expect(result.outputFiles[0]?.text).not.toMatch(/(?<!getBuiltinModule\?\.\()["']node:|@currentspace/);
 });
 
 test('the face for pages dials wt: alone, listens nowhere, and takes no certificates', async () => {

@@ -51,8 +51,10 @@ const SETTLING_MS = 50;
 export class LeaderBalancer {
   readonly #options: LeaderBalancerOptions;
   readonly #underWay = new Set<number>();
-  /** Until when a group is left alone: its transfer failed, or it moved by load. */
+  /** Until when a group is left alone because its transfer failed. */
   readonly #penalised = new Map<number, number>();
+  /** Until when a group keeps a leader that it got by load. */
+  readonly #resting = new Map<number, number>();
   #loads: ReadonlyMap<number, number> | undefined;
   #changedAtMs = 0;
   #timer: Timer | undefined;
@@ -102,14 +104,17 @@ export class LeaderBalancer {
     this.#drainOwnMetadata();
     const eligible = this.#eligible();
     const groups = this.#groups();
-    const movable = groups.filter(({ group }) => this.#isMovable(group));
+    const movable = groups.filter((led) => this.#isMovable(led));
     const even = planLeaderTransfers(movable, { eligible, transfersMax: TRANSFERS_MAX - this.#underWay.size });
     const planned = even.length > 0 ? even : this.#byLoad(groups, eligible);
     for (const { group, from, to } of planned) if (!this.#underWay.has(group)) void this.#move(group, from, to);
   }
 
-  #isMovable(group: number): boolean {
-    return (this.#penalised.get(group) ?? 0) <= this.#options.runtime.now();
+  /** A leader that is to leave its group does not rest: the move or drain waits for it. */
+  #isMovable({ group, leader, voters }: LedGroup): boolean {
+    const now = this.#options.runtime.now();
+    const rests = voters.includes(leader) && (this.#resting.get(group) ?? 0) > now;
+    return !rests && (this.#penalised.get(group) ?? 0) <= now;
   }
 
   #byLoad(groups: readonly LedGroup[], eligible: ReadonlySet<number>): readonly LeaderTransfer[] {
@@ -120,11 +125,11 @@ export class LeaderBalancer {
       group,
       node: leader,
       load: loads.get(group) ?? 0,
-      mayGoTo: (node: number) => this.#isMovable(group) && voters.includes(node),
+      mayGoTo: (node: number) => this.#isMovable({ group, leader, voters }) && voters.includes(node),
     }));
     const transfers = planLoadExchange(pieces, eligible);
     const restsUntilMs = this.#options.runtime.now() + LOAD_REST_MS;
-    for (const { group } of transfers) this.#penalised.set(group, restsUntilMs);
+    for (const { group } of transfers) this.#resting.set(group, restsUntilMs);
     return transfers;
   }
 

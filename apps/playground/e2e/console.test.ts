@@ -8,7 +8,8 @@ import { until } from '../../server/e2e/harness/until.js';
 import { chromiumPath } from './chromium-path.js';
 import { OpenBrowser } from './open-browser.js';
 
-const GROUPS = 2;
+/** One for each server, so that the console's server leads a group and gets puts. */
+const GROUPS = 3;
 
 describe.skipIf(chromiumPath() === undefined)('the console of a server', () => {
   let folder: Awaited<ReturnType<typeof temporaryFolder>>;
@@ -19,6 +20,10 @@ describe.skipIf(chromiumPath() === undefined)('the console of a server', () => {
   beforeAll(async () => {
     folder = await temporaryFolder();
     servers = await Servers.start(join(folder.path, 'cluster'), { groups: GROUPS });
+    await until('each server leads a group', async () => {
+      const groups = (await servers.list[0]?.status())?.groups ?? [];
+      return new Set(groups.flatMap(({ group, leader }) => (group > 0 && leader > 0 ? [leader] : []))).size === GROUPS;
+    });
     browser = await OpenBrowser.launch();
     page = await browser.open();
     const status = await servers.list[0]?.status();
@@ -61,7 +66,7 @@ describe.skipIf(chromiumPath() === undefined)('the console of a server', () => {
     for (const server of servers.list)
       await until('splits are allowed', async () => (await server.status()).clusterLevel !== 1);
     const { child } = await outside.client.admin.split(1);
-    await page.getByTestId(`group-${child}`).getByRole('cell', { name: '256', exact: true }).waitFor();
+    await page.getByTestId(`group-${child}`).getByRole('cell', { name: '171', exact: true }).waitFor();
     await page.getByRole('region', { name: 'Moves' }).waitFor();
   });
 

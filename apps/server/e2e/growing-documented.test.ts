@@ -36,7 +36,8 @@ test('docs/growing.md spreads the data of three servers over six, takes one out 
   await type(add);
   await until('six servers hold equally much', async () => (await replicas()) === '4,4,4,4,4,4');
   expect(await type(look)).toMatch(/a copy of group \d goes from node \d to node \d/);
-  expect(await type(dryRun)).toMatch(/moves: placement is even|would go/);
+  // Leaders are still being spread, and a sweep during an election says only that.
+  await until('a dry run plans', async () => /moves: placement is even|would go/.test(await type(dryRun)));
 
   const [watch] = await commandsOf('growing.md', 'Watch it');
   expect(await type(watch)).toMatch(/\d\/6 nodes up.*WRITES\/S.*placement is even/s);

@@ -22,7 +22,9 @@ describe('the nodes of a cluster change under load', () => {
 
   beforeAll(async () => {
     folder = await temporaryFolder();
-    servers = await Servers.start(join(folder.path, 'cluster'), { groups: GROUPS });
+    // These tests change members by hand, and would race with the rebalancer.
+    const settings = { rebalanceIntervalMs: 0 };
+    servers = await Servers.start(join(folder.path, 'cluster'), { groups: GROUPS, settings });
     connected = await connect(servers.endpoints);
     await pipelined(2_000, 256, async (place) => {
       await connected.client.put(`before/${place}`, String(place));
@@ -116,8 +118,7 @@ describe('the nodes of a cluster change under load', () => {
     expect((await reserved.status()).id).toBe(added.nodeId);
     isWatching = false;
     await watching;
-    // Data spreads over the new servers: while one takes the place of another, both are named.
-    expect([...counts].filter((count) => count !== 4)).toEqual([3]);
+    expect([...counts]).toEqual([3]);
     expect((await listed()).filter((member) => member.state === 'active')).toHaveLength(5);
   });
 

@@ -14,6 +14,9 @@ const child = spawn(process.execPath, [nx, 'run-many', '-t', ...targets, ...how,
 });
 
 const counts = { passed: 0, failed: 0, skipped: 0 };
+/** Repeated at the end, since the whole output has thousands of lines. */
+const failures = [];
+let isInFailure = false;
 let rest = '';
 child.stdout.setEncoding('utf8');
 child.stdout.on('data', (text) => {
@@ -26,6 +29,9 @@ child.stdout.on('data', (text) => {
 function count(line) {
   // vitest prints "      Tests  3 failed | 12 passed | 1 skipped (16)"; our own runners end a line with "(1 skipped)".
   const plain = line.replaceAll(/\u001B\[[0-9;]*m/g, '');
+  const isFailure = /^\s*FAIL\s|^❌/.test(plain);
+  if (isFailure || isInFailure) failures.push(plain.slice(0, 300));
+  isInFailure = isFailure;
   const summary = /^\s*Tests\s+(.*\d+ (?:passed|failed|skipped).*)$/.exec(plain);
   if (summary !== null) {
     for (const [, number, kind] of summary[1].matchAll(/(\d+) (passed|failed|skipped)/g))
@@ -38,6 +44,7 @@ function count(line) {
 
 child.on('close', (code) => {
   count(rest);
+  for (const line of failures) if (line !== '') process.stdout.write(`failure: ${line}\n`);
   if (code !== 0 && counts.failed === 0) counts.failed = 1;
   process.stdout.write(`\n${counts.passed} passed, ${counts.failed} failed, ${counts.skipped} skipped\n`);
   process.exit(code === 0 && counts.failed === 0 ? 0 : 1);

@@ -5,9 +5,9 @@ import type { QuicTls } from '../src/options.js';
 import { type RawSession, rawSession } from './raw-session.js';
 
 /** A UDP port that takes packets and never says a word. */
-export async function silentPort(): Promise<{ readonly address: string; close(): Promise<void> }> {
+export async function silentPort(port = 0): Promise<{ readonly address: string; close(): Promise<void> }> {
   const socket = createSocket('udp4');
-  await new Promise<void>((resolve) => socket.bind(0, '127.0.0.1', resolve));
+  await new Promise<void>((resolve, reject) => socket.once('error', reject).bind(port, '127.0.0.1', resolve));
   return {
     address: `quic://127.0.0.1:${socket.address().port}`,
     close: () =>
@@ -17,9 +17,10 @@ export async function silentPort(): Promise<{ readonly address: string; close():
   };
 }
 
-/** An address where nobody listens: one that was just let go. */
+/** A port that was just freed. It is below the range that the system assigns, so no other test gets it meanwhile. */
 export async function unreachableAddress(): Promise<string> {
-  const port = await silentPort();
+  const port = await silentPort(10_100 + Math.floor(Math.random() * 1_900)).catch(() => undefined);
+  if (port === undefined) return unreachableAddress();
   await port.close();
   return port.address;
 }

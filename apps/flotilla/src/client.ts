@@ -1,8 +1,8 @@
 import type { FlotillaClient } from '@flotilla/client';
 import { record } from '@flotilla/errors';
-import { systemRuntime } from '@flotilla/runtime/system';
+import { basicRuntime } from '@flotilla/runtime/system';
 import type { PeerProof } from '@flotilla/transport';
-import { webSocketTransport } from '@flotilla/transport-ws/browser';
+import { webSocketClientTransport } from '@flotilla/transport-ws/browser';
 import { connectBy, type ConnectedClientOptions } from './connect-by.js';
 
 export * from '@flotilla/client';
@@ -25,7 +25,7 @@ export async function connect(
 ): Promise<FlotillaClient> {
   record('options', given);
   const { proof, ...options } = given;
-  const { runtime = systemRuntime } = options;
-  const newTransports = () => [webSocketTransport({ runtime, ...(proof === undefined ? {} : { proof }) })];
+  const { runtime = basicRuntime } = options;
+  const newTransports = () => [webSocketClientTransport({ runtime, ...(proof === undefined ? {} : { proof }) })];
   return connectBy(newTransports, endpoints, options, ['proof']);
 }

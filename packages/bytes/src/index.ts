@@ -2,6 +2,7 @@ export { ByteReader } from './byte-reader.js';
 export { ByteWriter, prefixedLength } from './byte-writer.js';
 export { crc32c } from './crc32c.js';
 export { fromHex, toHex } from './hex.js';
+export { formatIpv6, parseIpv4, parseIpv6 } from './ip-address.js';
 export { MalformedBytes } from './malformed-bytes.js';
 export { utf8Decode, utf8Encode } from './utf8.js';
 export { VARINT_BYTES_MAX, varintLength } from './varint.js';

@@ -13,7 +13,7 @@ import {
   vshardOfCommand,
 } from '@flotilla/kv/protocol';
 import type { Runtime } from '@flotilla/runtime';
-import { systemRuntime } from '@flotilla/runtime/system';
+import { basicRuntime } from '@flotilla/runtime/system';
 import type { AdminClient } from './admin/admin-face.js';
 import { FlotillaAdmin } from './admin/flotilla-admin.js';
 import type { KeyValueClient } from './client-face.js';
@@ -112,7 +112,7 @@ export class FlotillaClient implements KeyValueClient {
    */
   static async connect(options: ClientOptions): Promise<FlotillaClient> {
     const settings = clientSettings(options);
-    const { runtime = systemRuntime, transports, closeTransports } = options;
+    const { runtime = basicRuntime, transports, closeTransports } = options;
     const endpoints = [...new Set(options.endpoints.map(canonicalAddress))];
     const links = new NodeLinks({
       transports,

@@ -61,12 +61,17 @@ const hostRuntime: Runtime = {
     }
     return bytes;
   },
-  memory: hostMemory,
-  busyMs: () => performance.eventLoopUtilization?.().active,
 };
+
+/** `systemRuntime` without the figures of memory and load, which only nodes need. */
+export const basicRuntime: Runtime = 'setImmediate' in globalThis ? hostRuntime : promptTimers(hostRuntime);
 
 /**
  * The Runtime of the host, on Node, Deno, browsers and isolates with web globals. Browsers throttle the timers of
  * background pages; there, late timers fire together with the next message (`promptTimers`).
  */
-export const systemRuntime: Runtime = 'setImmediate' in globalThis ? hostRuntime : promptTimers(hostRuntime);
+export const systemRuntime: Runtime = /* @__PURE__ */ withFigures(basicRuntime);
+
+function withFigures(runtime: Runtime): Runtime {
+  return { ...runtime, memory: hostMemory, busyMs: () => performance.eventLoopUtilization?.().active };
+}

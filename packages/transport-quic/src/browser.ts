@@ -1,5 +1,5 @@
 import type { Connection } from '@flotilla/transport';
-import { PageTransport, type DialOptions, invalidConfig } from '@flotilla/transport/multiplex';
+import { ConnectionSet, PageTransport, type DialOptions, invalidConfig } from '@flotilla/transport/multiplex';
 import { quicAddress } from './address.js';
 import { connectSession } from './dial.js';
 import { type CheckedOptions, checkedOptions, type QuicTransportOptions } from './options.js';
@@ -27,7 +27,7 @@ class BrowserTransport extends PageTransport implements QuicTransport {
   readonly #options: CheckedOptions;
 
   constructor(options: CheckedOptions) {
-    super(options.multiplex);
+    super(options.multiplex, new ConnectionSet(options.multiplex));
     this.#options = options;
   }
 

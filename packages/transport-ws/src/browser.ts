@@ -3,6 +3,8 @@ import { isLoopbackAddress, type Connection } from '@flotilla/transport';
 import {
   abortError,
   asError,
+  ConnectionSet,
+  DialledConnections,
   PageTransport,
   type DialOptions,
   invalidConfig,
@@ -29,18 +31,29 @@ declare const WebSocket: new (url: string, protocols: readonly string[]) => WebS
  * @throws {FlotillaError} InvalidConfig
  */
 export function webSocketTransport(options: WebSocketTransportOptions = {}): WebSocketTransport {
+  const checked = pageOptions(options);
+  return new BrowserTransport(checked, new ConnectionSet(checked.multiplex));
+}
+
+/** Like `webSocketTransport`, but smaller in a bundle. It is for clients: it has no streams and answers no requests. */
+export function webSocketClientTransport(options: WebSocketTransportOptions = {}): WebSocketTransport {
+  const checked = pageOptions(options);
+  return new BrowserTransport(checked, new DialledConnections({ ...checked.multiplex, parts: undefined }));
+}
+
+function pageOptions(options: WebSocketTransportOptions): CheckedOptions {
   if (options.tls !== undefined) {
     throw invalidConfig('tls', 'must be omitted in pages: the browser manages certificates');
   }
-  return new BrowserTransport(checkedOptions(options));
+  return checkedOptions(options);
 }
 
 class BrowserTransport extends PageTransport implements WebSocketTransport {
   readonly schemes: readonly string[] = ['ws:', 'wss:'];
   readonly #options: CheckedOptions;
 
-  constructor(options: CheckedOptions) {
-    super(options.multiplex);
+  constructor(options: CheckedOptions, connections: DialledConnections) {
+    super(options.multiplex, connections);
     this.#options = options;
   }
 

@@ -1,5 +1,6 @@
 export { formatAddress, parseAddress, type ParsedAddress } from './address/address.js';
-export { type AcceptOptions, ConnectionSet, type DialOptions } from './multiplex/connection-set.js';
+export { type AcceptOptions, ConnectionSet } from './multiplex/connection-set.js';
+export { DialledConnections, type DialOptions } from './multiplex/dialled-connections.js';
 export { canonicalOrigin, type CarrierOptions, invalidConfig, multiplexOptions } from './multiplex/carrier-options.js';
 export { checkCredentials } from './multiplex/check-credentials.js';
 export { Endpoints } from './multiplex/endpoints.js';

@@ -21,7 +21,7 @@ const BUNDLES: readonly Bundle[] = [
     ],
     budgetKiB: 52,
   },
-  { name: 'flotilla/client: connect', entries: ["export { connect } from 'flotilla/client';"], budgetKiB: 52 },
+  { name: 'flotilla/client: connect', entries: ["export { connect } from 'flotilla/client';"], budgetKiB: 48 },
   {
     name: 'cluster node, storage, WebSocket and ports',
     entries: [

@@ -53,7 +53,7 @@ function wordsOf(text: string): string[] {
       try {
         words.push(JSON.parse(word) as string);
       } catch {
-        throw invalid(text, `${word} is no JSON string`);
+        throw invalid(text, `${word} is not a JSON string`);
       }
     }
   }

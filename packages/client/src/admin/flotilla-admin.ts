@@ -12,7 +12,7 @@ import {
 } from '@flotilla/kv/protocol';
 import { canonicalAddress } from '@flotilla/routing';
 import { delay, type Runtime, withDeadline } from '@flotilla/runtime';
-import { systemRuntime } from '@flotilla/runtime/system';
+import { basicRuntime } from '@flotilla/runtime/system';
 import { aborted, clientClosed, timedOut, withOutcome } from '../client-errors.js';
 import { type ClientOptions, clientSettings } from '../client-options.js';
 import { backoffMs, RETRY_BACKOFF } from '../connection/backoff.js';
@@ -106,7 +106,7 @@ export class FlotillaAdmin implements AdminClient, AsyncDisposable {
   /** Creates an admin client, which connects on first use. @throws {FlotillaError} InvalidConfig or InvalidArgument */
   static open(options: AdminOptions): FlotillaAdmin {
     const { limits, requestTimeoutMs, attemptTimeoutMs } = clientSettings(options);
-    const { transports, closeTransports, runtime = systemRuntime } = options;
+    const { transports, closeTransports, runtime = basicRuntime } = options;
     const endpoints = [...new Set(options.endpoints.map(canonicalAddress))];
     const { inFlightPerNodeMax } = limits;
     const links = new NodeLinks({ transports, closeTransports, runtime, inFlightPerNodeMax, endpoints });

@@ -1,5 +1,5 @@
+import { formatIpv6, parseIpv4, parseIpv6 } from '@flotilla/bytes';
 import { FlotillaError } from '@flotilla/errors';
-import { ipv6Text, parseIpv4, parseIpv6 } from './ip-address.js';
 
 /** Schemes whose hosts are names within a process: any name is allowed, and the port is optional. */
 const LOCAL_SCHEMES: ReadonlySet<string> = new Set(['mem', 'port']);
@@ -97,15 +97,15 @@ export function smallestSeed(seeds: readonly string[]): string | undefined {
 function parseHost(text: string, host: string, local: boolean): Pick<Address, 'kind' | 'host' | 'numbers'> {
   if (host.startsWith('[')) {
     const hextets = parseIpv6(host.slice(1, -1));
-    if (hextets === undefined) throw badAddress(text, 'its IPv6 address is none');
-    return { kind: 'ipv6', host: ipv6Text(hextets), numbers: hextets };
+    if (hextets === undefined) throw badAddress(text, 'invalid IPv6 address');
+    return { kind: 'ipv6', host: formatIpv6(hextets), numbers: hextets };
   }
   const bytes = parseIpv4(host);
   if (bytes !== undefined) return { kind: 'ipv4', host: bytes.join('.'), numbers: bytes };
   const name = host.endsWith('.') ? host.slice(0, -1) : host;
-  if (!isName(name)) throw badAddress(text, 'its host is no name and no numeric address');
+  if (!isName(name)) throw badAddress(text, 'invalid host name');
   // Some programs read a host that ends in a number as an IPv4 address, others as a name.
-  if (!local && /(^|\.)(0x[0-9a-f]*|[0-9]+)$/.test(name)) throw badAddress(text, 'its IPv4 address is none');
+  if (!local && /(^|\.)(0x[0-9a-f]*|[0-9]+)$/.test(name)) throw badAddress(text, 'invalid IPv4 address');
   return { kind: 'name', host: name, numbers: [] };
 }
 
@@ -120,7 +120,7 @@ function parsePort(text: string, port: string | undefined, local: boolean): numb
     throw badAddress(text, 'its port is missing');
   }
   if (!/^(0|[1-9][0-9]{0,4})$/.test(port) || Number(port) > PORT_MAX) {
-    throw badAddress(text, `its port ${JSON.stringify(port)} is no number from 0 to ${PORT_MAX}`);
+    throw badAddress(text, `the port must be an integer from 0 to ${PORT_MAX}, got ${JSON.stringify(port)}`);
   }
   return Number(port);
 }

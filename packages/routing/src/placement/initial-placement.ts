@@ -38,9 +38,9 @@ export function initialPlacement(options: InitialPlacementOptions): InitialPlace
   if (nodes.length === 0) throw invalid('nodes', 'there are none');
   if (new Set(nodes).size !== nodes.length) throw invalid('nodes', 'one stands there twice');
   if (!Number.isSafeInteger(dataGroups) || dataGroups < 1)
-    throw invalid('dataGroups', `${dataGroups} is no number from 1 on`);
+    throw invalid('dataGroups', `must be an integer ≥ 1, got ${dataGroups}`);
   if (!Number.isSafeInteger(replicationFactor) || replicationFactor < 1) {
-    throw invalid('replicationFactor', `${replicationFactor} is no number from 1 on`);
+    throw invalid('replicationFactor', `must be an integer ≥ 1, got ${replicationFactor}`);
   }
   const replicas = Math.min(replicationFactor, nodes.length);
   const groups: GroupPlacement[] = [];

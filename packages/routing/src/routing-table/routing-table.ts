@@ -178,8 +178,7 @@ export function routingTableFault(table: RoutingTable): string | undefined {
 
 function placementFault(placement: GroupPlacement): string | undefined {
   const { group, incarnation, confIndex, voters, learners } = placement;
-  if (!isCount(group) || !isCount(incarnation) || !isCount(confIndex))
-    return `group ${group} has numbers that are none`;
+  if (!isCount(group) || !isCount(incarnation) || !isCount(confIndex)) return `group ${group} has invalid numbers`;
   if (!ascends(voters) || !ascends(learners)) return `group ${group} has node ids that do not ascend`;
   if (learners.some((learner) => voters.includes(learner))) return `group ${group} has a learner that is a voter`;
   return undefined;

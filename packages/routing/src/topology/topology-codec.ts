@@ -93,7 +93,7 @@ function readNode(reader: ByteReader): NodeInfo {
 
 function readList(reader: ByteReader, itemBytesMin: number, max: number, read: () => string): string[] {
   const count = reader.count(itemBytesMin);
-  if (count > max) reader.fail(`${count} items, where at most ${max} may stand`);
+  if (count > max) reader.fail(`expected at most ${max} items, got ${count}`);
   const items: string[] = [];
   for (let i = 0; i < count; i++) items.push(read());
   return items;

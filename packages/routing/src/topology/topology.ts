@@ -121,9 +121,9 @@ export function nodeOfIncarnation(topology: ClusterTopology, incarnation: string
 /** The first error in a node's entry; undefined if it is valid. */
 export function nodeFault(node: NodeInfo): string | undefined {
   const { id, name, addresses, incarnation, versions, spkiPins } = node;
-  if (!Number.isSafeInteger(id) || id < 1) return `node id ${id} is no integer from 1 on`;
+  if (!Number.isSafeInteger(id) || id < 1) return `node id must be an integer ≥ 1, got ${id}`;
   if (name !== undefined && (name.length === 0 || name.length > TOPOLOGY_LIMITS.nameCharactersMax)) {
-    return `node ${id} has a name of ${name.length} characters, where 1 to ${TOPOLOGY_LIMITS.nameCharactersMax} may stand`;
+    return `the name of node ${id} must have 1 to ${TOPOLOGY_LIMITS.nameCharactersMax} characters, got ${name.length}`;
   }
   if (!Object.hasOwn(NEXT_STATES, node.state)) return `node ${id} has the unknown state ${node.state}`;
   if (!/^[0-9a-f]{16}$/.test(incarnation)) return `node ${id} has an incarnation that is not 16 hexadecimal digits`;
@@ -173,7 +173,7 @@ function knownNode(topology: ClusterTopology, id: number): NodeInfo {
 
 function invalid(argument: string, reason: string): FlotillaError<'InvalidArgument'> {
   return new FlotillaError('InvalidArgument', {
-    message: `the topology cannot be changed so: ${reason}. It is as before`,
+    message: `the topology was not changed: ${reason}`,
     details: { argument, reason },
   });
 }

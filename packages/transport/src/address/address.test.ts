@@ -1,8 +1,9 @@
+import { parseIpv4, parseIpv6 } from '@flotilla/bytes';
 import { isFlotillaError } from '@flotilla/errors';
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { formatAddress, parseAddress } from './address.js';
-import { formatIpv6, isLoopbackAddress, parseIpv4, parseIpv6 } from './internet-address.js';
+import { ipv6Text, isLoopbackAddress } from './internet-address.js';
 
 const canonical = (text: string): string => formatAddress(parseAddress(text));
 
@@ -140,7 +141,7 @@ test('reading and writing an IPv6 address is the identity', () => {
     fc.property(fc.ipV6(), (text) => {
       const groups = parseIpv6(text);
       expect(groups).toHaveLength(8);
-      expect(parseIpv6(formatIpv6(groups ?? []))).toEqual(groups);
+      expect(parseIpv6(ipv6Text(groups ?? []))).toEqual(groups);
     }),
   );
   fc.assert(

@@ -1,5 +1,6 @@
+import { parseIpv4, parseIpv6 } from '@flotilla/bytes';
 import { FlotillaError } from '@flotilla/errors';
-import { formatIpv6, parseIpv4, parseIpv6 } from './internet-address.js';
+import { ipv6Text } from './internet-address.js';
 
 /** A parsed address. */
 export interface ParsedAddress {
@@ -38,7 +39,7 @@ function parseHost(text: string, host: string, local: boolean): Pick<ParsedAddre
   if (host.startsWith('[')) {
     const groups = parseIpv6(host.slice(1, -1));
     if (groups === undefined) throw invalid(text, `invalid IPv6 address ${host}`);
-    return { host: formatIpv6(groups), kind: 'ipv6' };
+    return { host: ipv6Text(groups), kind: 'ipv6' };
   }
   if (parseIpv4(host) !== undefined) return { host, kind: 'ipv4' };
   const name = host.endsWith('.') ? host.slice(0, -1) : host;

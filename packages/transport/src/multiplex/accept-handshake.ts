@@ -6,7 +6,7 @@ import type { MultiplexedConnection } from './connection.js';
 import { asError, limitExceeded, malformedFrame } from './errors.js';
 import { handshakeTimeout, HelloExchange, type RemoteHello } from './hello-exchange.js';
 import type { MessageSocket } from './message-socket.js';
-import type { MultiplexOptions } from './options.js';
+import type { ConnectionOptions } from './options.js';
 import { Piece, PROOF_BYTES_MAX } from './pieces.js';
 
 /** Options for `acceptHandshake`. */
@@ -26,7 +26,7 @@ class AcceptedHello extends HelloExchange {
   #challenge: { readonly nonce: Uint8Array; readonly hello: Uint8Array } | undefined;
   #remoteHello: RemoteHello | undefined;
 
-  constructor(socket: MessageSocket, handshake: Handshake, options: MultiplexOptions, accepting: Accepting) {
+  constructor(socket: MessageSocket, handshake: Handshake, options: ConnectionOptions, accepting: Accepting) {
     super('accepted', socket, handshake, options);
     this.#accepting = accepting;
     this.#timer = options.runtime.setTimer(accepting.timeoutMs, () => {
@@ -125,7 +125,7 @@ export interface PendingHandshake {
 export function acceptHandshake(
   socket: MessageSocket,
   handshake: Handshake,
-  options: MultiplexOptions,
+  options: ConnectionOptions,
   accepting: Accepting,
 ): PendingHandshake {
   return new AcceptedHello(socket, handshake, options, accepting);

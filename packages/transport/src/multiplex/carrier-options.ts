@@ -1,6 +1,6 @@
 import { FlotillaError } from '@flotilla/errors';
 import type { Runtime } from '@flotilla/runtime';
-import { systemRuntime } from '@flotilla/runtime/system';
+import { basicRuntime } from '@flotilla/runtime/system';
 import { transportLimits } from '../limits.js';
 import { type TransportEvent, transportMetrics } from '../observe.js';
 import type { TransportLimits } from '../transport.js';
@@ -28,7 +28,7 @@ export function multiplexOptions(options: CarrierOptions, keepAliveDefault: Keep
     throw invalidConfig('keepAlive', "must be 'off', or have an intervalMs and a missedMax above 0");
   }
   return {
-    runtime: options.runtime ?? systemRuntime,
+    runtime: options.runtime ?? basicRuntime,
     limits: transportLimits(options.limits),
     keepAlive: keepAlive === 'off' ? undefined : keepAlive,
     metrics: transportMetrics(),

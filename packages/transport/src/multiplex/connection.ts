@@ -9,19 +9,21 @@ import type {
   RemoteIdentity,
   TransportLimits,
 } from '../transport.js';
+import { invalidConfig } from './carrier-options.js';
 import { asError, connectionClosed, limitExceeded, malformedBy, malformedFrame } from './errors.js';
 import { FrameLane } from './frame-lane.js';
 import { IncomingChannels } from './incoming-channels.js';
+import type { IncomingRequests } from './incoming-requests.js';
 import { type Inlet, PieceLane } from './inlet.js';
 import { Liveness } from './liveness.js';
 import { MessageReader, type MessageReaderHost } from './message-reader.js';
 import type { MessageChannel, MessageChannels, MessageSocket } from './message-socket.js';
-import type { MultiplexOptions } from './options.js';
+import type { ConnectionOptions } from './options.js';
 import type { Outlet } from './outlet.js';
 import { Outlets } from './outlets.js';
 import { Piece } from './pieces.js';
 import { RequestLane } from './request-lane.js';
-import { type StreamChannels, StreamLane } from './stream-lane.js';
+import type { StreamChannels, StreamLane } from './stream-lane.js';
 
 /** How long `close` waits for queued bytes to be sent, in ms. */
 const CLOSE_TIMEOUT_MS = 1_000;
@@ -54,7 +56,7 @@ export class MultiplexedConnection implements Connection, MessageReaderHost {
   readonly sendLimits: Pick<TransportLimits, 'frameBytesMax' | 'requestsInFlightMax'>;
   readonly metrics: TransportMetrics;
   readonly #socket: MessageSocket;
-  readonly #options: MultiplexOptions;
+  readonly #options: ConnectionOptions;
   readonly #opening: Opening;
   readonly #outlets: Outlets;
   /** The channel for keep-alive, and for all lanes if there is only one. */
@@ -63,7 +65,8 @@ export class MultiplexedConnection implements Connection, MessageReaderHost {
   readonly #framesOutlet: Outlet;
   readonly #frames: FrameLane;
   readonly #requests: RequestLane;
-  readonly #streams: StreamLane;
+  readonly #incomingRequests: IncomingRequests | undefined;
+  readonly #streams: StreamLane | undefined;
   readonly #reader: MessageReader;
 
   #state: 'open' | 'closing' | 'closed' = 'open';
@@ -80,7 +83,7 @@ export class MultiplexedConnection implements Connection, MessageReaderHost {
   #closeTimer: Timer | undefined;
   readonly #liveness: Liveness | undefined;
 
-  constructor(socket: MessageSocket, options: MultiplexOptions, opening: Opening) {
+  constructor(socket: MessageSocket, options: ConnectionOptions, opening: Opening) {
     this.#socket = socket;
     this.#options = options;
     this.#opening = opening;
@@ -117,13 +120,16 @@ export class MultiplexedConnection implements Connection, MessageReaderHost {
     }
     this.#frames = new FrameLane(this);
     this.#requests = new RequestLane(this, requests);
-    this.#streams = new StreamLane(this, channels === undefined ? main : this.#streamChannels(channels));
+    const { parts } = options;
+    this.#incomingRequests = parts && new parts.IncomingRequests(this, requests, this.#requests);
+    this.#streams = parts && new parts.StreamLane(this, channels === undefined ? main : this.#streamChannels(channels));
     frames.carry(this.#frames);
     requests.carry(this.#requests);
-    if (channels === undefined) main.carry(this.#streams);
+    if (channels === undefined && this.#streams !== undefined) main.carry(this.#streams);
     this.#reader = new MessageReader(this, {
       frames: this.#frames,
       requests: this.#requests,
+      incomingRequests: this.#incomingRequests,
       streams: this.#streams,
       keepAlive: main,
     });
@@ -217,6 +223,7 @@ export class MultiplexedConnection implements Connection, MessageReaderHost {
 
   openStream(header: Uint8Array, options?: { readonly signal?: AbortSignal }): Promise<OutgoingStream> {
     if (this.#state !== 'open') return Promise.reject(this.#closedError());
+    if (this.#streams === undefined) return Promise.reject(invalidConfig('transports', 'must support streams'));
     return this.#streams.open(header, options?.signal);
   }
 
@@ -329,7 +336,8 @@ export class MultiplexedConnection implements Connection, MessageReaderHost {
 
   #endLanes(reason: CloseReason): void {
     this.#requests.end(reason);
-    this.#streams.end(reason);
+    this.#incomingRequests?.end(reason);
+    this.#streams?.end(reason);
   }
 
   #finish(reason: CloseReason): void {

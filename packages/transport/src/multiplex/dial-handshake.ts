@@ -6,7 +6,7 @@ import type { MultiplexedConnection } from './connection.js';
 import { abortError, asError, limitExceeded, malformedFrame } from './errors.js';
 import { HelloExchange } from './hello-exchange.js';
 import type { MessageSocket } from './message-socket.js';
-import type { MultiplexOptions } from './options.js';
+import type { ConnectionOptions } from './options.js';
 import { Piece, PROOF_BYTES_MAX } from './pieces.js';
 
 class DialledHello extends HelloExchange {
@@ -20,7 +20,7 @@ class DialledHello extends HelloExchange {
   constructor(
     socket: MessageSocket,
     handshake: Handshake,
-    options: MultiplexOptions,
+    options: ConnectionOptions,
     dial: { readonly proof?: PeerProof | undefined; ended(): void },
     resolve: (connection: MultiplexedConnection) => void,
     reject: (error: Error) => void,
@@ -88,7 +88,7 @@ class DialledHello extends HelloExchange {
 export function dialHandshake(
   socket: MessageSocket,
   handshake: Handshake,
-  options: MultiplexOptions,
+  options: ConnectionOptions,
   dial: { readonly signal: AbortSignal; readonly proof?: PeerProof | undefined; ended(): void },
 ): Promise<MultiplexedConnection> {
   const { signal } = dial;

@@ -4,7 +4,7 @@ import type { CloseReason, Handshake, RemoteIdentity, TransportLimits } from '..
 import { MultiplexedConnection } from './connection.js';
 import { asError, limitExceeded, malformedBy, malformedFrame } from './errors.js';
 import type { MessageSocket } from './message-socket.js';
-import type { MultiplexOptions } from './options.js';
+import type { ConnectionOptions } from './options.js';
 import { FORMAT_VERSION_MAX, FORMAT_VERSION_MIN, HELLO_BYTES_MAX, MAGIC, Piece } from './pieces.js';
 
 /** A kind, the magic number, two versions, two limits. */
@@ -23,12 +23,12 @@ export interface RemoteHello {
 export abstract class HelloExchange {
   protected readonly socket: MessageSocket;
   protected readonly handshake: Handshake;
-  protected readonly options: MultiplexOptions;
+  protected readonly options: ConnectionOptions;
   protected remote: RemoteIdentity;
   readonly #side: 'dialled' | 'accepted';
   protected over = false;
 
-  constructor(side: 'dialled' | 'accepted', socket: MessageSocket, handshake: Handshake, options: MultiplexOptions) {
+  constructor(side: 'dialled' | 'accepted', socket: MessageSocket, handshake: Handshake, options: ConnectionOptions) {
     this.socket = socket;
     this.handshake = handshake;
     this.options = options;

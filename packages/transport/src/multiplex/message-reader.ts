@@ -2,6 +2,7 @@ import { ByteReader } from '@flotilla/bytes';
 import type { ConnectionEvents } from '../transport.js';
 import { limitExceeded, malformedFrame } from './errors.js';
 import type { FrameLane } from './frame-lane.js';
+import type { IncomingRequests } from './incoming-requests.js';
 import type { Inlet } from './inlet.js';
 import type { LaneHost } from './lane-host.js';
 import type { Outlet } from './outlet.js';
@@ -20,7 +21,8 @@ export interface MessageReaderHost extends LaneHost {
 export interface Lanes {
   readonly frames: FrameLane;
   readonly requests: RequestLane;
-  readonly streams: StreamLane;
+  readonly incomingRequests: IncomingRequests | undefined;
+  readonly streams: StreamLane | undefined;
   readonly keepAlive: Outlet;
 }
 
@@ -68,12 +70,12 @@ export class MessageReader {
   }
 
   #readPiece(kind: number, reader: ByteReader, events: ConnectionEvents, inlet: Inlet): void {
-    const { frames, requests, streams, keepAlive } = this.#lanes;
+    const { frames, requests, incomingRequests, streams, keepAlive } = this.#lanes;
     switch (kind) {
       case Piece.FRAME_PART:
         return frames.readPart(reader.bytes(PIECE_BYTES_MAX));
       case Piece.REQUEST:
-        return this.#readRequest(reader, events);
+        return this.#served(incomingRequests).read(reader, events);
       case Piece.REPLY:
         return requests.readReply(reader);
       case Piece.REQUEST_PART:
@@ -81,19 +83,19 @@ export class MessageReader {
       case Piece.FAILURE:
         return requests.readFailure(reader);
       case Piece.CANCEL:
-        return requests.readCancel(reader);
+        return this.#served(incomingRequests).readCancel(reader);
       case Piece.STREAM_OPEN: {
-        const stream = streams.readOpen(reader, inlet);
+        const stream = this.#served(streams).readOpen(reader, inlet);
         return this.#host.call(() => events.stream(stream));
       }
       case Piece.STREAM_DATA:
       case Piece.STREAM_END:
       case Piece.STREAM_ABORT:
-        return streams.readFromSender(kind, reader, inlet);
+        return this.#served(streams).readFromSender(kind, reader, inlet);
       case Piece.STREAM_CREDIT:
       case Piece.STREAM_ANSWER:
       case Piece.STREAM_REFUSE:
-        return streams.readFromReceiver(kind, reader, inlet);
+        return this.#served(streams).readFromReceiver(kind, reader, inlet);
       case Piece.PING:
         keepAlive.control.pong();
         return keepAlive.wake();
@@ -104,14 +106,8 @@ export class MessageReader {
     }
   }
 
-  #readRequest(reader: ByteReader, events: ConnectionEvents): void {
-    const { requests } = this.#lanes;
-    const request = requests.readRequest(reader);
-    if (request === undefined) return;
-    try {
-      requests.answer(request.number, events.request(request.body, request.signal));
-    } catch (error) {
-      requests.fail(request.number, error);
-    }
+  #served<Part>(part: Part | undefined): Part {
+    if (part === undefined) throw malformedFrame(this.#host.address, 'unexpected request or stream');
+    return part;
   }
 }

@@ -1,6 +1,9 @@
 import type { Runtime } from '@flotilla/runtime';
 import type { TransportEvent, TransportMetrics } from '../observe.js';
 import type { TransportLimits } from '../transport.js';
+import type { IncomingRequests } from './incoming-requests.js';
+
+import type { StreamLane } from './stream-lane.js';
 
 /** When a silent connection is probed, and when it is broken. */
 export interface KeepAlive {
@@ -21,4 +24,15 @@ export interface MultiplexOptions {
   readonly keepAlive: KeepAlive | undefined;
   readonly metrics: TransportMetrics;
   readonly observe: (event: TransportEvent) => void;
+}
+
+/** The parts of a connection that clients do not need. They are passed in, so that a client's bundle can omit them. */
+export interface ServingParts {
+  readonly StreamLane: typeof StreamLane;
+  readonly IncomingRequests: typeof IncomingRequests;
+}
+
+export interface ConnectionOptions extends MultiplexOptions {
+  /** Undefined: a stream or a request from the other side breaks the connection. */
+  readonly parts: ServingParts | undefined;
 }

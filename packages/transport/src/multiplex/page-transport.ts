@@ -1,18 +1,18 @@
 import type { TransportMetrics } from '../observe.js';
 import type { Connection, Listener, Transport } from '../transport.js';
 import { invalidConfig } from './carrier-options.js';
-import { ConnectionSet, type DialOptions } from './connection-set.js';
+import type { DialledConnections, DialOptions } from './dialled-connections.js';
 import type { MultiplexOptions } from './options.js';
 
 /** What transports in web pages have in common: a page can only dial, and the browser manages its certificates. */
 export abstract class PageTransport implements Transport {
   abstract readonly schemes: readonly string[];
   readonly metrics: Readonly<TransportMetrics>;
-  protected readonly connections: ConnectionSet;
+  protected readonly connections: DialledConnections;
 
-  constructor(options: MultiplexOptions) {
+  constructor(options: MultiplexOptions, connections: DialledConnections) {
     this.metrics = options.metrics;
-    this.connections = new ConnectionSet(options);
+    this.connections = connections;
   }
 
   abstract dial(address: string, options: DialOptions): Promise<Connection>;

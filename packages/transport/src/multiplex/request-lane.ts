@@ -2,7 +2,7 @@ import type { ByteReader, ByteWriter } from '@flotilla/bytes';
 import { FlotillaError } from '@flotilla/errors';
 import type { CloseReason } from '../transport.js';
 import { Assembly } from './assembly.js';
-import { aborted, asError, connectionClosed, limitExceeded, malformedFrame, overloaded } from './errors.js';
+import { aborted, connectionClosed, limitExceeded, malformedFrame, overloaded } from './errors.js';
 import type { LaneHost, LaneOutlet } from './lane-host.js';
 import { Failure, PART_BYTES_MIN, Piece, PIECE_BYTES_MAX } from './pieces.js';
 
@@ -28,12 +28,6 @@ interface QueuedBody {
   readonly pending: PendingRequest | undefined;
 }
 
-/** A request of the other side that has not been answered yet. */
-interface HandledRequest {
-  readonly controller: AbortController;
-  readonly bodyBytes: number;
-}
-
 /** The lane of requests and replies. Each request gets exactly one REPLY or FAILURE, even if it was cancelled. */
 export class RequestLane {
   readonly #host: LaneHost;
@@ -49,10 +43,6 @@ export class RequestLane {
 
   readonly #pending = new Map<number, PendingRequest>();
   #lastSentNumber = 0;
-
-  readonly #handled = new Map<number, HandledRequest>();
-  #lastReceivedNumber = 0;
-  #handledBytes = 0;
 
   constructor(host: LaneHost, outlet: LaneOutlet) {
     this.#host = host;
@@ -97,6 +87,16 @@ export class RequestLane {
       return overloaded('queued request bytes', queuedBytesMax);
     }
     return undefined;
+  }
+
+  /** Size of the replies that are queued, in bytes. */
+  get replyBytes(): number {
+    return this.#replyBytes;
+  }
+
+  reply(number: number, body: Uint8Array): void {
+    this.#replyBytes += body.length;
+    this.#enqueue({ number, body, pending: undefined });
   }
 
   #enqueue(item: QueuedBody): void {
@@ -184,9 +184,14 @@ export class RequestLane {
     this.#assembly.add(reader.bytes(PIECE_BYTES_MAX));
   }
 
+  /** Reads the last part of a body and returns the whole. @throws {FlotillaError} LimitExceeded */
+  readBody(reader: ByteReader): Uint8Array {
+    return this.#assembly.finish(reader.bytes(PIECE_BYTES_MAX));
+  }
+
   readReply(reader: ByteReader): void {
     const number = reader.varint();
-    const reply = this.#assembly.finish(reader.bytes(PIECE_BYTES_MAX));
+    const reply = this.readBody(reader);
     const pending = this.#answered(number);
     if (!pending.abandoned) pending.resolve(reply);
   }
@@ -228,88 +233,6 @@ export class RequestLane {
     return pending;
   }
 
-  /** Reads a request. Returns the arguments for the handler, or undefined if the request was refused. */
-  readRequest(reader: ByteReader): { number: number; body: Uint8Array; signal: AbortSignal } | undefined {
-    const number = reader.varint();
-    if (number <= this.#lastReceivedNumber) {
-      throw malformedFrame(this.#host.address, `request ${number} after ${this.#lastReceivedNumber}`);
-    }
-    this.#lastReceivedNumber = number;
-    const body = this.#assembly.finish(reader.bytes(PIECE_BYTES_MAX));
-    this.#host.metrics.requestsReceived++;
-    const { requestsInFlightMax, queuedBytesMax } = this.#host.limits;
-    const tooMany = this.#handled.size >= requestsInFlightMax;
-    const backlog = this.#handledBytes + this.#replyBytes;
-    if (tooMany || (backlog > 0 && backlog + body.length > queuedBytesMax)) {
-      this.#host.metrics.requestsRefused++;
-      this.#fail(number, Failure.OVERLOADED, tooMany ? requestsInFlightMax : queuedBytesMax, 0);
-      return undefined;
-    }
-    const controller = new AbortController();
-    this.#handled.set(number, { controller, bodyBytes: body.length });
-    this.#handledBytes += body.length;
-    return { number, body, signal: controller.signal };
-  }
-
-  /** Answers a request with the result of its handler. */
-  answer(number: number, outcome: Promise<Uint8Array>): void {
-    outcome.then(
-      (reply) => this.#reply(number, reply),
-      (error: unknown) => this.fail(number, error),
-    );
-  }
-
-  #reply(number: number, reply: Uint8Array): void {
-    if (!(reply instanceof Uint8Array)) {
-      this.fail(number, new TypeError('a request handler must resolve to a Uint8Array'));
-      return;
-    }
-    if (!this.#finish(number)) return;
-    const { frameBytesMax } = this.#host.sendLimits;
-    if (reply.length > frameBytesMax) {
-      this.#host.report(limitExceeded('frameBytesMax (of a reply)', frameBytesMax, reply.length, 'unknown'));
-      this.#fail(number, Failure.REPLY_TOO_LARGE, frameBytesMax, reply.length);
-      return;
-    }
-    this.#replyBytes += reply.length;
-    this.#enqueue({ number, body: reply, pending: undefined });
-  }
-
-  /** The handler failed: the requester gets `Internal` without any details. */
-  fail(number: number, error: unknown): void {
-    if (!this.#finish(number)) return;
-    this.#host.report(asError(error));
-    this.#fail(number, Failure.INTERNAL, 0, 0);
-  }
-
-  /**
-   * Removes a request from the list of unanswered ones. Returns false if it was cancelled or the connection has ended.
-   */
-  #finish(number: number): boolean {
-    const handled = this.#handled.get(number);
-    if (handled === undefined) return false;
-    this.#handled.delete(number);
-    this.#handledBytes -= handled.bodyBytes;
-    return true;
-  }
-
-  #fail(number: number, reason: number, maximum: number, actual: number): void {
-    this.#outlet.control.push(Piece.FAILURE, number, reason, maximum, actual);
-    this.#outlet.wake();
-  }
-
-  /** The requester cancelled the request. */
-  readCancel(reader: ByteReader): void {
-    const number = reader.varint();
-    if (number > this.#lastReceivedNumber) {
-      throw malformedFrame(this.#host.address, `cancellation of unknown request ${number}`);
-    }
-    const handled = this.#handled.get(number);
-    if (handled === undefined || !this.#finish(number)) return;
-    this.#fail(number, Failure.CANCELLED, 0, 0);
-    handled.controller.abort(aborted('the request', undefined, 'unknown'));
-  }
-
   /** The connection has ended: no more answers can arrive or be sent. Queued bodies stay queued. */
   end(reason: CloseReason): void {
     const pending = [...this.#pending.values()];
@@ -320,12 +243,6 @@ export class RequestLane {
       request.abandoned = true;
       const outcome = request.state === 'queued' ? 'definite' : 'unknown';
       request.reject(connectionClosed(this.#host.address, reason, outcome));
-    }
-    const handled = [...this.#handled.values()];
-    this.#handled.clear();
-    this.#handledBytes = 0;
-    for (const request of handled) {
-      request.controller.abort(connectionClosed(this.#host.address, reason, 'unknown'));
     }
   }
 

@@ -1,6 +1,9 @@
 const HEXTETS = 8;
 
-/** Parses dotted decimal without leading zeros into four bytes; undefined for anything else. */
+/**
+ * Parses dotted decimal without leading zeros into four bytes; undefined for anything else. Shorter forms (`127.1`,
+ * `0x7f.1`) are refused, since programs interpret them differently.
+ */
 export function parseIpv4(text: string): number[] | undefined {
   const parts = text.split('.');
   if (parts.length !== 4) return undefined;
@@ -48,7 +51,7 @@ function parseHextets(text: string, dottedEnd: boolean): number[] | undefined {
 /**
  * Formats an IPv6 address (RFC 5952, section 4): lower case, with the longest run of two or more zero parts as `::`.
  */
-export function ipv6Text(hextets: readonly number[]): string {
+export function formatIpv6(hextets: readonly number[]): string {
   let bestStart = -1;
   let bestLength = 1;
   for (let start = 0; start < hextets.length; start++) {

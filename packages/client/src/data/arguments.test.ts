@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { op } from '../index.js';
+import { compare, op } from '../index.js';
 import { FakeCluster } from '../testdata/fake-cluster.js';
 
 type Method = (...args: readonly unknown[]) => unknown;
@@ -44,6 +44,9 @@ const CALLS: readonly (readonly [string, (client: Untyped) => unknown])[] = [
   ['relation', (client) => client.txn({ compares: [{ key: 'k', target: 'mod', relation: '==', operand: 1 }] })],
   ['operand', (client) => client.txn({ compares: [{ key: 'k', target: 'mod', relation: '=', operand: '1' }] })],
   ['operand', (client) => client.txn({ compares: [{ key: 'k', target: 'value', relation: '=', operand: 1 }] })],
+  ['value', () => op.put('k', 5 as never)],
+  ['limit', () => op.get('k', { limit: -1 })],
+  ['relation', () => compare('k', 'mod', '==' as never, 1)],
   ['revision', (client) => client.compact({ group: 1 })],
   ['target', (client) => client.compact(7)],
   ['endpoint', (client) => client.admin.nodeStatus(7)],

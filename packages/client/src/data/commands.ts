@@ -78,7 +78,8 @@ function memberOf(spec: TxnOpSpec, depthLeft: number): Operation {
   }
 }
 
-function compareOf(spec: CompareSpec): Compare {
+/** @throws {FlotillaError} InvalidArgument */
+export function compareOf(spec: CompareSpec): Compare {
   record('compare', spec);
   const { key, end, target, relation, operand } = spec;
   check('target', target, TARGET);

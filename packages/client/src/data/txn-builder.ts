@@ -3,10 +3,11 @@ import type { KeySelector } from './key-selector.js';
 import type { CompareSpec, KeyCallOptions, Relation, TxnOpSpec, TxnSpec } from './requests.js';
 import type { TxnResult } from './results.js';
 import type { CompareTarget } from '@flotilla/kv/protocol';
+import { compareOf, txnOperationOf } from './commands.js';
 
 type OptionsOf<K extends TxnOpSpec['kind']> = Extract<TxnOpSpec, { kind: K }> extends { options?: infer O } ? O : never;
 
-/** Builders for the operations in a transaction. */
+/** Builders for the operations in a transaction. @throws {FlotillaError} InvalidArgument */
 export const op: {
   /** Writes a key. */
   put(key: BytesLike, value: BytesLike, options?: OptionsOf<'put'>): TxnOpSpec;
@@ -17,20 +18,27 @@ export const op: {
   /** A nested transaction. */
   txn(txn: TxnSpec): TxnOpSpec;
 } = {
-  put: (key, value, options) => ({ kind: 'put', key, value, ...(options === undefined ? {} : { options }) }),
-  get: (selector, options) => ({ kind: 'range', selector, ...(options === undefined ? {} : { options }) }),
-  delete: (selector, options) => ({ kind: 'delete', selector, ...(options === undefined ? {} : { options }) }),
-  txn: (txn) => ({ kind: 'txn', txn }),
+  put: (key, value, options) => checked({ kind: 'put', key, value, ...(options === undefined ? {} : { options }) }),
+  get: (selector, options) => checked({ kind: 'range', selector, ...(options === undefined ? {} : { options }) }),
+  delete: (selector, options) => checked({ kind: 'delete', selector, ...(options === undefined ? {} : { options }) }),
+  txn: (txn) => checked({ kind: 'txn', txn }),
 };
 
-/** Makes a condition: `compare('user', 'mod', '=', 7)`. */
+function checked(spec: TxnOpSpec): TxnOpSpec {
+  txnOperationOf({ success: [spec] });
+  return spec;
+}
+
+/** Makes a condition: `compare('user', 'mod', '=', 7)`. @throws {FlotillaError} InvalidArgument */
 export function compare(
   key: BytesLike,
   target: CompareTarget,
   relation: Relation,
   operand: number | BytesLike,
 ): CompareSpec {
-  return { key, target, relation, operand };
+  const spec = { key, target, relation, operand };
+  compareOf(spec);
+  return spec;
 }
 
 /** The condition that a key exists. */

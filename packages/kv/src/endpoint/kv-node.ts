@@ -8,6 +8,8 @@ export interface KvNodeOptions
   extends Omit<ClusterNodeOptions, 'stateMachine'>, Omit<KvEndpointOptions, 'node' | 'groups' | 'runtime'> {
   /** The stores, for a host that watches them from the start (default: `groupsWithSessions()`). */
   readonly groups?: KvGroups;
+  /** Default: `groups.stateMachine`. Another function must wrap that one, for example to observe the machines. */
+  readonly stateMachine?: ClusterNodeOptions['stateMachine'];
 }
 
 /** A node of a key-value cluster that serves clients. */
@@ -21,8 +23,8 @@ export interface KvNode extends AsyncDisposable {
 
 /** Starts a node with a key-value store in each of its groups. Resolves and rejects as `ClusterNode.start` does. */
 export async function startKvNode(options: KvNodeOptions): Promise<KvNode> {
-  const { groups = groupsWithSessions(), runtime = systemRuntime } = options;
-  const node = await ClusterNode.start({ ...options, runtime, stateMachine: groups.stateMachine });
+  const { groups = groupsWithSessions(), runtime = systemRuntime, stateMachine = groups.stateMachine } = options;
+  const node = await ClusterNode.start({ ...options, runtime, stateMachine });
   const endpoint = new KvEndpoint({ ...options, node, groups, runtime });
   const stop = async (): Promise<void> => {
     await endpoint.stop();

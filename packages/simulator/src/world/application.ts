@@ -1,4 +1,4 @@
-import type { ClusterNode, StateMachine } from '@flotilla/cluster';
+import type { ClusterNode, ClusterNodeOptions, StateMachine } from '@flotilla/cluster';
 import type { Runtime } from '@flotilla/runtime';
 
 /** What runs on the nodes of a simulated cluster. */
@@ -18,6 +18,8 @@ export interface ApplicationLife {
 export interface ApplicationInstance {
   /** A fresh state machine for a group that the node opens. */
   stateMachine(group: number): StateMachine;
+  /** Starts the node (default: `ClusterNode.start`). */
+  startNode?(options: ClusterNodeOptions): Promise<ClusterNode>;
   /** The node listens. */
   started?(node: ClusterNode): void;
   /** Called before a graceful stop, but not when the process dies. */

@@ -1,4 +1,4 @@
-import { groupsWithSessions, KvEndpoint } from '@flotilla/kv/endpoint';
+import { groupsWithSessions, KvEndpoint, startKvNode } from '@flotilla/kv/endpoint';
 import type { Application } from './application.js';
 
 /** The key-value store with exactly-once sessions and its endpoint for clients, as a server runs it. */
@@ -8,8 +8,14 @@ export const kvApplication: Application = {
     let endpoint: KvEndpoint | undefined;
     return {
       stateMachine: groups.stateMachine,
+      startNode: async (options) => {
+        const started = await startKvNode({ ...options, groups });
+        endpoint = started.endpoint;
+        return started.node;
+      },
+      // An application that wraps this one may start the node itself.
       started: (node) => {
-        endpoint = new KvEndpoint({ node, groups, runtime });
+        endpoint ??= new KvEndpoint({ node, groups, runtime });
       },
       stop: async () => endpoint?.stop(),
     };

@@ -1,4 +1,10 @@
-import { type ClusterEvent, ClusterNode, type ClusterNodeConfig, type GroupObserver } from '@flotilla/cluster';
+import {
+  type ClusterEvent,
+  ClusterNode,
+  type ClusterNodeConfig,
+  type ClusterNodeOptions,
+  type GroupObserver,
+} from '@flotilla/cluster';
 import { type FlotillaError, isFlotillaError, toFlotillaError } from '@flotilla/errors';
 import type { VirtualRuntime } from '@flotilla/runtime/virtual';
 import type { MemoryNetwork } from '@flotilla/transport/memory';
@@ -75,7 +81,7 @@ export class NodeLife {
     const storage = await disk.open(runtime);
     const instance = application.open({ node: name, runtime });
     this.#instance = instance;
-    return ClusterNode.start({
+    const options: ClusterNodeOptions = {
       config,
       transports: [network.transport(host, { runtime })],
       log: async (worker) => new ObservedLog(await storage.log(worker), this.#tell, name, this.number),
@@ -99,7 +105,8 @@ export class NodeLife {
         this.#tell.observe({ kind: 'trace', replica: this.#replica(group), event });
       },
       onEvent: (event) => this.#event(event),
-    });
+    };
+    return instance.startNode?.(options) ?? ClusterNode.start(options);
   }
 
   #groupObserver(): GroupObserver {

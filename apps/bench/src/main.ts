@@ -3,7 +3,6 @@ import { BROWSER_USAGE, runBrowser } from './browser/browser-command.js';
 import { type Measurement, parseFlags, usageOf } from './figures/measurement.js';
 import { tableLines } from './figures/table.js';
 import { GROWTH_USAGE, runGrowth } from './growth/growth-command.js';
-import { LOCKS_USAGE, runLocks } from './locks/locks-command.js';
 import { MEASUREMENTS } from './measurements.js';
 import { REPORT_USAGE, runReport } from './report/report-command.js';
 import { runTransports, TRANSPORTS_USAGE } from './transports/transports-command.js';
@@ -17,13 +16,12 @@ const print = (line: string): void => {
 const commands: ReadonlyMap<string, Command> = new Map<string, Command>([
   ['report', (words) => runReport(words, print)],
   ...MEASUREMENTS.map((each): [string, Command] => [each.name, (words) => runMeasurement(each, words)]),
-  ['locks', (words) => runLocks(words, print)],
   ['growth', (words) => runGrowth(words, print)],
   ['browser', (words) => runBrowser(words, { print, app: fileURLToPath(new URL('../', import.meta.url)) })],
   ['transports', (words) => runTransports(words, print)],
 ]);
 
-const USAGE = `usage: ${[REPORT_USAGE, ...MEASUREMENTS.map(usageOf), LOCKS_USAGE, GROWTH_USAGE, TRANSPORTS_USAGE, BROWSER_USAGE].join('\n\n       ')}`;
+const USAGE = `usage: ${[REPORT_USAGE, ...MEASUREMENTS.map(usageOf), GROWTH_USAGE, TRANSPORTS_USAGE, BROWSER_USAGE].join('\n\n       ')}`;
 
 async function runMeasurement(measurement: Measurement, words: readonly string[]): Promise<number> {
   const own = words.filter((word) => word !== '--json');

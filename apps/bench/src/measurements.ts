@@ -6,6 +6,7 @@ import { GROUPS } from './groups/groups-command.js';
 import { IDLE } from './groups/idle-command.js';
 import { RESTART } from './groups/restart-command.js';
 import { SNAPSHOT } from './groups/snapshot-command.js';
+import { LOCKS } from './locks/locks-command.js';
 import { PUTS } from './puts/puts-command.js';
 import { TIMELINE } from './timeline/timeline-command.js';
 
@@ -13,6 +14,7 @@ import { TIMELINE } from './timeline/timeline-command.js';
 export const MEASUREMENTS: readonly Measurement[] = [
   PUTS,
   TIMELINE,
+  LOCKS,
   GROUPS,
   FAILOVER,
   SNAPSHOT,

@@ -1,73 +1,77 @@
 import { execFile } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
-import { parseArgs, promisify } from 'node:util';
+import { promisify } from 'node:util';
 import { median } from '../core/median.js';
-import { LocalServers } from '../processes/local-servers.js';
 import { EtcdCluster } from '../etcd/etcd-cluster.js';
+import type { Flags, Measurement } from '../figures/measurement.js';
+import type { Row, Table } from '../figures/table.js';
+import { LocalServers } from '../processes/local-servers.js';
 import { lockPairs, type Share } from './lock-load.js';
 import { takeoverMs } from './takeover.js';
 
-export const LOCKS_USAGE: string = `bench locks [--lockers 1,16,64] [--seconds 2] [--runs 3] [--ttl-seconds 5] [--takeovers 3]
+export const LOCKS: Measurement = {
+  name: 'locks',
+  description: `Measures lock-unlock pairs per second, and the time until the lock of a killed process is taken over, in turns with
+etcd and its package concurrency. Each side has three local servers.`,
+  flags: { lockers: '1,16,64', seconds: '2', runs: '3', 'ttl-seconds': '5', takeovers: '3' },
+  measure,
+};
 
-Measures lock-unlock pairs per second, and how long it takes until the lock of a killed process is taken over. Compares with etcd and its package
-concurrency, in the same run, if Go is installed. Each has three local server processes; servers and clients share the machine.`;
-
-/** Both sides use so many connections at most. */
+/** Both sides use at most this many connections. */
 const CONNECTIONS = 8;
+const WARM_UP_SECONDS = 4;
+const FLOTILLA = fileURLToPath(new URL('../../server/bin/flotilla.js', import.meta.url));
 
-/** Measures both and prints a line for each number of lockers, and then the takeovers. */
-export async function runLocks(words: readonly string[], print: (line: string) => void): Promise<number> {
-  const { values } = parseArgs({
-    args: [...words],
-    options: {
-      lockers: { type: 'string', default: '1,16,64' },
-      seconds: { type: 'string', default: '2' },
-      runs: { type: 'string', default: '3' },
-      'ttl-seconds': { type: 'string', default: '5' },
-      takeovers: { type: 'string', default: '3' },
-    },
-  });
-  const [seconds, runs, ttl, takeovers] = [values.seconds, values.runs, values['ttl-seconds'], values.takeovers].map(
-    Number,
-  ) as [number, number, number, number];
-  const etcd = await EtcdCluster.start();
-  await using _etcd = etcd.isMeasured ? etcd : undefined;
+/** Resolves to pairs per second. */
+type Side = (lockers: number, seconds: number, share: Share) => Promise<number>;
+
+async function measure(flags: Flags): Promise<Table> {
+  const ttl = flags.number('ttl-seconds');
+  const peer = await EtcdCluster.start();
+  await using etcd = peer.isMeasured ? peer : undefined;
   await using servers = await LocalServers.start();
   const clients = await Promise.all(Array.from({ length: CONNECTIONS }, () => servers.connect()));
-  // A new cluster can use leases once all its members have met. Until then locks wait.
-  await Promise.all(clients.map(async (client, at) => await (await client.lock(`warm-up/${at}`)).release()));
-  const theirs = async (lockers: number, share: Share): Promise<number> => {
-    if (!etcd.isMeasured) return Number.NaN;
-    const args = ['pairs', etcd.endpoints, String(lockers), String(seconds), share];
-    return Number((await promisify(execFile)(etcd.program, args)).stdout);
+  const theirs: Side = async (...shape) => {
+    if (etcd === undefined) return Number.NaN;
+    return Number((await promisify(execFile)(etcd.program, ['pairs', etcd.endpoints, ...shape.map(String)])).stdout);
   };
-  print('locks   lockers   flotilla pairs/s   etcd pairs/s   ratio');
+  const rows = await compare(flags, (...shape) => lockPairs(clients, ...shape), theirs).finally(() =>
+    Promise.all(clients.map((client) => client.close())),
+  );
+  const holder = [FLOTILLA, 'lock', 'takeover', '--endpoints', servers.endpoints.join(), '--ttl-ms', `${ttl * 1_000}`];
+  const ours = `The lock of a killed process was taken over after ${await takeover(flags, process.execPath, holder)} of its ${ttl} s to live.`;
+  if (!peer.isMeasured) return { rows, notes: [ours, `etcd was not measured: ${peer.reason}`] };
+  return {
+    rows,
+    notes: [
+      `${ours} With etcd: ${await takeover(flags, peer.program, ['hold', peer.endpoints, '/takeover', `${ttl}`])}.`,
+    ],
+  };
+}
+
+async function compare(flags: Flags, flotilla: Side, etcd: Side): Promise<Row[]> {
+  const [counts, seconds, runs] = [flags.numbers('lockers'), flags.number('seconds'), flags.number('runs')];
+  const rows: Row[] = [];
   for (const share of ['own', 'one'] as const) {
-    for (const lockers of values.lockers.split(',').map(Number)) {
+    for (const side of [flotilla, etcd]) await side(16, WARM_UP_SECONDS, share);
+    // A single locker has nobody to share with.
+    for (const lockers of counts.filter((count) => share === 'own' || count > 1)) {
       const ours: number[] = [];
-      const others: number[] = [];
+      const theirs: number[] = [];
       for (let run = 0; run < runs; run++) {
-        ours.push(await lockPairs(clients, lockers, seconds, share));
-        others.push(await theirs(lockers, share));
+        ours.push(await flotilla(lockers, seconds, share));
+        theirs.push(await etcd(lockers, seconds, share));
       }
-      const [our, their] = [median(ours), median(others)];
-      const cells = [String(lockers).padStart(9), our.toFixed(0).padStart(18), their.toFixed(0).padStart(14)];
-      print(`${share.padEnd(5)}${cells.join(' ')} ${(our / their).toFixed(2).padStart(7)}`);
+      const [our, their] = [median(ours), median(theirs)];
+      rows.push({ lock: share, lockers, 'pairs per s': our, 'etcd pairs per s': their, ratio: our / their });
     }
   }
-  await Promise.all(clients.map((client) => client.close()));
-  const flotilla = fileURLToPath(new URL('../../server/bin/flotilla.js', import.meta.url));
-  const times = async (command: string, args: readonly string[]): Promise<string> => {
-    const measured: number[] = [];
-    for (let run = 0; run < takeovers; run++) measured.push(await takeoverMs({ command, args }));
-    return `${(median(measured) / ttl / 10).toFixed(0)} %`;
-  };
-  const holder = [flotilla, 'lock', 'takeover', '--endpoints', servers.endpoints.join(), '--ttl-ms', `${ttl * 1_000}`];
-  print(
-    `takeover from a killed process, in parts of the time to live (${ttl} s): ${await times(process.execPath, holder)}`,
-  );
-  if (etcd.isMeasured)
-    print(`the same with etcd: ${await times(etcd.program, ['hold', etcd.endpoints, '/takeover', `${ttl}`])}`);
-  else print(`etcd was not measured: ${etcd.reason}`);
-  return 0;
+  return rows;
+}
+
+/** The median time of a takeover, as a percentage of the time to live. */
+async function takeover(flags: Flags, command: string, args: readonly string[]): Promise<string> {
+  const times: number[] = [];
+  for (let run = 0; run < flags.number('takeovers'); run++) times.push(await takeoverMs({ command, args }));
+  return `${(median(times) / flags.number('ttl-seconds') / 10).toFixed(0)} %`;
 }

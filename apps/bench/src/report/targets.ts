@@ -13,6 +13,7 @@ export function targetsOf(figures: Figures): Table {
     ),
     judged('p99 of puts, × etcd', p99, '≤', 1),
     judged('server CPU per put, × etcd', column('puts', 'CPU ratio', { operation: 'put' }), '≤', 0.6),
+    judged('lock-unlock pairs per second, × etcd', column('locks', 'ratio'), '≥', 2),
     judged('core with an array per entry, × etcd/raft', column('core', 'own ratio'), '≥', 1),
     judged('1 group, × dragonboat', column('groups', 'ratio', { groups: 1 }), '≥', 0.5),
     judged('48 groups, × dragonboat', column('groups', 'ratio', { groups: 48 }), '≥', 2),

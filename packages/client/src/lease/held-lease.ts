@@ -34,13 +34,14 @@ export class HeldLease implements Lease {
   readonly id: number;
   readonly keyspace: number;
   readonly ttlMs: number;
-  readonly signal: AbortSignal;
+
   /** A keep-alive is under way. */
   isAsked = false;
   /** When the next keep-alive is due. */
   renewAt = 0;
   readonly #owner: HeldLeaseOwner;
   readonly #loss = new AbortController();
+  #signal: AbortSignal | undefined;
   #confirmed: Moment;
   #timer: Timer | undefined;
   #isLost = false;
@@ -53,14 +54,23 @@ export class HeldLease implements Lease {
     this.id = id;
     this.ttlMs = ttlMs;
     this.#confirmed = since;
-    this.signal = this.#lookingAtTheClock();
     this.confirm(since);
+  }
+
+  /** Created on demand, since a signal costs more than the rest of a lock. */
+  get signal(): AbortSignal {
+    return (this.#signal ??= this.#lookingAtTheClock());
+  }
+
+  get isLost(): boolean {
+    if (!this.#isLost) this.#checkTime();
+    return this.#isLost;
   }
 
   /** The signal, with an `aborted` that reads the clock: after a pause, timers and answers may come in any order. */
   #lookingAtTheClock(): AbortSignal {
     const { signal } = this.#loss;
-    let isAborted = false;
+    let isAborted = signal.aborted;
     // The first listener: those that follow must find the signal aborted. `abort` itself must not, or it does nothing
     // on Deno.
     signal.addEventListener('abort', () => (isAborted = true), { once: true });

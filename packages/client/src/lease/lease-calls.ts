@@ -1,11 +1,14 @@
 import { vshardOfKey } from '@flotilla/routing';
 import {
   type CommandAnswer,
+  type Consistency,
   GROUP_WIDE_VSHARD,
   groupOfKeyspace,
-  leaseOfVshard,
+  type KeyValue,
   type LeaseGrantOperation,
+  leaseOfVshard,
   type Operation,
+  type RangeOperation,
   type TxnAnswer,
   vshardOfLease,
 } from '@flotilla/kv/protocol';
@@ -28,6 +31,12 @@ export interface LeaseCallsOptions {
 export interface LeasedTxn {
   readonly revision: number;
   readonly answer: TxnAnswer;
+}
+
+/** Keys, and the revision at which they were read. */
+export interface LeasedRange {
+  readonly revision: number;
+  readonly kvs: readonly KeyValue[];
 }
 
 /** Requests about leases, one by one. */
@@ -69,6 +78,27 @@ export class LeaseCalls {
       if (answer.kind !== 'txn') throw otherKind(answer, 'txn');
       return { revision, answer };
     });
+  }
+
+  /**
+   * Reads keys of the lease's vShard as of revision `since` or later. The leader's own state is nearly always that new,
+   * which saves the round trip to a quorum.
+   */
+  async range(
+    operation: RangeOperation,
+    { keyspace, id }: { readonly keyspace: number; readonly id: number },
+    since: number,
+    options: CallOptions,
+  ): Promise<LeasedRange> {
+    const near = this.#view.leaderLink(this.groupOf(keyspace, id) ?? 0)?.nodeId ?? 0;
+    const to = { ...destinationOf(keyspace, id), near };
+    const read = (consistency: Consistency): Promise<LeasedRange> =>
+      this.#caller.read('range', { keyspace, operation }, to, consistency, options, ({ revision, answer }) => {
+        if (answer.kind !== 'range') throw otherKind(answer, 'range');
+        return { revision, kvs: answer.kvs };
+      });
+    const local = await read('stale');
+    return local.revision >= since ? local : read('linearizable');
   }
 
   /** Ends a lease. Rejects with LeaseExpired if it has ended. */

@@ -31,12 +31,13 @@ export class LockKeys {
     return shared ? this.writers : prefixRange(utf8Encode(this.#prefix));
   }
 
-  /** Reads the key that a newcomer must wait for. */
-  last(shared: boolean): RangeOperation {
+  /** Reads the end of the queue, newest key first. @param maxCreateRevision Ignores later arrivals; 0: none. */
+  last(shared: boolean, limit: number, maxCreateRevision: number): RangeOperation {
     return rangeOperation(this.before(shared), {
       sortTarget: 'create',
       sortOrder: 'descend',
-      limit: 1,
+      limit,
+      maxCreateRevision,
       keysOnly: true,
     });
   }

@@ -1,5 +1,5 @@
 import { isFlotillaError } from '@flotilla/errors';
-import { type KeyValue, type Operation, putOperation } from '@flotilla/kv/protocol';
+import { type KeyValue, type Operation, putOperation, rangeOperation } from '@flotilla/kv/protocol';
 import { onAbort } from '@flotilla/runtime';
 import type { KeyValueClient } from '../client-face.js';
 import { aborted, timedOut } from '../client-errors.js';
@@ -88,7 +88,7 @@ export class LockQueue {
     const key = keys.own(shared, id);
     const success: Operation[] = [
       { kind: 'leaseGrant', lease: id, ttlMs },
-      keys.last(shared),
+      keys.last(shared, 1, 0),
       putOperation(key, value, { lease: id }),
     ];
     const sent = momentOf(kept.runtime);
@@ -111,18 +111,19 @@ export class LockQueue {
   /** Waits until this place is first. Resolves to false if its lease was lost. */
   async #comesFirst(request: LockRequest, place: Place, signal: AbortSignal): Promise<boolean> {
     const { lease } = place;
-    if (lease.signal.aborted) return false;
+    if (lease.isLost) return false;
+    if (place.before === undefined) return true;
     const end = new AbortController();
     const forget = [onAbort(signal, () => end.abort(signal.reason)), onAbort(lease.signal, () => end.abort())];
     try {
       let seen: Predecessor = place;
       while (seen.before !== undefined) {
-        await this.#leaves(request.keyspace, seen.before.key, seen.revision, end.signal);
-        seen = await this.#lastBefore(request, place, end.signal);
+        const leftAt = await this.#leaves(request.keyspace, seen.before.key, seen.revision, end.signal);
+        seen = await this.#lastBefore(request, place, leftAt, end.signal);
       }
-      return !lease.signal.aborted;
+      return !lease.isLost;
     } catch (error) {
-      if (lease.signal.aborted) return false;
+      if (lease.isLost) return false;
       void lease.release();
       throw error;
     } finally {
@@ -130,32 +131,39 @@ export class LockQueue {
     }
   }
 
-  /** Also checks the own key: a waiter whose lease was revoked must not take the lock along with the next one. */
-  async #lastBefore({ keys, keyspace, shared }: LockRequest, place: Place, signal: AbortSignal): Promise<Predecessor> {
-    const { client } = this.#options;
-    const { key, end } = keys.before(shared);
-    const options = { keyspace, keysOnly: true, signal };
-    const { kvs, revisions } = await client.range(
-      { key, end: end as Uint8Array },
-      { ...options, sortTarget: 'create', sortOrder: 'descend', maxCreateRevision: place.revision, limit: 2 },
-    );
+  /**
+   * Nobody can enter ahead of a place, so an old answer never grants the lock too early. Also checks the own key: a
+   * waiter whose lease was revoked must not take the lock along with the next one.
+   */
+  async #lastBefore(
+    { keys, shared }: LockRequest,
+    place: Place,
+    since: number,
+    signal: AbortSignal,
+  ): Promise<Predecessor> {
+    const { calls } = this.#options;
+    const { lease, key } = place;
+    const { kvs, revision } = await calls.range(keys.last(shared, 2, place.revision), lease, since, { signal });
     // A reader's key is outside the range of the writers that it waits for.
-    const own = shared ? await client.get(place.key, options) : kvs[0];
-    if (own?.createRevision !== place.revision) place.lease.lose('the cluster has ended it');
-    return { before: kvs[shared ? 0 : 1], revision: revisions[0]?.revision ?? place.revision };
+    const [own] = shared
+      ? (await calls.range(rangeOperation({ key, end: undefined }), lease, revision, { signal })).kvs
+      : kvs;
+    if (own?.createRevision !== place.revision) lease.lose('the cluster has ended it');
+    return { before: kvs[shared ? 0 : 1], revision };
   }
 
-  /** Resolves when a key that existed at `revision` is gone, or may be. */
-  async #leaves(keyspace: number, key: Uint8Array, revision: number, signal: AbortSignal): Promise<void> {
+  /** Waits until a key that existed at `revision` is gone. Resolves to the revision of that, or Infinity if unknown. */
+  async #leaves(keyspace: number, key: Uint8Array, revision: number, signal: AbortSignal): Promise<number> {
     const options = { keyspace, startRevision: revision + 1, filters: ['put'], signal } as const;
     const watch = this.#options.client.watch(key, options);
     try {
-      for await (const { events } of watch) if (events.length > 0) return;
+      for await (const batch of watch) if (batch.events.length > 0) return batch.revision;
     } catch (error) {
       // The deletion may have been compacted. The next read tells.
       if (!isFlotillaError(error, 'Compacted')) throw error;
     }
     if (signal.aborted) throw signal.reason;
+    return Infinity;
   }
 }
 

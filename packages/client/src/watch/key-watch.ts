@@ -51,7 +51,8 @@ export class KeyWatch implements ConnectedWatch {
   readonly #positions = new Map<GroupWatch, number>();
   readonly #queued = new Map<GroupWatch, number>();
   readonly #readers: Reader[] = [];
-  readonly #begin: { resolve(): void; reject(error: FlotillaError): void };
+  /** Settles `started`; undefined once it is resolved. */
+  #begin: { resolve(): void; reject(error: FlotillaError): void } | undefined;
   readonly #onAbort = (): void => this.#finish(aborted('the watch', this.#given.signal?.reason, 'definite'));
   #queue: Queued[] = [];
   #events = 0;
@@ -173,7 +174,9 @@ export class KeyWatch implements ConnectedWatch {
 
   #began(watch: GroupWatch): void {
     if (!this.#positions.has(watch)) this.#positions.set(watch, watch.through);
-    if (this.#positions.size === this.#groups.length) this.#begin.resolve();
+    if (this.#positions.size < this.#groups.length) return;
+    this.#begin?.resolve();
+    this.#begin = undefined;
   }
 
   #connectionChanged(): void {
@@ -249,16 +252,13 @@ export class KeyWatch implements ConnectedWatch {
     return end.error === undefined ? Promise.resolve({ done: true, value: undefined }) : Promise.reject(end.error);
   }
 
-  #finish(
-    error: FlotillaError | undefined,
-    notStarted: FlotillaError = error ?? aborted('the watch', undefined, 'definite'),
-  ): void {
+  #finish(error: FlotillaError | undefined, notStarted: FlotillaError | undefined = error): void {
     if (this.#end !== undefined) return;
     this.#end = { error };
     for (const group of this.#groups) group.end();
     this.#connectionChanged();
     this.#given.signal?.removeEventListener('abort', this.#onAbort);
-    this.#begin.reject(notStarted);
+    this.#begin?.reject(notStarted ?? aborted('the watch', undefined, 'definite'));
     for (const reader of this.#readers.splice(0)) this.#ended(this.#end).then(reader.resolve, reader.reject);
     this.#options.ended(this);
   }

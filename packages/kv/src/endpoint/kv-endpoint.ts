@@ -88,7 +88,7 @@ export class KvEndpoint implements AsyncDisposable {
       limits,
       meter: this.#meter,
     });
-    this.#watches = new Watches({ node, groups, runtime, limits });
+    this.#watches = new Watches({ node, groups, leadership: this.#leadership, runtime, limits });
     this.#keeper = new HistoryKeeper(node, groups, this.#leadership, runtime, {
       ...DEFAULT_HISTORY_POLICY,
       ...options.history,

@@ -10,6 +10,7 @@ import type { Watcher } from '../watch/watch-hub.js';
 import type { EndpointLimits } from './endpoint-limits.js';
 import type { EndpointNode } from './endpoint-node.js';
 import { GroupWatches, type GroupWatchSink } from './group-watches.js';
+import type { Leadership } from './leadership.js';
 import { checkOwner, diskStuck, explained, groupNotFound, notLeader } from './refusals.js';
 import { SlotTable } from './slot-table.js';
 
@@ -33,6 +34,7 @@ const DISK_LOOK_MS = 1_000;
 export interface WatchesOptions {
   readonly node: EndpointNode;
   readonly groups: KvGroups;
+  readonly leadership: Leadership;
   readonly runtime: Runtime;
   readonly limits: EndpointLimits;
 }
@@ -71,7 +73,16 @@ export class Watches implements ReadSink {
       requester.ended(error as FlotillaError);
       return;
     }
-    node.submitRead(group, this, this.#beginning.put({ message, requester }));
+    const slot = this.#beginning.put({ message, requester });
+    if (this.#needsNoQuorum(message)) this.ready(slot);
+    else node.submitRead(group, this, slot);
+  }
+
+  /** A given start makes "now" irrelevant. A leader that has lost its quorum steps down, which ends its watches. */
+  #needsNoQuorum({ group, startRevision }: WatchMessage): boolean {
+    const { groups, leadership } = this.#options;
+    const revision = groups.machine(group)?.store.revision ?? 0;
+    return startRevision > 0 && startRevision <= revision + 1 && leadership.leads(group);
   }
 
   ready(slot: number): void {

@@ -163,7 +163,7 @@ class Execution {
       return this.#store.latest(low) === undefined ? [] : [low];
     }
     const keys: string[] = [];
-    for (const [key, { newest }] of this.#store.ascending(low)) {
+    for (const [key, { newest }] of this.#store.ascending(low, 'live')) {
       if (key >= high) break;
       if (newest.deleted) continue;
       this.#countRead(1);
@@ -192,7 +192,7 @@ class Execution {
       return holdsFor(condition, this.#store.latest(low));
     }
     let found = false;
-    for (const [key, { newest }] of this.#store.ascending(low)) {
+    for (const [key, { newest }] of this.#store.ascending(low, 'live')) {
       if (key >= high) break;
       if (newest.deleted) continue;
       this.#countRead(1);

@@ -8,6 +8,11 @@ export interface KeyEntry {
   newest: Version;
 }
 
+export type KeyWalk = IterableIterator<readonly [string, KeyEntry]>;
+
+/** `live` skips the keys whose newest version is a delete. */
+export type WhichKeys = 'all' | 'live';
+
 /** Memory that a key takes beside its characters, in both structures, in bytes; measured on Node 24. */
 export const KEY_BYTES = 145;
 
@@ -29,11 +34,15 @@ function compareKeys(a: string, b: string): number {
 
 /**
  * The newest version of every key, by composite key: found by hash where the key is known, in the order of bytes where
- * a range is walked. Writing to a key that is there changes neither structure.
+ * a range is walked. Overwriting a key changes neither structure.
+ *
+ * Deleted keys stay until compaction, in a tree of their own. A queue leaves many of them behind, and a read of the
+ * present must not pay for those.
  */
 export class KeyIndex {
   readonly #byKey = new Map<string, KeyEntry>();
-  readonly #inOrder: SortedBTree = new BTree(undefined, compareKeys);
+  readonly #live: SortedBTree = new BTree(undefined, compareKeys);
+  readonly #deleted: SortedBTree = new BTree(undefined, compareKeys);
   #bytes = 0;
 
   /** Keys held, deleted ones that compaction has not dropped yet included. */
@@ -53,28 +62,52 @@ export class KeyIndex {
   set(key: string, newest: Version): void {
     const entry = this.#byKey.get(key);
     if (entry !== undefined) {
+      if (entry.newest.deleted !== newest.deleted) {
+        this.#treeOf(entry.newest).delete(key);
+        this.#treeOf(newest).set(key, entry);
+      }
       entry.newest = newest;
       return;
     }
     const added: KeyEntry = { key, newest };
     this.#byKey.set(key, added);
-    this.#inOrder.set(key, added);
+    this.#treeOf(newest).set(key, added);
     this.#bytes += KEY_BYTES + key.length;
   }
 
   delete(key: string): void {
-    if (!this.#byKey.delete(key)) return;
-    this.#inOrder.delete(key);
+    const newest = this.get(key);
+    if (newest === undefined) return;
+    this.#byKey.delete(key);
+    this.#treeOf(newest).delete(key);
     this.#bytes -= KEY_BYTES + key.length;
   }
 
-  /** Keys from `low` on, ascending. The pair is reused; the walk is over with the next key that is added or dropped. */
-  ascending(low: string): IterableIterator<readonly [string, KeyEntry]> {
-    return this.#inOrder.entries(low, []);
+  #treeOf(newest: Version): SortedBTree {
+    return newest.deleted ? this.#deleted : this.#live;
+  }
+
+  /** Keys from `low` on, ascending. The pair is reused. The walk is valid until the index changes. */
+  ascending(low: string, keys: WhichKeys = 'all'): KeyWalk {
+    const live = this.#live.entries(low, []);
+    if (keys === 'live' || this.#deleted.size === 0) return live;
+    return merged(live, this.#deleted.entries(low, []), -1);
   }
 
   /** Keys below `high`, descending. The same rules. */
-  descending(high: string): IterableIterator<readonly [string, KeyEntry]> {
-    return this.#inOrder.entriesReversed(high, [], true);
+  descending(high: string, keys: WhichKeys = 'all'): KeyWalk {
+    const live = this.#live.entriesReversed(high, [], true);
+    if (keys === 'live' || this.#deleted.size === 0) return live;
+    return merged(live, this.#deleted.entriesReversed(high, [], true), 1);
   }
+}
+
+/** Merges two walks without common keys. @param order The result of `compareKeys` for a key and its successor. */
+function* merged(one: KeyWalk, other: KeyWalk, order: number): KeyWalk {
+  let next = other.next();
+  for (const pair of one) {
+    for (; next.done !== true && compareKeys(next.value[0], pair[0]) === order; next = other.next()) yield next.value;
+    yield pair;
+  }
+  for (; next.done !== true; next = other.next()) yield next.value;
 }

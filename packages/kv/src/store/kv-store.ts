@@ -5,7 +5,7 @@ import { keyspaceOfKey, SHARDED_KEYSPACE } from '../protocol/keyspace.js';
 import { vshardOfLease } from '../protocol/lease-operation.js';
 import { ForeignKeys, isForeign } from '../split/foreign-keys.js';
 import { History, type HistorySlice } from './history.js';
-import { type KeyEntry, KeyIndex } from './key-index.js';
+import { KeyIndex, type KeyWalk, type WhichKeys } from './key-index.js';
 import { ValueArena } from './value-arena.js';
 import { Version, VERSION_BYTES, versionAt } from './version.js';
 
@@ -141,17 +141,26 @@ export class KvStore {
     return versionAt(this.#index.get(key), revision);
   }
 
-  /** Keys from `low` on with their newest versions, deleted ones included. Valid until the next write. */
-  ascending(low: string): IterableIterator<readonly [string, KeyEntry]> {
-    return this.#own(this.#index.ascending(low));
+  /**
+   * Keys from `low` on with their newest versions. Valid until the next write. Keys that left in a split appear as
+   * deleted, also among the `live` ones.
+   */
+  ascending(low: string, keys?: WhichKeys): KeyWalk {
+    return this.#own(this.#index.ascending(low, keys));
   }
 
-  /** Keys below `high`, descending, with their newest versions, deleted ones included. Valid until the next write. */
-  descending(high: string): IterableIterator<readonly [string, KeyEntry]> {
-    return this.#own(this.#index.descending(high));
+  /** Keys below `high`, descending, with their newest versions. Valid until the next write. */
+  descending(high: string, keys?: WhichKeys): KeyWalk {
+    return this.#own(this.#index.descending(high, keys));
   }
 
-  #own(entries: IterableIterator<readonly [string, KeyEntry]>): IterableIterator<readonly [string, KeyEntry]> {
+  /** The keys that a reader of `revision` must visit. In the past, it may see keys that are deleted by now. */
+  keysAt(revision: number): WhichKeys {
+    const newest = this.#pending === 0 ? this.#revision : this.#revision + 1;
+    return revision >= newest ? 'live' : 'all';
+  }
+
+  #own(entries: KeyWalk): KeyWalk {
     return this.#foreign?.areIndexed === true ? this.#foreign.hiddenIn(entries) : entries;
   }
 

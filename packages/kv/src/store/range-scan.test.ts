@@ -62,3 +62,24 @@ test('a scan stops after the keys that may be seen, whatever was deleted between
   expect(scan.advance(Number.MAX_SAFE_INTEGER, 4)).toBe(false);
   expect(scan.seen).toBe(5);
 });
+
+test('deleted keys cost a read of the present nothing, and a read of the past still sees them', () => {
+  const store = new KvStore();
+  for (let i = 0; i < 200; i++) {
+    executeCommand(store, { keyspace: 1, operation: putOperation(Uint8Array.of(i), new Uint8Array(0)) });
+  }
+  const past = store.revision;
+  const range = { key: Uint8Array.of(1), end: Uint8Array.of(199) };
+  executeCommand(store, { keyspace: 1, operation: { kind: 'deleteRange', ...range, prevKv: false } });
+  const keysAt = (revision: number, sortOrder: 'ascend' | 'descend', visitsMax: number) => {
+    const operation = rangeOperation({ key: Uint8Array.of(0), end: Uint8Array.of(200) }, { sortOrder });
+    const scan = new RangeScan(store, compositeRange(1, operation), operation, revision, 1_000_000);
+    expect(scan.advance(visitsMax)).toBe(true);
+    return scan.answer().kvs.map(({ key }) => key[0]);
+  };
+  const all = Array.from({ length: 200 }, (_, i) => i);
+  expect(keysAt(store.revision, 'ascend', 2)).toEqual([0, 199]);
+  expect(keysAt(store.revision, 'descend', 2)).toEqual([199, 0]);
+  expect(keysAt(past, 'ascend', 200)).toEqual(all);
+  expect(keysAt(past, 'descend', 200)).toEqual(all.toReversed());
+});

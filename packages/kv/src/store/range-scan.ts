@@ -76,7 +76,9 @@ export class RangeScan {
   #visitRange(keys: number, seenMax: number): void {
     const { low, high } = this.#range;
     const descending = this.#descending;
-    const pairs = descending ? this.#store.descending(this.#position) : this.#store.ascending(this.#position);
+    const store = this.#store;
+    const which = store.keysAt(this.#revision);
+    const pairs = descending ? store.descending(this.#position, which) : store.ascending(this.#position, which);
     let left = keys;
     for (const [key, { newest }] of pairs) {
       if (descending ? key < low : key >= high) {

@@ -240,7 +240,8 @@ function replayBatch(
   index: LogIndex,
   replay: Replay,
 ): void {
-  decodeBatch(payload, segment.path, position, (write, recordBytes) => {
+  // The reader reuses its window. One copy serves all entries: an array for each would cost more than most commands.
+  decodeBatch(payload.slice(), segment.path, position, (write, recordBytes) => {
     index.apply(write, header.sequence, segment, shareOf(recordBytes, header.payloadBytes, header.sectors));
     replay.apply(write);
   });

@@ -1,4 +1,3 @@
-import { concat } from '@flotilla/bytes';
 import type { Entry, HardState } from '@flotilla/raft-core';
 import { EMPTY_HARD_STATE } from '../log/group-state.js';
 import type { GroupWrite, RecoveredGroup, SnapshotMark } from '../log-engine.js';
@@ -20,7 +19,7 @@ interface ReplayedGroup {
 export class Replay {
   readonly #groups = new Map<number, ReplayedGroup>();
 
-  /** Applies a record. The data of its entries are copied. */
+  /** Applies a record. Its entries are kept. */
   apply(write: GroupWrite): void {
     let group = this.#groups.get(write.group);
     if (group === undefined || write.removed === true) {
@@ -66,12 +65,7 @@ function replaceSuffix(runs: Entry[][], entries: readonly Entry[]): void {
   }
   let run = runs.at(-1);
   if (run === undefined || run.at(-1)?.index !== first - 1) runs.push((run = []));
-  // One copy for all entries: a separate array per command would take more memory than most commands.
-  const copy = concat(entries.map(({ data }) => data));
-  let end = 0;
-  for (const { term, index, type, data } of entries) {
-    run.push({ term, index, type, data: copy.subarray(end, (end += data.length)) });
-  }
+  for (const entry of entries) run.push(entry);
 }
 
 function dropUpTo(runs: Entry[][], compactTo: number): void {

@@ -95,6 +95,7 @@ export class ClusterMember {
       beat: (node, { clusterEpoch, topologyVersion, routingVersion }) => {
         epoch.observe(clusterEpoch);
         this.control.pulls.heard(node, topologyVersion, routingVersion);
+        if (this.control.isUpToDate(node, topologyVersion, routingVersion)) this.replicas.viewConfirmed();
       },
     });
   }

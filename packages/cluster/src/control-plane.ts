@@ -267,6 +267,13 @@ export class ControlPlane implements GroupObserver {
     this.rebalancer.changed();
   }
 
+  /** Whether a heartbeat with these versions shows that this node knows all that the leader of group 0 does. */
+  isUpToDate(from: number, topologyVersion: number, routingVersion: number): boolean {
+    const { topology, routing } = this.metadata.state;
+    if (topologyVersion > topology.version || routingVersion > routing.version) return false;
+    return this.metadata.acting || this.leaders.leaderOf(METADATA_GROUP) === from;
+  }
+
   /** This node serves, or the cluster changed since: tells the cluster what it does not know of this node. */
   introduce(): void {
     void this.#introduction.check();

@@ -28,6 +28,10 @@ export class ReplicaKeeper {
   readonly #openedAt = new Map<number, number>();
   #tail: Promise<void> = Promise.resolve();
   #stopped = false;
+  /** After a restart, the view may be older than the list of replicas. */
+  #isViewConfirmed = false;
+  /** A restart or a full disk may have prevented a drop, and the view need not change again. */
+  #mayOweDrop = true;
 
   constructor(options: ReplicaKeeperOptions) {
     this.#options = options;
@@ -82,6 +86,14 @@ export class ReplicaKeeper {
     }
   }
 
+  /** The view is known to be up to date. Cheap to call often. */
+  viewConfirmed(): void {
+    this.#isViewConfirmed = true;
+    if (!this.#mayOweDrop || this.#stopped) return;
+    this.#mayOweDrop = false;
+    this.reconcile();
+  }
+
   stop(): Promise<void> {
     this.#stopped = true;
     return this.#tail;
@@ -90,7 +102,10 @@ export class ReplicaKeeper {
   #isOver(group: number): boolean {
     const { state } = this.#options.view;
     if (!this.#held.has(group) || state.index <= (this.#openedAt.get(group) ?? 0)) return false;
-    return !belongsTo(state, group, this.#options.host.nodeId);
+    const { host } = this.#options;
+    if (belongsTo(state, group, host.nodeId)) return false;
+    // A voter that lost its log to an old view could break the promises that it made.
+    return this.#isViewConfirmed || !host.hasGroup(group) || !host.status(group).confState.voters.includes(host.nodeId);
   }
 
   async #drop(group: number): Promise<void> {
@@ -114,6 +129,7 @@ export class ReplicaKeeper {
 
   #later(work: () => Promise<void>): void {
     this.#serially(work).catch((error: unknown) => {
+      this.#mayOweDrop = true;
       if (!this.#stopped) this.#options.failed(error);
     });
   }

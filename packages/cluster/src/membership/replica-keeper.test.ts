@@ -1,0 +1,40 @@
+import { VirtualWorld } from '@flotilla/runtime/virtual';
+import { expect, test, vi } from 'vitest';
+import { ClusterView } from '../metadata/cluster-view.js';
+import { EMPTY_METADATA } from '../metadata/metadata-state.js';
+import type { GroupHost } from './group-host.js';
+import { ReplicaKeeper } from './replica-keeper.js';
+
+/** A node that restarts as a voter of group 1, of which its view knows nothing. */
+function restarted() {
+  const world = new VirtualWorld();
+  const save = vi.fn<() => Promise<void>>(async () => undefined);
+  const removeGroup = vi.fn<() => Promise<void>>(async () => undefined);
+  const host = { nodeId: 2, hasGroup: () => true, status: () => ({ confState: { voters: [1, 2, 3] } }), removeGroup };
+  const keeper = new ReplicaKeeper({
+    host: host as unknown as GroupHost,
+    view: new ClusterView({ ...EMPTY_METADATA, index: 7 }),
+    held: [{ group: 1, incarnation: 0, founders: undefined, established: true }],
+    save,
+    failed: () => undefined,
+  });
+  const dropsAfter = async (call: 'reconcile' | 'viewConfirmed'): Promise<number> => {
+    keeper[call]();
+    await world.advance(1);
+    return removeGroup.mock.calls.length;
+  };
+  return { save, dropsAfter };
+}
+
+test('after a restart, a voter is dropped only once the view is confirmed', async () => {
+  const { dropsAfter } = restarted();
+  expect(await dropsAfter('reconcile')).toBe(0);
+  expect(await dropsAfter('viewConfirmed')).toBe(1);
+});
+
+test('a drop that a full disk refused is retried without a change of the view', async () => {
+  const { save, dropsAfter } = restarted();
+  save.mockRejectedValueOnce(new Error('no space'));
+  expect(await dropsAfter('viewConfirmed')).toBe(0);
+  expect(await dropsAfter('viewConfirmed')).toBe(1);
+});

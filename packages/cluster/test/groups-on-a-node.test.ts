@@ -323,6 +323,24 @@ describe('membership changes', () => {
     expect(groups.status(1).appliedIndex).toBe(groups.status(1).commitIndex);
   });
 
+  test('a proposal during a transfer learns the next leader, or is applied if the transfer fails', async () => {
+    const world = await RaftWorld.of(3, [1]);
+    await world.elect(1, 1);
+    const proposeWhileMoving = (from: number, to: number) => {
+      const { groups } = world.node(from);
+      groups.transferLeadership(1, to).catch(() => undefined);
+      return world.outcome(groups.proposeToGroup(1, utf8Encode(`at ${from}`)));
+    };
+    expect(await proposeWhileMoving(1, 3)).toMatchObject({
+      code: 'NotLeader',
+      outcome: 'definite',
+      details: { leader: 3 },
+    });
+    await world.node(2).crash();
+    await proposeWhileMoving(3, 2);
+    expect(world.node(3).machine(1).texts).toEqual(['at 3']);
+  });
+
   test('leadership moves on request, and only to voters', async () => {
     const world = await RaftWorld.of(3, [1]);
     const leader = await world.elect(1, 1);

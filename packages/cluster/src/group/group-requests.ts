@@ -103,7 +103,8 @@ export class GroupRequests {
   }
 
   #refuseProposal(command: Uint8Array): FlotillaError | undefined {
-    const refusal = this.#host.refusal() ?? this.#unlessLeader() ?? this.#host.proposalRefusal();
+    const refusal =
+      this.#host.refusal() ?? (this.#isHandingOver ? undefined : this.#unlessLeader()) ?? this.#host.proposalRefusal();
     if (refusal !== undefined) return refusal;
     const limits = this.#limits;
     // The log would refuse it, and that would stop the whole node.
@@ -131,6 +132,15 @@ export class GroupRequests {
       return overloaded('bytes of log entries held by this node', limits.nodeLogBytesMax);
     }
     return this.#host.machine.refusal?.(command);
+  }
+
+  /**
+   * Proposals stay queued during a transfer, until the next leader is known. Their refusal then names it, so that
+   * clients need no back-off. If the transfer fails, they are proposed here.
+   */
+  get #isHandingOver(): boolean {
+    const { raw } = this.#host;
+    return this.transfers.size > 0 && (raw.transferee !== 0 || raw.leader === 0);
   }
 
   #unlessLeader(): FlotillaError | undefined {
@@ -205,7 +215,7 @@ export class GroupRequests {
 
   /** Hands the core what was taken since the last turn. */
   flush(): void {
-    if (this.#queue.size > 0) this.#propose();
+    if (this.#queue.size > 0 && !this.#isHandingOver) this.#propose();
     if (this.#queuedConfChanges.length > 0) this.#proposeConfChanges();
     if (this.reads.hasNew) this.#askReads();
   }
@@ -299,6 +309,7 @@ export class GroupRequests {
     const { raw } = this.#host;
     const tick = this.#host.tick();
     this.transfers.failAskedBy(tick - 2 * electionTicks, 2 * electionTicks * tickMs);
+    if (this.#queue.size > 0) this.#host.wake();
     if (raw.role !== Role.Leader && this.reads.hasOverdue(tick - this.#limits.readRetryTicks)) {
       this.reads.askAgain(this.#nextContext(), tick, this.#host.now());
       raw.readIndex(this.#readContext);

@@ -5,9 +5,9 @@ const waits = (successors: readonly number[], rotation: number) =>
   successors.map((node) => successionTicks(node, successors, rotation, 10));
 
 test('successors wait for different times within one election timeout, and take turns at being first', () => {
-  expect(waits([1, 3], 0)).toEqual([3, 8]);
-  expect(waits([1, 3], 1)).toEqual([8, 3]);
-  expect(waits([1, 2, 4, 5], 0)).toEqual([2, 4, 7, 9]);
+  expect(waits([1, 3], 0)).toEqual([2, 6]);
+  expect(waits([1, 3], 1)).toEqual([6, 2]);
+  expect(waits([1, 2, 4, 5], 0)).toEqual([2, 4, 6, 8]);
 });
 
 test('a node that does not vote has no turn', () => {

@@ -1,5 +1,5 @@
-/** The first voter waits for this part of its share, so that the others have learned of the death when it asks them. */
-const HEAD_START = 0.6;
+/** The first voter waits for this part of the timeout, so that the others know of the death when it asks them. */
+const HEAD_START = 0.2;
 
 /**
  * The ticks that a voter waits before it campaigns to succeed a dead leader. All voters compute the same order and
@@ -18,5 +18,6 @@ export function successionTicks(
   const position = successors.indexOf(node);
   if (position < 0) return undefined;
   const rank = (position + rotation) % successors.length;
-  return Math.ceil((electionTicks * (rank + HEAD_START)) / successors.length);
+  const first = Math.ceil(electionTicks * HEAD_START);
+  return first + Math.ceil(((electionTicks - first) * rank) / successors.length);
 }

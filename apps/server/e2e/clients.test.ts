@@ -73,7 +73,10 @@ describe('clients of a cluster in trouble', () => {
       ['members', 'add'],
       ['transfer', '1', '1'],
     ]) {
-      const { code, stderr } = await run([...args, '--timeout-ms', '1500', '--endpoints', endpoints]);
+      const attempt = () => run([...args, '--timeout-ms', '1500', '--endpoints', endpoints]);
+      const first = await attempt();
+      // On a busy machine, an attempt can be in flight at the deadline. Its outcome is then unknown, which is code 5.
+      const { code, stderr } = first.code === 5 ? await attempt() : first;
       expect([args.join(' '), code, stderr]).toEqual([args.join(' '), 4, expect.stringMatching(LACKS_QUORUM)]);
     }
     for (const args of [

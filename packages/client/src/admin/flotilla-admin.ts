@@ -15,7 +15,7 @@ import { delay, type Runtime, withDeadline } from '@flotilla/runtime';
 import { basicRuntime } from '@flotilla/runtime/system';
 import { aborted, clientClosed, timedOut, withOutcome } from '../client-errors.js';
 import { type ClientOptions, clientSettings } from '../client-options.js';
-import { backoffMs, RETRY_BACKOFF } from '../connection/backoff.js';
+import { backoffMs, RETRY_BACKOFF, skipLateRetry } from '../connection/backoff.js';
 import type { NodeLink } from '../connection/node-link.js';
 import { NodeLinks } from '../connection/node-links.js';
 import { CALL_RULES, check, checkOptions, FLAG, LIST, record, TEXT, WHOLE } from '../data/arguments.js';
@@ -279,6 +279,7 @@ export class FlotillaAdmin implements AdminClient, AsyncDisposable {
    */
   #ask<T>(question: Question<T>, except?: string): Promise<T> {
     const { runtime, requestTimeoutMs } = this.#parts;
+    const deadline = runtime.now() + question.timeoutMs;
     const takenBy = runtime.now() + requestTimeoutMs;
     return this.#within(question, async (signal, wait) => {
       for (let round = 1; ; round++) {
@@ -303,7 +304,8 @@ export class FlotillaAdmin implements AdminClient, AsyncDisposable {
         }
         // A change may take long once somebody has taken it, but not until then.
         if (runtime.now() >= takenBy) throw timedOut(question.name, requestTimeoutMs, outcomeOf(wait), wait.reason);
-        await delay(runtime, backoffMs(runtime, RETRY_BACKOFF, round), signal);
+        const pauseMs = backoffMs(runtime, RETRY_BACKOFF, round);
+        await delay(runtime, skipLateRetry(pauseMs, deadline - runtime.now(), question.timeoutMs), signal);
       }
     });
   }

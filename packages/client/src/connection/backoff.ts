@@ -26,3 +26,13 @@ const STEADY_TRIES = 12;
 export function leaderlessRounds(failures: number): number {
   return Math.max(Math.min(failures, STEADY_FROM), failures - STEADY_TRIES);
 }
+
+const LAST_RETRY_MS = 200;
+
+/**
+ * Extends a wait past the deadline if the retry would start just before it. An attempt that is in flight at the
+ * deadline would turn a definite failure into an unknown outcome.
+ */
+export function skipLateRetry(pauseMs: number, leftMs: number, timeoutMs: number): number {
+  return leftMs - pauseMs < Math.min(LAST_RETRY_MS, timeoutMs / 10) ? leftMs + timeoutMs : pauseMs;
+}

@@ -14,7 +14,7 @@ import {
 } from '../client-errors.js';
 import type { ClientSettings } from '../client-options.js';
 import type { ClusterView } from '../cluster-view/cluster-view.js';
-import { backoffMs, leaderlessRounds, RETRY_BACKOFF } from '../connection/backoff.js';
+import { backoffMs, leaderlessRounds, RETRY_BACKOFF, skipLateRetry } from '../connection/backoff.js';
 import type { NodeLink } from '../connection/node-link.js';
 import type { ClientSession } from '../session/client-session.js';
 import { ClientSessions } from '../session/client-sessions.js';
@@ -328,7 +328,12 @@ export class RequestEngine implements RequestOwner {
     request.failures++;
     if (!busy) this.#leaderless.add(request);
     const rounds = busy ? request.failures : leaderlessRounds(request.failures);
-    const wait = backoffMs(this.#runtime, RETRY_BACKOFF, rounds);
+    const { deadline, timeoutMs } = request.spec;
+    const wait = skipLateRetry(
+      backoffMs(this.#runtime, RETRY_BACKOFF, rounds),
+      deadline - this.#runtime.now(),
+      timeoutMs,
+    );
     request.retryTimer = this.#runtime.setTimer(wait, () => this.#attempt(request));
   }
 

@@ -5,6 +5,7 @@ import type { KnownLeaders } from './known-leaders.js';
 import type { MetadataAuthority } from './metadata-group.js';
 import { isEmptied, type PlacementStep, placementSteps } from './placement-step.js';
 import type { Peers } from '../liveness/peers.js';
+import { MovePace } from './move-pace.js';
 import type { ReplicaCommands } from './replica-commands.js';
 
 /** Options for a `PlacementDriver`. */
@@ -26,6 +27,7 @@ const RETRY_MS = 300;
  */
 export class PlacementDriver {
   readonly #options: PlacementDriverOptions;
+  readonly #pace = new MovePace();
   readonly #busy = new Set<number>();
   /** Replicas that were opened at this node's word, as `group/incarnation/node`: once is enough. */
   readonly #opened = new Set<string>();
@@ -69,13 +71,28 @@ export class PlacementDriver {
   }
 
   #lookAt(group: number): void {
-    if (this.#busy.has(group)) this.#again.add(group);
-    else if (this.#steps(group).length > 0) void this.#work(group);
+    if (this.#busy.has(group)) {
+      this.#again.add(group);
+      return;
+    }
+    const steps = this.#steps(group);
+    if (!this.#isDue(group, steps)) this.#retryLater();
+    else if (steps.length > 0) void this.#work(group, steps);
   }
 
-  async #work(group: number): Promise<void> {
+  /** Only new replicas on existing members are paced: a joining node waits for its answer. */
+  #isDue(group: number, steps: readonly PlacementStep[]): boolean {
+    const { metadata, runtime } = this.#options;
+    if (steps.some((step) => step.kind === 'add-learner' && step.open)) {
+      return this.#pace.isDue(group, metadata.state.targets.size, runtime.now());
+    }
+    this.#pace.forget(group);
+    return true;
+  }
+
+  async #work(group: number, steps: readonly PlacementStep[]): Promise<void> {
     this.#busy.add(group);
-    for (const step of this.#steps(group)) {
+    for (const step of steps) {
       if (!this.#stopped && this.#options.metadata.acting) await this.#try(() => this.#step(step));
     }
     this.#busy.delete(group);

@@ -11,7 +11,7 @@ export { certificateProof } from '@flotilla/transport/proof';
 
 /** Options for `connect` in pages, workers and on edge platforms. */
 export interface ConnectOptions extends ConnectedClientOptions {
-  /** Proves who this is to listeners for pages: see `certificateProof`. */
+  /** Proves this client's identity to listeners for pages: see `certificateProof`. */
   readonly proof?: PeerProof;
 }
 

@@ -6,9 +6,9 @@ import type { Transport } from '@flotilla/transport';
 export type ConnectedClientOptions = Partial<Omit<ClientOptions, 'endpoints'>>;
 
 /**
- * Connects a client by transports of its own, which its `close` closes, unless the options bring some.
+ * Connects a client. Unless the options have transports, it creates them, and `close` closes them.
  *
- * @param others Names of further options of the caller, for the message
+ * @param others The caller's other option names, for the error message
  */
 export async function connectBy(
   newTransports: () => readonly Transport[],

@@ -82,7 +82,7 @@ export function noAnswer(address: string): FlotillaError<'ConnectionClosed'> {
   });
 }
 
-/** No connection came about. */
+/** No connection could be opened. */
 export function unreachable(address: string, cause: FlotillaError | undefined): FlotillaError<'Unreachable'> {
   return new FlotillaError('Unreachable', {
     message: `nobody answers at ${address}${cause === undefined ? '' : `: ${reasonOf(cause)}`}`,
@@ -91,7 +91,7 @@ export function unreachable(address: string, cause: FlotillaError | undefined): 
   });
 }
 
-/** An error's message without its code, to stand within another message. */
+/** An error's message without its code, for use in another message. */
 export function reasonOf({ code, message }: FlotillaError): string {
   const prefix = `${code}: `;
   return message.startsWith(prefix) ? message.slice(prefix.length) : message;

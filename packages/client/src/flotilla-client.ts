@@ -73,9 +73,8 @@ interface ClientParts {
 }
 
 /**
- * A client of the key-value data. It learns from any node where every group lives and who leads it, sends each request
- * there, and repeats it where that is safe. One client serves any number of concurrent calls: those of a turn leave
- * together.
+ * A client of the key-value store. It learns the groups and leaders from any node, routes each request, and retries
+ * when that is safe. One client serves any number of concurrent calls, and sends those of a turn together.
  */
 export class FlotillaClient implements KeyValueClient {
   readonly #admin: FlotillaAdmin;
@@ -151,9 +150,8 @@ export class FlotillaClient implements KeyValueClient {
   }
 
   /**
-   * Why the oldest call that waits does so, such as a group that has no leader, or else why a watch is not served;
-   * undefined while nothing had to be tried again. A call goes on until its time has passed, a watch until it is
-   * closed.
+   * Why the oldest pending call, or else a watch, is being retried, such as a group without a leader. Undefined if none
+   * is. Calls retry until their timeout, and watches until they are closed.
    */
   get waitingFor(): FlotillaError | undefined {
     const ofCalls = this.#parts.engine.waitingFor ?? this.#admin.waitingFor ?? this.#exportWaitsFor;

@@ -111,9 +111,9 @@ export interface ClusterNodeConfig {
   /** A leader steps down when it does not hear from a quorum (default true). */
   readonly checkQuorum?: boolean;
   /**
-   * Serve linearizable reads under the leader's lease: linearizable as long as the clocks of all nodes run at rates
-   * that differ by no more than a tenth, and go on while a process or machine stands still (default false). Needs
-   * checkQuorum. Idle groups then keep sending heartbeats.
+   * Serve linearizable reads under the leader's lease (default false). This is safe if clock rates differ by at most 10
+   * %, and clocks keep running while a process or machine is paused. Needs checkQuorum. Idle groups then keep sending
+   * heartbeats.
    */
   readonly leaseReads?: boolean;
   /** Size of the pieces in which snapshots are sent (default 4 MiB). */
@@ -232,10 +232,9 @@ function clusterDefaults(): ClusterDefaults {
 export const HEARTBEATS_PER_ELECTION_MIN = 3;
 
 /**
- * Fills in defaults and checks every rule. Addresses come out in canonical form (`canonical`, which throws for what is
- * not an address).
+ * Fills in defaults and checks every rule. `canonical` normalises addresses, and throws for invalid ones.
  *
- * @throws InvalidConfig naming the option and what is wrong with it
+ * @throws InvalidConfig naming the option and the rule
  */
 export function checkClusterConfig(
   config: ClusterNodeConfig,

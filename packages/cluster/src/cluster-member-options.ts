@@ -42,6 +42,6 @@ export interface ClusterMemberOptions {
    * changes afterwards.
    */
   readonly ready: () => void;
-  /** This node cannot go on: the cluster removed it, or its disk failed. */
+  /** This node must stop: the cluster removed it, or its disk failed. */
   readonly failed: (error: FlotillaError) => void;
 }

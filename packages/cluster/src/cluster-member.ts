@@ -176,7 +176,7 @@ export class ClusterMember {
 
   // The cluster changed
 
-  /** Changes come from inside a turn of the loop. They are acted on in a turn of its own, once for all of them. */
+  /** Changes arrive during a turn of the loop. They are handled together in a later turn. */
   #reactSoon(): void {
     if (this.#reacting || this.#isStopped) return;
     this.#reacting = true;
@@ -221,7 +221,7 @@ export class ClusterMember {
     }
   }
 
-  /** A catalog that failed accepts no more writes, as a log does. The next start would not know what happens from now on, so the node ends. */
+  /** A failed catalog accepts no more writes. The node stops, since its next start would miss all later changes. */
   #catalogFailed(error: unknown): void {
     if (this.#isStopped) return;
     const failure = toFlotillaError(error);

@@ -37,13 +37,10 @@ export interface ClusterNodeOptions {
    * the same key.
    */
   readonly spkiPin?: Uint8Array;
-  /**
-   * Puts parts of your own in the place of some parts of the rebalancer: where loads come from, when it waits, what
-   * moves replicas.
-   */
+  /** Replaces parts of the rebalancer: the load provider, the election gate or the dispatcher. */
   readonly rebalancerParts?: ReplaceRebalancerParts;
   readonly onEvent?: ClusterEventListener;
-  /** Told what happens to the groups, from the first one that is opened. */
+  /** Observe all groups from the moment they open. */
   readonly observers?: readonly GroupObserver[];
   /** Receives the trace events of all groups, for tests and tools. */
   readonly trace?: GroupTraceSink;

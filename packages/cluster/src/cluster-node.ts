@@ -330,9 +330,8 @@ export class ClusterNode implements AsyncDisposable {
   }
 
   /**
-   * Tells the other members whether this node has memory for more data (undefined: it has), so that leaders elsewhere
-   * can refuse what it would have to keep. To be called again now and then: nothing is told before the node is a
-   * member.
+   * Tells the other members whether this node is out of memory (undefined: it is not), so that leaders can refuse
+   * writes. Call it periodically: it has no effect before the node is a member.
    */
   reportQuota(exceeded: QuotaReport | undefined): void {
     this.#life.member?.control.fullMembers.report(exceeded);
@@ -405,9 +404,8 @@ export class ClusterNode implements AsyncDisposable {
   }
 
   /**
-   * Moves all leadership to other voters: call it before `stop`, and no group has to wait for an election. Resolves
-   * when nothing more can be moved, at the latest after `timeoutMs` (default 5,000), and at once where no other voter
-   * could take over. Never rejects.
+   * Moves all leadership to other voters. Call it before `stop` to avoid elections. Resolves when nothing more can
+   * move, or after `timeoutMs` (default 5,000). Never rejects.
    */
   async handOver({ timeoutMs = 5_000 }: { readonly timeoutMs?: number } = {}): Promise<Handover> {
     const member = this.#life.refusal() === undefined ? this.#life.member : undefined;
@@ -424,7 +422,7 @@ export class ClusterNode implements AsyncDisposable {
 
   // Observation
 
-  /** All that this node knows of itself; works without any leader. */
+  /** The status of this node. Works without a leader. */
   status(): NodeStatus {
     return nodeStatusOf({
       id: this.#life.nodeId,

@@ -19,7 +19,7 @@ export interface ConfigSetting<T = unknown> {
   readonly check: (key: string, value: unknown, canonical: (address: string) => string) => T;
 }
 
-/** A setting for each value of a configuration `C`, also of those that stand in an object of their own. */
+/** A setting for each value of a configuration `C`, including nested ones. */
 export type SettingsFor<C> = {
   readonly [K in keyof C]-?: NonNullable<C[K]> extends number | string | boolean | readonly unknown[]
     ? ConfigSetting<NonNullable<C[K]>>
@@ -37,10 +37,10 @@ export function isSetting(entry: ConfigSetting | ConfigSettings): entry is Confi
 }
 
 /**
- * Fills in defaults and checks every value. What has neither value nor default is left out.
+ * Fills in defaults and checks every value. Omits settings without a value or default.
  *
- * @param path where the settings stand, such as `compaction.`; empty at the top
- * @throws InvalidConfig naming the setting, also one that does not exist
+ * @param path The prefix of nested settings, such as `compaction.`
+ * @throws InvalidConfig naming an invalid or unknown setting
  */
 export function checkSettings(
   settings: ConfigSettings,
@@ -120,7 +120,7 @@ export function integers(
 const LABELS_MAX = 8;
 const LABEL = /^[\w.-]{1,60}=[\w.-]{1,60}$/;
 
-/** Labels such as `zone=a`, at most 8; they come out in order and each once, so that equal ones look equal. */
+/** At most 8 labels, such as `zone=a`. They are sorted and deduplicated, so that equal sets compare equal. */
 export function labels(description: string): ConfigSetting<readonly string[]> {
   const check = (key: string, value: unknown): readonly string[] => {
     const given = listOf(key, value);

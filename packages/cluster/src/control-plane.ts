@@ -279,13 +279,13 @@ export class ControlPlane implements GroupObserver {
     void this.#introduction.check();
   }
 
-  /** A connection to a node was made or replaced: the node does not know what was said before. */
+  /** A peer connected or reconnected, and may have missed earlier announcements. */
   peerConnected(node: number): void {
     this.announcements.connected(node);
     this.fullMembers.connected(node);
   }
 
-  /** Another node is taken for dead. */
+  /** Another node is considered dead. */
   peerDead(node: number): void {
     // A node that is only silent will not announce its groups again when it is heard. Those elected in its place will.
     if (!this.#options.peers.isReachable(node)) this.leaders.hints.forgetNode(node);

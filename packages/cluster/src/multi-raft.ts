@@ -47,7 +47,7 @@ export interface MultiRaftOptions {
   readonly limits?: Partial<GroupLimits>;
   readonly snapshotting?: Partial<SnapshotOptions>;
   readonly observer?: GroupObserver;
-  /** Told of everything that happens in the cores, for tests and tools. */
+  /** Receives all trace events of the cores, for tests and tools. */
   readonly trace?: GroupTraceSink;
   /** The node stopped by itself: its disk failed. */
   readonly onFailed?: (error: FlotillaError) => void;

@@ -6,10 +6,9 @@ export function refuseOption(key: string, reason: string): never {
 }
 
 /**
- * The options without those whose value is undefined, so that these do not hide defaults. A misspelt option would
- * silently have its default: it is refused.
+ * Removes undefined options, which would hide defaults, and refuses unknown ones.
  *
- * @param path Where the options stand, such as `compaction.`; empty at the top
+ * @param path The prefix of nested options, such as `compaction.`
  * @throws InvalidConfig for an option that is not among `known`
  */
 export function knownOptions<T extends object>(

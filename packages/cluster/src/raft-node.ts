@@ -22,8 +22,8 @@ import type { StateMachine } from './state-machine.js';
 const GROUP = 1;
 
 /**
- * Options for a RaftNode. `stop` closes what is given as `storage` and `transports`. What is given as `log`,
- * `snapshots` and `transport` stays open: its owner closes it, and may share the transport between nodes.
+ * Options for a RaftNode. `stop` closes `storage` and `transports`. It leaves `log`, `snapshots` and `transport` open,
+ * so that nodes can share a transport.
  */
 export interface RaftNodeOptions {
   /** This node: a key of `members`. */
@@ -71,10 +71,9 @@ export interface Submitted {
 export type RaftNodeStatus = Omit<GroupStatus, 'group' | 'vshardCount' | 'incarnation'>;
 
 /**
- * One Raft group alone, for those who want Raft and nothing else: fixed members, no group 0, no routing, no join.
+ * A single Raft group with fixed members: no group 0, routing or join.
  *
- * A member whose disk was lost must not come back under its id: it may have voted. (A ClusterNode finds that out by
- * itself.)
+ * A member that lost its disk must not return under its id, since it may have voted. A ClusterNode detects that itself.
  */
 export class RaftNode implements AsyncDisposable {
   readonly id: number;
@@ -199,8 +198,8 @@ export class RaftNode implements AsyncDisposable {
   }
 
   /**
-   * Takes no more part: closes connections, fails what waits with Shutdown, waits for the write in flight, then closes
-   * `storage` and `transports`. Idempotent.
+   * Closes connections, fails pending requests with Shutdown, waits for the write in flight, then closes `storage` and
+   * `transports`. Idempotent.
    */
   stop(): Promise<void> {
     this.#stopping ??= this.#stop();

@@ -10,7 +10,7 @@ export function nodeStops(): FlotillaError<'Shutdown'> {
   return new FlotillaError('Shutdown', { message: 'the node stops', details: {} });
 }
 
-/** The caller's signal aborted. `what` says what it was waiting for, and what goes on without it. */
+/** The caller's signal aborted. `what` names the operation, and any work that continues. */
 export function aborted(what: string, signal: AbortSignal | undefined): FlotillaError<'Aborted'> {
   return new FlotillaError('Aborted', {
     message: `aborted by the caller: ${what}`,

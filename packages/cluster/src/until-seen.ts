@@ -4,7 +4,7 @@ import { onAbort } from '@flotilla/runtime';
 export interface Sight<T> {
   /** Calls the listener after each change, until the returned function is called. */
   readonly watch: (listener: () => void) => () => void;
-  /** Looks at what is there now. Returns undefined to go on waiting; throws to reject. */
+  /** Checks the current state. Returns undefined to keep waiting; throws to reject. */
   readonly look: () => T | undefined;
   readonly signal?: AbortSignal | undefined;
   /** The error if the signal aborts. */

@@ -149,7 +149,7 @@ export class Simulation {
     });
   }
 
-  /** Something in the run threw where nobody caught it, such as a rejection that nobody handled. */
+  /** Reports an uncaught error or an unhandled rejection in the run. */
   fail(error: unknown): void {
     this.#judge.caught(error);
   }
@@ -226,7 +226,7 @@ export class Simulation {
     await this.#driver.settle('a write of every group', this.#workload.probe(), wait);
   }
 
-  /** Machines come to rest, answer reads that no write precedes, take writes, and come to rest again. */
+  /** The cluster must settle, answer reads before any write, accept writes, and settle again. */
   async #serve(names: readonly string[], wait: Wait): Promise<void> {
     const machines = names.map((name) => this.#cluster.node(name));
     await this.#driver.until(() => unrest(this.#cluster, machines), wait);

@@ -1,8 +1,8 @@
 /** A rule that did not hold in a run. */
 export interface Violation {
   /**
-   * Name of the invariant; or `crash`: something threw; `stuck`: the virtual world came to a standstill, or turned in
-   * circles, or the cluster did not come to rest after all was healed; `liveness`: a part that could serve did not.
+   * The name of an invariant, or one of these. `crash`: code threw. `stuck`: the virtual world stalled or looped, or
+   * the healed cluster did not settle. `liveness`: a part that could serve did not.
    */
   readonly invariant: string;
   readonly message: string;

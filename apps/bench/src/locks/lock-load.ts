@@ -5,7 +5,7 @@ export type Share = 'own' | 'one';
 
 const WARM_UP_MS = 1_000;
 
-/** Takes and releases locks with so many lockers at once; resolves to pairs per second. */
+/** Takes and releases locks with concurrent lockers. Resolves to pairs per second. */
 export async function lockPairs(
   clients: readonly FlotillaClient[],
   lockers: number,

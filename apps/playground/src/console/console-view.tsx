@@ -16,7 +16,7 @@ import { namesOf, StatusRecorder } from './status-recorder.js';
 
 /** How often the server is asked (ms). */
 const EVERY_MS = 1_000;
-/** Latencies are those of so many answers of the server. */
+/** Latencies cover this many answers of the server. */
 const LATENCY_ANSWERS = 30;
 const PX_PER_MS = 0.01;
 
@@ -97,7 +97,7 @@ function useServer(): Shown & { readonly earlier: readonly Sample[] } {
         setShown({ data, failure: undefined, timeMs });
         setHistory((before) => [...before, data.metrics].slice(-LATENCY_ANSWERS));
       } catch (error) {
-        // What was seen last stays in view.
+        // The last known state stays visible.
         if (!gone.signal.aborted) setShown((before) => ({ ...before, failure: String(error) }));
       }
       if (!gone.signal.aborted) timer = window.setTimeout(() => void ask(), EVERY_MS);

@@ -6,7 +6,7 @@ const FAMILY = 'flotilla_request_duration_seconds';
 export interface Latency {
   readonly kind: string;
   readonly count: number;
-  /** So many ms or less took half of them, and 99 of 100: upper bounds, as fine as the server's histogram. */
+  /** Upper bounds of the median and the p99 in ms, with the resolution of the server's histogram. */
   readonly medianMs: number;
   readonly p99Ms: number;
 }

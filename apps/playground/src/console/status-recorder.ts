@@ -3,7 +3,7 @@ import type { Role, RunEvent } from '../run/run-event.js';
 import { RunRecord } from '../run/run-record.js';
 import { type ConsoleStatus, groupsOf, peersOf } from './console-data.js';
 
-/** What is older is forgotten (ms). */
+/** Older events are dropped (ms). */
 const MEMORY_MS = 600_000;
 
 /** Turns what a server says of its cluster, again and again, into a record that the views can show. */
@@ -56,7 +56,7 @@ export class StatusRecorder {
   }
 }
 
-/** Names of a server and those that it knows, by id. Servers without a name, or with one that another has, are told by their ids. */
+/** The names of a server and its peers, by id. The id replaces a missing or duplicate name. */
 export function namesOf({ id, name, peers }: ConsoleStatus): ReadonlyMap<number, string> {
   const all = [{ id, name }, ...peers];
   return new Map(

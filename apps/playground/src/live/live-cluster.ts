@@ -19,7 +19,7 @@ const NUM_GROUPS = 3;
 const RETRY_MS = 300;
 /** Messages between workers take a fraction of a ms, and are shown for so long (ms). */
 const FLIGHT_MS = 450;
-/** What is older is forgotten (ms). */
+/** Older events are dropped (ms). */
 const MEMORY_MS = 120_000;
 
 /** A pair that is stored. */
@@ -122,7 +122,7 @@ export class LiveCluster {
     this.start();
   }
 
-  /** What is stored, in the order of keys, up to `max` pairs. */
+  /** Up to `max` stored pairs, in key order. */
   async stored(max: number): Promise<readonly StoredPair[]> {
     const pairs: StoredPair[] = [];
     for await (const pair of (await this.#connected()).scan({ prefix: '' })) {
@@ -257,7 +257,7 @@ export class LiveCluster {
         if (former !== undefined) await members.replace(former.id, nodeId);
         return this.#setLost(this.lost.filter((each) => each !== name));
       } catch {
-        // Without a majority nobody can be replaced: perhaps it comes back.
+        // A replacement needs a majority, which may still return.
         await pause(RETRY_MS);
       }
     }

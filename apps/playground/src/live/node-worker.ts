@@ -16,8 +16,7 @@ declare const self: {
 const links = new CutPorts();
 
 /**
- * One node of the cluster: what it says goes over ports, what it keeps into this browser's database. The page is told
- * what happens in it.
+ * One node of the cluster. It communicates over message ports, stores its data in IndexedDB, and reports to the page.
  */
 async function start(order: Extract<NodeOrder, { kind: 'start' }>): Promise<void> {
   const { name, database, seeds, existingCluster, numGroups, port } = order;
@@ -70,7 +69,7 @@ async function start(order: Extract<NodeOrder, { kind: 'start' }>): Promise<void
   tellMetadata();
 }
 
-/** The log, which tells what was found in it: cores say only how long their logs are when they begin. */
+/** Wraps the log to report its recovered entries. At start, a core only traces the length of its log. */
 function toldLog(engine: LogEngine, node: string, tell: (observation: Observation) => void): LogEngine {
   return {
     durability: engine.durability,

@@ -13,7 +13,7 @@ export function StoredKeys({ cluster }: { readonly cluster: LiveCluster }): VNod
     let timer = 0;
     let isGone = false;
     const refresh = async (): Promise<void> => {
-      // What was read last stays in view while nothing can be read: the card above says why.
+      // The last result stays visible while reads fail. The card above gives the reason.
       const found = await cluster.stored(SHOWN_MAX).catch(() => undefined);
       if (isGone) return;
       if (found !== undefined) setPairs(found);

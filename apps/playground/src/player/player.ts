@@ -51,7 +51,7 @@ export class Player {
   readonly #listeners = new Set<() => void>();
   #number = 0;
   #askedMs = 0;
-  /** Where the run that is awaited is to be shown from. */
+  /** The time at which the pending run starts to play. */
   #incoming: { readonly atMs: number; readonly plays: boolean } | undefined;
   /** The step whose group was shown last. */
   #followed: Step | undefined;
@@ -174,7 +174,7 @@ export class Player {
     this.#changed();
   }
 
-  /** Plays if it stands still, and pauses if it plays. */
+  /** Toggles between playing and paused. */
   toggle(): void {
     if (this.isPlaying) this.pause();
     else this.play();

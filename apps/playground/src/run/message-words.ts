@@ -6,7 +6,7 @@ export interface MessageWords {
   readonly label: string;
   /** One sentence. */
   readonly title: string;
-  /** What it says exactly. */
+  /** The exact content of the message. */
   readonly says: string;
   /** Why it was sent. */
   readonly why: string;

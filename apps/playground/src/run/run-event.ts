@@ -45,7 +45,7 @@ export interface SentMessage {
   readonly entries: readonly LoggedEntry[];
 }
 
-/** What is known of one replica beside its log. */
+/** The state of one replica, without its log. */
 export interface ReplicaFacts {
   readonly role: Role;
   readonly term: number;

@@ -181,8 +181,8 @@ export class RunRecord {
   }
 
   /**
-   * How long a follower has waited at a time, as a part of the time that it waits in all: at 1 it stands for election. Where it is never seen to do so,
-   * the longest possible wait stands in.
+   * The elapsed fraction of a follower's election timeout; it campaigns at 1. If the run shows no campaign, the longest
+   * timeout is assumed.
    */
   patienceAt(node: string, group: number, ms: number, waitMaxMs: number): number {
     const heard = this.#heard.get(replicaKey(node, group)) ?? [];
@@ -222,7 +222,7 @@ export class RunRecord {
     return spans;
   }
 
-  /** The step that is told at a time; -1 before the first. */
+  /** The step that is shown at a time; -1 before the first. */
   stepAt(ms: number): number {
     return countUntil(this.steps, ms, ({ atMs }) => atMs) - 1;
   }
@@ -239,7 +239,7 @@ export class RunRecord {
     return moments[countBefore(moments, ms - EPSILON_MS, (time) => time) - 1];
   }
 
-  /** Whether anything but heartbeats goes on around a time: messages, or calls of the client. */
+  /** Whether there are client calls, or messages other than heartbeats, around a time. */
   isBusyAt(ms: number, group: number): boolean {
     if (this.calls.some(({ calledMs, returnedMs }) => calledMs <= ms && ms <= (returnedMs ?? Infinity))) return true;
     return this.flightsAt(ms, group).some(({ message }) => !isHeartbeat(message));

@@ -1,7 +1,7 @@
 import { leaderOf, leadersOf } from '../run/cluster-state.js';
 import { GROUP, hasWrite, knowsCommitted, roleOf, type Scenario } from './scenario.js';
 
-/** A leader without a majority can write nothing for good; what it wrote gives way (Raft paper, figure 7). */
+/** A leader without a majority cannot commit, and its entries are overwritten (Raft paper, figure 7). */
 export const cutOff: Scenario = {
   id: 'cut-off',
   title: 'A leader cut off',

@@ -2,7 +2,7 @@ import type { ClusterState } from '../run/cluster-state.js';
 import type { CallOutcome, MessageKind } from '../run/run-event.js';
 import type { Deed, RunSetup } from '../run/run-plan.js';
 
-/** A story that real nodes play. Its words are said when the run comes to them, with the names of this run. */
+/** A story played by real nodes. Each sentence appears when the run reaches it, and uses the names of this run. */
 export interface Scenario {
   readonly id: string;
   readonly title: string;

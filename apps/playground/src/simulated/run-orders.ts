@@ -12,7 +12,7 @@ export type RunOrder =
     }
   /** Plays a plan from its beginning until `untilMs`. */
   | { readonly kind: 'plan'; readonly number: number; readonly plan: RunPlan; readonly untilMs: number }
-  /** Lets the run of that number go on. */
+  /** Continues the run with that number. */
   | { readonly kind: 'extend'; readonly number: number; readonly untilMs: number };
 
 /** What the worker answers. */

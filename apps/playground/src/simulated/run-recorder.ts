@@ -39,7 +39,9 @@ interface Pending extends Carried {
   readonly sentMs: number;
 }
 
-/** So many arrivals are kept whose sending has not been told yet: workers of a live cluster tell of their own ends each in its own time. */
+/**
+ * Maximum number of arrivals kept before their sends are reported. The workers of a live cluster report independently.
+ */
 const EARLY_MAX = 100;
 
 /** A message that has not arrived by then never will: a slow link takes less (ms). */
@@ -57,7 +59,7 @@ export class RunRecorder implements Observer {
   readonly #observed = new ObservedCluster();
   /** Names of machines by the ids that their nodes have, or had. */
   readonly #names = new Map<number, string>();
-  /** Groups whose members were told. */
+  /** Groups whose members were reported. */
   readonly #introduced = new Set<number>();
   readonly #cut = new Set<string>();
   #pending: Pending[] = [];
@@ -118,13 +120,13 @@ export class RunRecorder implements Observer {
     if (state === 'cut') this.#lose(({ from, to }) => linkKey(from, to) === linkKey(a, b));
   }
 
-  /** A process was stopped for a while, or goes on. */
+  /** A process was paused or resumed. */
   paused(node: string, isPaused: boolean): void {
     this.#process(node, isPaused ? 'paused' : 'up');
   }
 
   #event(event: DistributiveOmit<RunEvent, 'atMs'>): void {
-    // What is on its way at the beginning is known then, so that its arrival is not taken for that of something else.
+    // Messages in flight at the start are recorded, so that their arrivals are not matched with later sends.
     if (this.#begun) this.#tell({ atMs: this.#now(), ...event } as RunEvent);
   }
 
@@ -243,7 +245,7 @@ export class RunRecorder implements Observer {
     this.#lose((pending) => pending.sentMs < sentMs - LOST_AFTER_MS - this.#stallMs);
   }
 
-  /** What arrives was sent first of all that look the same: connections keep the order. */
+  /** Connections keep the order, so an arrival belongs to the oldest matching send. */
   #received(to: string, group: number, message: Message): void {
     const from = this.#names.get(message.from);
     if (from === undefined || from === to) return;

@@ -31,7 +31,7 @@ export class VirtualRun {
   #client: FlotillaClient | undefined;
   #beginMs = 0;
   #calls = 0;
-  /** As told last; undefined before the run begins. */
+  /** The last reported value; undefined before the run begins. */
   #vshards: readonly number[] | undefined;
   #routingVersion = 0;
   #crash: Error | undefined;

@@ -7,7 +7,7 @@ import { type Choice, roleWord } from './ring.js';
 
 /** What can be done to a kind of cluster. */
 export interface Abilities {
-  /** Servers that it may have; the button for one more goes when there are so many. */
+  /** Maximum number of servers. The button for adding one disappears at this limit. */
   readonly nodesMax: number;
   /** A group can be split while there are fewer groups than this. */
   readonly groupsMax: number;

@@ -4,10 +4,10 @@ import { isHeartbeat, type RunRecord } from '../run/run-record.js';
 import type { Choice } from './ring.js';
 
 const SHOWN_MAX = 5;
-/** Older messages are not looked at (ms). */
+/** Older messages are ignored (ms). */
 const BACK_MS = 600;
 
-/** The latest messages in words, the newest first: what the picture shows, for those who would rather read. */
+/** A text alternative to the picture: the latest messages, newest first. */
 export function Happenings(props: {
   readonly record: RunRecord;
   readonly timeMs: number;

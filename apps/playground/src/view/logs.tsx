@@ -13,7 +13,7 @@ const BOXES_MAX = 7;
 export interface LogsProps {
   readonly state: ClusterState;
   readonly group: number;
-  /** Up to this index stands how the cluster was founded: shown as one box. */
+  /** Entries up to this index record the founding, and are shown as one box. */
   readonly foundingIndex: number;
   readonly choose: (choice: Choice) => void;
 }

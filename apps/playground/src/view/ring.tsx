@@ -7,7 +7,7 @@ import type { LinkState } from '../run/run-plan.js';
 import { shownNodes } from './shown-nodes.js';
 import { termClass } from './term-colour.js';
 
-/** What is chosen in the picture, to be acted on or explained. */
+/** The selected part of the picture. */
 export type Choice =
   | { readonly kind: 'node'; readonly node: string }
   | { readonly kind: 'link'; readonly a: string; readonly b: string }
@@ -24,7 +24,7 @@ export interface RingProps {
   readonly waitMaxMs: number | undefined;
   readonly choice: Choice;
   readonly choose: (choice: Choice) => void;
-  /** What is said of a node that is down (default `crashed`). */
+  /** The label of a node that is down (default `crashed`). */
   readonly downWord?: string;
 }
 
@@ -147,7 +147,7 @@ export function roleWord(state: ClusterState, node: NodeState, group: number): s
   return replica.role === 'pre-candidate' ? 'asks first' : replica.role;
 }
 
-/** With many groups, a server is told by what it leads; undefined for a single group. */
+/** With many groups, describes a server by the groups that it leads. Undefined for a single group. */
 function ledGroups(state: ClusterState, name: string): string | undefined {
   const groups = [...state.members.keys()].sort((a, b) => a - b);
   if (groups.length < 2) return undefined;
@@ -219,7 +219,7 @@ function anchorClass(side: Point): string {
 /** Width of a letter of a label (px). */
 const LETTER_PX = 6.8;
 
-/** Where a label stands beside its dot at `x`: within the picture, not behind a server, and replies in a row of their own. */
+/** Positions the label of a dot at `x` inside the picture and clear of servers. Replies get a separate row. */
 function labelPlace(side: Point, x: number, label: string, isReply: boolean): Point {
   const width = label.length * LETTER_PX;
   if (isLevel(side)) return { x: (1 - (2 * x) / WIDTH) * 0.7 * width, y: (isReply ? 30 : 16) * side.y + 4 };

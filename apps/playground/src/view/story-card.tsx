@@ -50,7 +50,7 @@ export function StoryCard({ player }: { readonly player: Player }): VNode {
   );
 }
 
-/** Without a story, the visitor is told what the cluster can do after all that was done to it. */
+/** In free play, the card describes what the cluster can still do. */
 function FreePlay({ player }: { readonly player: Player }): VNode {
   const state = usePlayer(player, ({ record, timeMs }) => record.stateAt(timeMs));
   const { kind, says, more } = standingOf(state, lostMachines(state));

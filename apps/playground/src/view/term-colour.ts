@@ -1,4 +1,4 @@
-/** Terms have colours, which come again after so many. */
+/** The colours of terms repeat after this many. */
 const COLOURS = 6;
 
 /** The colour of a term, as a class: sets `--term`, and `--on-term` for text on it. */

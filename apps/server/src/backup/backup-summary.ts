@@ -12,7 +12,6 @@ export interface GroupSummary {
   readonly bytes: number;
 }
 
-/** What is in a backup. */
 export interface BackupSummary extends Pick<BackupHead, 'clusterId' | 'software' | 'replicationFactor'> {
   /** When it was begun: ISO 8601. */
   readonly time: string;
@@ -36,7 +35,11 @@ async function* fileChunks(path: string): AsyncGenerator<Uint8Array, void, undef
   }
 }
 
-/** Reads a whole backup, checks it, and says what is in it. @param passed - Told of the keys read so far */
+/**
+ * Reads, verifies and summarises a whole backup.
+ *
+ * @param passed Called with the number of keys read so far
+ */
 export async function inspectBackup(
   path: string,
   passed: (keys: number) => void = () => undefined,

@@ -10,13 +10,13 @@ import { type BackupSummary, backupParts, inspectBackup } from './backup-summary
 /** How a backup is restored. */
 export interface RestoreBackupOptions {
   readonly file: string;
-  /** Made where it is missing; must be empty. */
+  /** Created if missing; must be empty. */
   readonly dataFolder: string;
   readonly nodeId?: number | undefined;
   readonly nodeName?: string | undefined;
   /** As in the backup unless given. */
   readonly replicationFactor?: number | undefined;
-  /** The cluster of the backup is gone for good: its clients go on with the restored one. */
+  /** The original cluster is permanently lost, and its clients continue with the restored one. */
   readonly replacesCluster: boolean;
 }
 

@@ -15,7 +15,7 @@ export interface WriteBackupOptions {
   readonly signal: AbortSignal;
   /** See `ExportOptions`. */
   readonly consistency: 'linearizable' | 'stale';
-  /** Told of the keys written so far. */
+  /** Called with the number of keys written so far. */
   readonly written: (keys: number) => void;
 }
 

@@ -68,8 +68,9 @@ export async function createAuthority(name: string, days: number, nowMs: number)
 }
 
 /**
- * Makes a key and a leaf for it, signed by the authority.
- * @throws {FlotillaError} InvalidArgument where it would be valid for too long, or the authority has expired
+ * Creates a key and a leaf certificate, signed by the authority.
+ *
+ * @throws {FlotillaError} InvalidArgument if it would be valid for too long, or the authority has expired
  */
 export async function createLeaf(
   authority: Authority,

@@ -36,7 +36,7 @@ export function addConnectionOptions(command: Command): Command {
     .option('--allow-plain', 'allow unencrypted ws: connections to other machines');
 }
 
-/** `--timeout-ms` where it was given. Changes of members take as long as data takes to move, unless told otherwise. */
+/** `--timeout-ms`, if given. Without it, a membership change waits while its data moves. */
 export function givenTimeout(command: Command): { readonly timeoutMs?: number } {
   const { timeoutMs } = command.opts<ConnectionOptions>();
   return command.getOptionValueSource('timeoutMs') === 'default' ? {} : { timeoutMs };

@@ -10,7 +10,7 @@ interface ElectOptions extends HoldOptions {
   readonly observe?: boolean;
 }
 
-/** `flotilla elect NAME`: stands for an office, or shows who has it. */
+/** `flotilla elect NAME`: campaigns in an election, or shows its leader. */
 export function electCommand(): Command {
   return addHoldOptions(new Command('elect'))
     .description('run a command while leading an election, or follow who leads')

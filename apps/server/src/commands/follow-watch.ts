@@ -16,12 +16,10 @@ export interface WatchListener {
 }
 
 /**
- * Shows the events of a watch until a bound is reached. A watch that begins in the past shows what happened since, and
- * does not count it.
+ * Prints the events of a watch up to a limit. Past events do not count towards the limit.
  *
- * @param past whether it begins in the past; it then has one group, and `progress` on
- * @returns the cursor to go on from. Where the bound is reached within a batch, that is the place before this batch:
- * nothing is missed.
+ * @param past Whether the watch starts in the past. It then has one group, and `progress` is on.
+ * @returns the cursor to resume from. If the limit falls within a batch, the cursor is before that batch.
  */
 export async function followWatch(
   watch: Watch,

@@ -12,7 +12,7 @@ interface HealthOptions extends ConnectionOptions {
   readonly http?: string;
 }
 
-/** What was found of one server. */
+/** The health of one server. */
 interface ServerHealth {
   readonly server: string;
   readonly healthy: boolean;

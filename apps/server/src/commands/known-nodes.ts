@@ -23,8 +23,8 @@ export function withoutRemoved(answers: readonly NodeAnswer[]): readonly NodeAns
 }
 
 /**
- * Voters that nobody can ask, since they have no address: a server that started there with another data folder took it.
- * Groups count on them all the same.
+ * Voters that lost their address to a server with another data folder. They are unreachable but still count for
+ * quorums.
  */
 export function votersWithoutAddress(
   answers: readonly NodeAnswer[],

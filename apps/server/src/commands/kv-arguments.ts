@@ -20,7 +20,7 @@ export interface SelectorWords extends BytesOptions {
  */
 export function bytesArgument(text: string, { base64 }: BytesOptions): string | Uint8Array {
   if (base64 !== true) return text;
-  // As they are shown where they are not UTF-8.
+  // The same notation as in the output of bytes that are not UTF-8.
   const digits = text.replace(/^base64:/, '');
   const bytes = Buffer.from(digits, 'base64');
   if (bytes.toString('base64').replace(/=+$/, '') === digits.replace(/=+$/, '')) return Uint8Array.from(bytes);

@@ -17,7 +17,7 @@ interface GrantOptions extends LeaseOptions {
   readonly key?: string;
 }
 
-/** `flotilla lease`: what locks, elections and registrations stand on. */
+/** `flotilla lease`: the basis of locks, elections and registrations. */
 export function leaseCommand(): Command {
   const command = new Command('lease').description('leases: keys that are deleted unless somebody keeps them alive');
   for (const child of [grantCommand(), listCommand(), showCommand(), keepAliveCommand(), revokeCommand()]) {
@@ -96,7 +96,7 @@ function revokeCommand(): Command {
     });
 }
 
-/** What is asked of a lease. @throws {NotFound} if the lease has ended */
+/** Runs a request about a lease. @throws {NotFound} if the lease has ended */
 async function existing<T>(
   id: number,
   options: LeaseOptions,

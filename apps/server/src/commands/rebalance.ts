@@ -5,7 +5,7 @@ import { untilEven } from '../moves/until-even.js';
 import { json, line } from '../output/print.js';
 import { table } from '../output/table.js';
 
-/** `flotilla rebalance`: has copies moved to where they belong, says what would move, or what moved lately. */
+/** `flotilla rebalance`: moves replicas, or shows planned or recent moves. */
 export function rebalanceCommand(): Command {
   return addConnectionOptions(new Command('rebalance'))
     .description(

@@ -1,6 +1,6 @@
 import type { Command, Option } from 'commander';
 
-/** A word that may come next, and what it means. */
+/** A possible next word, with its description. */
 export interface Word {
   readonly text: string;
   readonly description: string;

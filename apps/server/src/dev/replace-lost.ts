@@ -5,8 +5,8 @@ import { votersWithoutAddress } from '../commands/known-nodes.js';
 import { transportsOf } from '../serve/transports.js';
 
 /**
- * Gives the place of each server whose data was removed to the new node that the same server became: otherwise its
- * groups would go on counting on a node that never comes back. Resolves with whether there was one.
+ * Replaces the node of each wiped server with that server's new node. Otherwise its groups would keep a voter that
+ * never returns. Resolves to whether any was replaced.
  */
 export async function replaceLost(endpoints: readonly string[], say: (line: string) => void): Promise<boolean> {
   await using stack = new CleanupStack();

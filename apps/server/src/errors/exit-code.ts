@@ -8,7 +8,7 @@ export const ExitCode = {
   failure: 1,
   /** A flag, an argument or a setting was wrong; nothing was done. */
   usage: 2,
-  /** What was asked for does not exist: a key, a group, a node. */
+  /** A requested key, group or node does not exist. */
   notFound: 3,
   /** Nothing could answer: no node reachable, no leader, no quorum, overloaded. It was not applied. */
   unavailable: 4,

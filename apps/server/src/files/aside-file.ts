@@ -51,7 +51,7 @@ export class AsideFile implements AsyncDisposable {
     this.#length = length;
   }
 
-  /** The file is whole: it gets its name. @throws as `create`, where somebody else made one meanwhile */
+  /** Gives the complete file its final name. @throws as `create` if that name was taken meanwhile */
   async publish(): Promise<void> {
     await storing('sync', this.path, () => this.#file.sync());
     await this.#file.close();

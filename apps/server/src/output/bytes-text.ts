@@ -4,8 +4,8 @@ const strict = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
 const INVISIBLE = /[\u0000-\u001F\u007F-\u009F\u2028-\u202E\u2066-\u2069\uFEFF]/g;
 
 /**
- * Bytes in one line of text, from which they can be told again: UTF-8 as it is; with characters that a terminal obeys,
- * or where it looks like one of the other forms, as a JSON string; all else as `base64:` and its digits.
+ * Encodes bytes reversibly as one line. Plain UTF-8 stays as it is. Text with control characters, or that resembles
+ * another form, becomes a JSON string. Other bytes get the prefix `base64:`.
  */
 export function textOf(bytes: Uint8Array): string {
   const text = asUtf8(bytes);

@@ -1,6 +1,6 @@
 import { ExitCode } from '../errors/exit-code.js';
 
-/** Commands that serve others, and go on when nobody reads what they print. */
+/** These commands serve clients, so they keep running when their output is closed. */
 const OUTLIVES_ITS_READER: ReadonlySet<string> = new Set(['dev', 'serve']);
 
 /**

@@ -9,7 +9,7 @@ export type Tone = 'good' | 'bad' | 'heading';
  */
 const STYLES = { good: [32, 39], bad: [31, 39], heading: [1, 22] } as const;
 
-/** Text in a colour where the stream is a terminal and nobody asked for none (https://no-color.org). */
+/** Colours text if the stream is a terminal and colours are not disabled (https://no-color.org). */
 export function toned(text: string, tone: Tone, stream: NodeJS.WriteStream = process.stdout): string {
   if (text === '' || !stream.isTTY || isPlain()) return text;
   const [on, off] = STYLES[tone];

@@ -2,7 +2,7 @@ import { stripVTControlCharacters } from 'node:util';
 import CliTable from 'cli-table3';
 import { toned } from './colour.js';
 
-/** Columns of a terminal, where nobody says how many there are. */
+/** The width of a terminal that does not report it. */
 const COLUMNS = 80;
 const GAP = '  ';
 /** No column gets narrower than this to make room. */
@@ -13,10 +13,7 @@ const NO_FRAME = Object.fromEntries(
   FRAME.flatMap((part) => [part, `${part}-left`, `${part}-mid`, `${part}-right`]).map((name) => [name, '']),
 );
 
-/**
- * A table for people: a head row, aligned columns, no frame. Cells are text or numbers; numbers stand right. Where it
- * is wider than the terminal, long cells go on in further lines.
- */
+/** Formats a table with a header and no frame. Numbers are right-aligned. Long cells wrap to fit the terminal. */
 export function table(head: readonly string[], rows: readonly (readonly (string | number)[])[]): string {
   const numeric = head.map((_, column) => rows.length > 0 && rows.every((row) => typeof row[column] === 'number'));
   const texts = rows.map((row) => row.map(String));

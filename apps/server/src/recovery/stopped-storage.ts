@@ -5,7 +5,7 @@ import { systemRuntime } from '@flotilla/runtime/system';
 import { openNodeStorage } from '@flotilla/storage-node';
 
 /**
- * Opens the data folder of a server that does not run. Makes none where there is none.
+ * Opens the existing data folder of a stopped server.
  *
  * @throws InvalidArgument if it is not a data folder; StorageLocked while a server runs on it; StorageCorrupt,
  * StorageFailed

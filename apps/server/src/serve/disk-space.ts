@@ -17,7 +17,7 @@ export class DiskSpace {
     this.#runtime = runtime;
   }
 
-  /** As it is now, or as it was last seen where the disk does not answer; nothing where it never did. */
+  /** The current figures, or the last known ones if the disk hangs. None if it has never answered. */
   async metrics(): Promise<readonly MetricFamily[]> {
     this.#looking ??= this.#look().finally(() => {
       this.#looking = undefined;

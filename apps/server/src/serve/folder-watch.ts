@@ -11,8 +11,7 @@ const ADVICE =
   'Then restart it, and replace its node';
 
 /**
- * Notices that the data folder was removed, or another one put in its place, while the server runs. Writes to open
- * files succeed all the same, so nothing else would tell.
+ * Detects that the data folder was removed or replaced while the server runs. Writes to open files would still succeed.
  */
 export class FolderWatch implements Disposable {
   readonly #folder: string;
@@ -64,7 +63,7 @@ export class FolderWatch implements Disposable {
   }
 }
 
-/** Undefined where the disk does not say. */
+/** Undefined if the file system does not report it. */
 async function inodeOf(folder: string): Promise<bigint | 'none' | undefined> {
   try {
     return (await stat(folder, { bigint: true })).ino;

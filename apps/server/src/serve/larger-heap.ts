@@ -20,7 +20,7 @@ export function givenMemory(memory: HostMemory): HostMemory {
   return given > 0 ? { ...memory, heapLimitBytes: Math.min(given, memory.heapLimitBytes) } : memory;
 }
 
-/** The heap to try next, in MiB; undefined where there is not enough memory for a larger one. */
+/** The next heap size to try, in MiB; undefined if memory does not allow a larger one. */
 export function nextHeapMiB({ heapLimitBytes, totalBytes = 0 }: HostMemory): number | undefined {
   const next = Math.min(GROWTH * heapLimitBytes, totalBytes * MEMORY_SHARE);
   return next > heapLimitBytes * 1.1 ? Math.floor(next / MIB) : undefined;
@@ -33,11 +33,11 @@ interface Replaceable {
 const replaceable = process as typeof process & Replaceable;
 
 /**
- * The data does not fit the heap: replaces this process by one with a larger heap, where the system can do that and has
- * the memory. It has to start, or nothing could be deleted.
+ * Replaces this process with one that has a larger heap, if the system allows it. A server whose data exceeds its heap
+ * must still start, or no data could be deleted.
  *
- * @param flush What was logged is written.
- * @returns why the server ends instead
+ * @param flush Writes pending log lines.
+ * @returns the reason why the server must exit instead
  */
 export async function startWithLargerHeap(
   memory: HostMemory,

@@ -18,7 +18,7 @@ export interface ServeConfig {
   readonly dataMount: string | undefined;
   /** Whether small writes to a fast disk are made on the event loop. */
   readonly blockingWrites: boolean;
-  /** Settings that somebody gave, in any way. */
+  /** Settings that were given explicitly, from any source. */
   readonly given: ReadonlySet<string>;
   /** Files in PEM; all three or none. */
   readonly tls: IdentityFiles | undefined;

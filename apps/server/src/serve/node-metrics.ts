@@ -4,7 +4,7 @@ import { systemRuntime } from '@flotilla/runtime/system';
 import type { OpenNode } from './open-node.js';
 import { VERSION } from './version.js';
 
-/** All that a node and what serves beside it count. */
+/** All metrics of a node and its endpoints. */
 export async function nodeMetrics({
   node,
   groups,

@@ -39,10 +39,11 @@ export interface OpenNode extends NodeParts, AsyncDisposable {
 }
 
 /**
- * Opens data folder, transports, node and key-value endpoint. What may not be there yet is looked at first, so that nothing is written before the
- * server can run. What was opened is closed again if a later step fails.
+ * Opens the data folder, transports, node and key-value endpoint. Checks preconditions before it writes anything.
+ * Closes all of them if a later step fails.
  *
- * @throws {FlotillaError} StorageLocked, StorageCorrupt, StorageFailed, StorageFull, InvalidConfig, AddressInUse, IncompatibleVersion
+ * @throws {FlotillaError} StorageLocked, StorageCorrupt, StorageFailed, StorageFull, InvalidConfig, AddressInUse,
+ * IncompatibleVersion
  */
 export async function openNode(
   config: ServeConfig,

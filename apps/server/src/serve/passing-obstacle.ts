@@ -43,7 +43,7 @@ const DISK_NOT_READY: ReadonlySet<string> = new Set([
 /** The owner of a locked folder may be the server's predecessor, which is about to end (ms). */
 const LOCKED_PATIENCE_MS = 5_000;
 
-/** Tells "not there yet" from "wrong": undefined for what stays wrong until somebody mends it. */
+/** Recognises temporary obstacles. Undefined for an error that needs an operator. */
 export function passingObstacle(error: unknown): PassingObstacle | undefined {
   if (!isFlotillaError(error)) return undefined;
   if (error.code === 'StorageLocked') return { kind: error.code, patienceMs: LOCKED_PATIENCE_MS };

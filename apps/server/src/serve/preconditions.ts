@@ -78,7 +78,7 @@ export async function checkAddress({ key, address, host, port }: ListenPlace): P
   throw new FlotillaError('InvalidConfig', { message: `${key}: ${reason}`, details: { key, reason }, cause: error });
 }
 
-/** Why nothing can be bound to an address; undefined where it can. */
+/** Why an address cannot be bound; undefined if it can. */
 export function bindError(host: string, port: number): Promise<NodeJS.ErrnoException | undefined> {
   return new Promise((resolve) => {
     const server = createServer();

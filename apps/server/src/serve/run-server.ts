@@ -8,7 +8,7 @@ import type { ServeConfig } from './node-config.js';
 import { type Server, startServer } from './serve.js';
 import { stopSignal } from './stop-signal.js';
 
-/** What is logged last gets this long to be taken (ms). */
+/** Time limit for flushing the log at exit (ms). */
 const LAST_LINES_MS = 1_000;
 
 /**
@@ -49,7 +49,7 @@ export async function runServer(config: ServeConfig, serviceVariables: readonly 
   } catch (error) {
     if (!signal.aborted || error !== signal.reason) code = reportError(error, (text) => log.write(text));
   }
-  // What was not taken would keep the process alive until it is.
+  // Unread output would keep the process alive.
   if (!(await log.flush(LAST_LINES_MS))) process.exit(code);
   return code;
 }

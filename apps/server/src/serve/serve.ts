@@ -35,7 +35,7 @@ export interface StartOptions {
   readonly signal: AbortSignal;
   /** Numbers of the process, for `/metrics`. */
   readonly metrics: () => readonly MetricFamily[];
-  /** Resolves when what was logged is written, or nobody takes it. */
+  /** Resolves when pending log lines are written, or the output is not being read. */
   readonly flush: () => Promise<unknown>;
 }
 

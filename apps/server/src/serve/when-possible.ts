@@ -8,7 +8,7 @@ export interface WhenPossibleOptions {
   readonly logger: Pick<Logger, 'info' | 'warn'>;
   /** Ends the wait with its reason. */
   readonly signal: AbortSignal;
-  /** Told what is being waited for; undefined: nothing. */
+  /** Called with the current obstacle, or undefined when there is none. */
   readonly waitingFor: (reason: string | undefined) => void;
 }
 
@@ -17,10 +17,9 @@ const FIRST_REPORT_AFTER_MS = 10_000;
 const REPORT_AFTER_MAX_MS = 3_600_000;
 
 /**
- * Does one step of a start, again and again while it fails for a reason that may pass by itself. The log says what it
- * waits for at once, and then at growing intervals.
+ * Retries a startup step while it fails for a temporary reason. Logs the reason at once, and then at growing intervals.
  *
- * @throws what `attempt` throws if it will not pass, or did not pass in time
+ * @throws the error of `attempt` if it is permanent or lasts too long
  */
 export async function whenPossible<T>(attempt: () => Promise<T>, options: WhenPossibleOptions): Promise<T> {
   const { runtime, logger, signal, waitingFor } = options;

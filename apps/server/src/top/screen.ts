@@ -8,7 +8,7 @@ const CTRL_C = '\u0003';
 /** Rows of a terminal that does not say how many it has. */
 const ROWS = 24;
 
-/** The whole terminal, redrawn in place. Disposing of it brings back what was there before. */
+/** The whole terminal, redrawn in place. Disposing restores its previous content. */
 export class Screen implements Disposable {
   readonly #quit = new AbortController();
   #lines: (rows: number) => readonly string[] = () => ['measuring; q ends it'];

@@ -55,9 +55,7 @@ export interface AdminClient {
   groups(options?: CallOptions): Promise<readonly GroupSummary[]>;
   /** Hands a group's leadership to one of its voters; resolves when it leads. */
   transfer(group: number, to: number, options?: CallOptions): Promise<void>;
-  /**
-   * Has the rebalancer look now and move replicas, or only say what it would move; resolves once the moves are decided.
-   */
+  /** Runs a sweep of the rebalancer now, or only reports its plan. Resolves once the moves are decided. */
   rebalance(options?: CallOptions & { readonly dryRun?: boolean }): Promise<RebalanceReport>;
   /** What the last sweeps of the rebalancer did, oldest first, as the leader of group 0 remembers them. */
   rebalanceLog(options?: CallOptions): Promise<readonly RebalanceReport[]>;

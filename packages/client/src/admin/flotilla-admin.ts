@@ -40,7 +40,7 @@ const MEMBERS_TIMEOUT_MS = 600_000;
 
 /** A node that does not tell its status within this long is shown as unreachable, in ms. */
 const STATUS_MS = 1_500;
-/** How often the members are looked at while one leaves, in ms. */
+/** Interval between polls of the member list while a node leaves, in ms. */
 const LOOK_MS = 250;
 /** A member that is not leaving after this long stays: nobody decided that it should go, in ms. */
 const STAYS_MS = 3_000;
@@ -302,7 +302,7 @@ export class FlotillaAdmin implements AdminClient, AsyncDisposable {
             this.#redirect(refusal);
           }
         }
-        // A change may take long once somebody has taken it, but not until then.
+        // The long timeout applies only once a node has accepted the change.
         if (runtime.now() >= takenBy) throw timedOut(question.name, requestTimeoutMs, outcomeOf(wait), wait.reason);
         const pauseMs = backoffMs(runtime, RETRY_BACKOFF, round);
         await delay(runtime, skipLateRetry(pauseMs, deadline - runtime.now(), question.timeoutMs), signal);
@@ -311,10 +311,9 @@ export class FlotillaAdmin implements AdminClient, AsyncDisposable {
   }
 
   /**
-   * Waits until a node that was to leave is out of the cluster: the one that was asked may be gone because it was that
-   * node.
+   * Waits until a node has left the cluster. The request may have lost its answer because it went to that very node.
    *
-   * @throws what became of the question, where the node stays
+   * @throws the error of the request if the node stays
    */
   async #untilOut(node: number, refusal: FlotillaError, asked: string, signal: AbortSignal): Promise<void> {
     const { runtime } = this.#parts;

@@ -11,8 +11,8 @@ const REFRESH_INTERVAL_MS = 20;
 /** Nodes that are asked for their map at once. */
 const ASKED_AT_ONCE = 3;
 /**
- * An idle client asks for the map about so often, in ms: members that are replaced one by one must not all be gone
- * before it hears of the new ones. Thousands of clients cost a cluster a few hundred small requests a second.
+ * Average interval between map requests of an idle client, in ms. It must learn of new members before all old ones are
+ * replaced. Thousands of clients cause a few hundred small requests per second.
  */
 const IDLE_REFRESH_MS = 15_000;
 /** After a connection ended the map is asked for within this long, in ms: not by all clients at the same moment. */
@@ -21,7 +21,7 @@ const LOST_REFRESH_MS = 1_000;
 /** Where requests for a group may be sent. */
 export interface GroupLeaderHint {
   readonly node: number;
-  /** Where it can be dialled, as the node that named it said; undefined: as the topology says. */
+  /** The address from a redirect. Undefined: use the topology. */
   readonly address: string | undefined;
 }
 
@@ -56,7 +56,7 @@ export class ClusterView {
     this.#options = options;
   }
 
-  /** 32 hexadecimal digits; undefined until a map came. */
+  /** 32 hexadecimal digits; undefined before the first map. */
   get clusterId(): string | undefined {
     return this.#options.links.clusterId;
   }
@@ -210,7 +210,7 @@ export class ClusterView {
     });
   }
 
-  /** Asks for no more maps by itself. */
+  /** Stops the periodic refresh. */
   close(): void {
     this.#idleTimer?.cancel();
     this.#idleTimer = undefined;

@@ -11,7 +11,7 @@ export const DIAL_BACKOFF: Backoff = { firstMs: 50, maxMs: 2_000 };
 /** For watches that no replica could serve. */
 export const WATCH_BACKOFF: Backoff = { firstMs: 20, maxMs: 2_000 };
 
-/** The wait after so many failures in a row (≥ 1), in ms: between half and one and a half of the back-off, so that many callers spread out. */
+/** The wait after consecutive failures (≥ 1), in ms. A random factor of 0.5 to 1.5 spreads the callers. */
 export function backoffMs(runtime: Runtime, backoff: Backoff, failures: number): number {
   return waitMs(backoff, failures) * (0.5 + runtime.random());
 }

@@ -13,7 +13,7 @@ export interface LinkDialOptions {
   readonly transport: Transport;
   readonly handshake: Handshake;
   readonly runtime: Runtime;
-  /** Ends a dial that is under way. */
+  /** Aborts a dial in progress. */
   readonly signal: AbortSignal;
   /** Called in the turn in which the connection must be attached. */
   opened(connection: Connection): void;
@@ -40,7 +40,7 @@ export class LinkDial {
     this.#options = options;
   }
 
-  /** A connection may be expected soon: a dial is under way, or may begin. */
+  /** Whether a dial is in progress or may start. */
   get isPromising(): boolean {
     const now = this.#options.runtime.now();
     return this.#opening === undefined ? now >= this.#notBefore : now < this.#opening.since + PATIENCE_MS;
@@ -59,7 +59,7 @@ export class LinkDial {
     this.#notBefore = runtime.now() + backoffMs(runtime, DIAL_BACKOFF, this.#failures);
   }
 
-  /** Sees to it that a dial is under way. Returns why there is none. */
+  /** Starts a dial unless one is in progress. Returns the reason if it cannot. */
   begin(): FlotillaError | undefined {
     const { address, transport, handshake, runtime, signal } = this.#options;
     if (this.#opening !== undefined) return undefined;

@@ -5,7 +5,7 @@ export type Waiting = 'answers' | 'events';
 
 /** What a pulse needs of its link. */
 export interface PulseHost {
-  /** Undefined: nothing is under way. */
+  /** Undefined: nothing is in flight. */
   waiting(): Waiting | undefined;
   /** Asks the node for a sign of life; `heard` tells of the answer. */
   ping(): void;
@@ -58,7 +58,7 @@ export class LinkPulse {
     this.#lookIn(PATIENCE_MS[waiting]);
   }
 
-  /** Anything came from the node. */
+  /** A message arrived from the node. */
   heard(): void {
     this.#since = this.#runtime.now();
     this.#askedAt = undefined;

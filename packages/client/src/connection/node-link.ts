@@ -101,7 +101,7 @@ export class NodeLink {
     return this.#dial.failure;
   }
 
-  /** Nothing is under way on it. */
+  /** Nothing is in flight on it. */
   get isIdle(): boolean {
     const { size } = this.#asked;
     return size + this.#queue.size + this.#inFlight.size + this.#watches.size + this.#beginning.size === 0;
@@ -236,7 +236,7 @@ export class NodeLink {
     this.#lose(error);
   }
 
-  /** Watches go on elsewhere; of a request its owner decides. */
+  /** Watches resume elsewhere. The owner of each request decides whether to retry. */
   #fellSilent(): void {
     const error = noAnswer(this.address);
     this.#options.changed(this);
@@ -251,7 +251,7 @@ export class NodeLink {
     this.#schedule();
   }
 
-  /** Fails all that is on the link. */
+  /** Fails all requests and watches of the link. */
   #lose(error: FlotillaError): void {
     this.#pulse.stop();
     this.#connection = undefined;

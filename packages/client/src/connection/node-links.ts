@@ -33,7 +33,7 @@ const REFUSED_BY_SOME_MS = 30_000;
  * outside of a container network, the addresses that nodes advertise may lead nowhere.
  */
 export class NodeLinks {
-  /** The cluster that the client belongs to, once any node told it: nodes of another are refused. */
+  /** The cluster id, as the first node reported it. Nodes of other clusters are refused. */
   clusterId: string | undefined;
   readonly #options: NodeLinksOptions;
   readonly #transports = new Map<string, Transport>();
@@ -127,9 +127,7 @@ export class NodeLinks {
     return before.length === 0 ? named.find((link) => link.usable) : undefined;
   }
 
-  /**
-   * The node that is looked for may stand behind an endpoint; further dials are made only where its own addresses fail.
-   */
+  /** The node may be behind a shared endpoint. Those are dialled again only if its own addresses fail. */
   #lookBehindEndpoints(isLost: boolean): void {
     for (const address of this.#options.endpoints) {
       if (!this.reaches(address)) continue;
@@ -147,10 +145,7 @@ export class NodeLinks {
     for (const link of this.#all()) if (link.nodeId === id && !link.isOpen) link.forgetFailure();
   }
 
-  /**
-   * Why the client will not be let in again: no node was reached for a while, and those that answer refuse it for good.
-   * Undefined: there is hope.
-   */
+  /** The permanent refusal, if no node has accepted the client for a while and all that answer refuse it. */
   refusal(): FlotillaError | undefined {
     if (this.#openByNode.size > 0) return undefined;
     // Addresses that never led to a node, and that the user did not give, say nothing.
@@ -162,7 +157,7 @@ export class NodeLinks {
     return this.#options.runtime.now() - this.#reachedAt < patienceMs ? undefined : refusals[0];
   }
 
-  /** Drops links that lead to none of these addresses, nor to an endpoint, and have nothing under way. */
+  /** Drops idle links that lead neither to these addresses nor to an endpoint. */
   retain(addresses: ReadonlySet<string>): void {
     for (const [address, link] of this.#links) {
       if (addresses.has(address) || this.#options.endpoints.includes(address) || !link.isIdle) continue;
@@ -208,7 +203,7 @@ export class NodeLinks {
     if (this.#closedWith === undefined) this.#options.changed?.(link);
   }
 
-  /** Of further links only those are kept that lead where no other does. */
+  /** An extra link is kept only if no other link reaches its node. */
   #settleFurther(link: NodeLink, isNeeded: boolean): void {
     if (!this.#further.has(link)) return;
     this.#shared.settled(link, isNeeded);

@@ -13,8 +13,8 @@ interface Search {
 }
 
 /**
- * Endpoints behind which several nodes stand: a load balancer, or a name that resolves to several servers. Each dial
- * may lead to another node, so a node that cannot be reached otherwise is looked for by dialling again.
+ * Endpoints shared by several nodes: a load balancer, or a name with several addresses. Each dial may reach another
+ * node, so redialling can find one that is otherwise unreachable.
  */
 export class SharedEndpoints {
   readonly #runtime: Runtime;

@@ -51,7 +51,7 @@ export interface GroupExportParts {
   readonly runtime: Runtime;
   readonly requestTimeoutMs: number;
   readonly attemptTimeoutMs: number;
-  /** Told why no page comes, and that one came. */
+  /** Called with the reason for a delay, and with undefined when a page arrives. */
   readonly waitsFor: (reason: FlotillaError | undefined) => void;
 }
 
@@ -60,9 +60,9 @@ const ATTEMPT_DOUBLINGS_MAX = 4;
 const FROM_START = new Uint8Array(0);
 
 /**
- * Reads the whole content of a group at one revision, page by page. It stays with one replica while that answers, and
- * goes on at another at the same revision. Throws GroupNotFound, WrongOwner if the group was split meanwhile, or
- * Timeout, with the last failure, where a page did not come within the time of a request.
+ * Reads a whole group at one revision, page by page. If its replica stops answering, it continues at another.
+ *
+ * Throws GroupNotFound, WrongOwner if the group was split meanwhile, or Timeout if a page exceeds the request timeout.
  */
 export async function* exportGroup(
   parts: GroupExportParts,
@@ -76,7 +76,7 @@ export async function* exportGroup(
   do {
     const page = await replicas.page(revision, from);
     const first = revision === 0;
-    // What was read cannot be continued anywhere.
+    // No replica can continue this export.
     if (page === 'compacted') [revision, from] = [0, FROM_START];
     else {
       [revision, from] = [page.revision, page.next];

@@ -19,7 +19,7 @@ export function momentOf(runtime: Runtime): Moment {
   return { now: runtime.now(), wall: runtime.wallClock() };
 }
 
-/** What a held lease needs of those who keep it. */
+/** The keeper of a held lease. */
 export interface HeldLeaseOwner {
   readonly runtime: Runtime;
   /** Ends the lease on the servers. Never rejects. */
@@ -35,7 +35,7 @@ export class HeldLease implements Lease {
   readonly keyspace: number;
   readonly ttlMs: number;
 
-  /** A keep-alive is under way. */
+  /** A keep-alive is in flight. */
   isAsked = false;
   /** When the next keep-alive is due. */
   renewAt = 0;

@@ -16,7 +16,7 @@ export class KeptLeases implements HeldLeaseOwner {
   readonly #held = new Set<HeldLease>();
   #timer: Timer | undefined;
   #wakeAt = Infinity;
-  /** The client was closed: nothing is to be leased again. */
+  /** The client is closing, so no lease may be granted again. */
   isClosing: boolean = false;
 
   constructor(calls: LeaseCalls, runtime: Runtime) {

@@ -21,8 +21,8 @@ export interface Lease extends AsyncDisposable {
   readonly id: number;
   readonly ttlMs: number;
   /**
-   * Aborts when the lease is lost, with the error as reason. Every look at `aborted` reads the clock, so that a process
-   * that was paused knows it before it goes on.
+   * Aborts with an error when the lease is lost. Reading `aborted` checks the clock, so a paused process learns of the
+   * loss before it continues.
    */
   readonly signal: AbortSignal;
   /**
@@ -43,7 +43,7 @@ export interface LeaseInfo {
   readonly keys?: readonly Uint8Array[];
 }
 
-/** Leases by their id, for those who keep them alive themselves, and for operators. */
+/** Leases by id, for manual keep-alives and for operators. */
 export interface Leases {
   /** Grants a lease that nobody keeps alive. */
   grant(options?: LeaseOptions): Promise<{ readonly id: number; readonly ttlMs: number }>;

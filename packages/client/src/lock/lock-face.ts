@@ -7,7 +7,7 @@ export interface TryLockOptions extends KeyCallOptions {
   readonly ttlMs?: number;
   /** Shares the lock with others who ask for a shared one: readers together, or one writer (default false). */
   readonly shared?: boolean;
-  /** Says who holds the lock, to those who look (default: nothing). */
+  /** Identifies the holder to other clients (default: empty). */
   readonly value?: BytesLike;
 }
 
@@ -26,8 +26,8 @@ export interface Lock extends AsyncDisposable {
   /** Id of the lease that the lock is built on. */
   readonly lease: number;
   /**
-   * Aborts when the lock is lost. Every look at `aborted` reads the clock, so that a process that was paused knows it
-   * before it goes on. Does not abort by `release`.
+   * Aborts when the lock is lost, but not on `release`. Reading `aborted` checks the clock, so a paused process learns
+   * of the loss before it continues.
    */
   readonly signal: AbortSignal;
   /**
@@ -53,7 +53,7 @@ export interface ElectOptions extends Omit<LockOptions, 'shared' | 'value'> {
 
 /** An office that this process won. */
 export interface Leadership extends Lock {
-  /** Says something else of this leader, to those who observe. Rejects with LeaseExpired if the office is lost. */
+  /** Changes the value that observers see. Rejects with LeaseExpired if leadership was lost. */
   proclaim(value: BytesLike): Promise<void>;
   /** Leaves the office to the next candidate. The same as `release`. */
   resign(): Promise<void>;

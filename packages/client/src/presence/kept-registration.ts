@@ -50,7 +50,7 @@ export class KeptRegistration implements Registration {
     const lease = kept.keep(keyspace, id, granted?.kind === 'leaseGrant' ? granted.ttlMs : ttlMs, sent);
     if (this.#end.signal.aborted) return lease.release();
     this.#lease = lease;
-    // The answer may have come so late that the lease cannot be relied on any more.
+    // After a late answer, the lease may be about to expire.
     if (lease.signal.aborted) void this.#writeAgain();
     else onAbort(lease.signal, () => void this.#writeAgain());
   }

@@ -8,7 +8,7 @@ import type { ClientSession } from '../session/client-session.js';
 /** What a request does: changes a group through its log, registers a session there, or reads. */
 export type RequestKind = 'write' | 'register' | 'read';
 
-/** Makes of an answer what the caller is to get; `node` is the one that answered. */
+/** Converts an answer to the caller's result. `node` is the one that answered. */
 export type AnswerReader = (answer: CommandAnswer, group: number, node: number) => unknown;
 
 /** Receives the outcome of a request on a link. */

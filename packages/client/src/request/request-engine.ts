@@ -431,7 +431,7 @@ export class RequestEngine implements RequestOwner {
   }
 }
 
-/** Whether an error says no more than that somebody could not be reached, or does not lead. */
+/** Whether an error only reports that a node is unreachable or not the leader. */
 function isVague({ code }: FlotillaError): boolean {
   return failureKind({ code }) !== 'refused' && code !== 'QuorumLost';
 }

@@ -2,12 +2,12 @@ import type { ErrorCode, FlotillaError } from '@flotilla/errors';
 import type { RequestKind } from './pending-request.js';
 
 /**
- * What is done about an attempt that failed.
+ * How a failed attempt is handled.
  *
- * - `refused`: the request itself cannot be served; nobody else would answer otherwise.
- * - `redirected`: another node, or another group, is to be asked.
- * - `busy`: the same node may serve it a little later.
- * - `broken`: the node cannot be relied on now.
+ * - `refused`: every node would refuse the request.
+ * - `redirected`: retry at another node or group.
+ * - `busy`: retry at the same node later.
+ * - `broken`: avoid this node for now.
  */
 export type FailureKind = 'refused' | 'redirected' | 'busy' | 'broken';
 

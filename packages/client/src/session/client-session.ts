@@ -8,11 +8,11 @@ export class ClientSession {
   /** 16 bytes; no other session of this client has them. */
   readonly clientId: Uint8Array;
   readonly vshard: number;
-  /** `opening`: its registration is under way, and no command of it was sent. `ended`: never to be used again. */
+  /** `opening`: its registration is in flight, and no command was sent. `ended`: it must not be reused. */
   state: 'opening' | 'open' | 'ended' = 'opening';
   /** Requests that wait for the registration. */
   readonly waiting: Set<PendingRequest> = new Set();
-  /** The request that registers it, while it is under way. */
+  /** The pending registration. */
   registration: PendingRequest | undefined;
   /** When a command was last sent, by the runtime's clock. */
   usedAt = 0;

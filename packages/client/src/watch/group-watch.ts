@@ -31,7 +31,7 @@ export interface GroupWatchOwner {
   progress(watch: GroupWatch, through: number): void;
   /** A part of the group was split off. It must be watched from `startRevision` on. */
   forked(watch: GroupWatch, child: Destination, startRevision: number): void;
-  /** The watch cannot go on. */
+  /** The watch has failed permanently. */
   failed(error: FlotillaError): void;
   /** `isConnected` may have changed. */
   connectionChanged(): void;
@@ -55,14 +55,14 @@ export interface GroupWatchOptions {
 export class GroupWatch implements LinkWatch {
   /** The group; 0 until it is known. */
   group = 0;
-  /** A node serves the watch, or its reader has yet to take what came. */
+  /** A node serves the watch, or it is paused for a slow reader. */
   isConnected = false;
   /** Why no node serves the watch; undefined while one does, or nothing failed yet. */
   waitingFor: FlotillaError | undefined;
   readonly #options: GroupWatchOptions;
   /** The first revision that is not fully delivered. 0: the watch has not started, and starts at the present. */
   #nextRevision: number;
-  /** Events of the revision `#nextRevision`, of which more are to come. */
+  /** Events of the incomplete revision `#nextRevision`. */
   #held: WatchEvent[] = [];
   #link: NodeLink | undefined;
   /** Until the next attempt, or until the present one has taken too long. */
@@ -98,7 +98,7 @@ export class GroupWatch implements LinkWatch {
     this.#state = 'paused';
   }
 
-  /** Ends for good. */
+  /** Ends permanently. */
   end(): void {
     this.#leave();
     this.#state = 'ended';
@@ -136,7 +136,7 @@ export class GroupWatch implements LinkWatch {
     link.watch(this);
   }
 
-  /** A replica serves this watch only up to a split that it does not know, so the children continue where it stands. */
+  /** A replica ends the watch at a split that is new to the client. The children resume from its position. */
   #followSplits(): void {
     const { view, owner } = this.#options;
     const children = splitOff(view, this.#to);

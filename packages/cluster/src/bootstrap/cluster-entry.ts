@@ -44,7 +44,7 @@ export interface ClusterEntryOptions {
 export interface Membership {
   readonly nodeId: number;
   readonly metadata: MetadataState;
-  /** Replicas that it is to open. */
+  /** Replicas that it must open. */
   readonly groups: readonly HeldGroup[];
 }
 
@@ -68,9 +68,9 @@ export class ClusterEntry {
   }
 
   /**
-   * Founds a cluster where that is up to this node, or else joins the one that the seeds belong to.
+   * Founds a cluster if this node is the founder. Otherwise joins the cluster of the seeds.
    *
-   * @throws JoinRejected where a seed refuses to say whether it belongs to a cluster; what `join` throws
+   * @throws JoinRejected if a seed refuses to report its cluster; any error of `join`
    */
   async enter(): Promise<Membership> {
     const { runtime, config, lifecycle, claim, onEvent, signal } = this.#options;
@@ -90,10 +90,7 @@ export class ClusterEntry {
     return agreement.kind === 'found' ? this.#found(agreement.clusterId) : this.#join();
   }
 
-  /**
-   * What is behind each seed, in ascending order; those that are this node itself are known from their spelling, or
-   * from the first answer on.
-   */
+  /** The state of each seed, in ascending order. This node recognises itself by the address, or by the first answer. */
   async #survey(): Promise<SeedFindings> {
     const { config, incarnation, listening } = this.#options;
     const seeds = sortedAddresses(config.seeds);

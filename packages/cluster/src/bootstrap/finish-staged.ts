@@ -3,9 +3,8 @@ import { publishStaged } from '../snapshot/staged-snapshot.js';
 import type { NodeCatalog, NodeRecord } from './node-catalog.js';
 
 /**
- * Ends a recovery or restore of the data folder that a crash interrupted: its decision is in the catalog, the snapshots
- * that it staged are not all published yet. Resolves with the record as it is then. Does nothing where nothing is
- * staged.
+ * Finishes an interrupted recovery or restore by publishing its staged snapshots, if any. Resolves to the updated
+ * record.
  *
  * @throws StorageCorrupt, StorageFailed
  */

@@ -24,7 +24,7 @@ export interface FoundingAgreementOptions {
   readonly survey: () => Promise<SeedFindings>;
   /** Shows the id to nodes that dial this one; undefined: no longer. */
   readonly claim: (clusterId: string | undefined) => void;
-  /** Told what is missing, each time that changes. */
+  /** Called whenever the reason for waiting changes. */
   readonly waiting: (reason: string) => void;
   readonly signal: AbortSignal;
 }

@@ -10,7 +10,7 @@ export type FoundingDecision =
    * addresses.
    */
   | { readonly kind: 'join'; readonly isNext: boolean }
-  /** Ask again later. `reason` says what is missing, for people. */
+  /** Retry later. `reason` tells the operator what is missing. */
   | { readonly kind: 'wait'; readonly reason: string; readonly isSmallest: boolean }
   /** A seed may belong to a cluster and does not tell this node. */
   | { readonly kind: 'refused'; readonly by: string; readonly error: FlotillaError };

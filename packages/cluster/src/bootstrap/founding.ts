@@ -15,9 +15,7 @@ export interface FoundingOptions {
   readonly replicationFactor: number;
 }
 
-/**
- * What is known of a cluster that was just founded, before group 0 has any entry: its id, one node, all groups on it.
- */
+/** The metadata of a new cluster before group 0 has an entry: its id, and one node with all groups. */
 export function foundCluster(options: FoundingOptions): MetadataState {
   const { clusterId, node, dataGroups, replicationFactor } = options;
   const routing = initialRoutingTable({ nodes: [node.id], dataGroups, replicationFactor });
@@ -46,8 +44,7 @@ export function foundingGroups(state: MetadataState, node: number): HeldGroup[] 
 }
 
 /**
- * The command that brings a founder's decision into group 0; undefined once group 0 has it, or where the node founded
- * nothing.
+ * The command that records the founding in group 0. Undefined once it is recorded, or if this node is not the founder.
  */
 export function foundingEntry(state: MetadataState): (MetadataEntry & { readonly kind: 'found' }) | undefined {
   const { index, clusterId, replicationFactor, topology, routing } = state;

@@ -11,11 +11,11 @@ export interface JoinClientOptions {
   readonly schedule: JoinSchedule;
   /** Canonical, without the own address. */
   readonly seeds: readonly string[];
-  /** Whether there is a transport for an address: a page has none for all that servers speak among themselves. */
+  /** Whether there is a transport for an address. Pages support only some schemes. */
   readonly canDial: (address: string) => boolean;
   /** Asks one address. Rejects with what the other side said, or with why it could not be asked. */
   readonly ask: (address: string, signal: AbortSignal) => Promise<JoinAnswer>;
-  /** Has the member at an address pass the request on to group 0's leader. Rejects as `ask` does. */
+  /** Asks a member to forward the request to the leader of group 0. Rejects as `ask` does. */
   readonly askToForward: (address: string, signal: AbortSignal) => Promise<JoinAnswer>;
   /** Called before each attempt's delay, with a zero-based count. */
   readonly attempt: (attempt: number) => void;

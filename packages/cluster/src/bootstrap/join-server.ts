@@ -30,7 +30,7 @@ export interface JoinServerOptions {
   readonly propose: (entry: MetadataEntry, options: WaitOptions) => Promise<MetadataOutcome>;
   /** Passes a join on to the node that leads group 0. */
   readonly passOn: (join: ForwardedJoin, signal: AbortSignal) => Promise<JoinAnswer>;
-  /** Targets changed: groups are to take the node in. */
+  /** The targets have changed, so groups must add the node. */
   readonly place: () => void;
 }
 
@@ -73,7 +73,7 @@ export class JoinServer {
     return this.#options.acting() ? this.#admit(join, signal) : this.#options.passOn(join, signal);
   }
 
-  /** Lets in whom a member judged and passed on. @throws what `join` throws */
+  /** Admits a node whose request another member checked and forwarded. @throws any error of `join` */
   async joinForwarded(join: ForwardedJoin, from: Requester, signal: AbortSignal): Promise<JoinAnswer> {
     this.#checkReady();
     if (!this.#options.acting()) throw this.#redirect(from.remote.address);
@@ -102,7 +102,7 @@ export class JoinServer {
     return { node, metadata: view.state };
   }
 
-  /** To an address of the leader of the scheme by which the joiner came, if there is one: it may speak no other. */
+  /** Prefers an address with the scheme that the joiner used, since it may support no other. */
   #redirect(joiner: string): FlotillaError {
     const leader = this.#options.leader();
     if (leader === undefined) return leaderUnknown(METADATA_GROUP);

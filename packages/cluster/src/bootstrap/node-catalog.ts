@@ -23,7 +23,7 @@ export interface NodeRecord {
   readonly hostEpoch: number;
   readonly groups: readonly HeldGroup[];
   readonly metadata: MetadataState;
-  /** Snapshots that are to be published before any group is opened: a recovery was interrupted. */
+  /** Snapshots of an interrupted recovery. They must be published before any group opens. */
   readonly staged: readonly StagedSnapshot[];
 }
 
@@ -46,8 +46,7 @@ const INCARNATION_BYTES = 8;
 const CLUSTER_ID_BYTES = 16;
 
 /**
- * The node's catalog in its own words. Every save is one transaction. Saves of the cluster epoch and of what is known
- * of the cluster may follow each other quickly: while one is on its way, later ones are merged into the next.
+ * Typed access to the node's catalog. Every save is one transaction. While one is in flight, later saves are merged.
  */
 export class NodeCatalog {
   readonly #catalog: Catalog;

@@ -7,10 +7,10 @@ import { parseAddress } from '@flotilla/routing';
 const LOOPBACK: ReadonlySet<string> = new Set(['localhost', '127.0.0.1', '::1']);
 
 /**
- * Whether a seed at which nobody answers means this node all the same: it names the loopback address of the other
- * family, as `ws://[::1]:7101` does for a node that listens on `ws://127.0.0.1:7101`.
+ * Whether an unreachable seed refers to this node by the loopback address of the other IP version, as `ws://[::1]:7101`
+ * does for `ws://127.0.0.1:7101`.
  *
- * @param own What this node listens on
+ * @param own The listening addresses of this node
  */
 export function isOtherLoopbackName(seed: string, own: readonly string[]): boolean {
   const { scheme, host, port } = parseAddress(seed);

@@ -11,7 +11,7 @@ export type SeedFinding =
   | { readonly kind: 'founding' }
   /** A member of a cluster. */
   | { readonly kind: 'member' }
-  /** No answer: a member may be there all the same. */
+  /** No answer. The seed may still be a member. */
   | { readonly kind: 'silent' }
   /** A node that does not talk to this one: it may be a member, and does not say so. */
   | { readonly kind: 'refusing'; readonly error: FlotillaError };

@@ -12,8 +12,8 @@ interface Watcher {
 }
 
 /**
- * The highest index whose effects are visible on this node, and those who wait for one. Monotonic: it moves after a
- * batch was applied, and after the state of an installed snapshot was swapped in.
+ * The highest index whose effects are visible on this node, and its waiters. It only grows: after a batch is applied,
+ * and after a snapshot is restored.
  */
 export class AppliedWatermark {
   #index: number;
@@ -34,7 +34,7 @@ export class AppliedWatermark {
     return this.#watchers.length;
   }
 
-  /** Moves the mark, and wakes those who waited for it. */
+  /** Advances the index and wakes its waiters. */
   advance(index: number): void {
     invariant(index >= this.#index, () => `the applied index would fall from ${this.#index} to ${index}`);
     this.#index = index;

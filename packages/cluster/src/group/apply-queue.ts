@@ -27,7 +27,7 @@ export class ApplyQueue {
     this.#works.push(work);
   }
 
-  /** Takes all works away: a snapshot replaced what was to be applied. */
+  /** Removes all pending work, which a snapshot has replaced. */
   takeAll(): readonly ApplyWork[] {
     const works = this.#works;
     this.#works = [];

@@ -19,7 +19,7 @@ export interface CommittedDeliveryOptions {
   readonly machine: StateMachine;
   readonly requests: GroupRequests;
   readonly watermark: AppliedWatermark;
-  /** Has the hard state written, though nothing but its commit index has moved. */
+  /** Writes the hard state even if only its commit index has changed. */
   readonly persistCommit: () => void;
   readonly confChangeApplied: (change: AppliedConfChange) => void;
 }

@@ -14,7 +14,7 @@ interface Waiting {
   readonly sink: ConfChangeSink;
 }
 
-/** Membership changes of one group that were appended and have no outcome: few, for one is in flight at a time. */
+/** The pending membership changes in one group's log. There are few, since only one may be in flight. */
 export class ConfChangeProposals {
   readonly #group: number;
   #waiting: Waiting[] = [];

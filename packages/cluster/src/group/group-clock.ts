@@ -111,7 +111,7 @@ export class GroupClock {
     return this.#isIdle() && this.#covers(question);
   }
 
-  /** Whether all who must agree were asked: a learner that came back meanwhile was not, and would sleep without what it lacks. */
+  /** Whether all required members were asked. A learner that returned meanwhile was not, and must catch up first. */
   #covers({ asked }: Question): boolean {
     const wanted = this.#wanted();
     return wanted !== undefined && [...wanted].every((node) => asked.has(node));
@@ -154,7 +154,7 @@ export class GroupClock {
     return message.reject && (message.type === MessageType.Heartbeat || message.type === MessageType.HeartbeatResp);
   }
 
-  /** Takes such a message. What the core is to be given instead, if anything: a question that is answered with no is a plain heartbeat. */
+  /** Handles such a message. A declined question is returned as a plain heartbeat for the core. */
   take(message: Message): Message | undefined {
     if (message.type === MessageType.HeartbeatResp) {
       this.#confirmed(message);
@@ -194,8 +194,8 @@ export class GroupClock {
   }
 
   /**
-   * A clock that stood runs again, for `from` sent something, or a request of this node's own came. A leader beats by itself; a follower
-   * whom not its leader has woken tells the leader: it may have no clock running, and would be deposed.
+   * A message from `from`, or a local request, restarted the clock. A follower woken by another node notifies its
+   * leader, which may be asleep and would otherwise be deposed.
    */
   woken(from: number): void {
     const { raw } = this.#host;
@@ -205,7 +205,7 @@ export class GroupClock {
     this.#outgoing.push(createMessage({ type: MessageType.HeartbeatResp, to: leader, from: id, term }));
   }
 
-  /** Whether this replica counts on the host of `node`: as its leader, or as a member where it leads. */
+  /** Whether `node` is this replica's leader, or one of its followers. */
   #concerns(node: number): boolean {
     const { raw } = this.#host;
     if (raw.role !== Role.Leader) return raw.leader === node;

@@ -22,7 +22,7 @@ export function groupCore(options: GroupOptions): RawNode {
     maxInflightBytes: limits.inflightBytesMax,
     checkQuorum: rules.checkQuorum,
     preVote: rules.preVote,
-    // The core's own lease reads trust check-quorum, which looks back too far: see ReadLease.
+    // The core's lease reads rely on check-quorum, whose evidence can be too old: see ReadLease.
     readOnly: 'safe',
     disableProposalForwarding: true,
     stepDownOnRemoval: true,

@@ -143,9 +143,8 @@ export class GroupLog implements Storage {
   }
 
   /**
-   * The newest durable snapshot, for a peer that lags behind the log. A snapshot from before the last membership change
-   * is not offered, for a peer that was added since is not in its configuration and would refuse it; a newer one is
-   * asked for instead.
+   * The newest durable snapshot, for a peer that lags behind the log. If it predates the last membership change, a
+   * newer one is requested: a new member would refuse a snapshot that does not list it.
    */
   snapshot(): Snapshot | 'unavailable' {
     const mark = this.#snapshot;

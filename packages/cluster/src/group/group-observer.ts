@@ -31,7 +31,7 @@ export interface GroupObserver {
   confChangeApplied?(change: AppliedConfChange): void;
   /** All up to `index` is visible on this node: after each applied batch, and after a snapshot was installed. */
   appliedTo?(group: number, index: number): void;
-  /** A throw of the state machine or a violated invariant stopped this group; the others go on. */
+  /** An error of the state machine or a violated invariant stopped this group. Other groups keep running. */
   groupStopped?(group: number, error: Error): void;
   /** The group was opened, and will take messages. */
   groupAdded?(group: number): void;

@@ -18,10 +18,7 @@ export interface GroupHost {
   proposalRefusal(): FlotillaError | undefined;
   /** Bytes that the logs of all groups of this node hold. */
   nodeLogBytes(): number;
-  /**
-   * Has the group's hard state written, though nothing but its commit index has moved; the loop tells when it is
-   * durable.
-   */
+  /** Writes the hard state even if only its commit index has changed. The loop reports when it is durable. */
   persistCommit(group: Group): void;
   readonly observer: Required<GroupObserver>;
 }
@@ -32,7 +29,7 @@ export interface GroupOptions {
   readonly incarnation: number;
   readonly nodeId: number;
   readonly log: GroupLog;
-  /** In the state of the log's snapshot, or empty where there is none. */
+  /** Restored from the log's snapshot, if there is one. */
   readonly machine: StateMachine;
   /** Voters of a group that starts with an empty log; undefined where the log, or the leader, knows. */
   readonly founders: readonly number[] | undefined;

@@ -149,7 +149,7 @@ export class GroupRequests {
     return this.notLeader();
   }
 
-  /** The refusal that says who leads, as far as this node knows. */
+  /** A refusal that names the last known leader. */
   notLeader(): FlotillaError<'NotLeader'> {
     const leader = this.#host.raw.leader;
     return notLeader(this.#group, leader, leader === 0 ? undefined : this.#host.addressOf(leader));

@@ -44,7 +44,7 @@ export class Group {
   readonly requests: GroupRequests;
   readonly watermark: AppliedWatermark;
   readonly limits: GroupLimits;
-  /** In the dirty set of those who hold it; theirs to set. */
+  /** Whether the group is in the dirty list. Only `GroupSet` sets this. */
   dirty = false;
   readonly #host: GroupHost;
   readonly #timing: GroupTiming;

@@ -62,7 +62,7 @@ export class ProposalTable {
     if (at >= 0) this.#sinkOf(at).failed(this.#slots[at] as number, this.#replaced(index, term));
   }
 
-  /** Fails all that wait: leadership or the group is gone, or the node stops. */
+  /** Fails all pending proposals: leadership or the group is gone, or the node stops. */
   failAll(error: (index: number) => FlotillaError): void {
     while (this.#size > 0) {
       const at = this.#head;

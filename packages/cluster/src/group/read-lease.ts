@@ -1,6 +1,4 @@
-/**
- * How much of what followers promise a lease uses: it holds as long as clocks differ in rate by no more than a tenth.
- */
+/** The fraction of the followers' promise that a lease uses. It is safe while clock rates differ by at most 10 %. */
 const LEASE_PART = 0.9;
 
 /** Options for a `ReadLease`. */

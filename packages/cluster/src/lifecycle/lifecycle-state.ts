@@ -4,10 +4,7 @@ export type LifecycleState =
   | { readonly phase: 'starting' }
   /** The catalog names a cluster: groups are being opened from disk. */
   | { readonly phase: 'restarting' }
-  /**
-   * The cluster is being founded, by this node or by another seed. `waitingFor` says what is missing until then;
-   * undefined: nothing.
-   */
+  /** This node or another seed is founding the cluster. `waitingFor` names any missing condition. */
   | { readonly phase: 'bootstrapping'; readonly waitingFor?: string | undefined }
   /** Asking the seeds; `attempt` counts from 0. `waitingFor` says why the last attempt failed. */
   | { readonly phase: 'joining'; readonly attempt: number; readonly waitingFor?: string | undefined }

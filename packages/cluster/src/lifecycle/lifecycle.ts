@@ -32,7 +32,7 @@ export class Lifecycle {
     };
   }
 
-  /** Goes to `state`; does nothing once stopping, or where nothing changes. */
+  /** Changes to `state`. Ignored once the node is stopping, or if nothing changes. */
   to(state: Exclude<LifecycleState, { phase: 'failed' }>): void {
     this.#enter(state);
   }

@@ -5,7 +5,7 @@ import { certificateClaims, type RemoteIdentity } from '@flotilla/transport';
 import { type Hello, isLaterIncarnation, understoodLevel } from '@flotilla/wire';
 import { notReady } from '../refusals.js';
 
-/** Who this node is, as it says in its hello. */
+/** The identity in this node's hello. */
 export interface LocalIdentity {
   /** Undefined until the node belongs to a cluster. */
   readonly clusterId: string | undefined;
@@ -139,8 +139,7 @@ export function isStranger(hello: Hello, local: LocalIdentity, directory: NodeDi
 }
 
 /**
- * Judges a client's hello: it may not know the cluster, but must not take it for another. One that knew it before a
- * recovery may go on.
+ * Checks a client's hello. It may name no cluster, this one, or this one before a recovery.
  *
  * @throws WrongCluster
  */
@@ -172,10 +171,9 @@ function recoveredWithout(node: string, former: string, present: string): string
 }
 
 /**
- * Why this node must not take part any more, where a refusal says that its cluster was recovered without it; else
- * undefined. Either side may have refused.
+ * The reason to stop, if a refusal by either side shows that the cluster was recovered without this node.
  *
- * @param clusterId - This node's
+ * @param clusterId This node's cluster
  */
 export function leftBehind(
   { details, cause }: FlotillaError<'WrongCluster'>,

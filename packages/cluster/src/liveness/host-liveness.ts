@@ -33,7 +33,7 @@ export function livenessTiming(heartbeatMs: number, electionTimeoutMs: number): 
   return {
     heartbeatMs: Math.max(heartbeatMs, Math.floor(electionTimeoutMs / 4)),
     suspectMs: electionTimeoutMs / 4,
-    // The part of an election timeout that is not random: a group whose clock stands must not wait for it once more.
+    // The fixed part of an election timeout. A sleeping group must not wait for it a second time.
     deadAfterMs: electionTimeoutMs,
     deafAfterMs: 2 * electionTimeoutMs,
     breakAfterMs: 10 * electionTimeoutMs,
@@ -54,7 +54,7 @@ export interface HostLivenessOptions {
   /** The process is considered dead. For a restarted one, this is called right before `alive`. */
   readonly dead: (node: number) => void;
   readonly alive: (node: number) => void;
-  /** A heartbeat came; its versions say whether the sender is behind. */
+  /** A heartbeat arrived. Its versions show whether the sender is behind. */
   readonly beat: (node: number, heartbeat: HostHeartbeat) => void;
 }
 
@@ -146,7 +146,7 @@ export class HostLiveness {
     this.#died(node, host);
   }
 
-  /** The node is to be linked to no more. */
+  /** Stops tracking a node. */
   forget(node: number): void {
     const host = this.#hosts.get(node);
     if (host === undefined) return;
@@ -168,7 +168,9 @@ export class HostLiveness {
     this.#beatIfLate(nowMs);
   }
 
-  /** Timers of a page in the background come once a second or once a minute. What arrives comes at once: it beats in their place. */
+  /**
+   * Browsers throttle the timers of background pages, but not their messages. A message therefore triggers a late beat.
+   */
   #beatIfLate(nowMs: number): void {
     const { heartbeatMs } = this.#options.timing;
     if (this.#timer === undefined || nowMs < this.#dueAtMs + heartbeatMs / 2) return;

@@ -13,10 +13,9 @@ export interface JoinLink {
 }
 
 /**
- * Dials an address whose node need not be known, to ask what it is, or to be let in. It may be this node itself: its
- * hello shows the same incarnation.
+ * Dials a possibly unknown node to probe it or to join. If it is this node itself, the hello has the same incarnation.
  *
- * @throws Unreachable, Timeout, Aborted, or what its refusal says
+ * @throws Unreachable, Timeout, Aborted, or the node's refusal
  */
 export async function openJoinLink(
   address: string,

@@ -30,8 +30,8 @@ export interface LinkDiallingOptions {
 }
 
 /**
- * Who dials whom, when and where. Of two nodes the lower id dials first. A node without an address always dials. While
- * a link is missing, the seeds are dialled too, whoever answers: members may have moved.
+ * Decides when and where to dial. Of two nodes, the lower id dials first. A node without an address always dials. While
+ * a link is missing, the seeds are dialled too, since members may have moved.
  */
 export class LinkDialling {
   readonly #options: LinkDiallingOptions;
@@ -52,7 +52,7 @@ export class LinkDialling {
     return this.#options.identity().nodeId < node;
   }
 
-  /** A node is to be linked to. */
+  /** A node needs a link. */
   begin(link: PeerLink): void {
     link.dialIn(this.#dialsFirst(link.node) ? 0 : this.#options.timing.higherIdWaitsMs);
   }
@@ -74,7 +74,7 @@ export class LinkDialling {
     }
   }
 
-  /** Dials no more seeds; links are stopped by who holds them. */
+  /** Stops dialling seeds. The owner of the links stops those. */
   stop(): void {
     for (const redial of this.#seeds.values()) redial.stop();
   }
@@ -151,7 +151,7 @@ export class LinkDialling {
   }
 }
 
-/** Why the cluster does not know this node any more, where an error says so. */
+/** The reason why this node is no longer a member, if the error gives one. */
 function disownedBy(error: FlotillaError, { nodeId, clusterId }: LocalIdentity): FlotillaError | undefined {
   if (isFlotillaError(error, 'WrongCluster')) return leftBehind(error, clusterId);
   return isFlotillaError(error, 'UnknownIncarnation') && error.details.node === nodeId ? error : undefined;

@@ -26,7 +26,7 @@ export interface PeerHellosOptions {
   /** Asked for each hello. */
   readonly identity: () => LocalIdentity;
   readonly directory: NodeDirectory;
-  /** Whether a node that is not known here may come in to be asked what it knows. */
+  /** Whether an unknown node may connect, so that its metadata can be pulled. */
   readonly asksStrangers: boolean;
   /** The latest start of a node that was connected here, and where; undefined where starts may be numbered again. */
   readonly latestStart: (
@@ -104,7 +104,7 @@ export class PeerHellos {
     });
   }
 
-  /** Whether a node calls itself a member that is not known here, and is to be asked what it knows. */
+  /** Whether an unknown node claims to be a member, so that its metadata should be pulled. */
   isStranger(hello: Hello): boolean {
     const { asksStrangers, identity, directory } = this.#options;
     return asksStrangers && isStranger(hello, identity(), directory);

@@ -9,13 +9,13 @@ export interface LinkedNode {
   /** Where it can be dialled; empty: only it dials. */
   readonly addresses: readonly string[];
   /**
-   * Whether it may vote (default true). One that never does, and has no address, is looked for nowhere: it comes and
-   * goes as it likes.
+   * Whether it may vote (default true). A non-voter without an address is never dialled, and may disconnect at any
+   * time.
    */
   readonly voter?: boolean;
 }
 
-/** What is known of the link to one node. */
+/** The state of the link to one node. */
 export interface LinkReport {
   readonly node: number;
   readonly connected: boolean;

@@ -31,7 +31,7 @@ export interface PeerLinksOptions {
    * The connection to the node was exchanged for another one to the same life of it, without one being missing here.
    */
   readonly reconnected?: (node: number) => void;
-  /** The last usable connection to the node is gone; `dropped`: because the node is a member no more. */
+  /** The last usable connection to the node is gone. `dropped`: the node is no longer a member. */
   readonly broken?: (node: number, why: BreakKind) => void;
   /** A dial of the node found nobody at its address. */
   readonly unreachable?: (node: number) => void;
@@ -43,7 +43,7 @@ export interface PeerLinksOptions {
   readonly timing?: Partial<LinkTiming>;
 }
 
-/** Why a link broke: its connection ended, or the node is a member no more. */
+/** Why a link broke: its connection ended, or the node is no longer a member. */
 export type BreakKind = 'reset' | 'dropped';
 
 /** When links are dialled (ms). */

@@ -110,7 +110,7 @@ export class PeerRequests {
     }
   }
 
-  /** Asks over any carrier; `name` says in errors who was asked. */
+  /** Sends a request over any carrier. `name` identifies the peer in errors. */
   async ask<Q, A>(
     carrier: RequestCarrier,
     name: string,

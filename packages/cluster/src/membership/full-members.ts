@@ -8,9 +8,8 @@ export interface FullMember extends QuotaReport {
 }
 
 /**
- * Members without memory for more data, told by themselves to all members they are connected to: a leader that has room
- * must not fill a follower that has none. Soft state: it counts while its member is connected, and is told again at
- * each connection.
+ * Tracks the members that are out of memory, so that a leader does not overfill a follower. Each member reports its own
+ * state on every new connection. A report is valid only while that connection lasts.
  */
 export class FullMembers {
   readonly #groups: GroupHost;
@@ -23,14 +22,14 @@ export class FullMembers {
     this.#peers = peers;
   }
 
-  /** This node has no room, or has room again (undefined). Only a change is told. */
+  /** This node is out of memory, or has room again (undefined). Only changes are sent. */
   report(own: QuotaReport | undefined): void {
     const isTold = (own === undefined) === (this.#own === undefined);
     this.#own = own;
     if (!isTold) for (const node of this.#informed()) this.#tell(node);
   }
 
-  /** A member connected: what it said before is void, and it may not know what this node said. */
+  /** A member connected. Its earlier report is void, and it may have missed this node's. */
   connected(node: number): void {
     this.#full.delete(node);
     if (this.#own !== undefined && this.#informed().includes(node)) this.#tell(node);

@@ -33,7 +33,7 @@ export interface HeldGroup {
   readonly group: number;
   /** As in the routing table. */
   readonly incarnation: number;
-  /** First voters, where this node founded the group; undefined where it joined it. */
+  /** The initial voters if this node founded the group; undefined if it joined. */
   readonly founders: readonly number[] | undefined;
   /** The log has held something: if it is ever found empty, it was lost. */
   readonly established: boolean;

@@ -23,11 +23,10 @@ export interface IntroductionOptions {
 const RETRY_MS = 300;
 
 /**
- * Keeps true what the cluster has on record of this node: that it serves, and where it is.
+ * Keeps this node's state and addresses in group 0 up to date.
  *
- * An address belongs to the node that came last. One that came while this node was away, such as this very server
- * without its disk, may have taken the address and be gone again: then this node takes it back. From a node that is
- * there it does not, or the two would take it from each other for ever.
+ * An address belongs to the node that claimed it last. That may have been this very server, started without its disk.
+ * This node reclaims the address only if the other is gone. Otherwise the two would compete forever.
  */
 export class Introduction {
   readonly #options: IntroductionOptions;
@@ -59,7 +58,7 @@ export class Introduction {
     this.#running = false;
   }
 
-  /** What the cluster must be told; undefined: nothing. */
+  /** The change that group 0 still lacks, if any. */
   #due(): TopologyChange | undefined {
     const { incarnation, addresses, metadata, peers } = this.#options;
     const self = metadata.state.topology.nodes.get(peers.nodeId);

@@ -4,10 +4,7 @@ import type { Peers } from '../liveness/peers.js';
 import type { ClusterView } from '../metadata/cluster-view.js';
 import type { LeaderFinder } from '../metadata/through-leader.js';
 
-/**
- * The leader of each group, as far as this node knows: of a group held here what its replica sees, of any other what
- * this node was told last.
- */
+/** The last known leader of each group: from the local replica, or else from the latest announcement. */
 export class KnownLeaders implements LeaderFinder {
   readonly hints: LeaderHints = new LeaderHints();
   readonly #peers: Peers;

@@ -73,7 +73,7 @@ export class LeaderBalancer {
     this.#timer = undefined;
   }
 
-  /** A node came or went, or the cluster changed in some other way. */
+  /** A node connected or left, or the cluster changed otherwise. */
   changed(): void {
     this.#changedAtMs = this.#options.runtime.now();
   }
@@ -110,7 +110,7 @@ export class LeaderBalancer {
     for (const { group, from, to } of planned) if (!this.#underWay.has(group)) void this.#move(group, from, to);
   }
 
-  /** A leader that is to leave its group does not rest: the move or drain waits for it. */
+  /** A leader that must leave its group does not rest, since a move or drain waits for it. */
   #isMovable({ group, leader, voters }: LedGroup): boolean {
     const now = this.#options.runtime.now();
     const rests = voters.includes(leader) && (this.#resting.get(group) ?? 0) > now;
@@ -173,10 +173,7 @@ export class LeaderBalancer {
   }
 }
 
-/**
- * Voters that are to stay in the group; all of them while none of those does. A leader that is to leave its group
- * cannot take itself out.
- */
+/** The voters that stay in the group, or all if none does. A leader cannot remove itself. */
 function stayingVoters({ routing, targets }: MetadataState, group: number): readonly number[] {
   const voters = routing.groups.get(group)?.voters ?? [];
   const staying = voters.filter((voter) => targets.get(group)?.voters.includes(voter));

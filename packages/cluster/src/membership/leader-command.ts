@@ -24,10 +24,7 @@ export class LeaderCommand<Q, A> {
     this.#options = options;
   }
 
-  /**
-   * Has the leader carry the command out: this node, a connected one, or one that another member reaches. Rejects as
-   * `throughLeader` does.
-   */
+  /** Runs the command on the leader: locally, directly, or through another member. Rejects as `throughLeader` does. */
   send(command: Q, wait: WaitOptions): Promise<A> {
     const { leaders, peers, forwardRequest } = this.#options;
     return throughLeader(leaders, METADATA_GROUP, {

@@ -13,7 +13,7 @@ export interface LevelRaiserOptions {
   readonly intervalMs: number;
   /** The same while the cluster has its first leader. */
   readonly foundingIntervalMs: number;
-  /** Canonical addresses of the nodes that are to found the cluster. */
+  /** Canonical addresses of the founding nodes. */
   readonly seeds: readonly string[];
   /** The highest level that this node takes part in. */
   readonly levelMax: number;

@@ -9,12 +9,11 @@ import { notReady } from '../refusals.js';
 const NO_CONTEXT = new Uint8Array(0);
 
 /**
- * Changes the members of a group that this node leads, at the word of group 0's leader; resolves once applied. A change
- * that is there already succeeds, so that a retry does no harm. A leader that is to go hands its leadership over first,
- * and the next leader is asked.
+ * Changes the members of a group that this node leads, and resolves once applied. Idempotent. A leader that must leave
+ * transfers leadership first, and the caller retries at the next leader.
  *
- * @throws GroupNotFound, NotLeader, QuorumLost, ConfChangeInProgress, ConfChangeInvalid, NotReady, or what the proposal
- * says
+ * @throws GroupNotFound, NotLeader, QuorumLost, ConfChangeInProgress, ConfChangeInvalid, NotReady, or the proposal's
+ * error
  */
 export async function changeMembership(
   host: GroupHost,

@@ -12,8 +12,5 @@ export type MembershipEvent =
       readonly learner: number;
       readonly error: string;
     }
-  /**
-   * A node was taken out that lost its address to an older one, `owner`, is gone, and voted nowhere. Told by group 0's
-   * leader.
-   */
+  /** The leader of group 0 removed an unreachable non-voter that had lost its address to the older node `owner`. */
   | { readonly name: 'member.stray_removed'; readonly node: number; readonly owner: number };

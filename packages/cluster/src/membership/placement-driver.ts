@@ -41,7 +41,7 @@ export class PlacementDriver {
     this.#options = options;
   }
 
-  /** Something changed: what is known of the cluster, who leads, who is connected. */
+  /** Call after a change of the metadata, a leader or a connection. */
   kick(): void {
     if (this.#scheduled || this.#stopped) return;
     this.#scheduled = true;

@@ -5,11 +5,11 @@ import { mayLeave } from './promotion-policy.js';
 
 /** One thing to be done so that a group comes nearer to its target. */
 export type PlacementStep =
-  /** The node is to open a replica, then the group is to take it as a learner. */
+  /** The node opens a replica, then the group adds it as a learner. */
   | { readonly kind: 'add-learner'; readonly group: number; readonly node: number; readonly open: boolean }
   /** Opens a learner's replica. A joining node misses this if it became a target after it received its answer. */
   | { readonly kind: 'open'; readonly group: number; readonly node: number }
-  /** The group is to let the node go: a learner that is not wanted, or a voter once all that are wanted vote. */
+  /** The group removes an unwanted learner, or an unwanted voter once all target voters vote. */
   | { readonly kind: 'remove'; readonly group: number; readonly node: number };
 
 /**
@@ -67,7 +67,7 @@ export function isEmptied(state: MetadataState, node: number): boolean {
   return true;
 }
 
-/** Whether a node has, or is to have, a part in a group. */
+/** Whether a node is a current or intended member of a group. */
 export function belongsTo(state: MetadataState, group: number, node: number): boolean {
   for (const placement of [state.routing.groups.get(group), state.targets.get(group)]) {
     if (placement?.voters.includes(node) === true || placement?.learners.includes(node) === true) return true;

@@ -14,7 +14,7 @@ export interface QuotaReport {
 
 const NAME_BYTES_MAX = 64;
 
-/** Told to other members: the sender has no memory for more data; undefined: it has again. */
+/** Tells other members that the sender is out of memory. Undefined: it has room again. */
 export const QUOTA_REPORT: RequestKind<QuotaReport | undefined, undefined> = {
   id: RequestId.QuotaReport,
   name: 'report of a quota',

@@ -12,7 +12,7 @@ import {
 } from './membership-requests.js';
 import type { ReplicaKeeper } from './replica-keeper.js';
 
-/** Commands to one node about one of its replicas: carried out at once where that is this node, else by request. */
+/** Commands about one replica. They run directly on this node, and by request on others. */
 export class ReplicaCommands {
   readonly #groups: GroupHost;
   readonly #replicas: ReplicaKeeper;

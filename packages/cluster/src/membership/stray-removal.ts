@@ -9,7 +9,7 @@ import type { MetadataAuthority } from './metadata-group.js';
 /** Options for `StrayRemoval`. */
 export interface StrayRemovalOptions {
   readonly runtime: Runtime;
-  /** A stray is left in peace for this long after it was last looked at (ms). */
+  /** Interval between attempts to remove a stray (ms). */
   readonly patienceMs: number;
   readonly metadata: MetadataAuthority;
   readonly peers: Peers;

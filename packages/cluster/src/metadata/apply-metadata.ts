@@ -13,7 +13,7 @@ export interface EntryPlace {
   readonly term: number;
 }
 
-/** The state after a command, and what it came to: a refusal leaves all but the index as it was. */
+/** The state after a command, and its result. A refusal changes only the index. */
 export interface AppliedEntry {
   readonly state: MetadataState;
   readonly result: MetadataResult | FlotillaError;

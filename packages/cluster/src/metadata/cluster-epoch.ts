@@ -12,9 +12,8 @@ export interface ClusterEpochOptions {
 }
 
 /**
- * The highest cluster epoch that this node has seen. It belongs to a node, not to a process; it only grows; it is
- * carried in hellos and batches, and kept in the catalog. A mark that could not be saved counts all the same: it is a
- * fence, not a promise.
+ * The highest cluster epoch that this node has seen. It only grows, travels in hellos and batches, and is saved in the
+ * catalog. A mark counts even if its save failed: it is a fence, not a promise.
  */
 export class ClusterEpoch implements EpochMark {
   #current: number;

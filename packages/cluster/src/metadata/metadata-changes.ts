@@ -21,7 +21,7 @@ import type { ClusterChange, MetadataEntry, TopologyChange } from './metadata-en
 import { APPLIED, type MetadataResult } from './metadata-result.js';
 import type { MetadataState } from './metadata-state.js';
 
-/** The state after a change, and what it came to. */
+/** The state after a change, and its result. */
 export interface Changed {
   readonly state: MetadataState;
   readonly result: MetadataResult;
@@ -84,7 +84,7 @@ function withPlacesTaken(state: MetadataState, node: number, learnerOf: readonly
   return { ...state, targets };
 }
 
-/** An address leads to one node: to the one that came last. */
+/** An address belongs to the node that claimed it last. */
 function withoutAddressesOf(topology: ClusterTopology, node: NodeInfo): ClusterTopology {
   let result = topology;
   for (const other of topology.nodes.values()) {
@@ -138,9 +138,9 @@ function drain(state: MetadataState, change: TopologyChange & { readonly kind: '
 }
 
 /**
- * A node is to be emptied, and its groups have these targets from here on.
+ * Starts draining a node, with new targets for its groups.
  *
- * @throws {FlotillaError} InvalidArgument if the cluster changed since the targets were decided, or they make no sense
+ * @throws {FlotillaError} InvalidArgument if the targets are stale or invalid
  */
 export function departing(state: MetadataState, entry: MetadataEntry & { readonly kind: 'departure' }): MetadataState {
   const node = memberOf(state.topology, entry.node);

@@ -23,8 +23,7 @@ export type TopologyChange =
   /** Reserves an id for a new node. 0 means the next free one. */
   | { readonly kind: 'reserve'; readonly node: number }
   /**
-   * A node is to be emptied, and taken out once it is. `reachable`: nodes that the proposer could reach, so that every
-   * replica decides alike.
+   * Drains a node and then removes it. `reachable` is the proposer's view, so that all replicas compute the same plan.
    */
   | {
       readonly kind: 'drain';
@@ -77,8 +76,8 @@ export type MetadataEntry =
    */
   | { readonly kind: 'level'; readonly level: number; readonly nodes: number }
   /**
-   * A node is to be emptied, and taken out once it is. The leader of group 0 decided where its groups go, so replicas
-   * only check that nothing changed since: `topologyVersion` is what it saw. Needs cluster level 2.
+   * Drains a node and then removes it. The leader of group 0 planned the targets at `topologyVersion`; replicas only
+   * check that this version is still current. Needs cluster level 2.
    */
   | {
       readonly kind: 'departure';
@@ -87,8 +86,8 @@ export type MetadataEntry =
       readonly targets: readonly GroupTarget[];
     }
   /**
-   * Groups are to live elsewhere. The leader of group 0 decided where, and replicas only check that nothing changed
-   * since: the versions are what it saw. Needs cluster level 2.
+   * Sets new targets for groups. The leader of group 0 planned them at these versions; replicas only check that the
+   * versions are still current. Needs cluster level 2.
    */
   | {
       readonly kind: 'placement';

@@ -26,7 +26,7 @@ export class MetadataReplica {
     return this.#machine;
   }
 
-  /** What group 0 has applied on this node; what the view says where it has no replica. */
+  /** The applied state of group 0, or the view if this node has no replica. */
   get state(): MetadataState {
     return this.#machine?.state ?? this.#view.state;
   }

@@ -11,7 +11,7 @@ import { decodeMetadataState, EMPTY_METADATA, encodeMetadataState, type Metadata
 export type MetadataListener = (state: MetadataState, previous: MetadataState) => void;
 
 const SNAPSHOT_VERSION = 1;
-/** Version and length that stand before the state in a snapshot. */
+/** The version and length that precede the state in a snapshot. */
 const STATE_LENGTH_BYTES = 5;
 const STATE_BYTES_MAX = 64 * 1024 * 1024;
 

@@ -36,7 +36,7 @@ export interface MetadataState {
   readonly topology: ClusterTopology;
   /** Where groups live, as their leaders last reported. Quorums follow each group's own configuration, never this. */
   readonly routing: RoutingTable;
-  /** Where groups are to live, decided in the log: each group is led from what it is to this. Its `confIndex` is 0. */
+  /** The intended members of each group. The placement driver moves groups towards them. `confIndex` is 0. */
   readonly targets: ReadonlyMap<number, GroupPlacement>;
   /**
    * The cluster level: what needs a higher one must not be written yet. It never falls. `apply` must not depend on it.

@@ -71,14 +71,14 @@ export function checkSplit(state: MetadataState, parent: number, vshards: readon
   if (splits.length >= PENDING_SPLITS_MAX) throw notReady(`${PENDING_SPLITS_MAX} splits are already under way`);
 }
 
-/** Where a data group is to live. @throws {FlotillaError} InvalidArgument if there is no such group */
+/** The target of a data group. @throws {FlotillaError} InvalidArgument if there is no such group */
 export function targetOf(state: MetadataState, group: number): GroupPlacement {
   const target = state.targets.get(group);
   if (target !== undefined && group !== METADATA_GROUP) return target;
   throw badRequest('group', `group must be the id of a data group, got ${String(group)}`);
 }
 
-/** Whether a data group is not being split, and none of its voters is to leave. */
+/** Whether a data group has no pending split and no leaving voter. */
 export function isAtRest(state: MetadataState, group: number): boolean {
   const wanted = targetOf(state, group).voters;
   const voters = state.routing.groups.get(group)?.voters ?? [];

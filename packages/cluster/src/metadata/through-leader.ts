@@ -2,7 +2,7 @@ import { type ErrorCode, FlotillaError, isFlotillaError } from '@flotilla/errors
 import { METADATA_GROUP } from '@flotilla/routing';
 import { notReady } from '../refusals.js';
 
-/** Who leads which group, and who else can pass a command on to that leader. */
+/** Finds the leader of a group, and nodes that can forward a command to it. */
 export interface LeaderFinder {
   readonly nodeId: number;
   /** The leader of a group, as far as it is known. */
@@ -76,12 +76,12 @@ async function throughForwarder<T>(
   throw why;
 }
 
-/** Nobody knows who leads the group; try again. */
+/** The leader is unknown. The caller should retry. */
 export function leaderUnknown(group: number): FlotillaError {
   return notReady(`no leader of group ${group} is known`);
 }
 
-/** The redirect of a node that does not lead the group; NotReady where it cannot say who does. */
+/** The redirect of a node that does not lead the group, or NotReady if the leader is unknown. */
 export function redirect(finder: LeaderFinder, group: number = METADATA_GROUP): FlotillaError {
   const leader = finder.leaderOf(group);
   if (leader === undefined || leader === finder.nodeId) return leaderUnknown(group);

@@ -9,7 +9,7 @@ export interface GroupDriver {
   proposalRefusal(): FlotillaError | undefined;
   /** Something waits for a turn. */
   wake(): void;
-  /** Has the group's hard state written for its commit index alone. */
+  /** Writes the hard state even if only its commit index has changed. */
   persistCommit(group: Group): void;
   /** Drops what disk and snapshot store hold of the group; resolves when that is durable. */
   drop(group: Group): Promise<void>;

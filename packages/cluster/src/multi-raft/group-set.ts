@@ -10,7 +10,7 @@ import type { GroupDriver } from './group-driver.js';
 import type { GroupSpec } from './group-spec.js';
 import { Observers } from './observers.js';
 
-/** What is the same for all groups of a set. */
+/** Options shared by all groups of a set. */
 export type GroupDefaults = Pick<
   GroupOptions,
   'nodeId' | 'timing' | 'rules' | 'limits' | 'tickMs' | 'random' | 'now' | 'hosts'
@@ -188,7 +188,7 @@ export class GroupSet {
     return this.#withLearners;
   }
 
-  /** The loop stops: all that waits is failed, with `error` where the disk is the cause. */
+  /** The loop stops and fails all pending requests, with `error` if the disk is the cause. */
   shutdown(error: FlotillaError | undefined): void {
     for (const group of this.#groups.values()) group.close('shutdown', error);
     this.#ticking.clear();

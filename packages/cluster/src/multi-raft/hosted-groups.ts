@@ -215,7 +215,7 @@ export class HostedGroups {
     return this.statuses().filter(({ role }) => role === 'leader');
   }
 
-  /** What waits in each group held, in the order in which they were opened. */
+  /** The backlog of each local group, in the order of opening. */
   loads(): GroupLoad[] {
     return [...this.set.all()].map(groupLoadOf);
   }
@@ -312,14 +312,14 @@ export class HostedGroups {
   }
 
   /**
-   * A host died, as far as liveness knows: the groups that it led elect another leader, and wait no more for the part of an election
-   * timeout that would only find that out. Does nothing without `hosts`.
+   * A host is considered dead. The groups that it led skip the fixed part of their election timeout. Has no effect
+   * without `hosts`.
    */
   hostDead(node: number): void {
     this.set.hostDead(node);
   }
 
-  /** A host is there again: idle groups that this node leads and that it is a member of beat, for it may lack something. */
+  /** A host has returned. Idle leaders of its groups wake up, since it may be behind. */
   hostAlive(node: number): void {
     this.set.hostAlive(node);
   }

@@ -39,7 +39,7 @@ export class EventCounts {
   }
 }
 
-/** A node has one loop and one log. The label stays for those who select by it. */
+/** A node has one loop and one log. The label remains for existing queries. */
 const LOOP_LABELS = { worker: '0' };
 
 const ROLES: readonly RoleName[] = ['follower', 'pre-candidate', 'candidate', 'leader', 'learner'];

@@ -9,7 +9,7 @@ export interface GroupReport extends WireGroupReport {
   readonly role: RoleName;
 }
 
-/** The status of this node: all that it knows, with or without a leader anywhere. Plain data that survives JSON. */
+/** The status of this node as plain JSON data. Works without a leader. */
 export interface NodeStatus extends NodeReport {
   readonly lifecycle: LifecyclePhase;
   readonly groups: readonly GroupReport[];

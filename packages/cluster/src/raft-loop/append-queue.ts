@@ -145,17 +145,17 @@ export class AppendQueue {
     queue.vote = 0;
   }
 
-  /** Tells `waiter` when all that is queued now is durable. */
+  /** Notifies `waiter` when all queued writes are durable. */
   whenDurable(waiter: DurabilityWaiter): void {
     this.#waiters.push(waiter);
   }
 
-  /** Resolves when all that is queued now is durable. */
+  /** Resolves when all queued writes are durable. */
   untilDurable(): Promise<void> {
     return new Promise((resolve, reject) => this.whenDurable({ durable: resolve, failed: reject }));
   }
 
-  /** Forgets all that waits, and tells those who wait for it. */
+  /** Discards all queued writes and fails their waiters. */
   fail(error: Error): void {
     const waiters = this.#waiters;
     this.#waiters = [];
@@ -164,7 +164,7 @@ export class AppendQueue {
     for (const waiter of waiters) waiter.failed(error);
   }
 
-  /** Takes all that waits as one batch, which is in flight until `landed`. */
+  /** Takes all queued writes as one batch, which is in flight until `landed`. */
   take(): AppendBatch {
     invariant(this.#inFlight.length === 0, 'one write is in flight at a time');
     const queues = this.#pending;

@@ -1,9 +1,8 @@
 import type { Group } from '../group/group.js';
 
 /**
- * Groups with committed entries to deliver. A round serves group 0 first, then the data groups in turn, each within its
- * own bounds; at least one data group is served in every round, so that a busy group 0 holds nobody up for more than a
- * turn.
+ * Groups with committed entries to deliver. A round serves group 0 first, then the data groups in turn. It always
+ * serves at least one data group, so that group 0 cannot starve them.
  */
 export class ApplyRound {
   readonly #waiting = new Set<Group>();

@@ -27,8 +27,8 @@ export interface CollectRoundParts {
 const COLLECTED_AT_ONCE = 64;
 
 /**
- * Takes a Ready from each group with work, and gives its parts to those who see to them: messages that may leave before the disk to the outbox,
- * appends to their queue, committed entries to the next round of delivery.
+ * Takes a Ready from each group with work and distributes it: messages that need no disk write to the outbox, appends
+ * to their queue, and committed entries to the apply round.
  */
 export class CollectRound {
   readonly #parts: CollectRoundParts;
@@ -91,8 +91,8 @@ export class CollectRound {
   }
 
   /**
-   * What had to wait for the disk: the core's own messages to itself, and those to others. An acknowledgement for which
-   * nothing was written only repeats an earlier one, so it can wait.
+   * Delivers the messages that waited for the disk, to the core itself and to peers. An acknowledgement without a write
+   * only repeats an earlier one, so it may linger.
    */
   release(group: Group, responses: readonly Message[], wasWritten: boolean = true): void {
     const { nodeId, outbox } = this.#parts;
@@ -114,9 +114,9 @@ function isAcknowledgement({ type, reject }: Message): boolean {
 }
 
 /**
- * Asks for votes once the candidate's own is durable, as the paper wants of all that depends on term and vote (figure 2, persistent state).
- * The core lets the requests leave at once; but a candidate that the others elect meanwhile, and that dies before its disk knows of the
- * campaign, would be elected a second time in that term, and append other entries under the same indexes and term.
+ * Delays vote requests until the candidate's own vote is durable (Raft paper, figure 2, persistent state). Otherwise it
+ * could win, crash before the write, win the same term again, and append different entries with the same index and
+ * term.
  */
 function withRequests(append: AppendWork, requests: readonly Message[]): AppendWork {
   return { ...append, responses: [...append.responses, ...requests] };

@@ -8,18 +8,17 @@ interface Watched {
    * again a tick later.
    */
   commitAtTick: number | undefined;
-  /** Learners that are to stay learners, as far as is known. */
+  /** Learners that should not be promoted, as far as is known. */
   readonly declined: Set<number>;
-  /** Learners that had caught up and were heard of when the group was last looked at. */
+  /** Learners that were caught up and active at the last check. */
   caughtUp: ReadonlySet<number>;
 }
 
 /**
- * Finds learners that have caught up, and has them promoted: at most one for each led group and turn, and never while
- * another membership change of the group is in flight.
+ * Promotes learners that have caught up: at most one per group and turn, and never during another membership change.
  *
- * Caught up: the learner holds all that was committed one tick ago, and the leader has committed in its own term,
- * without which its commit index may be far behind what is truly committed (such as 0 after a restart of all nodes).
+ * A learner has caught up if it has all entries that were committed one tick ago. The leader must also have committed
+ * in its own term, or its commit index may be far too low, as after a restart of all nodes.
  */
 export class LearnerWatch {
   readonly #promotion: LearnerPromotion;
@@ -71,7 +70,7 @@ export class LearnerWatch {
       return match > 0 && match >= commitAtTick;
     });
     const caughtUp = complete.filter(isHeard);
-    // What was declined alone may be wanted together with another.
+    // A learner that was declined alone may be promoted together with another.
     if (caughtUp.some((learner) => !watched.caughtUp.has(learner))) watched.declined.clear();
     watched.caughtUp = new Set(caughtUp);
     for (const learner of complete) {

@@ -8,7 +8,7 @@ export interface LogWriterParts {
   readonly log: LogEngine;
   readonly appends: AppendQueue;
   readonly runtime: Runtime;
-  /** A write that takes longer is taken for one that hangs. */
+  /** A write that takes longer counts as hung. */
   readonly stallMs: number;
   /** A batch is handed to the log. */
   started(): void;

@@ -127,14 +127,14 @@ export class LoopSnapshots {
 
   // The end
 
-  /** Aborts what is under way for a group, then removes all its snapshots. */
+  /** Aborts a group's snapshot work, then removes all its snapshots. */
   async drop(group: number): Promise<void> {
     const { keeper } = this.#options;
     keeper.abortTransfers(group);
     await this.#exclusive.run(group, () => keeper.removeAll(group));
   }
 
-  /** Aborts what is under way; resolves when nothing is written any more. */
+  /** Aborts all snapshot work. Resolves when no write is in flight. */
   async stop(): Promise<void> {
     this.#taking.stop();
     await this.#options.keeper.stop();

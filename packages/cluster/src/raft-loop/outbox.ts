@@ -17,8 +17,8 @@ interface PeerBatch {
 }
 
 /**
- * What a turn has for the peers: one batch each, all groups together, heartbeats first, cut at 1 MiB. What a connection refuses is
- * dropped, and the peer is reported unreachable to the groups concerned; a peer that is down costs no more than that.
+ * Collects the messages of a turn into one batch per peer, heartbeats first, cut at 1 MiB. If a connection refuses a
+ * frame, it is dropped, and its groups are told that the peer is unreachable.
  */
 export class Outbox {
   readonly #nodeId: number;

@@ -28,7 +28,7 @@ export interface RaftLoopOptions {
   readonly epoch?: EpochMark;
   /** Without it learners stay learners. */
   readonly promotion?: LearnerPromotion;
-  /** The disk is full (`error`), or has room again (undefined). The loop goes on in both. */
+  /** The disk is full (`error`), or has room again (undefined). The loop keeps running. */
   readonly onRoom?: (error: FlotillaError | undefined) => void;
   /** The loop stopped by itself: its disk failed (StorageFailed), or it has a bug (Internal). Called once. */
   readonly onFailed?: (error: FlotillaError) => void;

@@ -174,10 +174,10 @@ export class RaftLoop implements AsyncDisposable {
   }
 
   /**
-   * Recovers log and snapshots, opens `groups`, restores their state machines, attaches to the peers and runs. What is on disk
-   * of any other group is dropped: the catalog, which lists the groups, is always saved before a group's first record.
+   * Recovers the log and snapshots, opens `groups`, and starts running. Stored data of other groups is dropped, since
+   * the catalog always lists a group before its first record is written.
    *
-   * Rejects with StorageCorrupt, StorageFailed or IncompatibleVersion where nothing can be read at all; a single damaged group is
+   * Rejects with StorageCorrupt, StorageFailed or IncompatibleVersion if nothing can be read. A single damaged group is
    * opened as stopped.
    */
   async start(groups: readonly GroupSpec[]): Promise<RecoveryReport> {

@@ -79,7 +79,7 @@ export class SnapshotInstallation {
     if (refusal !== undefined) return refused(group.raw.term, refusal);
     if (snapshot === undefined || message.term < group.raw.term) return refused(group.raw.term, behind(group, message));
     if (snapshot.index <= group.raw.commit) {
-      // Not needed any more: the core says so to the leader itself.
+      // The snapshot is obsolete. The core tells the leader.
       group.step(message);
       group.wake();
       return { status: 'installed', term: group.raw.term, offset: 0, error: NO_ERROR };

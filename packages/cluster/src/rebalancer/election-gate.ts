@@ -5,13 +5,13 @@ import type { LeaderFinder } from '../metadata/through-leader.js';
 
 /** Keeps the rebalancer still while groups elect their leaders. */
 export interface ElectionGate {
-  /** Groups that are electing now; none: sweeps may go on. */
+  /** The groups that are electing a leader. Sweeps wait until there are none. */
   electing(): readonly number[];
 }
 
 /**
- * A group is electing if nobody leads it and a majority of its voters is there. One without a majority may stay so for
- * days, and holds up nobody.
+ * A group is electing if it has a reachable majority and no leader. One without a majority may stay so for days, and
+ * does not block moves.
  */
 export class LeaderlessGate implements ElectionGate {
   readonly #metadata: Pick<MetadataAuthority, 'state'>;

@@ -25,7 +25,7 @@ export interface NodeLoad {
   readonly labels: readonly string[];
   /** Other nodes that this one hears. */
   readonly hears: readonly number[];
-  /** The part of a processor that the node's thread uses, from 0 to 1; 0 also where it is unknown. */
+  /** CPU use of the node's thread, from 0 to 1; 0 if unknown. */
   readonly cpu: number;
   /** Of the groups that the node holds, ascending. */
   readonly groups: readonly GroupTotals[];

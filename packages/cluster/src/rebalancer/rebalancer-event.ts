@@ -3,11 +3,10 @@ import type { MoveReason } from '@flotilla/routing';
 /** What the rebalancer did. */
 export type RebalancerEvent =
   /**
-   * A sweep moved something, or came to another end than the one before it. `remark` says why it moved nothing, or what
-   * holds moves back.
+   * A sweep moved replicas, or had another outcome than the previous one. `remark` explains missing or delayed moves.
    */
   | { readonly name: 'rebalancer.swept'; readonly outcome: string; readonly moves: number; readonly remark: string }
-  /** A replica is to move. */
+  /** A move of a replica was decided. */
   | {
       readonly name: 'rebalancer.move';
       readonly group: number;

@@ -32,7 +32,7 @@ export interface RebalancerLoopOptions extends Partial<SplitThresholds> {
   readonly kickDelayMs: number;
   /** A node that nobody hears for this long loses its replicas to others (ms); 0: never. */
   readonly replaceDeadAfterMs: number;
-  /** Told of every sweep that was not a dry run. */
+  /** Called after every sweep except dry runs. */
   readonly swept: (report: SweepReport) => void;
 }
 
@@ -100,15 +100,13 @@ export class RebalancerLoop {
     this.metrics.up = 0;
   }
 
-  /**
-   * Something changed that may call for moves: the next sweep comes soon. Kicks during a sweep bring one more after it.
-   */
+  /** Requests a sweep soon. Kicks during a sweep cause one more. */
   kick(): void {
     this.#kicked = true;
     this.#wake?.();
   }
 
-  /** Sweeps now, after a sweep that is under way. Never rejects: the report says what failed. */
+  /** Sweeps as soon as no other sweep runs. Never rejects: failures are in the report. */
   sweepOnce(options: SweepOptions = {}): Promise<SweepReport> {
     const done = this.#tail.then(() => this.#measured(options));
     this.#tail = done;
@@ -200,7 +198,7 @@ export class RebalancerLoop {
     return electing.length === 0 ? undefined : `group ${electing.join(', ')} is electing a leader`;
   }
 
-  /** What was measured before another node was in charge is out of date. */
+  /** Discards measurements from before another node led group 0. */
   #forgetEarlierEpochs({ epoch }: MetadataState): void {
     if (epoch === this.#epoch) return;
     this.#epoch = epoch;

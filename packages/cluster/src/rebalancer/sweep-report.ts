@@ -7,12 +7,12 @@ export interface SweepReport {
   readonly at: number;
   /** `planned`: it was a dry run and would have moved something. */
   readonly outcome: 'moved' | 'planned' | 'nothing' | 'skipped' | 'failed';
-  /** In one sentence; empty where the moves say it all. */
+  /** One sentence, or empty if the moves need no explanation. */
   readonly remark: string;
   readonly moves: readonly PlannedMove[];
   /** The split that the sweep began, or would begin. */
   readonly split?: PlannedSplit;
-  /** So many sweeps in a row came to nothing for this reason; `at` is that of the last one. */
+  /** The number of consecutive sweeps with this outcome. `at` is the time of the last. */
   readonly times: number;
 }
 

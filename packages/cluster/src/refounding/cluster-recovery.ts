@@ -35,12 +35,11 @@ export interface RecoverOptions {
 }
 
 /**
- * Makes one stopped node the whole cluster, when the majority is gone for good. It keeps all that it has of each group,
- * the end of the logs included, and becomes the only voter everywhere. The cluster gets its next incarnation, so that
- * members of the former one are refused.
+ * Makes one stopped node the whole cluster after the majority is permanently lost. The node keeps its whole logs and
+ * becomes the only voter. The cluster gets a new incarnation, so that former members are refused.
  *
- * The new state of each group is staged beside the old one, and one save of the catalog decides: a crash leaves the
- * node as it was, or recovered.
+ * The new state is staged first, and one catalog save commits it. After a crash, the node is either unchanged or
+ * recovered.
  */
 export class ClusterRecovery {
   readonly report: ClusterRecoveryReport;
@@ -72,9 +71,9 @@ export class ClusterRecovery {
   }
 
   /**
-   * Reads what the node has stored; changes nothing.
+   * Reads the node's storage without changing it.
    *
-   * @throws InvalidArgument where it never belonged to a cluster; StorageCorrupt, IncompatibleVersion, StorageFailed
+   * @throws InvalidArgument if it never belonged to a cluster; StorageCorrupt, IncompatibleVersion, StorageFailed
    */
   static async open(options: ClusterRecoveryOptions): Promise<ClusterRecovery> {
     const stored = await readStoppedNode(options.storage);
@@ -96,10 +95,10 @@ export class ClusterRecovery {
   }
 
   /**
-   * Makes the node the whole cluster. Resolves with the id of the cluster.
+   * Makes the node the only member. Resolves to the cluster id.
    *
-   * @throws UnsafeMembershipChange where the data of groups would be lost and `startLostGroupsEmpty` does not say so;
-   * StorageFull, StorageFailed: the node is as it was
+   * @throws UnsafeMembershipChange if groups would lose their data without `startLostGroupsEmpty`; StorageFull or
+   * StorageFailed, which leave the node unchanged
    */
   async recover(options: RecoverOptions = {}): Promise<string> {
     const lost = this.report.groups.filter(({ role }) => role === 'none').map(({ group }) => group);

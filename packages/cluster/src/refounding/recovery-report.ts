@@ -2,7 +2,7 @@ import { type GroupPlacement, METADATA_GROUP, type NodeInfo, vshardsOfGroup } fr
 import type { MetadataState } from '../metadata/metadata-state.js';
 import type { StoredReplica } from './stored-replica.js';
 
-/** What a node has of one group, when it is to go on without the others. */
+/** The data of one group that a recovery would keep. */
 export interface ReplicaRecovery {
   readonly group: number;
   /** vShards of keyspace 0 that belong to it, ascending. */

@@ -30,22 +30,21 @@ export interface RestoreClusterOptions {
    */
   readonly groups: AsyncIterable<{ readonly group: number; readonly state: PinnedSnapshot }>;
   /**
-   * Id of a cluster that is gone for good: its clients go on with this one, which is its next incarnation. Without it
-   * the cluster is another one.
+   * The id of a permanently lost cluster. The restored one becomes its next incarnation, so its clients continue.
+   * Without it, the cluster gets a new id.
    */
   readonly replaces?: string;
 }
 
-/** Where the state of each group stands in its log. */
+/** The log position of each group's restored state. */
 const FIRST = { index: 1, term: 1 };
 
 /**
- * Makes the storage of a node that founded a cluster with the given data. The node is to be started with it as after
- * any stop; others then join. One save of the catalog decides, as in a recovery: after a crash the storage still
- * belongs to no cluster, or the restore is whole.
+ * Writes the storage of a one-node cluster with the given data, and resolves to its id. Start the node as usual, then
+ * let others join. One catalog save commits the restore, so a crash leaves it complete or absent.
  *
- * Resolves with the id of the cluster. Rejects with InvalidArgument where the storage belongs to a cluster, with
- * StorageFull, StorageFailed, or with what `groups` throws.
+ * Rejects with InvalidArgument if the storage belongs to a cluster, with StorageFull, StorageFailed, or any error of
+ * `groups`.
  */
 export async function restoreCluster(options: RestoreClusterOptions): Promise<string> {
   const { storage, runtime, replaces, nodeId = FOUNDER_ID } = options;

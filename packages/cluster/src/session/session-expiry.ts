@@ -13,7 +13,7 @@ const CHECKPOINTS_MAX = 1_000;
 export interface SessionExpiryOptions {
   readonly groups: HostedGroups;
   readonly runtime: Runtime;
-  /** How often led groups are looked at, ms (default 1,000). */
+  /** Interval between checks of the led groups, in ms (default 1,000). */
   readonly scanMs?: number;
 }
 
@@ -24,10 +24,8 @@ interface Checkpoint {
 }
 
 /**
- * Ends idle sessions of the groups that this node leads: it measures time, and proposes the end; the log decides. A
- * session that was used meanwhile is kept, for the proposal names the last sequence that was seen.
- *
- * A new leader begins to measure when it is elected, so a session lives at least its own time after a change of leader.
+ * Proposes the end of idle sessions in the groups that this node leads. The proposal names the last seen sequence, so a
+ * session that was used meanwhile survives. A new leader restarts the time to live.
  */
 export class SessionExpiry implements Disposable {
   readonly #groups: HostedGroups;
@@ -84,7 +82,7 @@ export class SessionExpiry implements Disposable {
     for (const session of sessions.all()) {
       while (at < checkpoints.length && (checkpoints[at] as Checkpoint).changes < session.touched) at++;
       const idleMs = now - (checkpoints[at]?.atMs ?? now);
-      // Sessions come in the order of their last use: all that follow are as fresh.
+      // Sessions are ordered by last use, so all later ones are fresh too.
       if (idleMs === 0) break;
       longestMs = Math.max(longestMs, session.ttlMs);
       if (idleMs < session.ttlMs) continue;
@@ -96,7 +94,6 @@ export class SessionExpiry implements Disposable {
     this.#groups.submit(group, encodeSessionEnvelope({ kind: 'expire', sessions: expired }), this.#sink, 0);
   }
 
-  /** Measures no more. */
   [Symbol.dispose](): void {
     this.#timer?.cancel();
     this.#unobserve();

@@ -11,7 +11,7 @@ const MAGIC = new Uint8Array([0x66, 0x6c, 0x73]);
 const FIRST_VERSION = 1;
 /** The form of a group that was split: its splits and the held fork follow the sessions. */
 const SPLIT_VERSION = 2;
-/** A record of a session above it is taken for damage. */
+/** A larger session record counts as damage. */
 const RECORD_BYTES_MAX = 256 * 1024 * 1024;
 const PREFIX_BYTES = 4;
 /** Sessions are gathered into chunks of this size, since each chunk is one write to the disk. */

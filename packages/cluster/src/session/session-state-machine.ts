@@ -19,7 +19,7 @@ const TRIM_EVERY = 64;
 /** Leading bytes of the envelopes that this version knows: see wire's session envelope. */
 const FORM_MAX = 3;
 
-/** What is to be done with the result of a command of the wrapped machine, once it is there. */
+/** How to handle the pending result of a wrapped command. */
 interface Pending {
   /** Place in the answer. */
   readonly at: number;

@@ -13,7 +13,7 @@ export interface Session {
   readonly results: Map<number, Uint8Array>;
   /** Bytes of `results`. */
   bytes: number;
-  /** Number of the last change of the table that touched it: for those who measure its idleness, and no part of the state. */
+  /** The number of its last change, for measuring idleness. Not part of the replicated state. */
   touched: number;
 }
 
@@ -101,7 +101,7 @@ export class SessionTable {
     });
   }
 
-  /** The session, now the most recently used; undefined where there is none. */
+  /** Returns the session, if it exists, and marks it as most recently used. */
   use(clientId: Uint8Array, vshard: number): Session | undefined {
     const session = this.#sessions.get(keyOf(clientId, vshard));
     if (session === undefined) return undefined;
@@ -162,7 +162,7 @@ export class SessionTable {
     const grown = result.length - before.length;
     session.bytes += grown;
     if (session.bytes > this.limits.sessionBytesMax) this.#large.add(session);
-    // A session that ended before its result was there is counted no more.
+    // A session that ended before its result arrived is no longer counted.
     if (this.#byUse.has(session)) this.#bytes += grown;
   }
 

@@ -2,10 +2,10 @@ import type { SnapshotStore, StoredSnapshot } from '@flotilla/storage';
 import type { StateMachine } from '../state-machine.js';
 
 /**
- * Restores a state machine from a stored snapshot. A machine may stop reading before the end, or fail: the snapshot is
- * read to its end all the same, where its checksum is verified, and its file is closed in every case.
+ * Restores a state machine from a stored snapshot. If the machine stops reading early, the rest is still read to verify
+ * the checksum. The file is always closed.
  *
- * @throws StorageCorrupt, or what the machine throws
+ * @throws StorageCorrupt, or any error of the machine
  */
 export async function restoreMachine(
   machine: StateMachine,

@@ -83,7 +83,7 @@ export class SnapshotKeeper {
     return restoreMachine(machine, this.#store, snapshot);
   }
 
-  /** Sends the newest snapshot of a group to a peer; undefined: a transfer that is under way will do, or is reported instead. */
+  /** Sends a group's newest snapshot to a peer. Resolves to undefined if another transfer takes its place. */
   send(request: SnapshotRequest): Promise<TransferEnd | undefined> {
     return this.#sender.send(request);
   }

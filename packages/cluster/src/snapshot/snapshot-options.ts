@@ -34,10 +34,7 @@ export interface SnapshotOptions {
 const HEAP_SHARE = 1 / 4;
 const MEMORY_SHARE = 1 / 4;
 
-/**
- * What the logs of a node may hold together where its options do not say: less than the defaults where the process has
- * little memory.
- */
+/** The default limits for all logs of a node. They are lower if the process has little memory. */
 export function nodeLogBounds(
   memory: HostMemory | undefined,
 ): Pick<SnapshotOptions, 'nodeBytesMax' | 'nodeEntriesMax'> {

@@ -25,14 +25,11 @@ export type Received =
 /** What identifies the bytes of a kept partial. */
 type PartialIdentity = Pick<SnapshotStreamHeader, 'size' | 'checksum'> & Pick<SnapshotMark, 'index' | 'term'>;
 
-/**
- * Writes snapshots that other nodes stream here. A broken transfer leaves a partial file, and the next transfer goes on
- * from its end.
- */
+/** Stores incoming snapshots. A broken transfer leaves a partial file, and the next one resumes at its end. */
 export class SnapshotReceiver {
   readonly #parts: SnapshotReceiverParts;
   readonly #partials = new Map<number, PartialIdentity>();
-  /** Transfers under way, by group. */
+  /** Transfers in progress, by group. */
   readonly #running = new Map<number, AbortController>();
   #stopped = false;
 
@@ -40,10 +37,7 @@ export class SnapshotReceiver {
     this.#parts = parts;
   }
 
-  /**
-   * Writes what a stream brings; one stream a group at a time. Rejects with MalformedFrame, Timeout, Aborted, or what
-   * storage says.
-   */
+  /** Stores a stream, one per group at a time. Rejects with MalformedFrame, Timeout, Aborted or a storage error. */
   async receive(header: SnapshotStreamHeader, mark: SnapshotMark, stream: IncomingStream): Promise<Received> {
     const abort = new AbortController();
     if (this.#stopped) abort.abort(transferAborted());

@@ -39,7 +39,7 @@ export interface SnapshotSenderParts {
   newest(group: number): StoredSnapshot | undefined;
 }
 
-/** How a transfer ended: the term of the peer where it answered, else 0; no error where the peer has the snapshot. */
+/** The result of a transfer. `peerTerm` is 0 if the peer did not answer. No error: the peer has the snapshot. */
 export interface TransferEnd {
   readonly error: Error | undefined;
   readonly peerTerm: number;
@@ -58,8 +58,8 @@ interface Running {
 const PAUSE_GROWTH_MAX = 64;
 
 /**
- * Streams snapshots to peers that lag behind the log: few at a time, throttled, in checksummed chunks, and going on
- * where an earlier transfer broke. Every MsgSnap that the core emits is followed by a report of success or failure.
+ * Streams snapshots to peers that lag behind the log. Transfers are limited, throttled, checksummed and resumable. The
+ * core gets a report of success or failure for every MsgSnap.
  */
 export class SnapshotSender {
   readonly #parts: SnapshotSenderParts;
@@ -79,9 +79,8 @@ export class SnapshotSender {
   }
 
   /**
-   * Sends the snapshot that a leader's MsgSnap names, or a newer one; resolves when the transfer has ended. A transfer
-   * to the same peer in the same term goes on instead, and this call resolves to undefined at once. One of an earlier
-   * term is aborted, and its call resolves to undefined.
+   * Sends the snapshot that a MsgSnap names, or a newer one, and resolves when the transfer ends. Resolves to undefined
+   * if a transfer of the same term is already running, or if one of a later term replaces this one.
    */
   async send(request: SnapshotRequest): Promise<TransferEnd | undefined> {
     const { group, message } = request;

@@ -29,7 +29,7 @@ export class BackupWriter {
     return { length: this.#length, checksum: this.#checksum };
   }
 
-  /** Goes on from a mark: the file is to be cut there. */
+  /** Resumes at a mark. The caller must truncate the file there. */
   rewind({ length, checksum }: BackupMark): void {
     this.#length = length;
     this.#checksum = checksum;

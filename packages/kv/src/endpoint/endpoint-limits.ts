@@ -6,7 +6,7 @@ export interface EndpointLimits {
   readonly watchesMax: number;
   /** Bytes of answers that a connection has not taken; a client that does not read is cut off above it. */
   readonly unsentBytesMax: number;
-  /** Long range scans under way, of all connections. */
+  /** Long range scans in progress, across all connections. */
   readonly scansMax: number;
   /** Keys that one step of a scan looks at. Other work has its turn between steps. */
   readonly scanStepKeys: number;

@@ -27,7 +27,7 @@ const KEPT_MS = 30_000;
 /** Steps after which a page ends, however little is in it: where most keys were deleted, it would take too long. */
 const PAGE_STEPS_MAX = 64;
 
-/** A revision of a group that somebody reads page by page: compaction leaves it alone. */
+/** A revision that is being exported. It is pinned against compaction. */
 interface KeptRevision {
   readonly store: KvStore;
   readonly pin: Pin;
@@ -59,7 +59,7 @@ export class GroupExports {
     const kept = this.#kept.get(keyOf(group, revision));
     const store = kept?.store ?? this.#options.groups.machine(group)?.store;
     if (store === undefined) throw groupNotFound(group);
-    // What is kept can be read though it was compacted meanwhile.
+    // A pinned revision stays readable after compaction.
     const at = kept === undefined ? store.readableRevision(revision) : revision;
     const page = await this.#read(store, group, at, toOneByteString(from), signal);
     // Checked last: the group may split between two steps of a page.
@@ -92,7 +92,7 @@ export class GroupExports {
     return encodeExportPage({ revision, next: fromOneByteString(next ?? ''), pairs });
   }
 
-  /** Appends pairs from a stored key on. Returns where to go on; undefined: that was the last. */
+  /** Appends pairs, starting at a stored key. Returns the next key, or undefined at the end. */
   #step(store: KvStore, revision: number, from: string, writer: ByteWriter): string | undefined {
     let visits = 0;
     for (const [key, { newest }] of store.ascending(from)) {

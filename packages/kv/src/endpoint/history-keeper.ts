@@ -24,7 +24,7 @@ export interface HistoryPolicy {
 
 export const DEFAULT_HISTORY_POLICY: HistoryPolicy = { versions: 100_000, bytes: 16 * 1_048_576 };
 
-/** Compaction is due when the history is this many times what is to be kept. */
+/** Compaction is due when the history exceeds the retained amount by this factor. */
 const EXCESS = 2;
 /** Part of the quota that the histories of all groups may take together. */
 const QUOTA_SHARE = 1 / 8;
@@ -76,7 +76,7 @@ export class HistoryKeeper implements ProposalSink {
     }
   }
 
-  /** Looks at all groups. Each is looked at after its writes; but none come while writes are refused. */
+  /** Checks all groups. Writes usually trigger the check, but a full store refuses them. */
   look(): void {
     this.#eachGroup((group, machine) => this.#look(group, machine));
   }
@@ -151,7 +151,6 @@ export class HistoryKeeper implements ProposalSink {
     this.#busy.delete(slot);
   }
 
-  /** Proposes no more. */
   stop(): void {
     this.#stopped = true;
     for (const end of this.#ends) end();
@@ -168,7 +167,7 @@ function ownRevisions(group: number): Command[] {
   ];
 }
 
-/** The revision below which history is to go: what is left is within the policy. Undefined where that gains nothing. */
+/** The revision to compact to so that the history meets the policy. Undefined if that frees nothing. */
 function compactionPoint({ history, revision, compactRevision }: KvStore, policy: HistoryPolicy): number | undefined {
   const first = Math.max(history.first, history.end - Math.floor(policy.versions));
   let position = history.end;

@@ -46,7 +46,7 @@ export interface EndpointStats {
   readonly proposals: number;
   /** Reads that wait for their read index. */
   readonly reads: number;
-  /** Long range scans under way. */
+  /** Long range scans in progress. */
   readonly scans: number;
   readonly watches: number;
 }

@@ -19,9 +19,9 @@ import { SlotTable } from './slot-table.js';
 const GATHER_MS = 20;
 /** Until an expiry that was refused is proposed again, in ms. */
 const RETRY_MS = 200;
-/** While there are leases, the keeper looks at least so often, in ms. */
+/** The longest interval between checks while leases exist, in ms. */
 const LOOK_MS = 200;
-/** A look that comes later than this shows that the node stood still, or that its clock jumped, in ms. */
+/** A longer gap between checks means that the node was paused or its clock jumped, in ms. */
 const LATE_MS = 50;
 
 interface Expiry {
@@ -153,8 +153,8 @@ export class LeaseKeeper implements ProposalSink {
   }
 
   /**
-   * The time that this node has lived through. While a node stands still, keep-alives wait to be read: such time does
-   * not count against leases.
+   * The time that this node has been running. Pauses do not count against leases, since keep-alives were waiting
+   * unread.
    */
   #now(): number {
     const now = this.#runtime.now();
@@ -208,7 +208,7 @@ export class LeaseKeeper implements ProposalSink {
     if (expiry !== undefined) this.#runtime.setTimer(RETRY_MS, () => this.#putBack(expiry));
   }
 
-  /** Also if this node leads no more: it may lead again, and must find every lease in the order then. */
+  /** Also after losing leadership: the node may lead again, and then needs every lease in the order. */
   #putBack({ group, clock, leases: over }: Expiry): void {
     const leases = this.#leasesOf(group);
     if (leases === undefined) return;
@@ -216,7 +216,6 @@ export class LeaseKeeper implements ProposalSink {
     if (this.#clocks.has(group)) this.#by(this.#now());
   }
 
-  /** Measures no more. */
   stop(): void {
     this.#isStopped = true;
     this.#timer?.cancel();

@@ -62,7 +62,6 @@ export class MemoryWatch {
     return { heapBytes, valueBytes };
   }
 
-  /** Counts no more. */
   stop(): void {
     this.#timer?.cancel();
   }

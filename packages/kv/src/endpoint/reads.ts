@@ -33,7 +33,7 @@ interface Read extends Metered {
   readonly term: number;
 }
 
-/** A long read under way: its revision is pinned, so that writes and compaction go on beside it. */
+/** A long read in progress. Its revision is pinned, so that writes and compaction can continue. */
 interface Scan extends Read {
   readonly scan: RangeScan;
   readonly store: KvStore;
@@ -42,10 +42,7 @@ interface Scan extends Read {
   cancelled: boolean;
 }
 
-/**
- * A replica that hears of no leader for this long after its start answers stale reads from what it knows to be
- * committed, in ms: there may be no quorum, and nobody else to ask.
- */
+/** A replica without a leader serves stale reads this long after its start, in ms. The quorum may be lost. */
 const ALONE_MS = 3_000;
 
 /** Options for reads. */
@@ -83,7 +80,7 @@ export class Reads implements ReadSink {
     return this.#waiting.size;
   }
 
-  /** Long scans under way. */
+  /** Long scans in progress. */
   get scans(): number {
     return this.#scans.length;
   }
@@ -132,9 +129,8 @@ export class Reads implements ReadSink {
   }
 
   /**
-   * A replica that has not replayed its log shows a state that was long past before it stopped: it answers stale reads
-   * only once it has. How much of its log is committed it hears from a leader; where none comes, it answers with what
-   * was committed to its knowledge.
+   * Stale reads wait until the log is replayed, or they would go far back in time after a restart. The leader supplies
+   * the commit index. Without a leader, the replica uses its stored one.
    *
    * @throws {FlotillaError} NotReady until then, GroupNotFound
    */

@@ -53,7 +53,7 @@ export function quorumLost(node: EndpointNode, group: number): FlotillaError<'Qu
   });
 }
 
-/** The same refusal, or what is behind it: a group whose leader nobody knows may have lost its quorum. */
+/** Returns the refusal, or its cause: a group without a leader may have lost its quorum. */
 export function explained(node: EndpointNode, error: FlotillaError): FlotillaError {
   if (!isFlotillaError(error, 'NotLeader') || error.details.leader !== undefined) return error;
   return quorumLost(node, error.details.group) ?? error;

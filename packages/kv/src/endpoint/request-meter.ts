@@ -9,9 +9,8 @@ const OPERATIONS = ['range', 'put', 'delete', 'txn', 'compact', 'lease', 'sessio
 export type MeteredOperation = (typeof OPERATIONS)[number];
 
 /**
- * How requests end, as metrics name it. `redirected`: another node is to be asked, which clients do by themselves.
- * `refused`: the request itself cannot be done. `unavailable`: this node could not serve it now, and did not.
- * `unknown`: it may have been applied.
+ * Outcomes of requests in metrics. `redirected`: the client retries at another node. `refused`: the request is invalid
+ * or impossible. `unavailable`: this node could not serve it now. `unknown`: it may have been applied.
  */
 const OUTCOMES = ['ok', 'redirected', 'refused', 'unavailable', 'unknown'] as const;
 /** How a request ended. */
@@ -59,10 +58,7 @@ export class RequestMeter {
     this.#runtime = runtime;
   }
 
-  /**
-   * The moment, for `Metered.begun`. The clock is read once for all that happens in one job: it costs more than all the
-   * rest here.
-   */
+  /** The time for `Metered.begun`. The clock is read once per job, since it costs more than the counting. */
   now(): number {
     if (!this.#isFresh) {
       this.#now = (this.#runtime.now() * 1_000) | 0;
@@ -85,7 +81,7 @@ export class RequestMeter {
     this.ended(request, outcomeOf(error));
   }
 
-  /** What was counted. Outcomes that never happened are left out, but for `ok`. */
+  /** The counts. Outcomes with a count of 0 are omitted, except `ok`. */
   metrics(): readonly MetricFamily[] {
     const counts: MetricSample[] = [];
     const durations: MetricSample[] = [];

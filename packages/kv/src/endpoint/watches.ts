@@ -27,7 +27,7 @@ interface Beginning {
   readonly requester: WatchRequester;
 }
 
-/** Watches look so often whether the disk lets them go on, in ms; after two such looks in a row they go elsewhere. */
+/** Interval between checks for a stuck disk, in ms. Two failed checks in a row end the watches. */
 const DISK_LOOK_MS = 1_000;
 
 /** Options for watches. */
@@ -60,7 +60,7 @@ export class Watches implements ReadSink {
     return this.#groups.get(group)?.size ?? 0;
   }
 
-  /** Begins a watch; all that comes of it goes to the requester. */
+  /** Starts a watch. The requester gets its events and errors. */
   begin(message: WatchMessage, requester: WatchRequester): void {
     const { node } = this.#options;
     const { group, keyspace, range } = message;

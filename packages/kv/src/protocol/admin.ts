@@ -16,7 +16,7 @@ const ADMIN_REQUEST_BYTES_MAX = 65_536;
 
 /** An admin request. Any node accepts it, and forwards changes to the responsible leader. */
 export type AdminRequest =
-  /** All that the asked node knows of itself; works without a leader. */
+  /** The status of the asked node. Works without a leader. */
   | { readonly op: 'nodeStatus' }
   /** Nodes with their replicas, as the asked node knows them. */
   | { readonly op: 'membersList' }
@@ -38,8 +38,7 @@ export type AdminRequest =
   /** Hands a group's leadership to one of its voters; answered when it leads. */
   | { readonly op: 'transfer'; readonly group: number; readonly to: number }
   /**
-   * Has the rebalancer look now, and move replicas unless it is a dry run; answered with a {@link RebalanceReport} once
-   * the moves are decided.
+   * Runs a sweep of the rebalancer, or a dry run. Answered with a {@link RebalanceReport} once the moves are decided.
    */
   | { readonly op: 'rebalance'; readonly dryRun: boolean }
   /** What the last sweeps of the rebalancer did, oldest first: a list of {@link RebalanceReport}. */
@@ -109,7 +108,7 @@ export interface RebalanceReport {
   }[];
   /** The split that the sweep began, or would begin. `reason` is `size` or `load`. */
   readonly split?: { readonly group: number; readonly vshards: readonly number[]; readonly reason: string };
-  /** So many sweeps in a row came to this. */
+  /** The number of consecutive sweeps with this outcome. */
   readonly times: number;
 }
 

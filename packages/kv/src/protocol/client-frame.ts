@@ -68,7 +68,7 @@ export interface WatchMessage {
   readonly splits?: number;
 }
 
-/** Ends a watch. Events that are under way may still come; `watchEnded` does not. */
+/** Cancels a watch. Events in flight may still arrive, but no `watchEnded`. */
 export interface UnwatchMessage {
   readonly kind: 'unwatch';
   readonly id: number;
@@ -124,7 +124,7 @@ export interface WatchProgressMessage {
   readonly through: number;
 }
 
-/** A watch ended for good: Compacted names where one can begin; other errors say where or when to try again. */
+/** A watch has ended. Compacted names the earliest possible start; other errors say where or when to retry. */
 export interface WatchEndedMessage {
   readonly kind: 'watchEnded';
   readonly id: number;
@@ -164,7 +164,7 @@ class FrameWriter {
     return this.writer.length;
   }
 
-  /** The frame; undefined where no message is in it. */
+  /** The frame; undefined if it has no message. */
   take(): Uint8Array | undefined {
     if (this.writer.length === 0) return undefined;
     this.#lastLength = this.writer.length;

@@ -300,7 +300,7 @@ function readLeaseNames(reader: ByteReader): LeaseName[] {
   return leases;
 }
 
-/** `depthLeft`: transactions may nest so often. `leases`: the command's version has leases. */
+/** `depthLeft`: the remaining depth of nested transactions. `leases`: the command's version has leases. */
 function readOperation(reader: ByteReader, kind: number, depthLeft: number, leases: boolean): Operation {
   switch (kind) {
     case OperationKind.put:

@@ -5,7 +5,7 @@ import { KEY_BYTES_MAX } from './limits.js';
 const CURSOR_VERSION = 1;
 const DIGITS = 'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_';
 
-/** Where a scan or a watch stands in one group. */
+/** The position of a scan or watch in one group. */
 export interface GroupPosition {
   readonly group: number;
   /** Of a scan: the revision that it reads at. Of a watch: the last revision whose events were all given. */
@@ -21,9 +21,7 @@ export interface Cursor {
   readonly scope: number;
   /** Ascending by group. */
   readonly positions: readonly GroupPosition[];
-  /**
-   * The scan goes on after this key (before it, where descending); undefined: it is done, or the cursor is a watch's.
-   */
+  /** The scan resumes after this key, or before it if descending. Undefined for a finished scan or a watch. */
   readonly after: Uint8Array | undefined;
 }
 

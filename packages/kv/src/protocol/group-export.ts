@@ -15,7 +15,7 @@ export interface ExportRequest {
   readonly group: number;
   /** The revision that the first page had; 0: as the group is now. */
   readonly revision: number;
-  /** The stored key to go on from, as the last page said; empty: from the first. */
+  /** The stored key at which the previous page ended. Empty: start at the first key. */
   readonly from: Uint8Array;
   /** As the group is now: what this replica has applied, without asking a majority. */
   readonly stale: boolean;
@@ -81,7 +81,7 @@ export function encodeExportPage({ revision, next, pairs }: ExportPage): Uint8Ar
   return writer.take();
 }
 
-/** Reads a page; its pairs are looked at by `readStoredPairs`. @throws {FlotillaError} MalformedFrame */
+/** Reads a page; `readStoredPairs` decodes its pairs. @throws {FlotillaError} MalformedFrame */
 export function decodeExportPage(bytes: Uint8Array): ExportPage {
   const reader = new ByteReader(bytes);
   try {

@@ -45,8 +45,8 @@ export function checkKeyspace(keyspace: number): void {
 }
 
 /**
- * The group that a pinned keyspace lives in: its id says so, in the lowest 20 bits, so that nobody has to be asked.
- * Keyspace 7 is the first one of group 7, 7 + 2^20 its second.
+ * The group of a pinned keyspace is in the low 20 bits of its id, so no lookup is needed. Keyspace 7 is the first of
+ * group 7, and 7 + 2^20 its second.
  *
  * @returns undefined for keyspace 0, whose keys are routed one by one.
  */

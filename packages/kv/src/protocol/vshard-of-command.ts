@@ -14,8 +14,8 @@ const OPENING = 0x7b;
 const CLOSING = 0x7d;
 
 /**
- * The vShard that holds all keys of a range: that of the key where it stands alone, that of the hash tag where all keys
- * of the range begin with the same tag, such as those with the prefix `{user:7}`. Undefined: the range is spread.
+ * The vShard of a single key, or of a range whose keys all begin with one hash tag, such as `{user:7}`. Undefined if
+ * the range spans vShards.
  */
 export function vshardOfRange(range: KeyRange): number | undefined {
   if (range.end === undefined) return vshardOfKey(range.key);
@@ -25,7 +25,7 @@ export function vshardOfRange(range: KeyRange): number | undefined {
   return isOpenEnd(end) || compare(range.end, end) <= 0 ? vshardOfKey(range.key) : undefined;
 }
 
-/** The key up to the end of its hash tag; undefined where it has none. */
+/** The key up to the end of its hash tag; undefined without a tag. */
 function throughHashTag(key: Uint8Array): Uint8Array | undefined {
   const opening = key.indexOf(OPENING);
   if (opening < 0) return undefined;
@@ -34,12 +34,11 @@ function throughHashTag(key: Uint8Array): Uint8Array | undefined {
 }
 
 /**
- * The vShard that a command belongs to; undefined where it concerns a whole group: a pinned keyspace, a compaction,
- * leases of several vShards, or a range or delete outside of a transaction that is spread over vShards, of which each
- * group does its part.
+ * The vShard of a command. Undefined for a group-wide one: a pinned keyspace, a compaction, leases of several vShards,
+ * or a range or delete that spans vShards.
  *
- * @throws {FlotillaError} TxnSpansVShards for a transaction of keyspace 0 that touches two vShards, InvalidArgument for
- * one with a range that no hash tag holds together.
+ * @throws {FlotillaError} TxnSpansVShards if a transaction of keyspace 0 touches two vShards; InvalidArgument if it has
+ * a range without a common hash tag
  */
 export function vshardOfCommand(command: Command): number | undefined {
   const { operation } = command;

@@ -3,10 +3,7 @@ import { decodeCommand } from '../protocol/command-codec.js';
 import { upkeepKeyspace } from '../protocol/keyspace.js';
 import type { Command, Operation } from '../protocol/operation.js';
 
-/**
- * Whether a command to a group may add data: a put, a new lease, or a transaction with one in either branch. Reads,
- * deletes and compactions do not, nor do the leader's own revisions and what is not a command.
- */
+/** Whether a command may add data: a put, a new lease, or a transaction with one in either branch. */
 export function addsData(group: number, command: Uint8Array): boolean {
   try {
     const { keyspace, operation } = decodeCommand(command);

@@ -2,12 +2,12 @@ import type { HostMemory } from '@flotilla/runtime';
 
 /** Part of the heap's limit from which on the engine may end the process at any moment. */
 const FULL_FROM = 0.85;
-/** The heap is looked at each time that stores have grown by this part of its limit: a look costs more than a write. */
+/** The heap is measured whenever the stores grow by this fraction of its limit. Measuring costs more than a write. */
 const LOOK_EVERY = 1 / 64;
 
 /**
- * Notices that the data outgrows the heap although writes are refused: as a server starts whose heap is smaller than it
- * was, or while leaders of an earlier release go on writing.
+ * Detects that data outgrows the heap despite the quota: after a restart with a smaller heap, or under leaders of an
+ * earlier release.
  */
 export class HeapGuard {
   readonly #memory: () => HostMemory;

@@ -12,8 +12,8 @@ export interface QuotaBound {
 /** Of the heap: what a server without data takes. */
 const IDLE_HEAP_BYTES = 20 * 1_048_576;
 /**
- * Part of the heap that may be in use for good: beyond it the engine spends its time on collecting garbage, and then
- * ends the process.
+ * The fraction of the heap that may stay in use. Above it, the engine mostly collects garbage and then ends the
+ * process.
  */
 const HEAP_SHARE = 0.75;
 /**

@@ -24,10 +24,10 @@ const EXCEEDED_UNTIL = 0.9;
 const NOTHING: KvStoreMemory = { heapBytes: 0, valueBytes: 0 };
 
 /**
- * Keeps the data of a node within the memory that it may take. Above a bound, writes that add data are refused before
- * they enter the log, so that replicas never differ over it; reads, deletes and compactions go on, and make room again.
+ * Keeps a node's data within its memory. Above the limit, writes that add data are refused before they enter the log,
+ * so replicas never diverge. Reads, deletes and compactions still work.
  *
- * What is counted is what the stores take, their history included, and what the node tells of its logs and sessions.
+ * It counts the stores with their history, and the node's logs and sessions.
  */
 export class StorageQuota {
   readonly #stores = new Map<number, KvStoreMemory>();
@@ -124,7 +124,7 @@ export class StorageQuota {
     this.#judge();
   }
 
-  /** What is used up, here or on another member, so that a group that this node leads takes no more data. */
+  /** The exhausted resource, here or on another member, that stops a led group from accepting data. */
   exceeded(group: number): QuotaUse | FullMember | undefined {
     return this.#state === 'exceeded' ? this.uses[0] : this.#fullMemberOf(group);
   }

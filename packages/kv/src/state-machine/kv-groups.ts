@@ -86,9 +86,7 @@ export class KvGroups {
   }
 }
 
-/**
- * Whether it is cluster's SessionStateMachine, which is not named here: those who do without sessions would load it.
- */
+/** Whether it is a SessionStateMachine. Importing that class would load it in programs without sessions. */
 function hasSessions(
   machine: StateMachine,
 ): machine is StateMachine & { readonly sessions: { readonly size: number; readonly bytes: number } } {

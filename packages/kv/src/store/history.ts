@@ -1,6 +1,6 @@
 import type { Version } from './version.js';
 
-/** How many empty places may stand at the front until the rest is moved down. */
+/** Maximum number of empty slots at the front before the array is shifted. */
 const SLACK_MAX = 4_096;
 
 /**

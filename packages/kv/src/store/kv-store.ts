@@ -42,7 +42,7 @@ export interface KvStoreMemory {
   readonly valueBytes: number;
 }
 
-/** The state of a store as of one revision, while it goes on changing. */
+/** The state of a store at one revision, unaffected by later writes. */
 export interface StoreContents {
   readonly pin: Pin;
   readonly revision: number;
@@ -196,7 +196,7 @@ export class KvStore {
     return before;
   }
 
-  /** Deletes a key at the next revision and returns the live version before; does nothing where there is none. */
+  /** Deletes a key at the next revision, if it exists, and returns its previous version. */
   delete(key: string): Version | undefined {
     const newest = this.#index.get(key);
     if (newest === undefined || newest.version === 0) return undefined;
@@ -267,8 +267,8 @@ export class KvStore {
   }
 
   /**
-   * Goes on at a higher revision and gives up all below it, for a store that takes the place of one that may have gone
-   * further: a revision that was seen there does not come again for another write, and watchers must read again.
+   * Jumps to a higher revision and compacts up to it. A restored store thus never reuses a revision that clients have
+   * seen, and watchers must read again.
    */
   skipTo(revision: number): void {
     invariant(revision >= this.#revision, () => `revision ${revision} is below ${this.#revision}`);
@@ -283,7 +283,7 @@ export class KvStore {
     return first < end && this.#history.at(first).mod < this.#compactionFloor();
   }
 
-  /** Up to where versions may be dropped: the compaction point, or the lowest pin where that is lower. */
+  /** Versions may be dropped up to the compaction point or the lowest pin, whichever is lower. */
   #compactionFloor(): number {
     let floor = this.#compactRevision;
     for (const pin of this.#pins) floor = Math.min(floor, pin.revision);
@@ -350,10 +350,7 @@ export class KvStore {
     this.#foreign?.readerDone(pin);
   }
 
-  /**
-   * The contents as of now, which can be read while later writes go on: versions are never changed, and the pin keeps
-   * them from being dropped. The caller unpins it when it has read them.
-   */
+  /** Pins the current contents, so that they can be read during later writes. The caller must unpin them. */
   pinContents(): StoreContents {
     invariant(this.#pending === 0, () => `${this.#pending} writes are not committed`);
     const foreign = this.#foreign;

@@ -98,7 +98,7 @@ export class RangeScan {
     this.#done = true;
   }
 
-  /** Counts a live version and keeps it where it belongs to the answer. True where the scan may stop. */
+  /** Counts a live version, and keeps it if it belongs to the answer. Returns true if the scan may stop. */
   #take(version: Version): boolean {
     this.#seen++;
     const { countOnly, keysOnly } = this.#operation;

@@ -70,13 +70,10 @@ export function* encodeSnapshot(contents: StoreContents): Generator<Uint8Array, 
   yield* writer.end();
 }
 
-/** What a snapshot says of a live version, beside its key. */
+/** The fields of a live version in a snapshot, without its key. */
 export type SnapshotVersion = Pick<Version, 'mod' | 'create' | 'version' | 'lease' | 'value'>;
 
-/**
- * Writes a snapshot record by record, for those who have no store: live versions in the order of keys, then the
- * history.
- */
+/** Writes a snapshot without a store, record by record: live versions in key order, then the history. */
 export class SnapshotWriter {
   readonly #writer = new ByteWriter(WRITER_BYTES);
   #crc = 0;

@@ -193,9 +193,9 @@ export class WatchHub {
   }
 
   /**
-   * Offers the events at `positions` in chunks. `revision` and `end`: all wanted events up to there are among them.
+   * Offers the events at `positions` in chunks. They include all wanted events up to `revision` and `end`.
    *
-   * @returns undefined where all were taken, else the position at which to go on.
+   * @returns the position to resume from, or undefined if all were taken
    */
   #offer(watcher: Watcher, positions: readonly number[], revision: number, end: number): number | undefined {
     for (let at = 0; at < positions.length;) {
@@ -249,7 +249,7 @@ export class WatchHub {
     return this.#behind.length > 0;
   }
 
-  /** Returns how many events were looked at, at least 1. */
+  /** Returns the number of examined events, at least 1. */
   #catchUpOne(watcher: Watcher): number {
     const store = this.#store;
     const { history } = store;
@@ -349,7 +349,7 @@ export class WatchHub {
   }
 }
 
-/** Revision of the event at `position`; one above the last where there is none. */
+/** The revision of the event at `position`, or the next revision at the end of the history. */
 function nextRevision(store: KvStore, position: number): number {
   return position < store.history.end ? store.history.at(position).mod : store.revision + 1;
 }

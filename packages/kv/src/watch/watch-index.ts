@@ -55,7 +55,7 @@ export class WatchIndex<W extends Watching> {
   }
 }
 
-/** Whether [low, high) is all that begins with `low`. */
+/** Whether [low, high) is exactly the keys with the prefix `low`. */
 function isPrefix(low: string, high: string): boolean {
   const last = low.length - 1;
   return (

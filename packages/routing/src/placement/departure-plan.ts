@@ -8,7 +8,7 @@ import { checkQuorum, votersRequired } from './membership-plan.js';
 /** What the plan of a departure reads. */
 export interface DeparturePlanInput {
   readonly topology: ClusterTopology;
-  /** Where groups are to live now. */
+  /** The current targets. */
   readonly targets: ReadonlyMap<number, GroupPlacement>;
   /** Where they live. */
   readonly table: RoutingTable;
@@ -43,7 +43,7 @@ function targetWithout(input: DeparturePlanInput, target: GroupPlacement): Group
   const kept = target.voters.filter((id) => id !== remove);
   const substitute = substituteFor(input, target);
   const voters = substitute === undefined ? kept : [...kept, substitute].toSorted((a, b) => a - b);
-  // Without a voter that is away the group stands as many failures as with it.
+  // Removing an unreachable voter does not reduce the failures that the group tolerates.
   const mayShrink = !present.includes(remove) || !reachable.has(remove) || present.length <= 2;
   const required = mayShrink ? 1 : votersRequired(target, input.replicationFactor);
   if (voters.length < required) throw tooFew(remove, group, voters.length, required);

@@ -11,7 +11,7 @@ export interface GroupProgressInput {
   readonly reachable: ReadonlySet<number>;
 }
 
-/** Whether a group lives where it is to live. One that has two voters for another reason keeps them. */
+/** Whether a group has reached its target. One that has two voters for another reason keeps them. */
 export function isSettled(
   { table, replicationFactor }: Omit<GroupProgressInput, 'reachable'>,
   target: GroupPlacement,

@@ -1,4 +1,4 @@
-/** Where a group is to live. */
+/** The intended members of a group. */
 export interface GroupTarget {
   readonly group: number;
   /** Ascending. */

@@ -1,4 +1,4 @@
-/** A group, who leads it, and who could. */
+/** A group with its leader and its possible leaders. */
 export interface LedGroup {
   readonly group: number;
   /** 0: unknown; such a group is left alone. */
@@ -18,17 +18,16 @@ export interface LeaderTransfer {
 export interface LeaderBalanceOptions {
   /** Nodes that may lead: reachable, and not leaving. */
   readonly eligible: ReadonlySet<number>;
-  /** So many transfers at most; plan again when they are done. */
+  /** Maximum number of transfers. Plan again when they are done. */
   readonly transfersMax: number;
 }
 
 /**
- * Transfers that make leadership as even over the eligible nodes as the groups' voters allow: within one, where any
- * node can take any group. First the groups of nodes that may not lead, then from the fullest nodes; where no direct
- * transfer helps, a chain of them through other nodes, from its far end on, so that each prefix of the plan is no less
- * even than what was.
+ * Plans transfers that spread leadership as evenly as the groups' voters allow. It first relieves nodes that may not
+ * lead, then the fullest ones. If no direct transfer helps, it uses a chain and starts at the far end, so that no
+ * prefix of the plan is less even.
  *
- * Deterministic, and empty where nothing can be gained; no group stands in a plan twice.
+ * Deterministic. Each group appears at most once, and the plan is empty if nothing can be gained.
  */
 export function planLeaderTransfers(groups: readonly LedGroup[], options: LeaderBalanceOptions): LeaderTransfer[] {
   const board = new Board(groups, options.eligible);
@@ -148,7 +147,7 @@ function chainTo(target: number, reachedBy: ReadonlyMap<number, LeaderTransfer |
   return chain;
 }
 
-/** The node with the least load, the lowest id first; undefined where none of them may lead. */
+/** The eligible node with the least load, and then the lowest id; undefined if there is none. */
 function emptiest(nodes: readonly number[], load: ReadonlyMap<number, number>): number | undefined {
   let best: number | undefined;
   let least = Infinity;

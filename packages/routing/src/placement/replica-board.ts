@@ -9,11 +9,11 @@ export interface ReplicaMove {
   readonly to: number;
 }
 
-/** Where groups are to live, while a plan is made: what a move changes, the next one sees. */
+/** The targets during planning. Each move sees the effect of earlier ones. */
 export class ReplicaBoard {
   readonly #voters: Map<number, readonly number[]>;
   readonly #domains: ReadonlyMap<number, string>;
-  /** Data groups by the nodes that are to vote in them. */
+  /** Data groups by their target voters. */
   readonly #groups = new Map<number, Set<number>>();
 
   /** @param domains The failure domain of each node that names one */
@@ -27,7 +27,7 @@ export class ReplicaBoard {
     return this.#voters.get(group) ?? [];
   }
 
-  /** Data groups that a node is to vote in. */
+  /** Data groups that have a node as a target voter. */
   groupsOf(node: number): ReadonlySet<number> {
     return this.#groups.get(node) ?? new Set();
   }

@@ -7,7 +7,7 @@ import { ReplicaBoard, type ReplicaMove } from './replica-board.js';
 /** What a plan of replicas reads. */
 export interface ReplicaPlanInput {
   readonly topology: ClusterTopology;
-  /** Where groups are to live now. */
+  /** The current targets. */
   readonly targets: ReadonlyMap<number, GroupPlacement>;
   /** Where they live. */
   readonly table: RoutingTable;

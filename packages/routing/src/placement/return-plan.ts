@@ -5,7 +5,7 @@ import { votersMax } from './join-placement.js';
 
 /** What the plan of a return reads. */
 export interface ReturnPlanInput {
-  /** Where groups are to live now. */
+  /** The current targets. */
   readonly targets: ReadonlyMap<number, GroupPlacement>;
   /** Where they live. */
   readonly table: RoutingTable;
@@ -15,8 +15,8 @@ export interface ReturnPlanInput {
 }
 
 /**
- * New targets for the groups that a draining node has not left yet, with the node: it keeps what it still has, and
- * whoever was to take its place and does not vote yet is not needed any more.
+ * New targets that cancel a drain. The node keeps its remaining replicas, and replacements that do not vote yet are
+ * dropped.
  */
 export function planReturn({ targets, table, node, replicationFactor }: ReturnPlanInput): GroupTarget[] {
   const { id, voter } = node;

@@ -8,7 +8,7 @@ export interface FaultScope {
   readonly nodes: readonly string[];
   /** Groups, 0 included. */
   readonly groups: number;
-  /** How long faults go on, in virtual ms. */
+  /** Duration of the faults, in virtual ms. */
   readonly durationMs: number;
 }
 

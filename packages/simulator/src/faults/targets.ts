@@ -24,7 +24,7 @@ export function drawLink(scope: FaultScope, prng: Prng): FaultTarget {
   return { kind: 'link', from, to };
 }
 
-/** The machine that an action strikes, as things are now; undefined where there is none. */
+/** The current target of an action, if any. */
 export function struckMachine(cluster: SimulatedCluster, target: FaultTarget): SimulatedNode | undefined {
   switch (target.kind) {
     case 'node':

@@ -5,7 +5,7 @@ import type { ObservedCluster } from '../observation/observed-cluster.js';
 import type { ObservedGroup } from '../observation/observed-group.js';
 import { type Invariant, violated } from './invariant.js';
 
-/** A write that a client was told of. */
+/** An acknowledged write. */
 interface Acknowledged {
   readonly index: number;
   readonly term: number;

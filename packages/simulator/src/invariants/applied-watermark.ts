@@ -5,8 +5,8 @@ import type { ObservedCluster } from '../observation/observed-cluster.js';
 import { type Invariant, violated } from './invariant.js';
 
 /**
- * The applied watermark of a replica never falls in a life, never passes what is committed, and shows nothing that the
- * state machine has not applied, or restored, before. (What group 0's own state machine does is not observed.)
+ * The applied watermark of a replica never falls within a life, and never exceeds the commit index or the state
+ * machine's progress. The state machine of group 0 is not observed.
  */
 export class AppliedWatermark implements Invariant {
   readonly name = 'applied-watermark';

@@ -10,7 +10,7 @@ export interface QueueBounds {
   readonly proposalsMax?: number;
   /** Reads without an outcome (default 65,536). */
   readonly readsMax?: number;
-  /** Entries that a log holds at rest (default: not looked at). */
+  /** Maximum entries in a settled log (default: unchecked). */
   readonly logEntriesMax?: number;
 }
 

@@ -15,7 +15,7 @@ const APPLIED = 0;
 export class ExactlyOnce implements Invariant {
   readonly name = 'exactly-once';
   readonly hears: readonly ObservationKind[] = ['applied'];
-  /** By group: the highest index that was looked at; what other replicas apply there is compared elsewhere. */
+  /** By group: the highest checked index. Another invariant compares the replicas. */
   readonly #looked = new Map<number, number>();
   /** By group, session and sequence: the digest of the result. */
   readonly #results = new Map<string, number>();

@@ -6,11 +6,9 @@ import type { ObservedReplica } from '../observation/observed-replica.js';
 import { type Invariant, violated } from './invariant.js';
 
 /**
- * What was committed in a term is in the log, or in the snapshot, of every leader of every later term (Raft paper,
- * figure 3, Leader Completeness), of those that lead already too.
- *
- * After an election the last entry that was committed in an earlier term is looked at: by log matching the rest
- * follows; a full check looks at all of them.
+ * Every leader of a later term has each committed entry in its log or snapshot (Raft paper, figure 3, Leader
+ * Completeness). After an election only the last such entry is checked, since log matching implies the rest. A full
+ * check covers all of them.
  */
 export class LeaderCompleteness implements Invariant {
   readonly name = 'leader-completeness';

@@ -4,8 +4,8 @@ import { words } from './one-configuration-history.js';
 import { type Invariant, violated } from './invariant.js';
 
 /**
- * Once a cluster has come to rest, no node runs a replica of a group that it was removed from, and every member that is
- * there runs its own (Dragonboat's check for zombies).
+ * In a settled cluster, every running member has its replica, and no removed node has one (Dragonboat's check for
+ * zombies).
  */
 export class NoZombie implements Invariant {
   readonly name = 'no-zombie';

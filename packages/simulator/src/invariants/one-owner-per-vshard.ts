@@ -17,7 +17,7 @@ export class OneOwnerPerVshard implements Invariant {
   readonly hears: readonly ObservationKind[] = ['applied'];
   readonly #owners = new Map<number, number>();
   readonly #children = new Set<number>();
-  /** By group: the highest index that was looked at. */
+  /** By group: the highest checked index. */
   readonly #looked = new Map<number, number>();
 
   observe(observation: Observation): void {

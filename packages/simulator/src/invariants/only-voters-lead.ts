@@ -6,9 +6,8 @@ import { type Invariant, violated } from './invariant.js';
 import { isLeaders } from './one-append-sender-a-term.js';
 
 /**
- * Only a voter of its own configuration campaigns, and none that knows of a committed change of membership which it has
- * not applied: that change may have taken its vote away, or have given votes to others (etcd/raft #456). A leader that
- * has applied its own removal leads no more.
+ * A node campaigns only if it is a voter and has applied all membership changes that it knows to be committed
+ * (etcd/raft #456). A leader steps down once it has applied its own removal.
  */
 export class OnlyVotersLead implements Invariant {
   readonly name = 'only-voters-lead';

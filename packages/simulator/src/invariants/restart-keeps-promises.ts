@@ -7,7 +7,7 @@ import { text } from './monotonic-term-and-vote.js';
 
 /** What a node said of one group. */
 interface Promised {
-  /** The latest term of which it gave its vote away, and to whom. */
+  /** The latest term in which it voted, and the candidate. */
   term: number;
   candidate: number;
   /** The latest term in which it acknowledged entries. */

@@ -16,7 +16,7 @@ export class CommittedLog {
     return term === undefined || (term === 0 && index > 0) ? -1 : term;
   }
 
-  /** Term in which the entry at `index` was first said to be committed; -1 where nothing is known of it. */
+  /** The term in which the entry at `index` was first reported as committed, or -1. */
   saidIn(index: number): number {
     return this.#saidIn[index] ?? -1;
   }

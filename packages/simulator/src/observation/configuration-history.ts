@@ -1,6 +1,6 @@
 import type { ConfState } from '@flotilla/raft-core';
 
-/** A configuration that a group came to. */
+/** A configuration that a group applied. */
 export interface ConfigurationRecord {
   /** Of the change that made it. */
   readonly index: number;
@@ -20,7 +20,7 @@ export class ConfigurationHistory {
     return this.#records;
   }
 
-  /** The newest one that any replica came to; undefined before the first. */
+  /** The newest one that any replica applied; undefined before the first. */
   get latest(): ConfigurationRecord | undefined {
     return this.#records[this.#records.length - 1];
   }

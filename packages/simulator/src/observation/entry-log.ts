@@ -55,7 +55,7 @@ export class EntryLog {
     this.#entries = [];
   }
 
-  /** Drops what stands at and below `index`. */
+  /** Drops the entries up to and including `index`. */
   compact(index: number): void {
     if (index <= this.baseIndex) return;
     const term = this.termAt(index);

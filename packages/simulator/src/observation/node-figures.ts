@@ -3,7 +3,7 @@ import type { ClusterNode, GroupLoad, NodeStatus } from '@flotilla/cluster';
 /** What a node says of itself at one moment. */
 export interface NodeFigures {
   readonly status: NodeStatus;
-  /** What waits in each of its groups. */
+  /** The backlog of each of its groups. */
   readonly loads: readonly GroupLoad[];
 }
 

@@ -20,7 +20,7 @@ export class ObservedReplica {
   term = 0;
   /** `term` before the present observation. */
   previousTerm = 0;
-  /** Who has its vote in `term`; 0: nobody. */
+  /** The candidate that it voted for in `term`; 0: none. */
   vote = 0;
   /** `vote` before the present observation. */
   previousVote = 0;

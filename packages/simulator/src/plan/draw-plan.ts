@@ -17,7 +17,7 @@ export interface PlanOverrides {
   readonly nodes?: number;
   /** Activates exactly these fault kinds instead of a random subset. An empty list means no faults. */
   readonly faults?: readonly string[];
-  /** How long faults go on, in virtual ms. */
+  /** Duration of the faults, in virtual ms. */
   readonly faultsMs?: number;
   readonly config?: PlannedConfig;
   readonly workload?: Partial<WorkloadPlan>;

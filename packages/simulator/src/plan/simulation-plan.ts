@@ -77,7 +77,7 @@ export interface SimulationPlan {
   /** Maximum clock drift, in parts per million. */
   readonly driftPpmMax: number;
   readonly workload: WorkloadPlan;
-  /** How long faults go on, in virtual ms. */
+  /** Duration of the faults, in virtual ms. */
   readonly faultsMs: number;
   /** How many actions the seed drew: `actions` may be a part of them. */
   readonly drawn: number;

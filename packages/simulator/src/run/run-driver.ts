@@ -4,7 +4,7 @@ import type { RunJudge } from './run-judge.js';
 
 /** How often full checks are made, and the cluster is asked for its figures (virtual ms). */
 const CHECK_MS = 2_000;
-/** How often the cluster is looked at while something is waited for (virtual ms). */
+/** Polling interval while waiting for the cluster, in virtual ms. */
 const LOOK_MS = 500;
 
 /** What a wait is for, and how long it may take. */

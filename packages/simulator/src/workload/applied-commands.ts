@@ -38,7 +38,7 @@ const APPLIED = 0;
 export class AppliedCommands {
   readonly #now: () => number;
   readonly #stores = new Map<number, ReferenceStore>();
-  /** By group: the last index that was looked at. */
+  /** By group: the last checked index. */
   readonly #looked = new Map<number, number>();
   readonly #operations = new Map<number, AppliedOperation>();
   /** Commands of sessions that were applied: group, client, vShard, sequence. */

@@ -20,9 +20,7 @@ export interface ClientOperation {
   outcome: ClientOutcome;
 }
 
-/**
- * `definite`: the client was told that nothing was done and nothing will be. `unknown`: it was told that nobody knows.
- */
+/** `definite`: the operation was not applied and never will be. `unknown`: it may have been applied. */
 export type ClientOutcome =
   | { readonly kind: 'open' | 'definite' | 'unknown' }
   | { readonly kind: 'ok'; readonly output: ClientOutput; readonly returnAt: number };

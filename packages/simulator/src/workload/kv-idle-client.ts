@@ -69,7 +69,7 @@ export class KvIdleClient {
       if ((members.get(id)?.state ?? 'decommissioned') !== 'decommissioned') continue;
       const removedAt = this.#removedAt.get(name) ?? now;
       this.#removedAt.set(name, removedAt);
-      // Machines join again where they were removed: somebody must be left whom the client did not meet.
+      // Removed machines rejoin at their addresses, so there must be one that the client has not met.
       const isServed = [...nodes.values()].some((node) => !this.#met.has(node.name) && isMember(node));
       if (now - removedAt < TURNED_OFF_AFTER_MS || !isServed) continue;
       this.#turnedOff.add(name);
@@ -101,7 +101,7 @@ export class KvIdleClient {
     const met = [...this.#removedAt.keys()].join(' ');
     const what = `a client that was idle while ${met === '' ? 'no member' : met} was replaced`;
     try {
-      // Somebody who can be reached tells of the cluster, also where the leader cannot be.
+      // Any reachable node supplies the map, even if the leader is unreachable.
       if (this.#isLeaderTurnedOff()) return void (await this.#client.admin.members.list({ timeoutMs: ANSWER_MS }));
       await this.#client.put(KEY, 'awake', { timeoutMs: ANSWER_MS });
       await withDeadline(

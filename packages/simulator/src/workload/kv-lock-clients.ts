@@ -43,7 +43,7 @@ export class KvLockClients {
   readonly #loops: Promise<void>[] = [];
   #lastToken = 0;
 
-  /** @param found Is told of a rule that was broken */
+  /** @param found Called with each violation */
   constructor(cluster: SimulatedCluster, prng: Prng, found: (error: unknown) => void) {
     this.#cluster = cluster;
     this.#prng = prng;
@@ -149,7 +149,7 @@ export class KvLockClients {
     }
   }
 
-  /** Clients take the lock no more; resolves once none of them has it. */
+  /** Stops taking the lock. Resolves once no client holds it. */
   async stop(): Promise<void> {
     this.#end.abort();
     await Promise.all(this.#loops);

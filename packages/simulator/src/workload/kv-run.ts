@@ -14,7 +14,7 @@ export const KEY_PREFIX = 'key ';
 export const PAIR_PREFIX = '{pair}';
 export const PAIR: readonly [string, string] = [`${PAIR_PREFIX}a`, `${PAIR_PREFIX}b`];
 
-/** For each group, the highest revision that anybody was told of. */
+/** For each group, the highest revision that any client has seen. */
 export type Floors = ReadonlyMap<number, number>;
 
 /** What all clients of one run share: what they did, what became of it, and what they may rely on. */

@@ -145,7 +145,7 @@ export class ReferenceStore {
       case 'range': {
         const found = this.#select(operation, (key) => this.#now(key, changes), changes);
         const { limit, sortTarget, sortOrder } = operation;
-        // Locks look for the last one that was created; nobody sorts by anything else in a transaction.
+        // Only locks sort in a transaction, to find the key that was created last.
         if (sortTarget === 'create') found.sort((left, right) => left.createRevision - right.createRevision);
         if (sortOrder === 'descend') found.reverse();
         const kvs = limit === 0 ? found : found.slice(0, limit);

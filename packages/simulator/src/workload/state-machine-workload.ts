@@ -16,10 +16,7 @@ const RETRY_MS = 100;
 /** Steps of the model that a check may take: a bound that is the same on every machine. */
 const CHECK_STEPS = 5_000_000;
 
-/**
- * Clients of a state machine of one's own. Each proposes to any node that holds the group, and tries another where it
- * is refused.
- */
+/** Clients of a custom state machine. Each proposes to any node of the group, and tries another after a refusal. */
 export class StateMachineWorkload<Machine extends StateMachine, State, Input, Output> implements Workload {
   readonly #context: WorkloadContext;
   readonly #options: StateMachineSubjectOptions<Machine, State, Input, Output>;

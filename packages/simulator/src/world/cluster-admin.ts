@@ -35,7 +35,7 @@ export class ClusterAdmin {
     await this.#bounded(`transfer of group ${group}`, (signal) => node.transfer(group, to, { signal }));
   }
 
-  /** Has the rebalancer look now, and move what it finds. */
+  /** Runs a sweep of the rebalancer now. */
   async rebalance(): Promise<void> {
     const node = this.#ready();
     await this.#bounded('rebalance', async (signal) => void (await node.rebalance({ signal })));

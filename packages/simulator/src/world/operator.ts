@@ -6,7 +6,7 @@ import type { SimulatedNode } from './simulated-node.js';
 
 /** Delay before a supervisor restarts a process (virtual ms). */
 const RESTART_MS = 1_000;
-/** How often the operator looks whether a replacement can go on (virtual ms). */
+/** Interval between the operator's checks of a pending replacement, in virtual ms. */
 const LOOK_MS = 500;
 
 /** Errors after which the process is restarted with the same disk. */
@@ -57,7 +57,7 @@ export class Operator {
     return undefined;
   }
 
-  /** Whether no node is to be replaced or taken out. */
+  /** Whether no replacement or removal is pending. */
   get isIdle(): boolean {
     return this.unfinished === undefined;
   }

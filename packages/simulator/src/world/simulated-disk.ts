@@ -37,7 +37,7 @@ export interface OverwrittenRange {
   readonly before: Uint8Array;
 }
 
-/** So many of the last writes are remembered, with what they replaced. */
+/** The number of recent writes that are kept, with the bytes that they replaced. */
 const REMEMBERED_WRITES_MAX = 64;
 
 /** The disk of one machine, through all lives of the process on it. */

@@ -10,7 +10,7 @@ import { NodeLife } from './node-life.js';
 import type { SimulatedDisk } from './simulated-disk.js';
 
 export interface SimulatedNodeOptions {
-  /** All that is observed of it bears this name. */
+  /** Its name in all observations. */
   readonly name: string;
   /** Its host on the network: `name`, unless it runs on a machine whose own disk is missing. */
   readonly host: string;

@@ -51,7 +51,7 @@ export interface PeerReport {
   readonly error: string | null;
 }
 
-/** The status of a node, as it travels in JSON: all that the node knows, with or without a leader anywhere. */
+/** The status of a node as JSON. It is available without a leader. */
 export interface NodeReport {
   /** 0 until the node has an id. */
   readonly id: number;

@@ -57,7 +57,7 @@ export const misdirectedWrite: Fault = {
   heal: lookForDamage,
 };
 
-/** The power goes in the middle of a write, and one of its sectors is neither what it was nor what it should become. */
+/** The power fails during a write and leaves garbage in one sector. */
 export const garbledWrite: Fault = {
   kind: 'garbled-write',
   family: 'disk',

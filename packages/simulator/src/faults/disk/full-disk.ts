@@ -2,10 +2,7 @@ import type { Fault } from '../fault.js';
 import { faultsInForce } from '../in-force/faults-in-force.js';
 import { drawMachine, drawSpread, struckMachine } from '../targets.js';
 
-/**
- * A disk has no more room than for a little more than what is on it, until somebody makes some. Half of them have a
- * file system that copies on write, so that even what was written before cannot be written again.
- */
+/** A disk is nearly full for a while. In half of the cases the file system copies on write, so overwrites fail too. */
 export const fullDisk: Fault = {
   kind: 'full-disk',
   family: 'disk',

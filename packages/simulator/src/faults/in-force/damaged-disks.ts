@@ -1,6 +1,6 @@
 import type { SimulatedCluster } from '../../world/simulated-cluster.js';
 
-/** How often a machine with a damaged disk is looked at, in virtual ms. */
+/** Interval between checks of a machine with a damaged disk, in virtual ms. */
 const LOOK_MS = 250;
 const SNAPSHOTS = 'snapshots/';
 

@@ -27,7 +27,7 @@ export const join: Fault = {
   },
 };
 
-/** A new machine joins, dies young, and never comes back. An operator takes out what is left of it. */
+/** A new machine joins and soon dies permanently. An operator removes it. */
 export const shortVisit: Fault = {
   kind: 'short-visit',
   family: 'membership',
@@ -96,7 +96,7 @@ export const replace: Fault = {
   },
 };
 
-/** A member is to be taken out, and called back before it is. */
+/** The removal of a member starts and is then cancelled. */
 export const calledOffRemoval: Fault = {
   kind: 'called-off-removal',
   family: 'membership',
@@ -121,7 +121,7 @@ export const calledOffRemoval: Fault = {
   },
 };
 
-/** The rebalancer is told to look now. */
+/** Triggers a sweep of the rebalancer. */
 export const rebalance: Fault = {
   kind: 'rebalance',
   family: 'membership',

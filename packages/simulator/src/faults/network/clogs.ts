@@ -17,9 +17,8 @@ export const clog: Fault = linkFault({
 });
 
 /**
- * Links are clogged one by one, and released one by one in another order (FoundationDB's swizzle-clogging), so that
- * what was held comes in every mixture of old and new. It begins with all links of the machines named, each half of the
- * time.
+ * Clogs links one by one and releases them in another order (FoundationDB's swizzle-clogging), which mixes old and new
+ * messages. Each link of the named machines is chosen with probability 1/2.
  */
 export const swizzleClog: Fault = {
   kind: 'swizzle-clog',

@@ -14,7 +14,7 @@ export interface LinkFaultKind {
   target(scope: FaultScope, prng: Prng): FaultTarget;
   /** Draws the fault's magnitude, if it has one. */
   amount?(prng: Prng): number;
-  /** Which links are struck, and how; none where it cannot be done now. */
+  /** The affected links and their faults; none if the fault is impossible now. */
   links(cluster: SimulatedCluster, action: FaultAction): readonly LinkFault[];
 }
 

@@ -3,7 +3,7 @@ import type { SimulatedNode } from '../../world/simulated-node.js';
 import type { FaultAction } from '../fault-action.js';
 import { faultsInForce } from '../in-force/faults-in-force.js';
 
-/** Ends the process of a machine and keeps it down until the action is undone; does nothing where there is none. */
+/** Ends a machine's process, if it has one, and keeps it down until the action is undone. */
 export function takeDown(
   cluster: SimulatedCluster,
   action: FaultAction,
@@ -41,6 +41,6 @@ export function bringUp(cluster: SimulatedCluster, action: Pick<FaultAction, 'nu
 export function startAgain(cluster: SimulatedCluster, machine: string): void {
   if (faultsInForce(cluster).downs.isHeld(machine)) return;
   const node = cluster.nodes.get(machine);
-  // What ran while a disk was missing is gone for good once that is back.
+  // The node that ran without the disk is lost when the disk returns.
   if (node !== undefined) cluster.background(`start of ${machine}`, node.start());
 }

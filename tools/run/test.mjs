@@ -29,9 +29,9 @@ child.stdout.on('data', (text) => {
 function count(line) {
   // vitest prints "      Tests  3 failed | 12 passed | 1 skipped (16)"; our own runners end a line with "(1 skipped)".
   const plain = line.replaceAll(/\u001B\[[0-9;]*m/g, '');
-  const isFailure = /^\s*FAIL\s|^❌/.test(plain);
+  const isFailure = /^\s*FAIL\s|^Failed tasks:/.test(plain);
   if (isFailure || isInFailure) failures.push(plain.slice(0, 300));
-  isInFailure = isFailure;
+  isInFailure = isFailure || (isInFailure && /^(- \S+:\S+)?$/.test(plain));
   const summary = /^\s*Tests\s+(.*\d+ (?:passed|failed|skipped).*)$/.exec(plain);
   if (summary !== null) {
     for (const [, number, kind] of summary[1].matchAll(/(\d+) (passed|failed|skipped)/g))

@@ -35,9 +35,8 @@ async function measure(flags: Flags): Promise<Table> {
     if (etcd === undefined) return Number.NaN;
     return Number((await promisify(execFile)(etcd.program, ['pairs', etcd.endpoints, ...shape.map(String)])).stdout);
   };
-  const rows = await compare(flags, (...shape) => lockPairs(clients, ...shape), theirs).finally(() =>
-    Promise.all(clients.map((client) => client.close())),
-  );
+  const rows = await compare(flags, (...shape) => lockPairs(clients, ...shape), theirs);
+  await Promise.all(clients.map((client) => client.close()));
   const holder = [FLOTILLA, 'lock', 'takeover', '--endpoints', servers.endpoints.join(), '--ttl-ms', `${ttl * 1_000}`];
   const ours = `The lock of a killed process was taken over after ${await takeover(flags, process.execPath, holder)} of its ${ttl} s to live.`;
   if (!peer.isMeasured) return { rows, notes: [ours, `etcd was not measured: ${peer.reason}`] };

@@ -4,6 +4,7 @@ const BLOCK_BYTES_MIN = 1_024;
 const BLOCK_BYTES_MAX = 65_536;
 /** A frame may be this many times as large as the commands that are kept of it. */
 const WASTE_MAX = 4;
+const NO_BLOCK = new Uint8Array(0);
 
 /**
  * The memory of one log's commands. A command arrives as a view of a whole frame, which holds the commands of other
@@ -11,7 +12,7 @@ const WASTE_MAX = 4;
  * log's own. A log is cut at its beginning, so blocks become free one after the other.
  */
 export class CommandBlocks {
-  #block = new Uint8Array(0);
+  #block = NO_BLOCK;
   #filled = 0;
 
   /** The same entries, with commands that keep no large frames. */

@@ -204,7 +204,7 @@ export class GroupLog implements Storage {
       first.index > this.#baseIndex && first.index <= this.lastIndex() + 1,
       () => `append at ${first.index} to a log of [${this.firstIndex()}, ${this.lastIndex()}]`,
     );
-    this.#truncateFrom(first.index);
+    if (first.index <= this.lastIndex()) this.#truncateFrom(first.index);
     this.#take(entries);
   }
 

@@ -59,6 +59,7 @@ describe('a node that leaves', () => {
     await world.until(() => world.settled(3) && world.leader(0)?.node.groupStatus(0).members.length === 3);
     c.crash();
     await world.virtual.advance(3_000);
+    await expect(world.settle(b.node.members.replace(3, 2))).rejects.toThrow(/already belongs.*members remove/);
     await world.settle(b.node.members.remove(3));
     expect(stateOf(a, 3)).toBe('decommissioned');
     await world.until(() =>

@@ -35,7 +35,7 @@ export async function decideDeparture(
     metadata.proposeAsLeader({ kind: 'topology', change: { kind: 'drain', node, replacement, reachable } }, wait),
   );
   if (!(outcome instanceof Error)) return outcome;
-  if (replacement !== 0) throw outcome;
+  if (replacement !== 0) throw refusedReplacement(outcome, replacement, leader);
   planWithout(node, leader);
   const heldBackBy = await levels.raiseWithout(node, DEPARTURE_LEVEL);
   if (heldBackBy.length > 0) throw needsUpgrade(node, outcome, heldBackBy);
@@ -55,6 +55,19 @@ async function decidedOrTooFew(decide: () => Promise<MemberDecision>): Promise<M
     if (isFlotillaError(error, 'UnsafeMembershipChange') || isFlotillaError(error, 'QuorumLost')) return error;
     throw error;
   }
+}
+
+/** The usual advice, to replace the node, would not help if the replacement is already in the group. */
+function refusedReplacement(refusal: TooFewVoters, replacement: number, { metadata }: DecidingLeader): FlotillaError {
+  if (refusal.code !== 'UnsafeMembershipChange') return refusal;
+  const { node, group } = refusal.details;
+  if (metadata.state.targets.get(group)?.voters.includes(replacement) !== true) return refusal;
+  return new FlotillaError('UnsafeMembershipChange', {
+    message:
+      `node ${replacement} already belongs to group ${group}, so it cannot replace node ${node}. Nothing was changed; ` +
+      `add another node, or remove node ${node} if it is dead (members remove)`,
+    details: refusal.details,
+  });
 }
 
 function planWithout(node: number, leader: DecidingLeader): GroupTarget[] {

@@ -1,4 +1,4 @@
-import { type FlotillaError, toFlotillaError } from '@flotilla/errors';
+import { type FlotillaError, isFlotillaError, toFlotillaError } from '@flotilla/errors';
 import type { NodeInfo } from '@flotilla/routing';
 import { levelRaisedEarly } from '../invariants/level-understood-by-all.js';
 import type { SimulatedCluster } from './simulated-cluster.js';
@@ -212,7 +212,10 @@ export class Operator {
     });
     this.#busy = true;
     const { members } = cluster.admin;
-    const done = (isLast ? members.replace(old, fresh) : members.remove(old)).finally(() => {
+    // The new node may have taken a free place in the groups. The refusal then advises a removal.
+    const removeInstead = (error: unknown): Promise<unknown> =>
+      isFlotillaError(error, 'UnsafeMembershipChange') ? members.remove(old) : Promise.reject(error);
+    const done = (isLast ? members.replace(old, fresh).catch(removeInstead) : members.remove(old)).finally(() => {
       this.#busy = false;
     });
     cluster.background(`retirement of node ${old}`, done);

@@ -1,4 +1,4 @@
-import { describe, test } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { snapshotStoreConformance, snapshotStoreCrashConformance } from '../conformance.js';
 import { MemoryFiles } from '../memory.js';
 import { FileSnapshotStore } from './file-snapshot-store.js';
@@ -17,4 +17,17 @@ describe('FileSnapshotStore', () => {
   snapshotStoreCrashConformance(runner, {
     open: (files, runtime) => FileSnapshotStore.open({ files, folder: 'snapshots', runtime }),
   });
+});
+
+test('closing the store closes the file of a read in progress, and fails that read', async () => {
+  const files = new MemoryFiles();
+  const store = await FileSnapshotStore.open({ files, folder: 'snapshots' });
+  const confState = { voters: [1], learners: [], votersOutgoing: [], learnersNext: [], autoLeave: false };
+  const writer = await store.create(1, { index: 1, term: 1, confState });
+  await writer.write(new Uint8Array(1_000_000));
+  const reader = store.read(await writer.commit());
+  await reader.next();
+  await store.close();
+  expect(files.openHandles).toEqual([]);
+  await expect(reader.next()).rejects.toMatchObject({ code: 'StorageFailed' });
 });

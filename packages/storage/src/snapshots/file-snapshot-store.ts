@@ -2,7 +2,7 @@ import { crc32c, equals } from '@flotilla/bytes';
 import { isFlotillaError } from '@flotilla/errors';
 import type { Runtime } from '@flotilla/runtime';
 import { systemRuntime } from '@flotilla/runtime/system';
-import type { Files } from '../files.js';
+import type { FileHandle, Files } from '../files.js';
 import type { SnapshotMark } from '../log-engine.js';
 import type { SnapshotStore, SnapshotWriter, StoredSnapshot } from '../snapshot-store.js';
 import { corrupt, failed, invalid } from '../storage-errors.js';
@@ -32,6 +32,8 @@ export class FileSnapshotStore implements SnapshotStore {
   /** Partials without a writer, with the time of their last use. */
   readonly #partials = new Map<string, number>();
   readonly #writers = new Map<number, SnapshotWriter | 'opening'>();
+  /** The files of reads in progress. `close` closes them, which fails the reads. */
+  readonly #reading = new Set<Promise<FileHandle>>();
   #isClosed = false;
 
   private constructor(options: FileSnapshotStoreOptions) {
@@ -101,8 +103,11 @@ export class FileSnapshotStore implements SnapshotStore {
       throw invalid('offset', `must be from 0 to the snapshot's size of ${snapshot.size}, got ${offset}`);
     }
     const path = `${this.#folder}/${nameOf(snapshot, 'snapshot')}`;
-    const handle = await this.#files.open(path);
+    const opening = this.#files.open(path);
+    this.#reading.add(opening);
+    let handle: FileHandle | undefined;
     try {
+      handle = await opening;
       const file = await SnapshotFile.read(handle);
       let checksum = 0;
       let at = 0;
@@ -117,7 +122,8 @@ export class FileSnapshotStore implements SnapshotStore {
       if (at !== snapshot.size) throw corrupt(path, file.contentAt + at, `expected ${snapshot.size} bytes of content`);
       if (checksum !== snapshot.checksum) throw corrupt(path, file.contentAt, 'content checksum mismatch');
     } finally {
-      await handle.close();
+      this.#reading.delete(opening);
+      await handle?.close();
     }
   }
 
@@ -147,6 +153,7 @@ export class FileSnapshotStore implements SnapshotStore {
     if (this.#isClosed) return;
     this.#isClosed = true;
     for (const writer of this.#writers.values()) if (typeof writer === 'object') await writer.abort({ keep: true });
+    for (const opening of this.#reading) await (await opening.catch(() => undefined))?.close();
   }
 
   [Symbol.asyncDispose](): Promise<void> {

@@ -97,6 +97,17 @@ describe('a node that leaves', () => {
     expect(stateOf(a, 2)).toBe('active');
   });
 
+  test('keeps running if it is the only voter and of an earlier release', async () => {
+    const world = newWorld();
+    const [a, b] = [world.node('a'), world.node('b')];
+    await a.start({ seeds: [a.address], maxClusterLevel: 1 });
+    await b.start({ seeds: [a.address] });
+    await world.allReady(a, b);
+    await world.virtual.advance(2_000);
+    await expect(world.settle(b.node.members.remove(1))).rejects.toThrow('earlier release');
+    await world.settle(a.node.proposeToGroup(1, utf8Encode('x')), 5_000);
+  });
+
   test('has left: said again, that is no error, wherever it is asked for', async () => {
     const world = newWorld();
     const nodes = await world.startCluster('a', 'b', 'c', 'd');

@@ -78,15 +78,18 @@ export class LevelRaiser {
   }
 
   /**
-   * Raises the level at once if only this node holds it back, which is about to leave.
-   * @returns the other nodes that hold it back; none: the cluster is at the level
+   * Raises the level at once if only this node holds it back, which is about to leave. A running voter still counts: the
+   * new level would stop it before it has handed over its groups.
+   * @returns the nodes that hold it back; none: the cluster is at the level
    */
   async raiseWithout(leaving: number, wanted: number): Promise<readonly number[]> {
     const { metadata, peers } = this.#options;
-    const { topology, level } = metadata.state;
+    const { topology, routing, level } = metadata.state;
     if (level >= wanted) return [];
+    const isNeeded =
+      peers.isReachable(leaving) && [...routing.groups.values()].some(({ voters }) => voters.includes(leaving));
     const understoodBy = (node: number): number | undefined =>
-      node === leaving ? wanted : peers.understoodLevelOf(node);
+      node === leaving && !isNeeded ? wanted : peers.understoodLevelOf(node);
     const outlook = levelOutlook(topology, wanted, understoodBy);
     if (outlook.heldBackBy.length === 0)
       await metadata.propose({ kind: 'level', level: wanted, nodes: topology.nodes.size });

@@ -221,7 +221,7 @@ export function startedElsewhere(node: number, where: string | undefined): Floti
 /** The refusal of a node that was taken out of the cluster. */
 export function removedFromCluster(node: number): FlotillaError {
   return new FlotillaError('UnknownIncarnation', {
-    message: `node ${node} was taken out of the cluster; its id is not used again. Start it with an empty data folder to join again`,
+    message: `node ${node} was taken out of the cluster; its id is not used again. Start it with an empty data folder and --existing-cluster to join again`,
     details: { node },
   });
 }

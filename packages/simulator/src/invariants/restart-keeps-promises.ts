@@ -20,7 +20,7 @@ interface Promised {
  */
 export class RestartKeepsPromises implements Invariant {
   readonly name = 'restart-keeps-promises';
-  readonly hears: readonly ObservationKind[] = ['message-leaves', 'recovered', 'group-dropped', 'node-ended'];
+  readonly hears: readonly ObservationKind[] = ['message-leaves', 'recovered', 'group-dropped', 'append', 'node-ended'];
   /** By name of the machine and group. */
   readonly #promises = new Map<string, Map<number, Promised>>();
 
@@ -45,6 +45,11 @@ export class RestartKeepsPromises implements Invariant {
         return;
       case 'group-dropped':
         this.#promises.get(observation.replica.node)?.delete(observation.replica.group);
+        return;
+      case 'append':
+        // A restart finishes an interrupted drop without opening the replica.
+        for (const { group, removed } of observation.batch)
+          if (removed === true) this.#promises.get(observation.node)?.delete(group);
         return;
       case 'node-ended':
         if (observation.how === 'wiped') this.#promises.delete(observation.node);

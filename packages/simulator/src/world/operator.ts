@@ -86,13 +86,17 @@ export class Operator {
   failed(node: SimulatedNode, error: FlotillaError): void {
     const { cluster } = this;
     // The cluster rose to the next level in the very moment in which this machine went back to the first release.
-    if (error.code === 'IncompatibleVersion' && cluster.heldBack.delete(node.name)) {
+    if (error.code === 'IncompatibleVersion' && cluster.startedHeldBack.has(node.name)) {
+      cluster.heldBack.delete(node.name);
       const violation = levelRaisedEarly(cluster, node);
       if (violation !== undefined) return cluster.crashed(toFlotillaError(violation), { node: node.name });
       return this.#unlessOver(node, () => this.#restart(node));
     }
     if (RESTARTED.has(error.code)) return this.#unlessOver(node, () => this.#restart(node));
-    if (error.code === 'UnknownIncarnation') return this.#unlessOver(node, () => this.rejoin(node.name));
+    if (error.code === 'UnknownIncarnation') {
+      cluster.expelled.add(node.name);
+      return this.#unlessOver(node, () => this.rejoin(node.name));
+    }
     if (CORRUPT.has(error.code) && node.disk.isDamaged) return this.#unlessOver(node, () => this.replace(node.name));
     cluster.crashed(error, { node: node.name });
   }
@@ -225,6 +229,20 @@ export class Operator {
     this.#lost.delete(name);
     this.#cluster.story.note('operator: replaced', { node: name });
     this.#cluster.recovered(name);
+    this.#watchForStray(name);
+  }
+
+  /** The admission of a node that ran without the disk may also become known late. */
+  #watchForStray(name: string): void {
+    const own = this.cluster.node(name).nodeId ?? 0;
+    const look = (): void => {
+      if (this.#lost.has(name) || this.cluster.nodes.get(name)?.nodeId !== own) return;
+      const nodes = this.cluster.readyNode()?.topology().nodes.values() ?? [];
+      const isStray = !this.cluster.withoutDisk.has(name) && [...nodes].some((info) => isFormer(info, name, own));
+      if (isStray) this.diskReturned(name);
+      else this.#later(10 * LOOK_MS, look);
+    };
+    this.#later(10 * LOOK_MS, look);
   }
 
   /** Whether a replica anywhere still has another node in its configuration than those that are members. */

@@ -64,6 +64,10 @@ export class SimulatedCluster {
   readonly heldBack: Set<string> = new Set();
   /** Machines that have run this release. */
   readonly upgraded: Set<string> = new Set();
+  /** Machines whose latest process started with the first release. */
+  readonly startedHeldBack: Set<string> = new Set();
+  /** Machines that were removed, and restarted with `existingCluster` as their error message advises. */
+  readonly expelled: Set<string> = new Set();
   readonly #founders: readonly string[];
   readonly #recoveries: ((name: string) => void)[] = [];
 
@@ -119,9 +123,15 @@ export class SimulatedCluster {
    * One more machine, with an empty disk and nothing running; its name, unless given, is the next `n<k>`. A name must
    * be new.
    */
-  addMachine(name: string = `n${this.#nodes.size - this.#withoutDisk.size + 1}`): SimulatedNode {
+  addMachine(name: string = this.#freeName()): SimulatedNode {
     if (this.#nodes.has(name)) throw new Error(`there is a machine ${name} already`);
     return this.#add(name, name, {});
+  }
+
+  #freeName(): string {
+    let number = this.#nodes.size - this.#withoutDisk.size + 1;
+    while (this.#nodes.has(`n${number}`)) number++;
+    return `n${number}`;
   }
 
   #add(name: string, host: string, config: Partial<ClusterNodeConfig>): SimulatedNode {
@@ -175,7 +185,8 @@ export class SimulatedCluster {
 
   /** Every machine is given the same seeds in every life, whatever became of its disk, as a configuration file does. */
   #configOf(name: string): ClusterNodeConfig {
-    if (!this.heldBack.has(name)) this.upgraded.add(name);
+    this.startedHeldBack.delete(name);
+    (this.heldBack.has(name) ? this.startedHeldBack : this.upgraded).add(name);
     const release = this.heldBack.has(name) ? { maxClusterLevel: 1 } : {};
     return { nodeName: name, listen: [addressOf(name)], ...this.#seedsOf(name), ...this.#options.config, ...release };
   }
@@ -184,7 +195,8 @@ export class SimulatedCluster {
   #seedsOf(name: string): Pick<ClusterNodeConfig, 'seeds' | 'existingCluster'> {
     const machines = this.names.filter((machine) => /^n\d+$/.test(machine));
     const hasGrown = name === 'n1' && this.#founders.length === 1 && machines.length > 1;
-    return hasGrown ? { seeds: machines.map(addressOf), existingCluster: true } : { seeds: this.#founders };
+    if (hasGrown) return { seeds: machines.map(addressOf), existingCluster: true };
+    return { seeds: this.#founders, existingCluster: this.expelled.has(name) };
   }
 
   /** A machine that is down is never started again: an operator takes its node out. */

@@ -5,6 +5,7 @@ import type { ClusterMemberOptions } from './cluster-member-options.js';
 import { DataPlane } from './data-plane.js';
 import type { Peers } from './liveness/peers.js';
 import { PromotionPolicy } from './membership/promotion-policy.js';
+import { mayVote } from './membership/reopened-replica.js';
 import type { MetadataReplica } from './metadata/metadata-replica.js';
 import { HostedGroups } from './multi-raft/hosted-groups.js';
 import type { ClusterEvent } from './observability/cluster-event.js';
@@ -43,6 +44,7 @@ function hostedGroups(options: ClusterMemberOptions, peers: Peers, metadata: Met
     limits: config.limits,
     tickMs: config.tickMs,
     vshardCount: (group) => vshardCounts(view.state.routing).get(group) ?? 0,
+    mayVote: (group, lastIndex) => mayVote(view.state.routing.groups.get(group), peers.nodeId, lastIndex),
     addresses: peers,
     hosts: peers,
     ...(trace === undefined ? {} : { trace }),

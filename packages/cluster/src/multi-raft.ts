@@ -161,6 +161,9 @@ export class MultiRaft implements AsyncDisposable {
   /**
    * Opens an empty replica of a group that exists on other nodes. It fills once the group's leader adds this node (`changeMembers`). Does nothing
    * if the group is held.
+   *
+   * If this node was a voter of the group before, all members must have applied its removal. A member that missed it
+   * could be elected by the empty replica.
    */
   async joinGroup(group: number): Promise<void> {
     checkGroup(group);

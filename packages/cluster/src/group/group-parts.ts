@@ -44,6 +44,7 @@ export interface GroupOptions {
   readonly now: () => number;
   /** Without it an idle group's clock never stops. */
   readonly hosts: HostAliveness | undefined;
+  readonly mayVote: ((group: number, lastIndex: number) => boolean) | undefined;
   readonly host: GroupHost;
   /** Receives the core's trace events. Without it, none are created. */
   readonly trace: TraceSink | undefined;

@@ -52,6 +52,7 @@ export class Group {
   readonly #clock: GroupClock;
   readonly #committed: CommittedDelivery;
   readonly #lostLog: LostLog;
+  readonly #mayVote: GroupOptions['mayVote'];
   #state: GroupState = 'running';
   #failure: Error | undefined;
   #closedBy: FlotillaError | undefined;
@@ -73,6 +74,7 @@ export class Group {
     this.machine = options.machine;
     this.limits = limits;
     this.#host = options.host;
+    this.#mayVote = options.mayVote;
     this.#timing = timing;
     this.#tickMs = options.tickMs;
     this.watermark = new AppliedWatermark(log.snapshotMark?.index ?? 0);
@@ -234,6 +236,7 @@ export class Group {
     if (this.#state !== 'running') return 'ok';
     try {
       if (this.#tick < this.#votesFromTick && asksForVote(message)) return 'ok';
+      if (asksForVote(message) && this.#mayVote?.(this.id, this.raw.lastIndex) === false) return 'ok';
       const given = GroupClock.concerns(message) ? this.#clock.take(message) : message;
       if (given === undefined) return 'ok';
       const stood = this.raw.quiesced;

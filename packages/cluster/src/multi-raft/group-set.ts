@@ -13,7 +13,7 @@ import { Observers } from './observers.js';
 /** Options shared by all groups of a set. */
 export type GroupDefaults = Pick<
   GroupOptions,
-  'nodeId' | 'timing' | 'rules' | 'limits' | 'tickMs' | 'random' | 'now' | 'hosts'
+  'nodeId' | 'timing' | 'rules' | 'limits' | 'tickMs' | 'random' | 'now' | 'hosts' | 'mayVote'
 >;
 
 /**

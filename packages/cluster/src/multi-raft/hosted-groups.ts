@@ -48,6 +48,8 @@ export interface HostedGroupsOptions {
   readonly tickMs?: number;
   /** How many vShards a group holds, for its status (default 0). */
   readonly vshardCount?: (group: number) => number;
+  /** Whether a replica with this last index answers vote requests (default: always). */
+  readonly mayVote?: (group: number, lastIndex: number) => boolean;
   /** Without it redirects name the leader, and no address. */
   readonly addresses?: AddressBook;
   readonly observers?: readonly GroupObserver[];
@@ -101,6 +103,7 @@ export class HostedGroups {
         rules: { ...DEFAULT_GROUP_RULES, ...options.rules },
         limits: { ...DEFAULT_GROUP_LIMITS, ...options.limits },
         tickMs: options.tickMs ?? DEFAULT_TICK_MS,
+        mayVote: options.mayVote,
         random: () => options.runtime.random(),
         now: options.rules?.leaseReads === true ? wakingClock(options.runtime) : () => options.runtime.now(),
         // Followers forget a leader that seems dead, and a stopped clock cannot time a lease.

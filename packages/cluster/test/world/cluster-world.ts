@@ -22,7 +22,7 @@ export interface ClusterWorldOptions {
   /** Wraps the state machine of each data group. */
   readonly wrap?: (machine: RecordingMachine) => StateMachine;
   /** What a node is observed by, given its name. */
-  readonly observed?: (name: string) => Pick<ClusterNodeOptions, 'observers' | 'trace'>;
+  readonly observed?: (name: string) => Pick<ClusterNodeOptions, 'observers' | 'trace' | 'rebalancerParts'>;
 }
 
 /** One node: it may stop, crash, be wiped, and start again over what its disk still has. */

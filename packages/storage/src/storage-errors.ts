@@ -44,11 +44,13 @@ export function invalid(argument: string, reason: string): FlotillaError<'Invali
   });
 }
 
+const REOPEN = '. The storage can no longer be used; open it again';
+
 /** A disk operation failed, or the storage had failed before. */
 export function failed(operation: string, path: string, cause: unknown): FlotillaError<'StorageFailed'> {
   const why = cause instanceof Error ? cause.message : String(cause);
   return new FlotillaError('StorageFailed', {
-    message: `${operation} of ${path}: ${why}. The storage can no longer be used; open it again`,
+    message: `${operation} of ${path}: ${why}${why.endsWith(REOPEN) ? '' : REOPEN}`,
     details: { operation, path },
     cause,
   });

@@ -52,6 +52,9 @@ export async function redirectDrain(
   wait: WaitOptions,
 ): Promise<MemberDecision> {
   const state = leader.metadata.state;
+  // A repeated command changes nothing, so it works at any level.
+  if (state.level < DRAIN_CHANGES_LEVEL && isReplacedBy(state, node, replacement))
+    return { node: 0, index: state.index };
   checkDrainLevel(state);
   const { topology, routing, replicationFactor } = state;
   const groups = new Map<number, GroupPlacement>(state.targets);
@@ -76,6 +79,12 @@ export async function redirectDrain(
   const entry = { kind: 'departure' as const, node, topologyVersion: topology.version, targets };
   const { index } = await leader.metadata.proposeAsLeader(entry, wait);
   return { node: 0, index };
+}
+
+function isReplacedBy({ routing, targets }: MetadataState, node: number, replacement: number): boolean {
+  return [...routing.groups.values()].every(
+    ({ group, voters }) => !voters.includes(node) || targets.get(group)?.voters.includes(replacement) === true,
+  );
 }
 
 function targetsWith({ topology, targets, routing, replicationFactor }: MetadataState, id: number): GroupTarget[] {

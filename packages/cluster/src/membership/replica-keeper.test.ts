@@ -10,7 +10,14 @@ function restarted() {
   const world = new VirtualWorld();
   const save = vi.fn<() => Promise<void>>(async () => undefined);
   const removeGroup = vi.fn<() => Promise<void>>(async () => undefined);
-  const host = { nodeId: 2, hasGroup: () => true, status: () => ({ confState: { voters: [1, 2, 3] } }), removeGroup };
+  const addGroupAsLearner = vi.fn<() => void>();
+  const host = {
+    addGroupAsLearner,
+    nodeId: 2,
+    hasGroup: () => true,
+    status: () => ({ confState: { voters: [1, 2, 3] } }),
+    removeGroup,
+  };
   const keeper = new ReplicaKeeper({
     host: host as unknown as GroupHost,
     view: new ClusterView({ ...EMPTY_METADATA, index: 7 }),
@@ -23,7 +30,7 @@ function restarted() {
     await world.advance(1);
     return removeGroup.mock.calls.length;
   };
-  return { save, dropsAfter };
+  return { keeper, addGroupAsLearner, save, dropsAfter };
 }
 
 test('after a restart, a voter is dropped only once the view is confirmed', async () => {
@@ -37,4 +44,15 @@ test('a drop that a full disk refused is retried without a change of the view', 
   save.mockRejectedValueOnce(new Error('no space'));
   expect(await dropsAfter('viewConfirmed')).toBe(0);
   expect(await dropsAfter('viewConfirmed')).toBe(1);
+});
+
+test('a replica that a starting node refused is opened by the retry', async () => {
+  const { keeper, addGroupAsLearner } = restarted();
+  const replica = { group: 2, incarnation: 0, voters: [1], learners: [], metadataIndex: 8 };
+  addGroupAsLearner.mockImplementationOnce(() => {
+    throw new Error('not started');
+  });
+  await expect(keeper.open(replica)).rejects.toThrow('not started');
+  await keeper.open(replica);
+  expect(addGroupAsLearner).toHaveBeenCalledTimes(2);
 });

@@ -52,7 +52,13 @@ export class ReplicaKeeper {
       if (known !== undefined && known.incarnation >= incarnation) return;
       if (known !== undefined) await this.#drop(group);
       await this.#change(group, { group, incarnation, founders: undefined, established: false });
-      this.#options.host.addGroupAsLearner(group, voters, learners, { incarnation });
+      try {
+        this.#options.host.addGroupAsLearner(group, voters, learners, { incarnation });
+      } catch (error) {
+        // The loop may still be starting. The retry must not find the replica listed as open.
+        this.#held.delete(group);
+        throw error;
+      }
     });
   }
 

@@ -97,6 +97,16 @@ describe('idle groups', () => {
     await world.until(() => world.node(4).machine(1).texts.includes('a'));
   });
 
+  test('a learner that wrongly took its sleeping leader for dead finds it again', async () => {
+    const world = await withLearner();
+    const { groups } = world.node(4);
+    groups.hostDead(1);
+    await world.virtual.advance(2_000);
+    expect(groups.status(1).leader).toBeUndefined();
+    groups.hostAlive(1);
+    await world.until(() => groups.status(1).leader === 1, 5_000);
+  });
+
   test('a learner that comes back while its leader asks the others to stop gets what it lacks', async () => {
     const world = await withLearner();
     world.network.isolate(4);

@@ -213,10 +213,17 @@ export class GroupClock {
     return voters.includes(node) || learners.includes(node);
   }
 
-  /** The host of `node` is there again: a member that was away may lack what was written meanwhile. Whether a clock was started. */
+  /**
+   * The host of `node` has returned. A leader wakes up, since that member may be behind. A learner without a leader
+   * wakes that node: it may be a sleeping leader that was only paused, and a learner never campaigns. Returns whether
+   * there is work.
+   */
   hostAlive(node: number): boolean {
-    const { raw } = this.#host;
-    return raw.role === Role.Leader && this.hostSuspected(node);
+    const { id, term, role, leader, configuration } = this.#host.raw;
+    if (role === Role.Leader) return this.hostSuspected(node);
+    if (leader !== 0 || !configuration.learners.includes(id) || !configuration.voters.includes(node)) return false;
+    this.#outgoing.push(createMessage({ type: MessageType.HeartbeatResp, to: node, from: id, term }));
+    return true;
   }
 
   /**

@@ -163,6 +163,8 @@ export class Operator {
   /** Advances the replacement of a wiped machine: once its new node is active, it replaces the former ones. */
   #advance(name: string): void {
     const { cluster } = this;
+    // The machine was abandoned meanwhile, and `#takeOut` removes all its nodes.
+    if (!cluster.nodes.has(name)) return void this.#lost.delete(name);
     const fresh = cluster.node(name).nodeId;
     const known = cluster.readyNode()?.topology();
     if (fresh === undefined || known?.nodes.get(fresh)?.state !== 'active' || this.#busy) return;

@@ -103,3 +103,14 @@ test('a store is short of memory for a split if its quota has no room for a seco
   apply(machine, putOperation(KEYS[1]!, new Uint8Array(30_000)));
   expect(machine.isShortOfMemory).toBe(true);
 });
+
+test('the versions of a hot key are purged in bounded steps', () => {
+  const parent = new KvStateMachine();
+  for (let count = 0; count < 5_000; count++) apply(parent, putOperation(KEYS[7]!, utf8Encode('value')));
+  const before = parent.store.stats.bytes;
+  parent.fork(SPLIT).release();
+  expect(parent.store.stats.keys).toBe(0);
+  expect(parent.store.stats.bytes).toBeGreaterThan(before / 2);
+  while (parent.store.compactionPending) parent.dropCompacted();
+  expect(parent.store.stats.bytes).toBe(0);
+});

@@ -81,6 +81,8 @@ export class KvStore {
   #historyBytes = 0;
   #splits = NO_SPLITS;
   #foreign: ForeignKeys | undefined;
+  /** For each purged key, the newest version that is not dropped yet. */
+  readonly #purged: Version[] = [];
 
   /** The vShards that have left. Callers must not ask for single keys of them: see `checkOwnership`. */
   get splits(): SplitHistory {
@@ -278,7 +280,7 @@ export class KvStore {
 
   /** Versions that were compacted and are still in memory, because of pins or because their turn has not come. */
   get compactionPending(): boolean {
-    if (this.#foreign?.canPurge === true) return true;
+    if (this.#foreign?.canPurge === true || this.#purged.length > 0) return true;
     const { first, end } = this.#history;
     return first < end && this.#history.at(first).mod < this.#compactionFloor();
   }
@@ -292,7 +294,11 @@ export class KvStore {
 
   /** Drops compacted versions that nothing pins, looking at no more than `max` of them. */
   compactSome(max: number = Number.MAX_SAFE_INTEGER): void {
-    for (const newest of this.#foreign?.purge(this.#index, max) ?? []) this.#dropKey(newest);
+    for (const newest of this.#foreign?.purge(this.#index, max) ?? []) {
+      if (!newest.deleted) this.#keys--;
+      this.#purged.push(newest);
+    }
+    this.#dropPurged(max);
     const floor = this.#compactionFloor();
     const { end, first } = this.#history;
     const stop = Math.min(end, first + max);
@@ -319,14 +325,14 @@ export class KvStore {
     }
   }
 
-  /** Cuts the chain too, so that compaction does not drop a version twice. */
-  #dropKey(newest: Version): void {
-    if (!newest.deleted) this.#keys--;
-    for (let version: Version | undefined = newest; version !== undefined;) {
-      const prev: Version | undefined = version.prev;
+  /** A hot key takes several steps. The chain is cut too, so that compaction does not drop a version twice. */
+  #dropPurged(max: number): void {
+    for (let left = max; left > 0; left--) {
+      const version = this.#purged.pop();
+      if (version === undefined) return;
+      if (version.prev !== undefined) this.#purged.push(version.prev);
       version.prev = undefined;
       this.#drop(version);
-      version = prev;
     }
   }
 

@@ -22,16 +22,18 @@ const RECORD_LEASE = 4;
 const RECORD_SPLITS = 5;
 
 const CHUNK_BYTES = 131_072;
+/** Time is spent per record, so a chunk of small records must end early, or it would block the event loop. */
+const CHUNK_RECORDS = 512;
 /** Initial size of the writer. Snapshots of small stores need only a fraction of a chunk. */
 const WRITER_BYTES = 4_096;
 /** A chunk is emitted after this many visited keys, even if it is small. */
-const VISITS_MAX = 16_384;
+const VISITS_MAX = 4_096;
 /** A composite key is the user's key behind up to 7 bytes of keyspace. */
 const COMPOSITE_KEY_BYTES_MAX = KEY_BYTES_MAX + 8;
 const EMPTY = new Uint8Array(0);
 
 /**
- * The contents of a store as bytes, in pieces of about 128 KiB: a head with both revisions, then the leases, then the
+ * The contents of a store as bytes, in pieces of up to about 128 KiB: a head with both revisions, then the leases, then the
  * live versions from before the compaction point in the order of keys, then the history from the compaction point on in
  * the order of writes, then the number of records and a CRC32C of all before it. Equal states give equal bytes,
  * whatever led to them.
@@ -78,6 +80,7 @@ export class SnapshotWriter {
   readonly #writer = new ByteWriter(WRITER_BYTES);
   #crc = 0;
   #records = 0;
+  #recordsTaken = 0;
 
   constructor(revision: number, compactRevision: number, needsVersion2: boolean = false) {
     this.#writer.u32(MAGIC);
@@ -92,13 +95,14 @@ export class SnapshotWriter {
 
   /** Enough was written for a chunk. */
   get isFull(): boolean {
-    return this.#writer.length >= CHUNK_BYTES;
+    return this.#writer.length >= CHUNK_BYTES || this.#records - this.#recordsTaken >= CHUNK_RECORDS;
   }
 
   /** What was written since the last chunk. */
   take(): Uint8Array {
     const chunk = this.#writer.copy();
     this.#crc = crc32c(chunk, this.#crc);
+    this.#recordsTaken = this.#records;
     this.#writer.reset();
     return chunk;
   }
@@ -274,7 +278,9 @@ export class SnapshotDecoder {
     if (record === RECORD_LEASE) return this.#readLease(reader);
     if (this.#state === 'leases') this.#state = 'base';
     if (record > RECORD_DELETE) throw this.#corrupt(`unknown record ${record}`);
-    const key = toOneByteString(reader.bytes(COMPOSITE_KEY_BYTES_MAX));
+    const read = toOneByteString(reader.bytes(COMPOSITE_KEY_BYTES_MAX));
+    // The versions of a key share one string, as they do after writes.
+    const key = record === RECORD_BASE ? read : (this.#store.latest(read)?.key ?? read);
     const mod = reader.varint();
     const deleted = record === RECORD_DELETE;
     const create = deleted ? 0 : reader.varint();

@@ -47,4 +47,9 @@ export interface StateMachine {
   readonly isShortOfMemory?: boolean;
   /** Builds the state of a snapshot aside and swaps it in when the stream has ended; a throw leaves the old state. */
   restore(chunks: AsyncIterable<Uint8Array>): Promise<void>;
+  /**
+   * Set it if `restore` decodes each chunk as it arrives. It then gets chunks that take it about a millisecond, so that
+   * other groups hardly wait. Otherwise chunks have up to 256 KiB. Either way, they are cut anywhere.
+   */
+  readonly restoresInSlices?: boolean;
 }

@@ -7,5 +7,5 @@ export { checkedLogEngine } from './log/checked-log-engine.js';
 export { teeLogEngine } from './log/tee-log-engine.js';
 export { type NodeStorage, openStorage, type OpenStorageOptions } from './open-storage.js';
 export { FileLogEngine, type FileLogEngineOptions } from './segmented-log/file-log-engine.js';
-export type { SnapshotStore, SnapshotWriter, StoredSnapshot } from './snapshot-store.js';
+export type { SnapshotReadOptions, SnapshotStore, SnapshotWriter, StoredSnapshot } from './snapshot-store.js';
 export { FileSnapshotStore, type FileSnapshotStoreOptions } from './snapshots/file-snapshot-store.js';

@@ -31,6 +31,14 @@ export interface SnapshotWriter {
   abort(options?: { readonly keep: boolean }): Promise<void>;
 }
 
+/** Options for `SnapshotStore.read`. */
+export interface SnapshotReadOptions {
+  /** Position of the first byte (default 0). */
+  readonly offset?: number;
+  /** The reader is done with each piece when it asks for the next, so the store may use one array for all. */
+  readonly reuse?: boolean;
+}
+
 /** The snapshots of all groups of a node. At most one writer per group at a time. */
 export interface SnapshotStore extends AsyncDisposable {
   /** The newest complete snapshot of every group, sorted by group. */
@@ -46,7 +54,7 @@ export interface SnapshotStore extends AsyncDisposable {
    * Streams the content from `offset`. Verifies the checksum of the whole content before the end, and throws
    * StorageCorrupt on a mismatch.
    */
-  read(snapshot: StoredSnapshot, options?: { readonly offset?: number }): AsyncIterable<Uint8Array>;
+  read(snapshot: StoredSnapshot, options?: SnapshotReadOptions): AsyncIterable<Uint8Array>;
   /** Deletes all snapshots of the group that are older than `index`, or all of them. */
   prune(group: number, options: { readonly below: number } | { readonly all: true }): Promise<void>;
   /**

@@ -7,7 +7,7 @@ import { type Load, runLoad } from '../figures/load.js';
 import { cpuSeconds } from '../processes/cpu-seconds.js';
 import { until } from '../processes/until.js';
 import { FillerMachine } from './filler-machine.js';
-import { receiveCopies } from './plain-copy.js';
+import { receiveCopies, sendCopy } from './plain-copy.js';
 
 /** What differs from the defaults of a node. */
 export interface MemberSettings extends Pick<MultiRaftOptions, 'snapshotting'> {
@@ -90,6 +90,11 @@ export class MemberNode {
 
   join(): Promise<void> {
     return this.#node.joinGroup(1);
+  }
+
+  /** Sends a file the way of a snapshot, if this node leads group 1. */
+  async sendCopy(path: string, address: string): Promise<void> {
+    if (this.#node.status(1).role === 'leader') await sendCopy(path, address);
   }
 
   /** Adds a learner to group 1, if this node leads it. */

@@ -6,7 +6,6 @@ import type { Flags, Measurement } from '../figures/measurement.js';
 import type { Row, Table } from '../figures/table.js';
 import { FILLER } from './filler-machine.js';
 import { Members } from './members.js';
-import { sendCopy } from './plain-copy.js';
 
 export const SNAPSHOT: Measurement = {
   name: 'snapshot',
@@ -47,7 +46,7 @@ async function measureSize(snapshotMiB: number, clients: number): Promise<Row> {
   };
   await underLoad(() => delay(2_000));
   const calm = await underLoad(() => delay(1_000));
-  const copy = await underLoad(() => sendCopy(file, address));
+  const copy = await underLoad(() => members.onVoters((voter) => voter.call('sendCopy', file, address)));
   const snapshot = await underLoad(async () => {
     await members.onVoters((voter) => voter.call('addLearner', NEWCOMER));
     await newcomer.call('reached', 'appliedIndex', ENTRIES);
@@ -60,5 +59,6 @@ async function measureSize(snapshotMiB: number, clients: number): Promise<Row> {
     'p99 ms before': calm.p99,
     'p99 ms during': snapshot.p99,
     'p99 ratio': snapshot.p99 / calm.p99,
+    'p99 ratio of the copy': copy.p99 / calm.p99,
   };
 }

@@ -46,7 +46,7 @@ export class StoredReplica {
    */
   async replay(machine: StateMachine, store: SnapshotStore): Promise<void> {
     const { restoreFrom, log } = this.#plan;
-    if (restoreFrom !== undefined) await restoreMachine(machine, store, restoreFrom);
+    if (restoreFrom !== undefined) await restoreMachine(machine, store.read(restoreFrom));
     const from = restoreFrom?.index ?? 0;
     const commands = log.entries.filter(
       ({ index, type, data }) => index > from && type === EntryType.Normal && data.length > 0,

@@ -71,6 +71,10 @@ export class SessionStateMachine implements StateMachine {
     return this.inner.isShortOfMemory === true;
   }
 
+  get restoresInSlices(): boolean {
+    return this.inner.restoresInSlices === true;
+  }
+
   /** The splits of this group, up to the applied index. */
   get splits(): SplitHistory {
     return this.#splits;

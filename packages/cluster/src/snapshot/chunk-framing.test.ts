@@ -17,7 +17,7 @@ async function* cut(bytes: Uint8Array, sizes: readonly number[]): AsyncGenerator
 
 async function collect(pieces: AsyncIterable<Uint8Array>, max = 1_000): Promise<Uint8Array[]> {
   const chunks: Uint8Array[] = [];
-  for await (const chunk of readChunks(pieces, max)) chunks.push(chunk);
+  for await (const chunk of readChunks(pieces, max)) chunks.push(chunk.slice());
   return chunks;
 }
 

@@ -1,4 +1,4 @@
-import { crc32c } from '@flotilla/bytes';
+import { ByteWriter, crc32c } from '@flotilla/bytes';
 import { FlotillaError } from '@flotilla/errors';
 
 /** Length and CRC32C of a chunk, each 4 bytes, little-endian. */
@@ -14,7 +14,8 @@ export function chunkHeader(chunk: Uint8Array): Uint8Array {
 }
 
 /**
- * Cuts a stream of pieces into the chunks that were framed, each verified.
+ * Cuts a stream of pieces into the chunks that were framed, each verified. A chunk is valid until the next one is
+ * requested: a new array for each would cause a full garbage collection every 64 MiB.
  *
  * @throws MalformedFrame for a chunk that is longer than `chunkBytesMax`, empty, damaged, or cut short by the stream's
  * end.
@@ -23,42 +24,26 @@ export async function* readChunks(
   pieces: AsyncIterable<Uint8Array>,
   chunkBytesMax: number,
 ): AsyncGenerator<Uint8Array, void, undefined> {
-  let held: Uint8Array[] = [];
-  let bytes = 0;
-  let wanted = CHUNK_HEADER_BYTES;
+  const held = new ByteWriter(CHUNK_HEADER_BYTES);
   let header: { readonly length: number; readonly checksum: number } | undefined;
   for await (const piece of pieces) {
-    if (piece.length === 0) continue;
-    held.push(piece);
-    bytes += piece.length;
-    while (bytes >= wanted) {
-      const [taken, rest] = splitAt(held, bytes, wanted);
-      held = rest.length === 0 ? [] : [rest];
-      bytes -= wanted;
+    for (let at = 0; at < piece.length;) {
+      const wanted = header?.length ?? CHUNK_HEADER_BYTES;
+      const part = piece.subarray(at, at + wanted - held.length);
+      held.raw(part);
+      at += part.length;
+      if (held.length < wanted) break;
       if (header === undefined) {
-        header = readHeader(taken, chunkBytesMax);
-        wanted = header.length;
+        header = readHeader(held.view(), chunkBytesMax);
       } else {
-        if (crc32c(taken) !== header.checksum) throw malformed('a chunk does not match its checksum');
-        yield taken;
+        if (crc32c(held.view()) !== header.checksum) throw malformed('a chunk does not match its checksum');
+        yield held.view();
         header = undefined;
-        wanted = CHUNK_HEADER_BYTES;
       }
+      held.reset();
     }
   }
-  if (bytes > 0 || header !== undefined) throw malformed('the stream ends within a chunk');
-}
-
-function splitAt(pieces: readonly Uint8Array[], bytes: number, at: number): [Uint8Array, Uint8Array] {
-  const first = pieces[0];
-  if (pieces.length === 1 && first !== undefined) return [first.subarray(0, at), first.subarray(at)];
-  const whole = new Uint8Array(bytes);
-  let to = 0;
-  for (const piece of pieces) {
-    whole.set(piece, to);
-    to += piece.length;
-  }
-  return [whole.subarray(0, at), whole.subarray(at)];
+  if (held.length > 0 || header !== undefined) throw malformed('the stream ends within a chunk');
 }
 
 function readHeader(bytes: Uint8Array, chunkBytesMax: number): { readonly length: number; readonly checksum: number } {

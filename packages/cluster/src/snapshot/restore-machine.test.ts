@@ -23,7 +23,7 @@ async function prepared(restore: StateMachine['restore']) {
     snapshot: () => ({ read: async function* () {}, release: () => undefined }),
     restore,
   };
-  return { files, restored: () => restoreMachine(machine, store, snapshot) };
+  return { files, restored: () => restoreMachine(machine, store.read(snapshot)) };
 }
 
 const readOne: StateMachine['restore'] = async (chunks) => void (await chunks[Symbol.asyncIterator]().next());

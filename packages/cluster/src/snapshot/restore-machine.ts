@@ -1,18 +1,13 @@
-import type { SnapshotStore, StoredSnapshot } from '@flotilla/storage';
 import type { StateMachine } from '../state-machine.js';
 
 /**
- * Restores a state machine from a stored snapshot. If the machine stops reading early, the rest is still read to verify
+ * Restores a state machine from a snapshot's content. If the machine stops reading early, the rest is still read to verify
  * the checksum. The file is always closed.
  *
  * @throws StorageCorrupt, or any error of the machine
  */
-export async function restoreMachine(
-  machine: StateMachine,
-  store: SnapshotStore,
-  snapshot: StoredSnapshot,
-): Promise<void> {
-  const reader = store.read(snapshot)[Symbol.asyncIterator]();
+export async function restoreMachine(machine: StateMachine, content: AsyncIterable<Uint8Array>): Promise<void> {
+  const reader = content[Symbol.asyncIterator]();
   const source: AsyncIterableIterator<Uint8Array> = {
     next: () => reader.next(),
     [Symbol.asyncIterator]: () => source,

@@ -8,6 +8,7 @@ import { restoreMachine } from './restore-machine.js';
 import { DEFAULT_SNAPSHOT_OPTIONS, nodeLogBounds, type SnapshotOptions } from './snapshot-options.js';
 import { type Received, SnapshotReceiver } from './snapshot-receiver.js';
 import { type SnapshotRequest, SnapshotSender, type SnapshotStreams, type TransferEnd } from './snapshot-sender.js';
+import { timeSlices } from './time-slices.js';
 
 /** Options for a `SnapshotKeeper`. */
 export interface SnapshotKeeperOptions {
@@ -80,7 +81,8 @@ export class SnapshotKeeper {
 
   /** Restores a state machine. Rejects if the content is damaged; the machine then keeps its former state. */
   restore(snapshot: StoredSnapshot, machine: StateMachine): Promise<void> {
-    return restoreMachine(machine, this.#store, snapshot);
+    const content = this.#store.read(snapshot);
+    return restoreMachine(machine, machine.restoresInSlices === true ? timeSlices(content, this.#runtime) : content);
   }
 
   /** Sends a group's newest snapshot to a peer. Resolves to undefined if another transfer takes its place. */

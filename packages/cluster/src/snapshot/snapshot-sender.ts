@@ -174,13 +174,12 @@ export class SnapshotSender {
     const stream = await step(peers.openSnapshotStream(message.to, header, signal));
     try {
       if (offset !== undefined) {
-        for await (const piece of store.read(stored, { offset })) {
+        for await (const piece of store.read(stored, { offset, reuse: true })) {
           for (let at = 0; at < piece.length; at += options.chunkBytes) {
             if (!group.isLeader) throw notLeadingAnyMore(group.id);
             const chunk = piece.subarray(at, at + options.chunkBytes);
             await this.#throttle.take(chunk.length, signal);
-            await step(stream.write(chunkHeader(chunk)));
-            await step(stream.write(chunk));
+            await step(Promise.all([stream.write(chunkHeader(chunk)), stream.write(chunk)]));
           }
         }
       }

@@ -11,7 +11,7 @@ import { KvStore, type KvStoreMemory, type StoreContents } from '../store/kv-sto
 import { encodeSnapshot, SnapshotDecoder } from '../store/snapshot-codec.js';
 
 /** Versions that compaction may drop after each batch of commands, beyond twice the number of commands. */
-const COMPACTION_STEP = 4_096;
+const COMPACTION_STEP = 1_024;
 
 /** Observes a group's state. It is called from inside `apply` and `restore`, and must not throw. */
 export interface KvStateListener {
@@ -42,6 +42,7 @@ export interface StoreGuard {
  * stops the group on this node, because skipping it would make the replicas diverge.
  */
 export class KvStateMachine implements StateMachine {
+  readonly restoresInSlices = true;
   #store = new KvStore();
   readonly #listeners = new Set<KvStateListener>();
   readonly #guard: StoreGuard | undefined;

@@ -4,7 +4,7 @@ import type { Runtime } from '@flotilla/runtime';
 import { systemRuntime } from '@flotilla/runtime/system';
 import type { FileHandle, Files } from '../files.js';
 import type { SnapshotMark } from '../log-engine.js';
-import type { SnapshotStore, SnapshotWriter, StoredSnapshot } from '../snapshot-store.js';
+import type { SnapshotReadOptions, SnapshotStore, SnapshotWriter, StoredSnapshot } from '../snapshot-store.js';
 import { corrupt, failed, invalid } from '../storage-errors.js';
 import { FileSnapshotWriter } from './file-snapshot-writer.js';
 import { SnapshotFile } from './snapshot-file.js';
@@ -95,7 +95,7 @@ export class FileSnapshotStore implements SnapshotStore {
 
   async *read(
     snapshot: StoredSnapshot,
-    options: { readonly offset?: number } = {},
+    options: SnapshotReadOptions = {},
   ): AsyncGenerator<Uint8Array, void, undefined> {
     this.#checkOpen('read');
     const offset = options.offset ?? 0;
@@ -111,7 +111,7 @@ export class FileSnapshotStore implements SnapshotStore {
       const file = await SnapshotFile.read(handle);
       let checksum = 0;
       let at = 0;
-      for await (const piece of file.content(0, snapshot.size)) {
+      for await (const piece of file.content(snapshot.size, options.reuse === true)) {
         checksum = crc32c(piece, checksum);
         const skipped = Math.min(piece.length, Math.max(0, offset - at));
         at += piece.length;

@@ -76,10 +76,12 @@ export class SnapshotFile {
     await this.handle.writeAt(this.#headerBytes + (progress.turn % 2) * SECTOR_BYTES, encodeProgress(progress));
   }
 
-  /** The content from `start` to `end` in new arrays. Ends early if the file does. */
-  async *content(start: number, end: number): AsyncGenerator<Uint8Array, void, undefined> {
-    for (let at = start; at < end;) {
-      const piece = await readRange(this.handle, this.contentAt + at, Math.min(PIECE_BYTES, end - at));
+  /** The first `size` bytes of content, in new arrays unless `reuse` is set. Ends early if the file does. */
+  async *content(size: number, reuse: boolean): AsyncGenerator<Uint8Array, void, undefined> {
+    const shared = reuse ? new Uint8Array(Math.min(PIECE_BYTES, size)) : undefined;
+    for (let at = 0; at < size;) {
+      const target = shared ?? new Uint8Array(Math.min(PIECE_BYTES, size - at));
+      const piece = await readInto(this.handle, this.contentAt + at, target.subarray(0, size - at));
       if (piece.length === 0) return;
       yield piece;
       at += piece.length;
@@ -90,7 +92,7 @@ export class SnapshotFile {
   async checksumOf(size: number): Promise<number | undefined> {
     let checksum = 0;
     let length = 0;
-    for await (const piece of this.content(0, size)) {
+    for await (const piece of this.content(size, true)) {
       checksum = crc32c(piece, checksum);
       length += piece.length;
     }
@@ -99,10 +101,13 @@ export class SnapshotFile {
 }
 
 /** Reads a range; returns fewer bytes at the end of the file. */
-async function readRange(handle: FileHandle, position: number, length: number): Promise<Uint8Array> {
-  const bytes = new Uint8Array(length);
+function readRange(handle: FileHandle, position: number, length: number): Promise<Uint8Array> {
+  return readInto(handle, position, new Uint8Array(length));
+}
+
+async function readInto(handle: FileHandle, position: number, bytes: Uint8Array): Promise<Uint8Array> {
   let filled = 0;
-  while (filled < length) {
+  while (filled < bytes.length) {
     const read = await handle.readAt(position + filled, bytes.subarray(filled));
     if (read === 0) break;
     filled += read;

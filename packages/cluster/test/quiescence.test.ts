@@ -54,6 +54,22 @@ describe('idle groups', () => {
     expect(world.node(1).groups.status(1)).toMatchObject({ role: 'leader', term });
   });
 
+  test('a read just after the leader has asked for sleep causes no election', async () => {
+    const world = await idle([1]);
+    const { groups } = world.node(1);
+    const { term } = groups.status(1);
+    await world.settle(groups.proposeToGroup(1, utf8Encode('a')));
+    let read: Promise<number> | undefined;
+    groups.observe({
+      messageLeaves: (_, { type, reject }) => {
+        if (type === MessageType.Heartbeat && reject) read ??= Promise.resolve().then(() => groups.readIndex(1));
+      },
+    });
+    await world.virtual.advance(60_000);
+    expect(await read).toBeGreaterThan(0);
+    expect(groups.status(1)).toMatchObject({ role: 'leader', term, quiescent: true });
+  });
+
   test('a read on a follower starts the clocks and is linearizable', async () => {
     const world = await idle([1]);
     await world.virtual.advance(60_000);

@@ -6,22 +6,21 @@ import type { AppliedWatermark } from './applied-watermark.js';
 import { ApplyQueue, type Delivery } from './apply-queue.js';
 import { namedBy, readConfChange } from './conf-change-entry.js';
 import type { GroupLog } from './group-log.js';
-import type { AppliedConfChange } from './group-observer.js';
+import type { GroupObserver } from './group-observer.js';
 import type { GroupRequests } from './group-requests.js';
 
 const NONE: readonly Message[] = [];
 
-/** Options for `CommittedDelivery`. */
-export interface CommittedDeliveryOptions {
-  readonly group: number;
+/** What the delivery needs from its group. */
+export interface DeliveredGroup {
+  readonly id: number;
   readonly raw: RawNode;
   readonly log: GroupLog;
   readonly machine: StateMachine;
   readonly requests: GroupRequests;
   readonly watermark: AppliedWatermark;
-  /** Writes the hard state even if only its commit index has changed. */
-  readonly persistCommit: () => void;
-  readonly confChangeApplied: (change: AppliedConfChange) => void;
+  readonly host: { readonly observer: Required<GroupObserver> };
+  persistCommit(): void;
 }
 
 /**
@@ -34,7 +33,7 @@ export interface CommittedDeliveryOptions {
 export class CommittedDelivery {
   /** Bytes of commands applied since the newest snapshot. */
   bytesSinceSnapshot = 0;
-  readonly #options: CommittedDeliveryOptions;
+  readonly #group: DeliveredGroup;
   readonly #queue = new ApplyQueue();
   #confState: ConfState;
   #installing: SnapshotMark | undefined;
@@ -42,10 +41,10 @@ export class CommittedDelivery {
   #commitDurable: number;
   #commitAwaited = 0;
 
-  constructor(options: CommittedDeliveryOptions) {
-    this.#options = options;
-    this.#confState = options.log.initialState().confState;
-    this.#commitDurable = options.log.hardState.commit;
+  constructor(group: DeliveredGroup) {
+    this.#group = group;
+    this.#confState = group.log.initialState().confState;
+    this.#commitDurable = group.log.hardState.commit;
   }
 
   /** The configuration as of the applied index. */
@@ -98,7 +97,7 @@ export class CommittedDelivery {
   /** Delivers the next run of entries; undefined: it has to wait. */
   next(entriesMax: number, bytesMax: number): Delivery | undefined {
     const delivery = this.#queue.next(entriesMax, bytesMax);
-    invariant(delivery !== undefined, () => `group ${this.#options.group} has apply work without entries`);
+    invariant(delivery !== undefined, () => `group ${this.#group.id} has apply work without entries`);
     if (!this.#mayDeliver(delivery)) return undefined;
     this.#deliver(delivery);
     return delivery;
@@ -112,12 +111,12 @@ export class CommittedDelivery {
   #mayDeliver(delivery: Delivery): boolean {
     if (delivery.kind !== 'conf-change' || delivery.last <= this.#commitDurable) return true;
     this.#commitAwaited = delivery.last;
-    this.#options.persistCommit();
+    this.#group.persistCommit();
     return false;
   }
 
   #deliver(delivery: Delivery): void {
-    const { group, watermark } = this.#options;
+    const { id: group, watermark } = this.#group;
     const { entries, last } = delivery;
     const first = entries[0]?.index ?? 0;
     invariant(first === watermark.index + 1, () => `group ${group} delivers ${first} after ${watermark.index}`);
@@ -135,7 +134,7 @@ export class CommittedDelivery {
   }
 
   #deliverCommands({ entries, last, bytes }: Delivery): void {
-    const { group, machine, requests } = this.#options;
+    const { id: group, machine, requests } = this.#group;
     const results = machine.apply(entries);
     invariant(
       results.length === entries.length,
@@ -155,7 +154,7 @@ export class CommittedDelivery {
   }
 
   #deliverConfChange({ entries, last, lastTerm }: Delivery): void {
-    const { group, raw, log, requests, confChangeApplied } = this.#options;
+    const { id: group, raw, log, requests, host } = this.#group;
     const [entry] = entries;
     invariant(entry !== undefined, 'a delivery holds an entry');
     const change = readConfChange(entry);
@@ -165,7 +164,7 @@ export class CommittedDelivery {
     log.confChanged(last);
     this.#visible(last);
     this.#passed(last, lastTerm, this.#confState);
-    confChangeApplied({
+    host.observer.confChangeApplied({
       group,
       index: last,
       type: entry.type,
@@ -177,12 +176,12 @@ export class CommittedDelivery {
   }
 
   #visible(index: number): void {
-    this.#options.watermark.advance(index);
-    this.#options.requests.reads.appliedTo(index);
+    this.#group.watermark.advance(index);
+    this.#group.requests.reads.appliedTo(index);
   }
 
   #passed(index: number, term: number, confState: ConfState | undefined): void {
-    const { table, confChanges } = this.#options.requests;
+    const { table, confChanges } = this.#group.requests;
     if (table.size > 0) table.passed(index, term);
     confChanges.applied(index, term, confState);
   }

@@ -1,4 +1,5 @@
 import { createMessage, type Message, MessageType, type RawNode, Role } from '@flotilla/raft-core';
+import type { AppliedWatermark } from './applied-watermark.js';
 import type { GroupRequests } from './group-requests.js';
 import { successionTicks } from './succession.js';
 
@@ -17,8 +18,7 @@ export interface ClockHost {
   readonly isStable: boolean;
   /** Undefined: hosts are not watched. Then a group needs its own heartbeats, and its clock never stops. */
   readonly hosts: HostAliveness | undefined;
-  /** Highest index whose effects are visible here. */
-  appliedIndex(): number;
+  readonly watermark: AppliedWatermark;
 }
 
 /** A leader's question to its followers, and who has yet to answer. */
@@ -85,6 +85,16 @@ export class GroupClock {
     raw.tick();
   }
 
+  /**
+   * The core sends messages. After a question they wake the followers again, whose confirmations are then out of date:
+   * if the leader slept, they would campaign.
+   */
+  coreSends(): void {
+    if (this.#question === undefined || this.hasOutgoing) return;
+    this.#question = undefined;
+    this.#idleTicks = 0;
+  }
+
   #countIdle(): void {
     if (!this.#isIdle()) {
       this.#idleTicks = 0;
@@ -99,7 +109,7 @@ export class GroupClock {
     return (
       requests.isIdle &&
       raw.commit === raw.lastIndex &&
-      this.#host.appliedIndex() === raw.commit &&
+      this.#host.watermark.index === raw.commit &&
       raw.transferee === 0 &&
       raw.configuration.votersOutgoing.length === 0
     );
@@ -201,8 +211,13 @@ export class GroupClock {
     const { raw } = this.#host;
     this.#idleTicks = 0;
     if (raw.quiesced || raw.role !== Role.Follower || raw.leader === 0 || raw.leader === from) return;
-    const { id, term, leader } = raw;
-    this.#outgoing.push(createMessage({ type: MessageType.HeartbeatResp, to: leader, from: id, term }));
+    this.tell(raw.leader);
+  }
+
+  /** Sends a message that only carries this replica's term. It wakes a leader, or deposes one of an older term. */
+  tell(to: number): void {
+    const { id, term } = this.#host.raw;
+    this.#outgoing.push(createMessage({ type: MessageType.HeartbeatResp, to, from: id, term }));
   }
 
   /** Whether `node` is this replica's leader, or one of its followers. */
@@ -219,10 +234,10 @@ export class GroupClock {
    * there is work.
    */
   hostAlive(node: number): boolean {
-    const { id, term, role, leader, configuration } = this.#host.raw;
+    const { id, role, leader, configuration } = this.#host.raw;
     if (role === Role.Leader) return this.hostSuspected(node);
     if (leader !== 0 || !configuration.learners.includes(id) || !configuration.voters.includes(node)) return false;
-    this.#outgoing.push(createMessage({ type: MessageType.HeartbeatResp, to: node, from: id, term }));
+    this.tell(node);
     return true;
   }
 

@@ -1,23 +1,18 @@
-import type { FlotillaError } from '@flotilla/errors';
 import type { TraceSink } from '@flotilla/raft-core';
 import type { StateMachine } from '../state-machine.js';
 import type { HostAliveness } from './group-clock.js';
 import type { GroupLog } from './group-log.js';
 import type { GroupObserver } from './group-observer.js';
 import type { GroupLimits, GroupRules, GroupTiming } from './group-options.js';
+import type { RequestsHost } from './group-requests.js';
 import type { Group } from './group.js';
 
 /** What a group needs from the set that holds it. */
-export interface GroupHost {
+export interface GroupHost extends RequestsHost {
   /** The group has work for the next turn. */
   wake(group: Group): void;
   /** The group's clock stopped, or runs again. */
   clockChanged(group: Group): void;
-  addressOf(node: number): string | undefined;
-  /** Why nothing may be proposed to any group of this node. */
-  proposalRefusal(): FlotillaError | undefined;
-  /** Bytes that the logs of all groups of this node hold. */
-  nodeLogBytes(): number;
   /** Writes the hard state even if only its commit index has changed. The loop reports when it is durable. */
   persistCommit(group: Group): void;
   readonly observer: Required<GroupObserver>;

@@ -10,6 +10,7 @@ import {
 import type { StateMachine } from '../state-machine.js';
 import type { ProposalSink, ReadSink } from './completion-sink.js';
 import { type ConfChangeSink, ConfChangeProposals } from './conf-change-proposals.js';
+import type { GroupLog } from './group-log.js';
 import type { GroupLimits } from './group-options.js';
 import { LeadershipTransfers, type TransferSink } from './leadership-transfers.js';
 import { ProposalQueue } from './proposal-queue.js';
@@ -19,26 +20,26 @@ import { ReadQueue } from './read-queue.js';
 import { notLeader, outcomeUnknown, overloaded, proposalDropped } from './refusals.js';
 
 /** What the requests of a group need from it. */
-export interface RequestsHost {
+export interface RequestedGroup {
+  readonly id: number;
   readonly raw: RawNode;
+  readonly log: GroupLog;
   readonly machine: StateMachine;
-  /** Ticks of this group since it was opened. */
-  tick(): number;
-  /** This node's monotonic clock, ms. */
-  now(): number;
-  /** Why nothing can be asked of the group; undefined while it runs. */
+  readonly limits: GroupLimits;
+  readonly ticks: number;
+  readonly host: RequestsHost;
   refusal(): FlotillaError | undefined;
-  addressOf(node: number): string | undefined;
-  /** A request waits for the next turn. */
   wake(): void;
+  rouse(): void;
+}
+
+/** What they need from the node. */
+export interface RequestsHost {
+  addressOf(node: number): string | undefined;
   /** Why nothing may be proposed to any group of this node. */
   proposalRefusal(): FlotillaError | undefined;
   /** Bytes that the logs of all groups of this node hold. */
   nodeLogBytes(): number;
-  /** The logs of this node have become too long: a snapshot of this group would help. */
-  pressed(): void;
-  /** A request for the leader arrived at a replica that does not lead. */
-  strayed(): void;
 }
 
 /**
@@ -52,21 +53,19 @@ export class GroupRequests {
   readonly transfers: LeadershipTransfers;
   readonly lease: ReadLease;
   readonly #queue = new ProposalQueue();
-  readonly #group: number;
-  readonly #limits: GroupLimits;
-  readonly #host: RequestsHost;
+  readonly #group: RequestedGroup;
+  readonly #now: () => number;
   #queuedConfChanges: { readonly change: ConfChange | ConfChangeV2; readonly sink: ConfChangeSink }[] = [];
   #readContext = 0;
 
-  constructor(group: number, limits: GroupLimits, lease: ReadLease, host: RequestsHost) {
+  constructor(group: RequestedGroup, lease: ReadLease, now: () => number) {
     this.#group = group;
-    this.#limits = limits;
-    this.#host = host;
+    this.#now = now;
     this.lease = lease;
-    this.table = new ProposalTable(group);
-    this.reads = new ReadQueue(group);
-    this.confChanges = new ConfChangeProposals(group);
-    this.transfers = new LeadershipTransfers(group);
+    this.table = new ProposalTable(group.id);
+    this.reads = new ReadQueue(group.id);
+    this.confChanges = new ConfChangeProposals(group.id);
+    this.transfers = new LeadershipTransfers(group.id);
   }
 
   /** Whether anything waits for an outcome. */
@@ -99,14 +98,16 @@ export class GroupRequests {
       return;
     }
     this.#queue.add(command, sink, slot);
-    if (this.#queue.size === 1) this.#host.wake();
+    if (this.#queue.size === 1) this.#group.wake();
   }
 
   #refuseProposal(command: Uint8Array): FlotillaError | undefined {
     const refusal =
-      this.#host.refusal() ?? (this.#isHandingOver ? undefined : this.#unlessLeader()) ?? this.#host.proposalRefusal();
+      this.#group.refusal() ??
+      (this.#isHandingOver ? undefined : this.#unlessLeader()) ??
+      this.#group.host.proposalRefusal();
     if (refusal !== undefined) return refusal;
-    const limits = this.#limits;
+    const limits = this.#group.limits;
     // The log would refuse it, and that would stop the whole node.
     if (!BYTES.holds(command)) return badArgument('command', BYTES.must, command);
     if (command.length === 0) {
@@ -122,16 +123,17 @@ export class GroupRequests {
       });
     }
     if (this.proposalsPending >= limits.proposalsPendingMax) {
-      return overloaded(`proposals pending in group ${this.#group}`, limits.proposalsPendingMax);
+      return overloaded(`proposals pending in group ${this.#group.id}`, limits.proposalsPendingMax);
     }
     if (this.#queue.size > 0 && this.#queue.bytes + command.length > limits.proposalBytesQueuedMax) {
-      return overloaded(`bytes of proposals queued in group ${this.#group}`, limits.proposalBytesQueuedMax);
+      return overloaded(`bytes of proposals queued in group ${this.#group.id}`, limits.proposalBytesQueuedMax);
     }
-    if (this.#host.nodeLogBytes() + command.length > limits.nodeLogBytesMax) {
-      this.#host.pressed();
+    if (this.#group.host.nodeLogBytes() + command.length > limits.nodeLogBytesMax) {
+      this.#group.log.wantSnapshot();
+      this.#group.wake();
       return overloaded('bytes of log entries held by this node', limits.nodeLogBytesMax);
     }
-    return this.#host.machine.refusal?.(command);
+    return this.#group.machine.refusal?.(command);
   }
 
   /**
@@ -139,57 +141,57 @@ export class GroupRequests {
    * clients need no back-off. If the transfer fails, they are proposed here.
    */
   get #isHandingOver(): boolean {
-    const { raw } = this.#host;
+    const { raw } = this.#group;
     return this.transfers.size > 0 && (raw.transferee !== 0 || raw.leader === 0);
   }
 
   #unlessLeader(): FlotillaError | undefined {
-    if (this.#host.raw.role === Role.Leader) return undefined;
-    this.#host.strayed();
+    if (this.#group.raw.role === Role.Leader) return undefined;
+    this.#group.rouse();
     return this.notLeader();
   }
 
   /** A refusal that names the last known leader. */
   notLeader(): FlotillaError<'NotLeader'> {
-    const leader = this.#host.raw.leader;
-    return notLeader(this.#group, leader, leader === 0 ? undefined : this.#host.addressOf(leader));
+    const leader = this.#group.raw.leader;
+    return notLeader(this.#group.id, leader, leader === 0 ? undefined : this.#group.host.addressOf(leader));
   }
 
   /** Takes a linearizable read for the next turn, or fails it. Followers ask the leader for the index. */
   addRead(sink: ReadSink, slot: number): void {
-    const refusal = this.#host.refusal() ?? this.#refuseRead();
+    const refusal = this.#group.refusal() ?? this.#refuseRead();
     if (refusal !== undefined) {
       sink.failed(slot, refusal);
       return;
     }
     const first = !this.reads.hasNew;
     this.reads.add(sink, slot);
-    if (first) this.#host.wake();
+    if (first) this.#group.wake();
   }
 
   #refuseRead(): FlotillaError | undefined {
-    if (this.#host.raw.leader === 0) return this.notLeader();
-    if (this.reads.pending >= this.#limits.readsPendingMax) {
-      return overloaded(`reads pending in group ${this.#group}`, this.#limits.readsPendingMax);
+    if (this.#group.raw.leader === 0) return this.notLeader();
+    if (this.reads.pending >= this.#group.limits.readsPendingMax) {
+      return overloaded(`reads pending in group ${this.#group.id}`, this.#group.limits.readsPendingMax);
     }
     return undefined;
   }
 
   /** Takes a membership change for the next turn, or fails it. */
   addConfChange(change: ConfChange | ConfChangeV2, sink: ConfChangeSink): void {
-    const refusal = this.#host.refusal() ?? this.#unlessLeader() ?? this.#host.proposalRefusal();
+    const refusal = this.#group.refusal() ?? this.#unlessLeader() ?? this.#group.host.proposalRefusal();
     if (refusal !== undefined) {
       sink.failed(refusal);
       return;
     }
     this.#queuedConfChanges.push({ change, sink });
-    this.#host.wake();
+    this.#group.wake();
   }
 
   /** Asks the core to hand leadership to `to`. */
   addTransfer(to: number, sink: TransferSink): void {
-    const { raw } = this.#host;
-    const refusal = this.#host.refusal() ?? this.#unlessLeader() ?? this.#refuseTransfer(to);
+    const { raw } = this.#group;
+    const refusal = this.#group.refusal() ?? this.#unlessLeader() ?? this.#refuseTransfer(to);
     if (refusal !== undefined) {
       sink.failed(refusal);
       return;
@@ -200,15 +202,15 @@ export class GroupRequests {
     }
     this.lease.forbid(raw.term);
     raw.transferLeadership(to);
-    this.transfers.add(to, this.#host.tick(), sink);
-    this.#host.wake();
+    this.transfers.add(to, this.#group.ticks, sink);
+    this.#group.wake();
   }
 
   #refuseTransfer(to: number): FlotillaError | undefined {
-    const { voters, votersOutgoing } = this.#host.raw.configuration;
+    const { voters, votersOutgoing } = this.#group.raw.configuration;
     if (voters.includes(to) || votersOutgoing.includes(to)) return undefined;
     return new FlotillaError('InvalidArgument', {
-      message: `node ${to} is not a voter of group ${this.#group} and cannot lead it`,
+      message: `node ${to} is not a voter of group ${this.#group.id} and cannot lead it`,
       details: { argument: 'to', reason: 'not a voter' },
     });
   }
@@ -221,8 +223,8 @@ export class GroupRequests {
   }
 
   #askReads(): void {
-    const { raw } = this.#host;
-    this.reads.ask(this.#nextContext(), this.#host.tick(), this.#host.now());
+    const { raw } = this.#group;
+    this.reads.ask(this.#nextContext(), this.#group.ticks, this.#now());
     // A lease was confirmed in this term, so that all that is committed is known here.
     if (raw.role === Role.Leader && this.lease.isHeld(raw.term)) this.reads.confirmed(this.#readContext, raw.commit);
     else raw.readIndex(this.#readContext);
@@ -230,7 +232,7 @@ export class GroupRequests {
 
   /** The core confirmed a question at an index: on a leader, by a round of heartbeats that a quorum has answered. */
   readConfirmed(context: number, index: number): void {
-    const { raw } = this.#host;
+    const { raw } = this.#group;
     const askedMs = this.reads.confirmed(context, index);
     if (askedMs !== undefined && raw.role === Role.Leader) this.lease.confirmed(raw.term, askedMs);
   }
@@ -242,7 +244,7 @@ export class GroupRequests {
 
   #propose(): void {
     const { commands, sinks, slots } = this.#queue.take();
-    const result = this.#host.raw.propose(commands);
+    const result = this.#group.raw.propose(commands);
     if (!result.ok) {
       const error = this.#refused(result);
       for (let at = 0; at < sinks.length; at++) (sinks[at] as ProposalSink).failed(slots[at] as number, error);
@@ -260,20 +262,20 @@ export class GroupRequests {
       case 'not-leader':
         return this.notLeader();
       case 'uncommitted-size':
-        return overloaded(`uncommitted bytes of group ${this.#group}`, this.#limits.uncommittedBytesMax);
+        return overloaded(`uncommitted bytes of group ${this.#group.id}`, this.#group.limits.uncommittedBytesMax);
       case 'removed':
-        return proposalDropped(this.#group, 'this leader was removed from the configuration');
+        return proposalDropped(this.#group.id, 'this leader was removed from the configuration');
       case 'transferring':
-        return proposalDropped(this.#group, 'its leadership is being transferred');
+        return proposalDropped(this.#group.id, 'its leadership is being transferred');
       case 'forwarded':
-        return outcomeUnknown(this.#group, undefined, 'the proposal was sent on to another node');
+        return outcomeUnknown(this.#group.id, undefined, 'the proposal was sent on to another node');
     }
   }
 
   #proposeConfChanges(): void {
     const queued = this.#queuedConfChanges;
     this.#queuedConfChanges = [];
-    const { raw } = this.#host;
+    const { raw } = this.#group;
     for (const { change, sink } of queued) {
       const result = raw.proposeConfChange(change);
       if (!result.ok) sink.failed(this.#refused(result));
@@ -289,13 +291,13 @@ export class GroupRequests {
           ? 'the group is not in a joint configuration'
           : 'it would leave no voters, or change more than one voter without a joint configuration';
       return new FlotillaError('ConfChangeInvalid', {
-        message: `the configuration of group ${this.#group} does not allow the change: ${why}`,
-        details: { group: this.#group, reason },
+        message: `the configuration of group ${this.#group.id} does not allow the change: ${why}`,
+        details: { group: this.#group.id, reason },
       });
     }
     return new FlotillaError('ConfChangeInProgress', {
-      message: `another membership change of group ${this.#group} is in flight: wait until it is applied, then try again`,
-      details: { group: this.#group },
+      message: `another membership change of group ${this.#group.id} is in flight: wait until it is applied, then try again`,
+      details: { group: this.#group.id },
     });
   }
 
@@ -306,20 +308,20 @@ export class GroupRequests {
 
   /** A tick of the group: asks again for reads that a message loss may have swallowed, and fails late transfers. */
   ticked(electionTicks: number, tickMs: number): void {
-    const { raw } = this.#host;
-    const tick = this.#host.tick();
+    const { raw } = this.#group;
+    const tick = this.#group.ticks;
     this.transfers.failAskedBy(tick - 2 * electionTicks, 2 * electionTicks * tickMs);
-    if (this.#queue.size > 0) this.#host.wake();
-    if (raw.role !== Role.Leader && this.reads.hasOverdue(tick - this.#limits.readRetryTicks)) {
-      this.reads.askAgain(this.#nextContext(), tick, this.#host.now());
+    if (this.#queue.size > 0) this.#group.wake();
+    if (raw.role !== Role.Leader && this.reads.hasOverdue(tick - this.#group.limits.readRetryTicks)) {
+      this.reads.askAgain(this.#nextContext(), tick, this.#now());
       raw.readIndex(this.#readContext);
     }
   }
 
   /** Fails the requests that only the previous leader could answer. */
   roleChanged(why: string): void {
-    const { raw } = this.#host;
-    const unknown = (index: number): FlotillaError => outcomeUnknown(this.#group, index, why);
+    const { raw } = this.#group;
+    const unknown = (index: number): FlotillaError => outcomeUnknown(this.#group.id, index, why);
     this.table.failAll(unknown);
     this.confChanges.failAll(unknown);
     this.reads.failUnconfirmed(() => this.notLeader());

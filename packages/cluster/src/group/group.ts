@@ -19,10 +19,13 @@ import { groupCore } from './group-core.js';
 import type { GroupLog } from './group-log.js';
 import type { GroupLimits, GroupTiming } from './group-options.js';
 import type { GroupHost, GroupOptions } from './group-parts.js';
-import { GroupRequests, type RequestsHost } from './group-requests.js';
+import { GroupRequests } from './group-requests.js';
 import { LostLog } from './lost-log.js';
 import { ReadLease } from './read-lease.js';
 import { groupNotFound, groupStopped, outcomeUnknown, shutdown } from './refusals.js';
+
+/** Entries that a turn applies before it first reads the clock. */
+const FIRST_RUN_ENTRIES = 128;
 
 /** `running`; `stopped` by its own fault; `removed` from this node; `shutdown` with the whole loop. */
 export type GroupState = 'running' | 'stopped' | 'removed' | 'shutdown';
@@ -46,7 +49,7 @@ export class Group {
   readonly limits: GroupLimits;
   /** Whether the group is in the dirty list. Only `GroupSet` sets this. */
   dirty = false;
-  readonly #host: GroupHost;
+  readonly host: GroupHost;
   readonly #timing: GroupTiming;
   readonly #tickMs: number;
   readonly #clock: GroupClock;
@@ -73,7 +76,7 @@ export class Group {
     this.log = log;
     this.machine = options.machine;
     this.limits = limits;
-    this.#host = options.host;
+    this.host = options.host;
     this.#mayVote = options.mayVote;
     this.#timing = timing;
     this.#tickMs = options.tickMs;
@@ -88,17 +91,9 @@ export class Group {
       tickMs: options.tickMs,
       now: options.now,
     });
-    this.requests = new GroupRequests(group, limits, lease, this.#requestsHost(options.now));
-    this.#committed = new CommittedDelivery({
-      group,
-      raw: this.raw,
-      log,
-      machine: this.machine,
-      requests: this.requests,
-      watermark: this.watermark,
-      persistCommit: () => this.#host.persistCommit(this),
-      confChangeApplied: (change) => this.#host.observer.confChangeApplied(change),
-    });
+    // The parts get this group, not callbacks: closures would take a fifth of an idle replica's memory.
+    this.requests = new GroupRequests(this, lease, options.now);
+    this.#committed = new CommittedDelivery(this);
     // A leader may hold a lease on what this node promised in its former life, and has forgotten.
     if (rules.leaseReads && log.hardState.term > 0) this.#votesFromTick = electionTicks + 1;
     this.#clock = new GroupClock(
@@ -109,7 +104,7 @@ export class Group {
         requests: this.requests,
         hosts: options.hosts,
         isStable: rules.preVote && rules.checkQuorum && !rules.leaseReads,
-        appliedIndex: () => this.appliedIndex,
+        watermark: this.watermark,
       },
       2 * timing.electionTicks,
     );
@@ -118,23 +113,9 @@ export class Group {
     }
   }
 
-  #requestsHost(now: () => number): RequestsHost {
-    return {
-      now,
-      raw: this.raw,
-      machine: this.machine,
-      tick: () => this.#tick,
-      refusal: () => this.refusal(),
-      addressOf: (node) => this.#host.addressOf(node),
-      wake: () => this.wake(),
-      strayed: () => this.#rouse(),
-      proposalRefusal: () => this.#host.proposalRefusal(),
-      nodeLogBytes: () => this.#host.nodeLogBytes(),
-      pressed: () => {
-        this.log.wantSnapshot();
-        this.wake();
-      },
-    };
+  /** Ticks since the group was opened. */
+  get ticks(): number {
+    return this.#tick;
   }
 
   get state(): GroupState {
@@ -203,7 +184,12 @@ export class Group {
   }
 
   wake(): void {
-    this.#host.wake(this);
+    this.host.wake(this);
+  }
+
+  /** Writes the hard state even if only its commit index has changed. */
+  persistCommit(): void {
+    this.host.persistCommit(this);
   }
 
   /** Hands the core the requests taken since the last turn. */
@@ -243,6 +229,8 @@ export class Group {
       const result = this.raw.step(given);
       if (stood) this.#clock.woken(message.from);
       if (given.type === MessageType.Heartbeat) {
+        // Without pre-vote and check-quorum the core ignores an older leader, and a learner never campaigns.
+        if (given.term < this.raw.term && !this.confState.voters.includes(this.nodeId)) this.#clock.tell(given.from);
         const lost = this.#lostLog.heartbeatTaken(given, result);
         if (lost !== undefined) this.fail(lost);
       }
@@ -298,7 +286,7 @@ export class Group {
   }
 
   /** A request for the leader arrived. Wake the group to check that the leader is alive. */
-  #rouse(): void {
+  rouse(): void {
     if (!this.isQuiescent) return;
     this.#guarded(() => {
       this.#clock.start();
@@ -334,6 +322,7 @@ export class Group {
       if (!this.raw.hasReady()) return undefined;
       const ready = this.raw.ready();
       this.#noticeRole();
+      if (ready.messages.length > 0) this.#clock.coreSends();
       for (const read of ready.readStates) this.requests.readConfirmed(read.context, read.index);
       if (ready.readStates.length > 0) this.requests.reads.appliedTo(this.watermark.index);
       if (ready.append !== undefined) this.#appended(ready.append.snapshot, ready.append.hardState, ready);
@@ -361,8 +350,8 @@ export class Group {
     if (this.raw.quiesced === this.#clockStands) return;
     this.#clockStands = this.raw.quiesced;
     // No write may follow for long that the commit index could ride on: a restart without a quorum would not know it.
-    if (this.#clockStands) this.#host.persistCommit(this);
-    this.#host.clockChanged(this);
+    if (this.#clockStands) this.persistCommit();
+    this.host.clockChanged(this);
   }
 
   #noticeRole(): void {
@@ -372,7 +361,7 @@ export class Group {
     this.#role = role;
     this.#leader = leader;
     this.requests.roleChanged(`group ${this.id} changed its leader or term`);
-    this.#host.observer.leaderChanged({ group: this.id, leader, term, role });
+    this.host.observer.leaderChanged({ group: this.id, leader, term, role });
   }
 
   /** Whether committed entries wait for delivery. */
@@ -386,16 +375,18 @@ export class Group {
   }
 
   /**
-   * Delivers committed entries in log order, at most `applyEntriesMax` and `applyBytesMax`. Returns how many; the rest waits for
-   * the next turn.
+   * Delivers committed entries in log order, at most `applyEntriesMax` and `applyBytesMax`, until `isOver`. Returns how
+   * many. The runs double in length, so a fast state machine gets few calls and a slow one cannot block the loop.
    */
-  apply(): number {
+  apply(isOver: () => boolean): number {
     let entries = 0;
     let bytes = 0;
     const { applyEntriesMax, applyBytesMax } = this.limits;
     while (this.hasApplies && entries < applyEntriesMax && bytes < applyBytesMax) {
+      if (entries > 0 && isOver()) break;
+      const runEntries = Math.min(Math.max(FIRST_RUN_ENTRIES, entries), applyEntriesMax - entries);
       try {
-        const delivery = this.#committed.next(applyEntriesMax - entries, applyBytesMax - bytes);
+        const delivery = this.#committed.next(runEntries, applyBytesMax - bytes);
         if (delivery === undefined) break;
         entries += delivery.entries.length;
         bytes += delivery.bytes;
@@ -405,7 +396,7 @@ export class Group {
       }
     }
     if (entries > 0) {
-      this.#host.observer.appliedTo(this.id, this.watermark.index);
+      this.host.observer.appliedTo(this.id, this.watermark.index);
       this.wake();
       if (this.#campaignAfterApply) this.campaign();
     }
@@ -415,7 +406,7 @@ export class Group {
   /** Resumes delivery after the snapshot from `collect` was restored. */
   installed(mark: SnapshotMark): void {
     if (this.#state !== 'running' || !this.#committed.installed(mark)) return;
-    this.#host.observer.appliedTo(this.id, mark.index);
+    this.host.observer.appliedTo(this.id, mark.index);
     this.wake();
   }
 
@@ -437,7 +428,7 @@ export class Group {
       () => groupStopped(this.id, failure.message),
       (index) => outcomeUnknown(this.id, index, `group ${this.id} stopped on this node: ${failure.message}`, failure),
     );
-    this.#host.observer.groupStopped(this.id, failure);
+    this.host.observer.groupStopped(this.id, failure);
   }
 
   /** The group leaves this node (`removed`), or the node stops (`shutdown`). */

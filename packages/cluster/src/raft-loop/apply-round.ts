@@ -28,7 +28,7 @@ export class ApplyRound {
     for (const group of round) {
       if (dataGroups > 0 && isOver()) return;
       this.#waiting.delete(group);
-      const entries = group.apply();
+      const entries = group.apply(isOver);
       if (group.hasApplies) this.#waiting.add(group);
       if (entries > 0) applied(group, entries);
       if (group.id !== 0) dataGroups++;

@@ -103,6 +103,9 @@ export class ProgressTracker {
   }
 
   private resolve(ids: readonly number[]): readonly Progress[] {
+    // Most groups have only voters, so they need no second list.
+    if (ids.length === this.progress.length && this.progress.every(({ id }, at) => id === ids[at]))
+      return this.progress;
     const found: Progress[] = [];
     for (const id of ids) {
       const progress = this.find(id);

@@ -44,6 +44,7 @@ function hostedGroups(options: ClusterMemberOptions, peers: Peers, metadata: Met
     limits: config.limits,
     tickMs: config.tickMs,
     vshardCount: (group) => vshardCounts(view.state.routing).get(group) ?? 0,
+    keepsVotes: true,
     mayVote: (group, lastIndex) => mayVote(view.state.routing.groups.get(group), peers.nodeId, lastIndex),
     addresses: peers,
     hosts: peers,

@@ -6,10 +6,11 @@ import { ClusterWorld, type ClusterWorldNode as Node } from './world/cluster-wor
 
 const holds = ({ node }: Node): boolean => node.groupStatuses().some(({ group }) => group === 1);
 
-test('a node that returns to a group with an empty log does not elect a candidate that missed its removal', async () => {
+/** Five nodes with one data group, whose replicas move on command. */
+async function fiveNodes(config = {}) {
   const dispatchers = new Map<string, MoveDispatcher>();
   const world = new ClusterWorld({
-    config: { numGroups: 1, rebalanceIntervalMs: 0 },
+    config: { numGroups: 1, rebalanceIntervalMs: 0, ...config },
     observed: (name) => ({
       rebalancerParts: (parts) => {
         dispatchers.set(name, parts.dispatcher);
@@ -34,6 +35,35 @@ test('a node that returns to a group with an empty log does not elect a candidat
   await world.settle(planner.node.transfer(0, planner.node.nodeId));
   await world.virtual.advance(1_000);
 
+  return { world, leader, stale, returning, substitute, move };
+}
+
+test.each([
+  { restarts: false, checkQuorum: true },
+  { restarts: true, checkQuorum: true },
+  { restarts: false, checkQuorum: false },
+])('a node that returns to a group does not use its former terms again: %j', async ({ restarts, checkQuorum }) => {
+  const { world, leader, stale, returning, substitute, move } = await fiveNodes({ preVote: false, checkQuorum });
+  // It campaigns in vain, and the group never hears of these terms.
+  for (const { name } of [leader, stale, substitute]) world.network.disconnect(returning.name, name);
+  await world.virtual.advance(10_000);
+  const { term } = returning.node.groupStatus(1);
+  await move(returning, substitute);
+  expect(holds(returning)).toBe(false);
+  expect(leader.node.groupStatus(1).term).toBeLessThan(term);
+  if (restarts) {
+    returning.crash('none');
+    await returning.start();
+  }
+  world.network.restore();
+  await world.virtual.advance(5_000);
+  await move(substitute, returning);
+  await world.until(() => leader.node.groupStatus(1).members.includes(returning.node.nodeId));
+  expect(returning.node.groupStatus(1).term).toBeGreaterThan(term);
+});
+
+test('a node that returns to a group with an empty log does not elect a candidate that missed its removal', async () => {
+  const { world, leader, stale, returning, substitute, move } = await fiveNodes();
   world.network.isolate(stale.name);
   await move(returning, substitute);
   expect(holds(returning)).toBe(false);

@@ -27,6 +27,7 @@ import type { GroupSpec } from './group-spec.js';
 import { groupLoadOf, groupStatusOf, progressOf } from './group-status-of.js';
 import { ProposalPromises, ReadPromises, untilAborted } from './waiting-promises.js';
 import { loopNotStarted } from './group-driver.js';
+import { KeptVotes } from './kept-votes.js';
 
 /** Where nodes can be dialled, for redirects. */
 export interface AddressBook {
@@ -50,6 +51,8 @@ export interface HostedGroupsOptions {
   readonly vshardCount?: (group: number) => number;
   /** Whether a replica with this last index answers vote requests (default: always). */
   readonly mayVote?: (group: number, lastIndex: number) => boolean;
+  /** Whether a dropped replica leaves its term and vote on the disk for the next one (default false). */
+  readonly keepsVotes?: boolean;
   /** Without it redirects name the leader, and no address. */
   readonly addresses?: AddressBook;
   readonly observers?: readonly GroupObserver[];
@@ -86,6 +89,7 @@ export class HostedGroups {
   readonly nodeId: number;
   /** The replicas, as the loop and the chapters below see them. */
   readonly set: GroupSet;
+  readonly keptVotes: KeptVotes | undefined;
   readonly #options: HostedGroupsOptions;
   /** What status shows of a joining replica until it has a configuration. */
   readonly #expected = new Map<number, ConfState>();
@@ -96,6 +100,7 @@ export class HostedGroups {
     checkId('nodeId', options.nodeId, 1);
     this.nodeId = options.nodeId;
     this.#options = options;
+    this.keptVotes = options.keepsVotes === true ? new KeptVotes() : undefined;
     this.set = new GroupSet(
       {
         nodeId: options.nodeId,
@@ -185,7 +190,8 @@ export class HostedGroups {
         details: { reason: 'group is being removed' },
       });
     }
-    this.set.open(spec, new GroupLog(EMPTY_LOG), this.#options.stateMachine(spec.group));
+    const { hardState } = this.keptVotes?.logOf(spec.group) ?? EMPTY_LOG;
+    this.set.open(spec, new GroupLog({ ...EMPTY_LOG, hardState }), this.#options.stateMachine(spec.group));
     return true;
   }
 

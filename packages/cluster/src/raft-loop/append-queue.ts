@@ -134,10 +134,10 @@ export class AppendQueue {
     write.compactTo = Math.max(write.compactTo, compactTo);
   }
 
-  /** Queues the removal of a group, and discards its queued writes. */
-  addRemoval(group: number): void {
+  /** Queues the removal of a group except for `kept`, and discards its queued writes. */
+  addRemoval(group: number, kept?: HardState): void {
     const queue = this.#queue(group);
-    Object.assign(this.#writeOf(queue), emptyWrite(), { removed: true });
+    Object.assign(this.#writeOf(queue), emptyWrite(), { removed: true, hardState: kept });
     queue.pendingResponses = [];
     queue.inFlightResponses.length = 0;
     queue.late = undefined;

@@ -33,9 +33,9 @@ export class FirstSnapshots {
 
   /** Restores the state machine, makes the mark durable in the log, and opens the replica. */
   async open(spec: GroupSpec, stored: StoredSnapshot): Promise<void> {
-    const { appends, loop } = this.#options;
+    const { appends, groups, loop } = this.#options;
     this.#checkRunning();
-    const opening = await prepareOpening(spec, undefined, stored, this.#options);
+    const opening = await prepareOpening(spec, groups.keptVotes?.logOf(spec.group), stored, this.#options);
     this.#checkRunning();
     if (opening.plan !== undefined) {
       const snapshot = { ...stored, data: NO_DATA };

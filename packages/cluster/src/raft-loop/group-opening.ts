@@ -51,8 +51,12 @@ export async function openGroups(specs: readonly GroupSpec[], places: OpeningPla
     openings.push(await prepareOpening(spec, found.get(spec.group), stored.get(spec.group), places));
   }
   const claimed = new Set(specs.map((spec) => spec.group));
-  const dropped = [...new Set([...found.keys(), ...stored.keys()])].filter((group) => !claimed.has(group));
-  const writes: GroupWrite[] = dropped.filter((group) => found.has(group)).map((group) => ({ group, removed: true }));
+  const writes = [...found.values()]
+    .filter(({ group }) => !claimed.has(group))
+    .flatMap((log): GroupWrite[] => places.groups.keptVotes?.recovered(log) ?? [{ group: log.group, removed: true }]);
+  const dropped = [...new Set([...writes.map(({ group }) => group), ...stored.keys()])].filter(
+    (group) => !claimed.has(group),
+  );
   for (const { plan } of openings) if (plan?.repair !== undefined) writes.push(plan.repair);
   if (writes.length > 0) await places.log.append(writes);
   for (const group of dropped) await places.snapshots.drop(group);

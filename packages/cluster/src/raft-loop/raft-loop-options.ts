@@ -15,7 +15,7 @@ export interface RaftLoopOptions {
   readonly runtime: Runtime;
   /** Length of a tick (default 50 ms). */
   readonly tickMs?: number;
-  /** Work of one turn until the loop yields (default 5 ms). */
+  /** Work of one turn until the loop yields (default 2 ms). Applying has the same time again. */
   readonly turnBudgetMs?: number;
   /**
    * A write that takes longer silences this node until it ends, so that leadership moves away from a disk that hangs

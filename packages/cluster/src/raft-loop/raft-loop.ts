@@ -73,7 +73,7 @@ export class RaftLoop implements AsyncDisposable {
     this.#runtime = options.runtime;
     this.#epoch = options.epoch ?? NO_EPOCH;
     this.#ticks = new LoopTicks(this.#runtime, options.tickMs ?? DEFAULT_TICK_MS, () => this.#wake());
-    this.#turnBudgetMs = options.turnBudgetMs ?? 5;
+    this.#turnBudgetMs = options.turnBudgetMs ?? 2;
     this.#diskStallMs = options.diskStallMs ?? 5_000;
     this.#onFailed = options.onFailed;
     this.#intake = new FrameIntake({
@@ -380,7 +380,7 @@ export class RaftLoop implements AsyncDisposable {
   #drop(group: Group): Promise<void> {
     const refusal = this.#refusal();
     if (refusal !== undefined) return Promise.reject(refusal);
-    this.#appends.addRemoval(group.id);
+    this.#appends.addRemoval(group.id, this.groups.keptVotes?.keep(group.id, group.log.hardState));
     this.#learners.forget(group);
     const durable = this.#appends.untilDurable();
     this.#wake();

@@ -15,12 +15,12 @@ interface Promised {
 }
 
 /**
- * After a restart, term and vote are consistent with all messages the node has sent. A wiped machine or a dropped
- * replica starts without promises.
+ * After a restart, term and vote are consistent with all messages the node has sent. That includes the messages of
+ * dropped replicas. Only a wiped machine starts without promises.
  */
 export class RestartKeepsPromises implements Invariant {
   readonly name = 'restart-keeps-promises';
-  readonly hears: readonly ObservationKind[] = ['message-leaves', 'recovered', 'group-dropped', 'append', 'node-ended'];
+  readonly hears: readonly ObservationKind[] = ['message-leaves', 'recovered', 'node-ended'];
   /** By name of the machine and group. */
   readonly #promises = new Map<string, Map<number, Promised>>();
 
@@ -42,14 +42,6 @@ export class RestartKeepsPromises implements Invariant {
       case 'recovered':
         if (machine === undefined) return;
         for (const { group, hardState } of observation.groups) this.#check(machine, group, hardState);
-        return;
-      case 'group-dropped':
-        this.#promises.get(observation.replica.node)?.delete(observation.replica.group);
-        return;
-      case 'append':
-        // A restart finishes an interrupted drop without opening the replica.
-        for (const { group, removed } of observation.batch)
-          if (removed === true) this.#promises.get(observation.node)?.delete(group);
         return;
       case 'node-ended':
         if (observation.how === 'wiped') this.#promises.delete(observation.node);

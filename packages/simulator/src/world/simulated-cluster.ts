@@ -191,12 +191,15 @@ export class SimulatedCluster {
     return { nodeName: name, listen: [addressOf(name)], ...this.#seedsOf(name), ...this.#options.config, ...release };
   }
 
-  /** A sole seed is its own majority. Once its cluster grows, it is configured as docs/operating.md says. */
+  /**
+   * A sole seed is its own majority. Once its cluster grows, it is configured as docs/operating.md says. So is a machine
+   * that was removed, since all founders may have been.
+   */
   #seedsOf(name: string): Pick<ClusterNodeConfig, 'seeds' | 'existingCluster'> {
     const machines = this.names.filter((machine) => /^n\d+$/.test(machine));
     const hasGrown = name === 'n1' && this.#founders.length === 1 && machines.length > 1;
-    if (hasGrown) return { seeds: machines.map(addressOf), existingCluster: true };
-    return { seeds: this.#founders, existingCluster: this.expelled.has(name) };
+    if (hasGrown || this.expelled.has(name)) return { seeds: machines.map(addressOf), existingCluster: true };
+    return { seeds: this.#founders, existingCluster: false };
   }
 
   /** A machine that is down is never started again: an operator takes its node out. */

@@ -14,6 +14,7 @@ import { memberDataPlane } from './member-data-plane.js';
 import { ReplicaKeeper } from './membership/replica-keeper.js';
 import { CLUSTER_LEVEL, levelOutlook } from './metadata/cluster-level.js';
 import { MetadataReplica } from './metadata/metadata-replica.js';
+import { MetadataSaves } from './metadata/metadata-saves.js';
 import { ReadinessLatch } from './metadata/readiness-latch.js';
 import { SessionExpiry } from './session/session-expiry.js';
 import { nodeStops } from './refusals.js';
@@ -29,6 +30,7 @@ export class ClusterMember {
   readonly liveness: HostLiveness;
   readonly peers: Peers;
   readonly #options: ClusterMemberOptions;
+  readonly #metadataSaves: MetadataSaves;
   readonly #expiry: SessionExpiry;
   readonly #latch = new ReadinessLatch();
   readonly #abort = new AbortController();
@@ -40,6 +42,11 @@ export class ClusterMember {
     const { runtime, config, nodeId, view, links, requests, held } = options;
     const stopping = this.#abort.signal;
     this.#options = options;
+    this.#metadataSaves = new MetadataSaves(options.runtime, {
+      // `#saving` reports a failure. What a full disk refused is saved with the next change.
+      save: (state) => void this.#saving(options.catalog.saveMetadata(state)).catch(() => undefined),
+      offer: (state) => options.catalog.offerMetadata(state),
+    });
     this.liveness = this.#newLiveness();
     const peers = new Peers({
       nodeId,
@@ -127,6 +134,7 @@ export class ClusterMember {
       this.#reactSoon();
     });
     await this.data.start(held);
+    this.replicas.start();
     if (foundingEntry(view.state) !== undefined) groups.campaignAll();
     links.setPeers(this.peers.all());
     links.setSeeds(config.seeds);
@@ -151,6 +159,7 @@ export class ClusterMember {
 
   async #stop(): Promise<void> {
     this.#abort.abort(nodeStops());
+    this.#metadataSaves.flush();
     this.liveness.stop();
     this.control.stop();
     this.#expiry[Symbol.dispose]();
@@ -187,9 +196,8 @@ export class ClusterMember {
   }
 
   #react(): void {
-    const { view, links, catalog } = this.#options;
-    // `#saving` reports a failure. What a full disk refused is saved with the next change.
-    this.#saving(catalog.saveMetadata(view.state)).catch(() => undefined);
+    const { view, links } = this.#options;
+    this.#metadataSaves.changed(view.state);
     const expulsion = this.#expulsion();
     if (expulsion !== undefined) {
       this.#options.failed(expulsion);

@@ -52,6 +52,7 @@ export class NodeCatalog {
   readonly #catalog: Catalog;
   #pending: Map<string, Uint8Array | undefined> | undefined;
   #tail: Promise<void> = Promise.resolve();
+  #offeredMetadata: MetadataState | undefined;
 
   constructor(catalog: Catalog) {
     this.#catalog = catalog;
@@ -123,6 +124,11 @@ export class NodeCatalog {
     return this.#save([[METADATA, encodeMetadataState(state)]]);
   }
 
+  /** The next save includes this state, so the list of groups is never stored without the state that explains it. */
+  offerMetadata(state: MetadataState): void {
+    this.#offeredMetadata = state;
+  }
+
   /** Waits for saves on their way, whatever becomes of them. */
   async settled(): Promise<void> {
     await this.#tail.catch(() => undefined);
@@ -140,6 +146,8 @@ export class NodeCatalog {
           return this.#catalog.save(pending);
         });
     }
+    if (this.#offeredMetadata !== undefined) this.#pending.set(METADATA, encodeMetadataState(this.#offeredMetadata));
+    this.#offeredMetadata = undefined;
     for (const [name, bytes] of values) this.#pending.set(name, bytes);
     return this.#tail;
   }

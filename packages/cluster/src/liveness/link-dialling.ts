@@ -57,9 +57,9 @@ export class LinkDialling {
     link.dialIn(this.#dialsFirst(link.node) ? 0 : this.#options.timing.higherIdWaitsMs);
   }
 
-  /** Starts dialling again after a link was lost. */
+  /** Starts dialling again after a link was lost. A refused dial starts the fail-over, so neither side waits long. */
   beginAgain(link: PeerLink): void {
-    link.dialIn(this.#dialsFirst(link.node) ? 0 : this.#options.timing.redialFirstMs);
+    link.dialIn(this.#dialsFirst(link.node) ? 0 : this.#options.timing.redialFirstMs / 5);
     for (const redial of this.#seeds.values()) redial.hurry();
   }
 

@@ -51,7 +51,7 @@ export interface LinkTiming {
   readonly redialFirstMs: number;
   readonly redialMaxMs: number;
   /**
-   * The node with the higher id leaves the lower one this long to dial first; after a break no longer than
+   * The node with the higher id leaves the lower one this long to dial first; after a break, a fifth of
    * `redialFirstMs`.
    */
   readonly higherIdWaitsMs: number;

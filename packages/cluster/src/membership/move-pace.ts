@@ -5,7 +5,7 @@ const GAP_MS = 300;
 const ALL_GROUPS_MS = 10_000;
 
 /**
- * Staggers the moves of replicas. Each move makes every node apply and save the metadata several times, and clients
+ * Staggers the moves of replicas. Each move makes every node apply several metadata entries, and clients
  * notice when these bursts coincide. A move that is stuck delays no other.
  */
 export class MovePace {
@@ -21,6 +21,11 @@ export class MovePace {
       this.#nextMs = startMs + Math.min(GAP_MS, ALL_GROUPS_MS / groupCount);
     }
     return nowMs >= startMs;
+  }
+
+  /** A split is as much work as a move, so the next move keeps its distance. */
+  splitRuns(nowMs: number): void {
+    this.#nextMs = Math.max(this.#nextMs, nowMs + GAP_MS);
   }
 
   /** The group has no move left to start. */

@@ -60,6 +60,7 @@ export class PlacementDriver {
     const { metadata } = this.#options;
     if (this.#stopped || !metadata.acting) return;
     const { state } = metadata;
+    if (state.splits.length > 0) this.#pace.splitRuns(this.#options.runtime.now());
     for (const group of state.targets.keys()) this.#lookAt(group);
     for (const node of nodesInState(state.topology, 'draining')) {
       if (isEmptied(state, node.id)) void this.#try(() => this.#decommission(node.id));

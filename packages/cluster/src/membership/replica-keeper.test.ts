@@ -6,7 +6,7 @@ import type { GroupHost } from './group-host.js';
 import { ReplicaKeeper } from './replica-keeper.js';
 
 /** A node that restarts as a voter of group 1, of which its view knows nothing. */
-function restarted() {
+function restarted({ isStarted } = { isStarted: true }) {
   const world = new VirtualWorld();
   const save = vi.fn<() => Promise<void>>(async () => undefined);
   const removeGroup = vi.fn<() => Promise<void>>(async () => undefined);
@@ -25,7 +25,8 @@ function restarted() {
     save,
     failed: () => undefined,
   });
-  const dropsAfter = async (call: 'reconcile' | 'viewConfirmed'): Promise<number> => {
+  if (isStarted) keeper.start();
+  const dropsAfter = async (call: 'reconcile' | 'start' | 'viewConfirmed'): Promise<number> => {
     keeper[call]();
     await world.advance(1);
     return removeGroup.mock.calls.length;
@@ -37,6 +38,12 @@ test('after a restart, a voter is dropped only once the view is confirmed', asyn
   const { dropsAfter } = restarted();
   expect(await dropsAfter('reconcile')).toBe(0);
   expect(await dropsAfter('viewConfirmed')).toBe(1);
+});
+
+test('nothing is dropped before the listed replicas are open', async () => {
+  const { dropsAfter } = restarted({ isStarted: false });
+  expect(await dropsAfter('viewConfirmed')).toBe(0);
+  expect(await dropsAfter('start')).toBe(1);
 });
 
 test('a drop that a full disk refused is retried without a change of the view', async () => {

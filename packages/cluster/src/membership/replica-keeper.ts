@@ -27,6 +27,7 @@ export class ReplicaKeeper {
   /** Group 0's index that spoke for a replica when it was opened. */
   readonly #openedAt = new Map<number, number>();
   #tail: Promise<void> = Promise.resolve();
+  #isStarted = false;
   #stopped = false;
   /** After a restart, the view may be older than the list of replicas. */
   #isViewConfirmed = false;
@@ -36,6 +37,12 @@ export class ReplicaKeeper {
   constructor(options: ReplicaKeeperOptions) {
     this.#options = options;
     this.#held = new Map(options.held.map((group) => [group.group, group]));
+  }
+
+  /** The listed replicas are open. One that was dropped before that would still be opened, and run unlisted. */
+  start(): void {
+    this.#isStarted = true;
+    this.reconcile();
   }
 
   /** Replicas held, ascending. */
@@ -87,6 +94,7 @@ export class ReplicaKeeper {
 
   /** Drops the replicas that the current metadata no longer assigns to this node. */
   reconcile(): void {
+    if (!this.#isStarted) return;
     for (const group of this.#held.keys()) {
       if (this.#isOver(group)) this.#later(() => (this.#isOver(group) ? this.#drop(group) : Promise.resolve()));
     }

@@ -10,12 +10,16 @@ import { story } from './report/story.js';
 
 const QUIET_MS = 10_000;
 
-const { latency } = new Command('growth')
+/** How much longer the clients pause under a light load. */
+const LIGHT_SLOWDOWN = 30;
+
+const { latency, light } = new Command('growth')
   .description('real servers grow, heal, split and shrink under load; checks the results and latency of their clients')
   .option('--no-latency', 'do not measure or judge latency, as on a busy machine')
+  .option('--light', 'a few hundred requests per second instead of a few thousand', false)
   .showHelpAfterError()
   .parse()
-  .opts<{ readonly latency: boolean }>();
+  .opts<{ readonly latency: boolean; readonly light: boolean }>();
 
 // Exit handlers stop the servers.
 for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.once(signal, () => process.exit(130));
@@ -25,7 +29,13 @@ const folder = await mkdtemp(join(tmpdir(), 'flotilla-growth-'));
 
 async function play(): Promise<readonly string[]> {
   const program = fileURLToPath(import.meta.resolve('@flotilla/server/bin/flotilla.js'));
-  const report = await playGrowth({ folder, program, quietMs: latency ? QUIET_MS : 0, say: story(folder, print) });
+  const report = await playGrowth({
+    folder,
+    program,
+    slowdown: light ? LIGHT_SLOWDOWN : 1,
+    quietMs: latency ? QUIET_MS : 0,
+    say: story(folder, print),
+  });
   if (report.problems.length > 0) return report.problems;
   print(`${report.operations} operations: linearizable, none lost; ${report.events} events: the watches missed none`);
   if (!latency) return [];

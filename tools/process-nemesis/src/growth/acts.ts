@@ -2,12 +2,15 @@ import type { FlotillaClient, MemberReport } from '@flotilla/client';
 import { vshardOfKey } from '@flotilla/routing';
 import type { Load } from '../load/load.js';
 import type { Fleet } from '../processes/fleet.js';
-import { until } from '../processes/until.js';
+import { sleep, until } from '../processes/until.js';
 
 /** Keys with this tag are in the hot vShard. */
 export const HOT_TAG = '{hot}';
 /** Time limit for anything that the story waits for, in ms. Generous, for a busy machine. */
 export const PATIENCE_MS = 180_000;
+
+/** The quiet cluster is not asked for its members at all, so these questions must add little load. */
+const LOOK_PAUSE_MS = 100;
 
 /** What an act works with. */
 export interface Scene {
@@ -27,7 +30,11 @@ export const ACTS: ReadonlyMap<string, (scene: Scene) => Promise<string>> = new 
 async function grow(scene: Scene): Promise<string> {
   const { fleet } = scene;
   const seeds = fleet.endpoints;
-  for (const server of fleet.places) server.start(seeds);
+  // One after the other: loading the program takes a whole core, and the other servers share this machine.
+  for (const server of fleet.places.filter(({ isRunning }) => !isRunning)) {
+    server.start(seeds);
+    await until(`starting ${server.name}`, () => server.report(), PATIENCE_MS);
+  }
   return await untilEven(scene);
 }
 
@@ -69,6 +76,7 @@ async function untilEven({ fleet, client }: Scene): Promise<string> {
   const groups = Array.from({ length: fleet.groups }, (_, at) => at + 1);
   let shortage: string | undefined;
   const look = async (): Promise<string> => {
+    await sleep(LOOK_PAUSE_MS);
     const members = await client.admin.members.list();
     const up = living(fleet, members);
     for (const group of groups) {

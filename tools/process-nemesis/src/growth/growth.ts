@@ -11,8 +11,7 @@ import { ACTS, HOT_TAG, PATIENCE_MS, type Scene } from './acts.js';
 import { PutProbe } from './put-probe.js';
 
 const PREFIX = 'growth/';
-/** The load is steady, and leaves room: six servers and their clients share one machine. */
-const SLOWDOWN = 30;
+
 const STILL_SWEEPS = 6;
 /** By default, a dead server is waited for for ten minutes. */
 const SETTINGS = { replaceDeadAfterMs: 5_000, rebalanceIntervalMs: 2_000 };
@@ -24,6 +23,8 @@ export interface GrowthOptions {
   readonly program: string;
   /** For how long the quiet cluster is warmed up, and then measured, in ms. */
   readonly quietMs: number;
+  /** Multiplies the clients' pauses between requests. */
+  readonly slowdown: number;
   readonly say: (text: string) => void;
 }
 
@@ -43,7 +44,7 @@ export interface GrowthReport extends Latencies {
 
 /** Lets real servers grow, heal, split and shrink under load, and checks what their clients saw. Throws if an act fails. */
 export async function playGrowth(options: GrowthOptions): Promise<GrowthReport> {
-  const { folder, program } = options;
+  const { folder, program, slowdown } = options;
   const random = new Prng('growth');
   const shape = { members: 3, spares: 3, groups: 8, disk: 'none', preload: undefined } as const;
   await using fleet = await Fleet.layOut({ ...shape, folder, program, settings: SETTINGS, random });
@@ -59,7 +60,7 @@ export async function playGrowth(options: GrowthOptions): Promise<GrowthReport> 
   const { client } = connected;
   const [working, watching] = [new AbortController(), new AbortController()];
   const signals = { signal: working.signal, watching: watching.signal };
-  const load = new Load({ ...signals, fleet, prefix: PREFIX, random, slowdown: SLOWDOWN, hotTag: HOT_TAG });
+  const load = new Load({ ...signals, fleet, prefix: PREFIX, random, slowdown, hotTag: HOT_TAG });
   const probe = new PutProbe();
   try {
     const { ended } = await within('starting the watches', load.start(), PATIENCE_MS);

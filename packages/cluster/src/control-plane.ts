@@ -296,7 +296,7 @@ export class ControlPlane implements GroupObserver {
   /** Another node is alive again. */
   peerAlive(node: number): void {
     if (this.#mayLead(node)) this.#balancer.changed();
-    this.placement.kick();
+    this.placement.nodeReturned(node);
     this.rebalancer.changed();
   }
 

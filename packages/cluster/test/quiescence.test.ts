@@ -62,9 +62,16 @@ describe('idle groups', () => {
     let read: Promise<number> | undefined;
     groups.observe({
       messageLeaves: (_, { type, reject }) => {
-        if (type === MessageType.Heartbeat && reject) read ??= Promise.resolve().then(() => groups.readIndex(1));
+        if (type !== MessageType.Heartbeat || !reject || read !== undefined) return;
+        // Node 2 takes the question and the read's heartbeat in one turn, so its confirmation arrives last.
+        world.node(2).runtime.pause();
+        world.node(1).runtime.setTimer(10, () => world.node(2).runtime.resume());
+        read = Promise.resolve().then(() => groups.readIndex(1));
       },
     });
+    await world.until(() => read !== undefined);
+    await world.virtual.advance(200);
+    expect(groups.status(1).quiescent).toBe(world.node(2).groups.status(1).quiescent);
     await world.virtual.advance(60_000);
     expect(await read).toBeGreaterThan(0);
     expect(groups.status(1)).toMatchObject({ role: 'leader', term, quiescent: true });

@@ -228,9 +228,8 @@ export class Group {
       const stood = this.raw.quiesced;
       const result = this.raw.step(given);
       if (stood) this.#clock.woken(message.from);
+      if (given.term < this.raw.term && this.#owesTerm(given)) this.#clock.tell(given.from);
       if (given.type === MessageType.Heartbeat) {
-        // Without pre-vote and check-quorum the core ignores an older leader, and a learner never campaigns.
-        if (given.term < this.raw.term && !this.confState.voters.includes(this.nodeId)) this.#clock.tell(given.from);
         const lost = this.#lostLog.heartbeatTaken(given, result);
         if (lost !== undefined) this.fail(lost);
       }
@@ -239,6 +238,16 @@ export class Group {
       this.fail(error);
       return 'ok';
     }
+  }
+
+  /**
+   * The core may ignore a message of an older term, since this replica's next campaign will reach the sender. It will
+   * not if this replica does not vote, or does not know that the sender votes.
+   */
+  #owesTerm({ type, from }: Message): boolean {
+    if (type !== MessageType.Heartbeat && type !== MessageType.Vote) return false;
+    const { voters } = this.confState;
+    return !voters.includes(this.nodeId) || !voters.includes(from);
   }
 
   /**

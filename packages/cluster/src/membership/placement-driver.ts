@@ -51,6 +51,12 @@ export class PlacementDriver {
     });
   }
 
+  /** A node is back. It may have restarted, and dropped a replica that its old view did not explain. */
+  nodeReturned(node: number): void {
+    for (const key of this.#opened) if (key.endsWith(`/${node}`)) this.#opened.delete(key);
+    this.kick();
+  }
+
   stop(): void {
     this.#stopped = true;
     this.#retry?.cancel();

@@ -5,7 +5,7 @@ import { EMPTY_METADATA } from '../metadata/metadata-state.js';
 import type { GroupHost } from './group-host.js';
 import { ReplicaKeeper } from './replica-keeper.js';
 
-/** A node that restarts as a voter of group 1, of which its view knows nothing. */
+/** A node that restarts with a replica of group 1, of which its view knows nothing. */
 function restarted({ isStarted } = { isStarted: true }) {
   const world = new VirtualWorld();
   const save = vi.fn<() => Promise<void>>(async () => undefined);
@@ -14,8 +14,6 @@ function restarted({ isStarted } = { isStarted: true }) {
   const host = {
     addGroupAsLearner,
     nodeId: 2,
-    hasGroup: () => true,
-    status: () => ({ confState: { voters: [1, 2, 3] } }),
     removeGroup,
   };
   const keeper = new ReplicaKeeper({
@@ -34,7 +32,7 @@ function restarted({ isStarted } = { isStarted: true }) {
   return { keeper, addGroupAsLearner, save, dropsAfter };
 }
 
-test('after a restart, a voter is dropped only once the view is confirmed', async () => {
+test('after a restart, a replica is dropped only once the view is confirmed', async () => {
   const { dropsAfter } = restarted();
   expect(await dropsAfter('reconcile')).toBe(0);
   expect(await dropsAfter('viewConfirmed')).toBe(1);

@@ -94,7 +94,8 @@ export class ReplicaKeeper {
 
   /** Drops the replicas that the current metadata no longer assigns to this node. */
   reconcile(): void {
-    if (!this.#isStarted) return;
+    // A replica that lost its log to an old view could break the promises that it made.
+    if (!this.#isStarted || !this.#isViewConfirmed) return;
     for (const group of this.#held.keys()) {
       if (this.#isOver(group)) this.#later(() => (this.#isOver(group) ? this.#drop(group) : Promise.resolve()));
     }
@@ -116,10 +117,7 @@ export class ReplicaKeeper {
   #isOver(group: number): boolean {
     const { state } = this.#options.view;
     if (!this.#held.has(group) || state.index <= (this.#openedAt.get(group) ?? 0)) return false;
-    const { host } = this.#options;
-    if (belongsTo(state, group, host.nodeId)) return false;
-    // A voter that lost its log to an old view could break the promises that it made.
-    return this.#isViewConfirmed || !host.hasGroup(group) || !host.status(group).confState.voters.includes(host.nodeId);
+    return !belongsTo(state, group, this.#options.host.nodeId);
   }
 
   async #drop(group: number): Promise<void> {

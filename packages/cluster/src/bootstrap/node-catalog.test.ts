@@ -28,7 +28,7 @@ class MemoryCatalog implements Catalog {
 
 const held = [
   { group: 0, incarnation: 0, founders: [1], established: true },
-  { group: 3, incarnation: 77, founders: undefined, established: false },
+  { group: 3, incarnation: 77, founders: undefined, established: false, openedAt: 300 },
 ];
 
 describe("a node's catalog", () => {

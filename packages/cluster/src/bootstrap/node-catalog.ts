@@ -33,6 +33,8 @@ const NODE_ID = 'node-id';
 const CLUSTER_EPOCH = 'cluster-epoch';
 const HOST_EPOCH = 'host-epoch';
 const GROUPS = 'groups';
+/** Apart from the list of groups, so that older releases can still read that. */
+const OPENED_AT = 'opened-at';
 const METADATA = 'metadata';
 const STAGED = 'staged-snapshots';
 
@@ -66,13 +68,17 @@ export class NodeCatalog {
       return bytes === undefined ? absent : decodeValue(name, bytes, decode);
     };
     const metadata = values.get(METADATA);
+    const openedAt = read(OPENED_AT, new Map<number, number>(), readOpenedAt);
     return {
       incarnation: read<string | undefined>(INCARNATION, undefined, (reader) => toHex(reader.raw(INCARNATION_BYTES))),
       clusterId: read<string | undefined>(CLUSTER_ID, undefined, (reader) => toHex(reader.raw(CLUSTER_ID_BYTES))),
       nodeId: read(NODE_ID, 0, (reader) => reader.varint()),
       clusterEpoch: read(CLUSTER_EPOCH, 0, (reader) => reader.varint()),
       hostEpoch: read(HOST_EPOCH, 0, (reader) => reader.varint()),
-      groups: read<readonly HeldGroup[]>(GROUPS, [], readGroups),
+      groups: read<readonly HeldGroup[]>(GROUPS, [], readGroups).map((held) => {
+        const index = openedAt.get(held.group);
+        return index === undefined ? held : { ...held, openedAt: index };
+      }),
       metadata: metadata === undefined ? EMPTY_METADATA : decodeMetadata(metadata),
       staged: read<readonly StagedSnapshot[]>(STAGED, [], readStaged),
     };
@@ -103,6 +109,7 @@ export class NodeCatalog {
       [NODE_ID, number(record.nodeId)],
       [CLUSTER_EPOCH, number(record.clusterEpoch)],
       [GROUPS, writeGroups(record.groups)],
+      [OPENED_AT, writeOpenedAt(record.groups)],
       [METADATA, encodeMetadataState(record.metadata)],
     ]);
   }
@@ -117,7 +124,10 @@ export class NodeCatalog {
   }
 
   saveGroups(groups: readonly HeldGroup[]): Promise<void> {
-    return this.#save([[GROUPS, writeGroups(groups)]]);
+    return this.#save([
+      [GROUPS, writeGroups(groups)],
+      [OPENED_AT, writeOpenedAt(groups)],
+    ]);
   }
 
   saveMetadata(state: MetadataState): Promise<void> {
@@ -171,6 +181,22 @@ function writeGroups(groups: readonly HeldGroup[]): Uint8Array {
     writeIds(writer, founders ?? []);
   }
   return writer.copy();
+}
+
+function writeOpenedAt(groups: readonly HeldGroup[]): Uint8Array | undefined {
+  const writer = new ByteWriter();
+  for (const { group, openedAt } of groups) {
+    if (openedAt === undefined) continue;
+    writer.varint(group);
+    writer.varint(openedAt);
+  }
+  return writer.length === 0 ? undefined : writer.copy();
+}
+
+function readOpenedAt(reader: ByteReader): Map<number, number> {
+  const indexes = new Map<number, number>();
+  while (reader.remaining > 0) indexes.set(reader.varint(), reader.varint());
+  return indexes;
 }
 
 function writeStaged(staged: readonly StagedSnapshot[]): Uint8Array {

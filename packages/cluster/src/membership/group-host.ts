@@ -37,4 +37,6 @@ export interface HeldGroup {
   readonly founders: readonly number[] | undefined;
   /** The log has held something: if it is ever found empty, it was lost. */
   readonly established: boolean;
+  /** The index of group 0 at which the replica was wanted here. An older view must not drop it. */
+  readonly openedAt?: number;
 }

@@ -6,7 +6,7 @@ import type { GroupHost } from './group-host.js';
 import { ReplicaKeeper } from './replica-keeper.js';
 
 /** A node that restarts with a replica of group 1, of which its view knows nothing. */
-function restarted({ isStarted } = { isStarted: true }) {
+function restarted({ isStarted = true, openedAt = 0 } = {}) {
   const world = new VirtualWorld();
   const save = vi.fn<() => Promise<void>>(async () => undefined);
   const removeGroup = vi.fn<() => Promise<void>>(async () => undefined);
@@ -19,7 +19,7 @@ function restarted({ isStarted } = { isStarted: true }) {
   const keeper = new ReplicaKeeper({
     host: host as unknown as GroupHost,
     view: new ClusterView({ ...EMPTY_METADATA, index: 7 }),
-    held: [{ group: 1, incarnation: 0, founders: undefined, established: true }],
+    held: [{ group: 1, incarnation: 0, founders: undefined, established: true, openedAt }],
     save,
     failed: () => undefined,
   });
@@ -42,6 +42,10 @@ test('nothing is dropped before the listed replicas are open', async () => {
   const { dropsAfter } = restarted({ isStarted: false });
   expect(await dropsAfter('viewConfirmed')).toBe(0);
   expect(await dropsAfter('start')).toBe(1);
+});
+
+test('a view from before the replica was opened drops nothing, even if a deposed leader confirms it', async () => {
+  expect(await restarted({ openedAt: 8 }).dropsAfter('viewConfirmed')).toBe(0);
 });
 
 test('a drop that a full disk refused is retried without a change of the view', async () => {

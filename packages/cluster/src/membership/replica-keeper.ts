@@ -37,6 +37,7 @@ export class ReplicaKeeper {
   constructor(options: ReplicaKeeperOptions) {
     this.#options = options;
     this.#held = new Map(options.held.map((group) => [group.group, group]));
+    for (const { group, openedAt = 0 } of options.held) this.#openedAt.set(group, openedAt);
   }
 
   /** The listed replicas are open. One that was dropped before that would still be opened, and run unlisted. */
@@ -58,7 +59,13 @@ export class ReplicaKeeper {
       const known = this.#held.get(group);
       if (known !== undefined && known.incarnation >= incarnation) return;
       if (known !== undefined) await this.#drop(group);
-      await this.#change(group, { group, incarnation, founders: undefined, established: false });
+      await this.#change(group, {
+        group,
+        incarnation,
+        founders: undefined,
+        established: false,
+        openedAt: metadataIndex,
+      });
       try {
         this.#options.host.addGroupAsLearner(group, voters, learners, { incarnation });
       } catch (error) {

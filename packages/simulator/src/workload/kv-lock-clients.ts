@@ -1,5 +1,6 @@
 import type { FlotillaClient, Lock } from '@flotilla/client';
 import { decodeCommand, vshardOfLease } from '@flotilla/kv/protocol';
+import { MessageType } from '@flotilla/raft-core';
 import { delay } from '@flotilla/runtime';
 import type { Prng, VirtualRuntime } from '@flotilla/runtime/virtual';
 import { violated } from '../invariants/invariant.js';
@@ -42,6 +43,8 @@ export class KvLockClients {
   readonly #end = new AbortController();
   readonly #loops: Promise<void>[] = [];
   #lastToken = 0;
+  /** When a leadership was last transferred, or a group split. The next leader grants a whole time to live again. */
+  #movedAtMs = -Infinity;
 
   /** @param found Called with each violation */
   constructor(cluster: SimulatedCluster, prng: Prng, found: (error: unknown) => void) {
@@ -116,10 +119,12 @@ export class KvLockClients {
 
   /** Hears of leases that end because their time is over: nobody may rely on them. */
   observe(observation: Observation): void {
+    if (observation.kind === 'message-leaves' && observation.message.type === MessageType.TimeoutNow) this.#moved();
     if (observation.kind !== 'applied') return;
     const { group } = observation.replica;
     for (const { data } of observation.commands) {
       const { child = 0, vshards = [] } = splitOf(data) ?? {};
+      if (vshards.length > 0) this.#moved();
       for (const vshard of vshards) this.#heirs.set(vshard, Math.max(child, this.#heirs.get(vshard) ?? 0));
       if (this.#holders.size === 0) continue;
       const envelope = envelopeOf(data);
@@ -130,6 +135,10 @@ export class KvLockClients {
       // A parent passes over the leases that it has given away.
       this.#expired(new Set(leases.filter((lease) => (this.#heirs.get(vshardOfLease(lease)) ?? group) === group)));
     }
+  }
+
+  #moved(): void {
+    this.#movedAtMs = this.#cluster.director.now();
   }
 
   #expired(leases: ReadonlySet<number>): void {
@@ -159,10 +168,14 @@ export class KvLockClients {
   async probe(deserter: LockClient, client: FlotillaClient): Promise<void> {
     await deserter.client.lock(NAME, { ttlMs: this.#ttlMs });
     deserter.runtime.halt();
-    const timeoutMs = this.#ttlMs + ABANDONED_MS;
-    const lock = await client.lock(NAME, { ttlMs: this.#ttlMs, timeoutMs }).catch((error: unknown) => {
+    await (await this.#takeOver(client, this.#ttlMs + ABANDONED_MS)).release();
+  }
+
+  async #takeOver(client: FlotillaClient, timeoutMs: number): Promise<Lock> {
+    const beginMs = this.#cluster.director.now();
+    return await client.lock(NAME, { ttlMs: this.#ttlMs, timeoutMs }).catch((error: unknown) => {
+      if (this.#movedAtMs >= beginMs) return this.#takeOver(client, timeoutMs);
       violated('abandoned-lease', `the lock is not free ${timeoutMs} ms after its holder died: ${String(error)}`);
     });
-    await lock.release();
   }
 }

@@ -33,6 +33,27 @@ describe('a node that leaves', () => {
     await standsAlone(world, a);
   });
 
+  test('can be replaced although two other nodes died before they ever voted', async () => {
+    const world = newWorld({ maxClusterLevel: 1 });
+    const [a, dead] = (await world.startCluster('a', 'b', 'c')) as Two;
+    await world.until(() => world.settled(3));
+    for (const visitor of [world.node('d'), world.node('e')]) {
+      await visitor.start({ seeds: [a.address] });
+      await world.allReady(visitor);
+      visitor.crash('none');
+      await world.virtual.advance(3_000);
+    }
+    const fresh = world.node('f');
+    await fresh.start({ seeds: [a.address] });
+    await world.allReady(fresh);
+    const { nodeId } = dead.node;
+    dead.crash('none');
+    await world.virtual.advance(3_000);
+    await world.settle(a.node.members.replace(nodeId, fresh.node.nodeId));
+    for (const visitor of [4, 5]) await world.settle(a.node.members.remove(visitor));
+    expect([nodeId, 4, 5].map((id) => stateOf(a, id))).toEqual(Array(3).fill('decommissioned'));
+  });
+
   test('leaves the other of two servers alone, whichever goes', async () => {
     for (const leaving of [1, 2]) {
       const world = newWorld();

@@ -91,7 +91,7 @@ export class Group {
       tickMs: options.tickMs,
       now: options.now,
     });
-    // The parts get this group, not callbacks: closures would take a fifth of an idle replica's memory.
+    // The parts get this group, not callbacks: every replica would have its own closures.
     this.requests = new GroupRequests(this, lease, options.now);
     this.#committed = new CommittedDelivery(this);
     // A leader may hold a lease on what this node promised in its former life, and has forgotten.

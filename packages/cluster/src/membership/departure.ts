@@ -1,9 +1,11 @@
 import { FlotillaError, isFlotillaError } from '@flotilla/errors';
 import { type GroupTarget, planDeparture } from '@flotilla/routing';
+import type { MetadataState } from '../metadata/metadata-state.js';
 import { reachableNodes, redirectDrain } from './drain-changes.js';
 import type { WaitOptions } from '../multi-raft/hosted-groups.js';
 import type { DecidingLeader } from './member-commands.js';
 import type { MemberCommand, MemberDecision } from './membership-requests.js';
+import { isQuorumHeard } from './quorum-kept.js';
 
 /** The cluster level that targets decided by group 0's leader need. */
 const DEPARTURE_LEVEL = 2;
@@ -31,11 +33,18 @@ export async function decideDeparture(
   const replacement = command.kind === 'replace' ? command.replacement : 0;
   if (present === 'draining' && replacement !== 0) return redirectDrain(node, replacement, leader, wait);
   const reachable = reachableNodes(leader);
-  const outcome = await decidedOrTooFew(() =>
-    metadata.proposeAsLeader({ kind: 'topology', change: { kind: 'drain', node, replacement, reachable } }, wait),
-  );
+  const drain = (counted: readonly number[]): Promise<MemberDecision> =>
+    metadata.proposeAsLeader(
+      { kind: 'topology', change: { kind: 'drain', node, replacement, reachable: counted } },
+      wait,
+    );
+  const outcome = await decidedOrTooFew(() => drain(reachable));
   if (!(outcome instanceof Error)) return outcome;
-  if (replacement !== 0) throw refusedReplacement(outcome, replacement, leader);
+  if (replacement !== 0) {
+    const excused = outcome.code === 'QuorumLost' ? excusedNodes(metadata.state, node, replacement, reachable) : [];
+    if (excused.length === 0) throw refusedReplacement(outcome, replacement, leader);
+    return decisionOf(await drain([...reachable, ...excused].toSorted((a, b) => a - b)));
+  }
   planWithout(node, leader);
   const heldBackBy = await levels.raiseWithout(node, DEPARTURE_LEVEL);
   if (heldBackBy.length > 0) throw needsUpgrade(node, outcome, heldBackBy);
@@ -55,6 +64,21 @@ async function decidedOrTooFew(decide: () => Promise<MemberDecision>): Promise<M
     if (isFlotillaError(error, 'UnsafeMembershipChange') || isFlotillaError(error, 'QuorumLost')) return error;
     throw error;
   }
+}
+
+/**
+ * The dead nodes that need not block a replacement. Replicas check the quorums of the targets, which include nodes that
+ * died before they ever voted. None is excused unless the real voters have their quorums, and the replacement can take
+ * every place: otherwise the replicas might choose a dead node for one.
+ */
+function excusedNodes(state: MetadataState, node: number, replacement: number, reachable: readonly number[]): number[] {
+  const isReachable = (id: number): boolean => reachable.includes(id);
+  const actual = [...state.routing.groups.values()].map(({ voters }) => voters);
+  const intended = [...state.targets.values()].flatMap(({ voters }) => (voters.includes(node) ? voters : []));
+  if (!isReachable(replacement) || intended.includes(replacement)) return [];
+  if (!actual.every((voters) => isQuorumHeard(voters, isReachable))) return [];
+  const voting = new Set(actual.flat());
+  return [...new Set(intended)].filter((id) => !isReachable(id) && !voting.has(id));
 }
 
 /** The usual advice, to replace the node, would not help if the replacement is already in the group. */

@@ -37,5 +37,9 @@ async function measure(flags: Flags): Promise<Table> {
     });
     before = now;
   }
+  // Last, so that this garbage does not count as CPU time of idle groups.
+  for (const [at, groups] of sizes.entries()) {
+    rows[at] = { ...rows[at], 'bytes per core alone': await members.process(1).call('coreReplicaBytes', groups) };
+  }
   return { rows, notes: [] };
 }

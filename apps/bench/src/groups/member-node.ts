@@ -3,6 +3,7 @@ import { MultiRaft, type MultiRaftOptions } from '@flotilla/cluster';
 import { systemRuntime as runtime } from '@flotilla/runtime/system';
 import { openNodeStorage } from '@flotilla/storage-node';
 import { webSocketTransport } from '@flotilla/transport-ws';
+import { CoreGroup } from '../core/core-group.js';
 import { type Load, runLoad } from '../figures/load.js';
 import { cpuSeconds } from '../processes/cpu-seconds.js';
 import { until } from '../processes/until.js';
@@ -115,6 +116,13 @@ export class MemberNode {
     const before = cpuSeconds();
     await delay(1_000 * seconds);
     return (cpuSeconds() - before) / seconds;
+  }
+
+  /** Bytes of a core with its log in memory, in a group of three that has elected a leader. */
+  coreReplicaBytes(groups: number): number {
+    const before = this.liveBytes();
+    const cores = Array.from({ length: groups }, () => new CoreGroup());
+    return (this.liveBytes() - before) / (3 * cores.length);
   }
 
   /** Bytes of objects and arrays after a garbage collection. */

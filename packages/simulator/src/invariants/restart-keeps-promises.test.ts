@@ -40,12 +40,16 @@ describe('a restart keeps what the node promised', () => {
     expect(finds(2, 0)(c)).toThrow(/^restart-keeps-promises: .* took part in term 3/);
   });
 
-  test('refusals are no promises; a dropped replica and a wiped machine have made none', () => {
+  test('the promises of a dropped replica still hold', () => {
+    const dropped = cluster();
+    dropped.observe({ kind: 'group-dropped', replica: dropped.id(2) });
+    expect(finds(1, 0)(dropped)).toThrow(/took part in term 4/);
+  });
+
+  test('refusals are no promises, and a wiped machine has made none', () => {
     const refused = new SyntheticCluster(new RestartKeepsPromises()).opened();
     refused.leaves(2, { type: MessageType.VoteResp, to: 1, term: 3, reject: true });
     expect(finds(2, 0)(refused)).not.toThrow();
-    const dropped = cluster();
-    expect(finds(1, 0)(dropped.observe({ kind: 'group-dropped', replica: dropped.id(2) }))).not.toThrow();
     expect(finds(1, 0)(cluster().ends(2, 'wiped').starts(2))).not.toThrow();
   });
 });

@@ -41,6 +41,8 @@ import { SplitDriver } from './split/split-driver.js';
 const LEVEL_LOOK_ELECTIONS = 30;
 /** Election timeouts after which a node without address and process is removed. */
 const STRAY_ELECTIONS = 6;
+/** Election timeouts after which leaders announce themselves again. */
+const ANNOUNCE_ELECTIONS = 120;
 
 /** Options for a `ControlPlane`. */
 export interface ControlPlaneOptions {
@@ -162,6 +164,7 @@ export class ControlPlane implements GroupObserver {
       groups,
       leaders,
       peers,
+      repeatMs: ANNOUNCE_ELECTIONS * electionTimeoutMs,
       learned: (group) => this.#leaderLearned(group),
     });
     this.fullMembers = new FullMembers(groups, peers);
@@ -182,6 +185,7 @@ export class ControlPlane implements GroupObserver {
     this.#balancer.start();
     this.rebalancer.start(this.#options.stopping);
     this.#levels.start();
+    this.announcements.start();
     this.#splits.start();
   }
 
@@ -189,6 +193,7 @@ export class ControlPlane implements GroupObserver {
     this.#leadership.stop();
     this.#balancer.stop();
     this.#levels.stop();
+    this.announcements.stop();
     this.#strays.stop();
     this.placement.stop();
     this.#reports.stop();

@@ -1,4 +1,4 @@
-import type { Runtime } from '@flotilla/runtime';
+import type { Runtime, Timer } from '@flotilla/runtime';
 import type { Peers } from '../liveness/peers.js';
 import type { HostedGroups } from '../multi-raft/hosted-groups.js';
 import type { KnownLeaders } from './known-leaders.js';
@@ -10,21 +10,36 @@ export interface LeaderAnnouncementsOptions {
   readonly groups: HostedGroups;
   readonly leaders: KnownLeaders;
   readonly peers: Peers;
+  /** Time between two repetitions, in ms. */
+  readonly repeatMs: number;
   /** A hint changed. */
   readonly learned: (group: number) => void;
 }
 
 /**
- * Leaders announce their groups to all peers after an election, and to each peer that connects. A lost announcement is
- * repeated at the next connection or election.
+ * Leaders announce their groups to all peers after an election, and to each peer that connects. They also repeat it now and
+ * then: a peer can lose a hint, and would not move or rebalance a group without a known leader.
  */
 export class LeaderAnnouncements {
   readonly #options: LeaderAnnouncementsOptions;
   readonly #won = new Map<number, number>();
   #scheduled = false;
+  #timer: Timer | undefined;
 
   constructor(options: LeaderAnnouncementsOptions) {
     this.#options = options;
+  }
+
+  start(): void {
+    const { runtime, repeatMs, peers } = this.#options;
+    this.#timer = runtime.setTimer(repeatMs, () => {
+      this.start();
+      for (const node of peers.connected()) this.connected(node);
+    });
+  }
+
+  stop(): void {
+    this.#timer?.cancel();
   }
 
   /** Announces an election that this node won. Those of one turn are batched. */
@@ -40,7 +55,7 @@ export class LeaderAnnouncements {
     });
   }
 
-  /** Announces all led groups to a newly connected node. */
+  /** Announces all led groups to a node. */
   connected(node: number): void {
     const led = this.#options.groups.led().map(({ group, term }) => ({ group, term }));
     if (led.length > 0) this.#tell(node, led);
@@ -54,7 +69,7 @@ export class LeaderAnnouncements {
   }
 
   #tell(node: number, led: readonly LeaderAnnouncement[]): void {
-    // A lost hint is made good by a redirect, or at the next connection.
+    // The next repetition makes up for a failure.
     this.#options.peers.call(node, LEADER_ANNOUNCEMENT, led).catch(() => undefined);
   }
 }

@@ -148,7 +148,9 @@ export class PlacementDriver {
     try {
       await commands.changeMembership(leader, { group, incarnation, change, node });
     } catch (error) {
-      if (isFlotillaError(error, 'NotLeader')) leaders.learnLeader(group, error.details.leader);
+      // A late refusal must not erase what a new leader has announced meanwhile.
+      const isNews = isFlotillaError(error, 'NotLeader') && leaders.leaderOf(group) === leader;
+      if (isNews) leaders.learnLeader(group, error.details.leader);
       throw error;
     }
   }

@@ -70,9 +70,12 @@ describe('a server with a heap of 64 MiB', () => {
     await server.stop();
     server.nodeFlags = heapOf(64);
     await server.start();
-    await server.ready();
-    expect(server.running.stderr).toContain('heap.too_small');
-    expect(await fill(1)).toMatchObject({ code: 'QuotaExceeded' });
+    // A server is ready once its groups have leaders, which may be before they have applied their logs.
+    await until('it runs with a larger heap', () => /heap\.too_small.*server\.started/s.test(server.running.stderr));
+    await until('it refuses writes', async () => {
+      expect(await fill(1)).toMatchObject({ code: 'QuotaExceeded' });
+      return true;
+    });
     await makeRoom();
     expect(server.isRunning).toBe(true);
   });

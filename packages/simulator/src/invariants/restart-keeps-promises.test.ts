@@ -46,7 +46,7 @@ describe('a restart keeps what the node promised', () => {
     expect(finds(1, 0)(dropped)).toThrow(/took part in term 4/);
   });
 
-  test('refusals are no promises, and a wiped machine has made none', () => {
+  test('a refused vote is not a promise, and a wiped machine starts afresh', () => {
     const refused = new SyntheticCluster(new RestartKeepsPromises()).opened();
     refused.leaves(2, { type: MessageType.VoteResp, to: 1, term: 3, reject: true });
     expect(finds(2, 0)(refused)).not.toThrow();

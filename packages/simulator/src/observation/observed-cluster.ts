@@ -30,6 +30,7 @@ export class ObservedCluster {
       case 'trace':
         return this.#traced(observation.replica, observation.event);
       case 'message-leaves':
+        return this.#sent(observation);
       case 'state':
       case 'group-opened':
         this.#subject(observation.replica);
@@ -93,6 +94,12 @@ export class ObservedCluster {
     }
     this.subject = replica;
     return replica;
+  }
+
+  /** A dropped leader sends a last heartbeat to wake its followers. That does not make it a replica again. */
+  #sent({ replica, message }: ObservationOf<'message-leaves'>): void {
+    const isHeld = this.#machine(replica.node).replicas.has(replica.group);
+    if (isHeld || message.type !== MessageType.Heartbeat) this.#subject(replica);
   }
 
   /** A child starts from a snapshot at index 1 of term 1, which no leader of its own has committed. */

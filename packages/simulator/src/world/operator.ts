@@ -67,7 +67,7 @@ export class Operator {
    * a former one of the machine itself, and every group in which the node may vote has three voters or more.
    */
   canLose(name: string): boolean {
-    if (!this.isIdle || this.#cluster.withoutDisk.size > 0) return false;
+    if (!this.isIdle || this.#cluster.withoutDisk.size + this.#cluster.visitors.size > 0) return false;
     const { nodes, groups } = this.#cluster;
     const id = nodes.get(name)?.nodeId;
     const seen = new Set<number>();
@@ -167,8 +167,13 @@ export class Operator {
     if (!cluster.nodes.has(name)) return void this.#lost.delete(name);
     const fresh = cluster.node(name).nodeId;
     const known = cluster.readyNode()?.topology();
-    if (fresh === undefined || known?.nodes.get(fresh)?.state !== 'active' || this.#busy) return;
+    if (fresh === undefined || known === undefined || this.#busy) return;
+    const state = known.nodes.get(fresh)?.state;
     const former = [...known.nodes.values()].filter((info) => isFormer(info, name, fresh));
+    // A drain waits for its targets, and one of them may be the dead node that ran without the disk.
+    const stray = former.find(({ id }) => id > fresh);
+    if (state === 'draining' && stray !== undefined) return this.#retire(name, [stray.id], fresh);
+    if (state !== 'active') return;
     if (former.length > 0)
       this.#retire(
         name,

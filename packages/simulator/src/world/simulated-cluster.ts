@@ -52,6 +52,8 @@ export class SimulatedCluster {
   /** What an operator asks of the cluster. */
   readonly admin: ClusterAdmin;
   #groups: readonly number[];
+  /** Machines that will be abandoned. They may become voters first, so their disks already count as lost. */
+  readonly visitors: Set<string> = new Set();
   readonly #options: SimulatedClusterOptions;
   readonly #nodes = new Map<string, SimulatedNode>();
   readonly #withoutDisk = new Map<string, SimulatedNode>();
@@ -206,6 +208,7 @@ export class SimulatedCluster {
   abandon(name: string): void {
     this.node(name).wipe();
     this.#nodes.delete(name);
+    this.visitors.delete(name);
     this.operator.abandoned(name);
   }
 

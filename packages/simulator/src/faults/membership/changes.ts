@@ -42,7 +42,9 @@ export const shortVisit: Fault = {
     const inForce = faultsInForce(cluster);
     // Two dead ones among five voters are too many for whatever else happens.
     if (!cluster.groups.every((group) => cluster.leaderOf(group) !== undefined) || !cluster.operator.isIdle) return;
+    if (inForce.damage.machines.size + cluster.withoutDisk.size + cluster.visitors.size > 0) return;
     const { name } = cluster.addMachine(`visitor-${action.number}`);
+    cluster.visitors.add(name);
     cluster.background(`start of ${name}`, cluster.node(name).start());
     inForce.undoLater(action, () => {
       cluster.abandon(name);

@@ -136,6 +136,11 @@ export class ByteReader {
     return value === 1;
   }
 
+  skip(count: number): void {
+    this.#need(count);
+    this.#offset += count;
+  }
+
   /** Returns the next `count` bytes as a view of the array, not a copy. */
   raw(count: number): Uint8Array {
     this.#need(count);

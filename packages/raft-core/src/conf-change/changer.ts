@@ -2,7 +2,7 @@ import { invariant, unreachable } from '../invariant.js';
 import type { Progress } from '../tracker/progress.js';
 import type { ProgressTracker } from '../tracker/progress-tracker.js';
 import { ConfChangeType, type ConfChangeSingle } from './conf-change.js';
-import { isJoint, type Configuration } from './configuration.js';
+import { isJoint, sortedIds, type Configuration } from './configuration.js';
 
 /** A membership and the progress of its members, sorted by id. */
 export interface ChangedConfiguration {
@@ -142,13 +142,13 @@ class Draft {
 
   finish(): ChangedConfiguration {
     const configuration: Configuration = {
-      voters: ascending(this.voters),
-      learners: ascending(this.learners),
-      votersOutgoing: ascending(this.votersOutgoing),
-      learnersNext: ascending(this.learnersNext),
+      voters: sortedIds(this.voters),
+      learners: sortedIds(this.learners),
+      votersOutgoing: sortedIds(this.votersOutgoing),
+      learnersNext: sortedIds(this.learnersNext),
       autoLeave: this.autoLeave,
     };
-    const progress = ascending(this.members.keys()).map((id) => this.member(id));
+    const progress = sortedIds(this.members.keys()).map((id) => this.member(id));
     checkConfiguration(configuration, progress);
     return { ok: true, configuration, progress };
   }
@@ -220,10 +220,6 @@ export function checkConfiguration(configuration: Configuration, progress: reado
 
 function refused(error: ConfChangeError): RefusedConfiguration {
   return { ok: false, error };
-}
-
-function ascending(ids: Iterable<number>): number[] {
-  return [...ids].sort((a, b) => a - b);
 }
 
 function symmetricDifference(before: readonly number[], after: ReadonlySet<number>): number {

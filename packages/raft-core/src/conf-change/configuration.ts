@@ -8,6 +8,8 @@ import type { ConfState } from '../log/snapshot.js';
  */
 export interface Configuration extends ConfState {}
 
+const NO_IDS: readonly number[] = [];
+
 /** No members: the node does not know its group yet. */
 export const EMPTY_CONFIGURATION: Configuration = {
   voters: [],
@@ -29,9 +31,10 @@ export function allVoters(configuration: Configuration): readonly number[] {
     : configuration.voters;
 }
 
-/** Sorts ids and removes duplicates. */
-export function sortedIds(ids: Iterable<number>): number[] {
-  return [...new Set(ids)].sort((a, b) => a - b);
+/** Sorts ids and removes duplicates. Most lists of most groups are empty, so those are shared. */
+export function sortedIds(ids: Iterable<number>): readonly number[] {
+  const sorted = [...new Set(ids)].sort((a, b) => a - b);
+  return sorted.length === 0 ? NO_IDS : sorted;
 }
 
 /** Whether two memberships are the same, regardless of the order of their lists. */

@@ -73,7 +73,9 @@ export class MemoryStorage implements Storage {
     if (skip >= entries.length) return;
     if (first.index + skip < next) this.log.length = first.index + skip - this.before - 1;
     const log = this.log;
-    for (let i = skip; i < entries.length; i++) log.push(entries[i] as Entry);
+    // `push` reserves room for 16 more entries, which an idle group does not need.
+    if (log.length === 0) this.log = entries.slice(skip);
+    else for (let i = skip; i < entries.length; i++) log.push(entries[i] as Entry);
   }
 
   /** Replaces the whole log by a snapshot. Returns false and changes nothing if there already is a newer snapshot. */

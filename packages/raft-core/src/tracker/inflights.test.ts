@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest';
 import { Inflights } from './inflights.js';
 
 function filled(max: number, indexes: readonly number[]): Inflights {
-  const inflights = new Inflights(max, Infinity);
+  const inflights = new Inflights({ maxInflightMessages: max, maxInflightBytes: Infinity });
   for (const index of indexes) inflights.add(index, 10);
   return inflights;
 }
@@ -25,7 +25,7 @@ describe('the window by count', () => {
   });
 
   test('goes round the ring, grows while it is wrapped, and keeps its order', () => {
-    const inflights = new Inflights(1000, Infinity);
+    const inflights = new Inflights({ maxInflightMessages: 1000, maxInflightBytes: Infinity });
     let next = 1;
     let freed = 0;
     for (let round = 0; round < 200; round++) {
@@ -54,7 +54,7 @@ describe('the window by count', () => {
 
 describe('the window by bytes', () => {
   test('one message may overshoot, the next must wait', () => {
-    const inflights = new Inflights(100, 25);
+    const inflights = new Inflights({ maxInflightMessages: 100, maxInflightBytes: 25 });
     inflights.add(1, 24);
     expect(inflights.full).toBe(false);
     inflights.add(2, 1000);
@@ -66,7 +66,7 @@ describe('the window by bytes', () => {
   });
 
   test('a reset forgets the bytes too', () => {
-    const inflights = new Inflights(100, 25);
+    const inflights = new Inflights({ maxInflightMessages: 100, maxInflightBytes: 25 });
     inflights.add(1, 1000);
     inflights.reset();
     expect([inflights.count, inflights.full]).toEqual([0, false]);

@@ -1,103 +1,74 @@
 import { invariant } from '../invariant.js';
 
-const FIRST_CAPACITY = 8;
+/** The size of a window. All windows of a node share one such object. */
+export interface InflightLimits {
+  readonly maxInflightMessages: number;
+  readonly maxInflightBytes: number;
+}
 
 /**
  * The append messages in flight to one follower, limited by count and bytes. Each message is identified by the index of
- * its last entry; the indexes increase. Implemented as a ring that is allocated with the first message and doubles up
- * to the limit, so that an idle follower takes no memory.
+ * its last entry; the indexes increase.
  *
- * The window is full at `bytes >= maxBytes`. One message may exceed the byte limit, so that a large entry can be sent.
+ * The window is full at `bytes >= maxInflightBytes`. One message may exceed that limit, so that a large entry can be sent.
  */
 export class Inflights {
-  /** Messages in the window. */
-  count: number = 0;
   #bytes: number = 0;
+  /** The index and then the size of each message. Undefined while there is none, so an idle follower takes no memory. */
+  #queue: number[] | undefined = undefined;
+  /** Position of the oldest message in the queue. */
   #start: number = 0;
-  #indexes: Float64Array | undefined = undefined;
-  #sizes: Float64Array | undefined = undefined;
-  readonly #maxMessages: number;
-  readonly #maxBytes: number;
+  readonly #limits: InflightLimits;
 
-  constructor(maxMessages: number, maxBytes: number) {
-    this.#maxMessages = maxMessages;
-    this.#maxBytes = maxBytes;
+  constructor(limits: InflightLimits) {
+    this.#limits = limits;
+  }
+
+  /** Messages in the window. */
+  get count(): number {
+    return this.#queue === undefined ? 0 : (this.#queue.length - this.#start) / 2;
   }
 
   /** Whether there is a byte limit. */
   get limitsBytes(): boolean {
-    return this.#maxBytes !== Infinity;
+    return this.#limits.maxInflightBytes !== Infinity;
   }
 
   /** Whether no further message may be sent. */
   get full(): boolean {
-    return this.count === this.#maxMessages || this.#bytes >= this.#maxBytes;
+    return this.count === this.#limits.maxInflightMessages || this.#bytes >= this.#limits.maxInflightBytes;
   }
 
   /** Adds a message whose last entry is `index`. */
   add(index: number, bytes: number): void {
     invariant(!this.full, () => `inflight window is full: ${this.count} messages, ${this.#bytes} bytes`);
-    let indexes = this.#indexes;
-    let sizes = this.#sizes;
-    if (indexes === undefined || sizes === undefined || this.count === indexes.length) {
-      [indexes, sizes] = this.#grow();
-    }
-    let at = this.#start + this.count;
-    if (at >= indexes.length) at -= indexes.length;
-    indexes[at] = index;
-    sizes[at] = bytes;
-    this.count++;
+    if (this.#queue === undefined) this.#queue = [index, bytes];
+    else this.#queue.push(index, bytes);
     this.#bytes += bytes;
   }
 
   /** Removes the messages whose last entry is at or below `index`: an acknowledgement covers all earlier entries. */
   freeUpTo(index: number): void {
-    const indexes = this.#indexes;
-    const sizes = this.#sizes;
-    if (indexes === undefined || sizes === undefined) return;
-    let start = this.#start;
-    while (this.count > 0 && (indexes[start] ?? 0) <= index) {
-      this.#bytes -= sizes[start] ?? 0;
-      this.count--;
-      start++;
-      if (start === indexes.length) start = 0;
+    const queue = this.#queue;
+    if (queue === undefined) return;
+    for (; this.#start < queue.length && (queue[this.#start] as number) <= index; this.#start += 2) {
+      this.#bytes -= queue[this.#start + 1] as number;
     }
-    this.#start = this.count === 0 ? 0 : start;
+    if (2 * this.#start < queue.length) return;
+    this.#queue = this.#start === queue.length ? undefined : queue.slice(this.#start);
+    this.#start = 0;
   }
 
-  /** Removes all messages and frees the memory. */
+  /** Removes all messages. */
   reset(): void {
-    this.count = 0;
-    this.#bytes = 0;
-    this.#start = 0;
-    this.#indexes = undefined;
-    this.#sizes = undefined;
+    this.freeUpTo(Infinity);
   }
 
   /** A deep copy. */
   clone(): Inflights {
-    const copy = new Inflights(this.#maxMessages, this.#maxBytes);
-    copy.count = this.count;
+    const copy = new Inflights(this.#limits);
     copy.#bytes = this.#bytes;
-    copy.#start = this.#start;
-    copy.#indexes = this.#indexes?.slice();
-    copy.#sizes = this.#sizes?.slice();
+    copy.#queue = this.#queue?.slice(this.#start);
     return copy;
-  }
-
-  #grow(): [Float64Array, Float64Array] {
-    const old = this.#indexes?.length ?? 0;
-    const capacity = Math.min(Math.max(old * 2, FIRST_CAPACITY), this.#maxMessages);
-    const indexes = new Float64Array(capacity);
-    const sizes = new Float64Array(capacity);
-    for (let i = 0; i < this.count; i++) {
-      const from = (this.#start + i) % old;
-      indexes[i] = this.#indexes?.[from] ?? 0;
-      sizes[i] = this.#sizes?.[from] ?? 0;
-    }
-    this.#indexes = indexes;
-    this.#sizes = sizes;
-    this.#start = 0;
-    return [indexes, sizes];
   }
 }

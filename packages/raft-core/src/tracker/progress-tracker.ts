@@ -2,8 +2,10 @@ import { allVoters, EMPTY_CONFIGURATION, isJoint, type Configuration } from '../
 import { majorityCommittedIndex, majorityVoteResult } from '../quorum/majority.js';
 import { jointVoteResult } from '../quorum/joint.js';
 import type { VoteResult } from '../quorum/vote-result.js';
-import { Inflights } from './inflights.js';
+import { type InflightLimits, Inflights } from './inflights.js';
 import { Progress } from './progress.js';
+
+const NOBODY: readonly Progress[] = [];
 
 /** The votes of an election so far. */
 export interface Tally {
@@ -13,12 +15,12 @@ export interface Tally {
 }
 
 /** The membership in effect and the progress of each member. */
-export class ProgressTracker {
+export class ProgressTracker implements InflightLimits {
   configuration: Configuration = EMPTY_CONFIGURATION;
   /** Sorted by id, which is the order of every broadcast. */
   progress: readonly Progress[] = [];
-  private readonly maxInflightMessages: number;
-  private readonly maxInflightBytes: number;
+  readonly maxInflightMessages: number;
+  readonly maxInflightBytes: number;
   private incoming: readonly Progress[] = [];
   private outgoing: readonly Progress[] = [];
   private votes: Map<number, boolean> | undefined = undefined;
@@ -48,7 +50,7 @@ export class ProgressTracker {
 
   /** Progress of a new member; counted as active until the first quorum check. */
   newProgress(id: number, next: number, learner: boolean): Progress {
-    const progress = new Progress(id, next, learner, new Inflights(this.maxInflightMessages, this.maxInflightBytes));
+    const progress = new Progress(id, next, learner, new Inflights(this));
     progress.recentActive = true;
     return progress;
   }
@@ -103,6 +105,7 @@ export class ProgressTracker {
   }
 
   private resolve(ids: readonly number[]): readonly Progress[] {
+    if (ids.length === 0) return NOBODY;
     // Most groups have only voters, so they need no second list.
     if (ids.length === this.progress.length && this.progress.every(({ id }, at) => id === ids[at]))
       return this.progress;

@@ -3,7 +3,7 @@ import { Inflights } from './inflights.js';
 import { Progress, ProgressState } from './progress.js';
 
 function progress(match: number, next: number, state: ProgressState = ProgressState.Probe, window = 256): Progress {
-  const made = new Progress(2, next, false, new Inflights(window, Infinity));
+  const made = new Progress(2, next, false, new Inflights({ maxInflightMessages: window, maxInflightBytes: Infinity }));
   made.match = match;
   made.state = state;
   return made;

@@ -60,3 +60,24 @@ test('a ping is answered also where much is unsent: the last one, once there is 
   held.take();
   expect(held.pongs).toEqual(['at once', 'late']);
 });
+
+test('a lent writer is lent again only after the system has taken its message, and released when unused', () => {
+  const held = new HeldSocket();
+  const remote = { address: 'ws://[::1]:1', tls: undefined, loopback: true };
+  const socket = new WsMessageSocket(held as unknown as WebSocket, remote, transportMetrics());
+  socket.send(new Uint8Array(1));
+  const writer = socket.lendWriter(60_000);
+  writer?.raw(new Uint8Array(60_000));
+  socket.send(writer?.view() ?? new Uint8Array());
+  socket.send(new Uint8Array(1));
+  held.take();
+  expect(socket.lendWriter(60_000)).toBeUndefined();
+  held.take();
+  expect(socket.lendWriter(60_000)).toBe(writer);
+  expect(writer?.length).toBe(0);
+  socket.send(new Uint8Array(1));
+  held.take();
+  held.take();
+  for (let small = 0; small < 32; small++) expect(socket.lendWriter(10)).toBeUndefined();
+  expect([writer, undefined].includes(socket.lendWriter(60_000))).toBe(false);
+});

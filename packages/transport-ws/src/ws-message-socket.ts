@@ -1,3 +1,4 @@
+import { ByteWriter } from '@flotilla/bytes';
 import type { CloseReason, RemoteIdentity, TransportMetrics } from '@flotilla/transport';
 import {
   LANE_ROOM_BYTES,
@@ -16,6 +17,10 @@ const WAITED_FOR_BYTES = UNSENT_BYTES_MAX - LANE_ROOM_BYTES;
 const PONG_UNSENT_BYTES_MAX = 16 * 1024;
 /** The list of sent message lengths is cleaned up once it has this many outdated entries. */
 const SENT_LENGTHS_MAX = 1_024;
+/** Messages from this size reuse one array. A new one for each would cause full garbage collections. */
+const LENT_BYTES_MIN = 8_192;
+/** That array is released after this many smaller messages in a row. */
+const RELEASE_AFTER_MESSAGES = 32;
 /** How long the other side may take to answer a close frame, in ms. */
 const CLOSE_TIMEOUT_MS = 1_000;
 
@@ -45,6 +50,10 @@ export class WsMessageSocket implements MessageSocket {
   /** Lengths of the messages that the system has not accepted yet, in order, starting at `#unsentHead`. */
   #unsent: number[] = [];
   #unsentHead = 0;
+  #lent: ByteWriter | undefined;
+  #smallInARow = 0;
+  /** The lent writer is free again when the system has accepted this many more messages. */
+  #lentFor = 0;
   readonly #onSent = (): void => this.#sent();
   /** Payload of the last unanswered ping. */
   #ping: Buffer | undefined;
@@ -82,6 +91,16 @@ export class WsMessageSocket implements MessageSocket {
     return this.#unsentBytes;
   }
 
+  lendWriter(bytes: number): ByteWriter | undefined {
+    this.#smallInARow = bytes < LENT_BYTES_MIN ? this.#smallInARow + 1 : 0;
+    if (this.#smallInARow === RELEASE_AFTER_MESSAGES) this.#lent = undefined;
+    if (this.#smallInARow > 0 || this.#lentFor > 0) return undefined;
+    const writer = (this.#lent ??= new ByteWriter(bytes));
+    this.#lentFor = this.#unsent.length - this.#unsentHead + 1;
+    writer.reset();
+    return writer;
+  }
+
   send(message: Uint8Array): void {
     if (this.#over || this.#ended || this.#socket.readyState !== this.#socket.OPEN) return;
     this.#unsentBytes += message.length;
@@ -98,6 +117,7 @@ export class WsMessageSocket implements MessageSocket {
 
   /** Called for each message in order, even if it could not be sent. */
   #sent(): void {
+    if (this.#lentFor > 0) this.#lentFor--;
     const waited = this.#unsentBytes > WAITED_FOR_BYTES;
     this.#unsentBytes -= this.#unsent[this.#unsentHead++] ?? 0;
     // Also clean up while messages are always pending: otherwise the list would grow forever.

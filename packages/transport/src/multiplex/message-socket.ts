@@ -1,3 +1,4 @@
+import type { ByteWriter } from '@flotilla/bytes';
 import type { CloseReason, RemoteIdentity } from '../transport.js';
 
 /** The callbacks of a MessageSocket. They come in order of arrival, never during a call. */
@@ -77,6 +78,8 @@ export interface MessageSocket {
   readonly unsentBytes: number;
   /** Whether messages may be views of a shared array. Not for a carrier that transfers or clones their `buffer`. */
   readonly takesViews?: boolean;
+  /** An empty writer whose `view` may be passed to the next `send`, if the socket has one for a message of this size. */
+  lendWriter?(bytes: number): ByteWriter | undefined;
   /** Undefined if there is only one channel. Not used before the handshake is finished. */
   readonly channels?: MessageChannels;
   /** Closes gracefully, after everything that was sent, also on channels. */

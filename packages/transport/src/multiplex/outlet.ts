@@ -18,7 +18,7 @@ export interface Lane {
 
 /** The sending side of a channel, or of a socket with only one. */
 export type OutletWay = Pick<MessageChannel, 'send' | 'unsentBytes' | 'messageBytesWanted' | 'end'> &
-  Pick<MessageSocket, 'takesViews'>;
+  Pick<MessageSocket, 'takesViews' | 'lendWriter'>;
 
 /** What an outlet needs from its connection. */
 export interface OutletOwner {
@@ -89,9 +89,10 @@ export class Outlet implements LaneOutlet {
     const free = UNSENT_BYTES_MAX - this.#way.unsentBytes;
     if (pending === 0 || (free < LANE_ROOM_BYTES && pending > free)) return false;
     const room = Math.min(free, this.#way.messageBytesWanted ?? free);
-    const writer = this.#writer;
     const isShared = this.#way.takesViews === true;
     const bytes = Math.min(pending, room) + WRITER_SLACK_BYTES;
+    const lent = this.#way.lendWriter?.(bytes);
+    const writer = lent ?? this.#writer;
     if (isShared) writer.reserveShared(bytes);
     else writer.reserve(bytes);
     let before: number;
@@ -103,7 +104,7 @@ export class Outlet implements LaneOutlet {
     const { metrics } = this.#owner;
     metrics.messagesSent++;
     metrics.bytesSent += writer.length;
-    this.#way.send(isShared ? writer.cut() : writer.take());
+    this.#way.send(lent?.view() ?? (isShared ? writer.cut() : writer.take()));
     return true;
   }
 }

@@ -1,3 +1,4 @@
+import { unlink as unlinkThen } from 'node:fs';
 import { stat, unlink, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
@@ -6,6 +7,10 @@ import { codeOf } from './node-error.js';
 const QUESTION_FILE = 'lock.question';
 const ANSWER_EVERY_MS = 250;
 const LOOK_EVERY_MS = 50;
+
+/** The folders of a process share a timer: waking up is most of the work of an idle node. */
+const answers = new Set<() => void>();
+let answering: NodeJS.Timeout | undefined;
 
 /**
  * Asks the owner of a folder whether it is alive, by creating a file that the owner removes. Needs only the folder, so
@@ -26,9 +31,16 @@ export async function doesOwnerAnswer(folder: string, waitMs: number): Promise<b
 /** Answers questions about a folder until the returned function is called. */
 export function answerQuestions(folder: string): () => void {
   const question = join(folder, QUESTION_FILE);
-  const timer = setInterval(() => void remove(question).catch(() => undefined), ANSWER_EVERY_MS);
-  timer.unref();
-  return () => clearInterval(timer);
+  // This nearly always fails, which costs less with a callback than with a promise.
+  const answer = (): void => unlinkThen(question, () => undefined);
+  answers.add(answer);
+  answering ??= setInterval(() => answers.forEach((each) => each()), ANSWER_EVERY_MS).unref();
+  return () => {
+    answers.delete(answer);
+    if (answers.size > 0) return;
+    clearInterval(answering);
+    answering = undefined;
+  };
 }
 
 async function isThere(path: string): Promise<boolean> {

@@ -88,6 +88,20 @@ describe('liveness of hosts', () => {
     expect(world.sent).toBe(600);
   });
 
+  test('a heartbeat shortly before our own brings ours forward, once', async () => {
+    const world = new Watched();
+    world.beats = false;
+    world.liveness.connected(2, 7);
+    await world.virtual.advance(70);
+    world.receive(7);
+    world.receive(7);
+    expect(world.sent).toBe(1);
+    await world.virtual.advance(99);
+    expect(world.sent).toBe(1);
+    await world.virtual.advance(1);
+    expect(world.sent).toBe(2);
+  });
+
   test('a node that is silent is dead, then its connection is broken; when it is heard it is alive again', async () => {
     const world = new Watched();
     world.liveness.connected(2, 7);

@@ -165,15 +165,12 @@ export class HostLiveness {
     const nowMs = this.#options.runtime.now();
     const host = this.#hosts.get(node);
     if (host !== undefined) host.heardAtMs = nowMs;
-    this.#beatIfLate(nowMs);
+    // Browsers throttle the timers of background pages, but not their messages. So a message triggers a late beat.
+    if (nowMs >= this.#dueAtMs + this.#options.timing.heartbeatMs / 2) this.#beatNow();
   }
 
-  /**
-   * Browsers throttle the timers of background pages, but not their messages. A message therefore triggers a late beat.
-   */
-  #beatIfLate(nowMs: number): void {
-    const { heartbeatMs } = this.#options.timing;
-    if (this.#timer === undefined || nowMs < this.#dueAtMs + heartbeatMs / 2) return;
+  #beatNow(): void {
+    if (this.#timer === undefined) return;
     this.#timer.cancel();
     this.#beat();
   }
@@ -197,6 +194,8 @@ export class HostLiveness {
       this.#options.alive(node);
     }
     this.#options.beat(node, heartbeat);
+    // The nodes fall into step, so an idle one wakes once per round, not once per peer.
+    if (nowMs > this.#dueAtMs - this.#options.timing.heartbeatMs / 2) this.#beatNow();
   }
 
   #beatLater(): void {

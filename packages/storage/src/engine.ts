@@ -3,3 +3,4 @@ export { LogShape } from './log/log-shape.js';
 export { OpenLogs } from './log/open-logs.js';
 export { decodeGroupWrite, encodeGroupWrite, groupWriteBytesMax } from './segmented-log/group-record.js';
 export { asStorageError, corrupt, failed, full, incompatible, invalid } from './storage-errors.js';
+export { PackedEntries } from './log/packed-entries.js';

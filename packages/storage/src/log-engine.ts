@@ -1,5 +1,6 @@
 import type { ConfState, Entry, HardState } from '@flotilla/raft-core';
 import type { Durability } from './durability.js';
+import type { PackedEntries } from './log/packed-entries.js';
 
 /** The start of a group's log: the snapshot contains everything up to and including `index`. */
 export interface SnapshotMark {
@@ -41,6 +42,8 @@ export interface RecoveredGroup {
   readonly snapshotMark: SnapshotMark | undefined;
   /** Contiguous. The first index is at most one above that of the snapshot mark. */
   readonly entries: readonly Entry[];
+  /** The same entries, if the engine has them in this form. `entries` is then created when it is first read. */
+  readonly packed?: PackedEntries;
 }
 
 /**

@@ -10,9 +10,11 @@ import {
   type Storage,
 } from '@flotilla/raft-core';
 import type { SnapshotMark } from '@flotilla/storage';
-import { CommandBlocks } from './command-blocks.js';
+import { PackedEntries } from '@flotilla/storage/engine';
 
 const NO_BYTES = new Uint8Array(0);
+/** A read creates an object for each entry. So few stay in the processor's cache until they are used. */
+const READ_ENTRIES_MAX = 2_048;
 
 /** What recovery found of one group, or what a fresh group begins with. */
 export interface GroupLogStart {
@@ -20,7 +22,7 @@ export interface GroupLogStart {
   /** The newest complete snapshot, whose state the state machine begins with; undefined: none. */
   readonly snapshot: SnapshotMark | undefined;
   /** Contiguous; begins at most one past the snapshot. */
-  readonly entries: readonly Entry[];
+  readonly entries: readonly Entry[] | PackedEntries;
 }
 
 /** The initial log of a new group. */
@@ -48,8 +50,8 @@ export class GroupLog implements Storage {
   /** Index and term of the entry before the first one; (0, 0) for a log that begins at 1. */
   #baseIndex = 0;
   #baseTerm = 0;
-  #entries: Entry[] = [];
-  readonly #commands = new CommandBlocks();
+  readonly #entries: PackedEntries;
+  /** The bytes that `#counted` knows of. */
   #bytes = 0;
   #counted: LogBytes | undefined;
   #hardState: HardState;
@@ -61,17 +63,19 @@ export class GroupLog implements Storage {
     this.#hardState = start.hardState;
     this.#snapshot = start.snapshot;
     if (start.snapshot !== undefined) this.#lastConfIndex = start.snapshot.index;
-    this.#adopt(start);
+    this.#entries = packed(start.entries);
+    this.#findBase(start.snapshot);
+    this.#recount();
     invariant(
       start.hardState.commit <= this.lastIndex(),
       () => `recovered commit ${start.hardState.commit} is above the last index ${this.lastIndex()}`,
     );
   }
 
-  #adopt({ snapshot, entries }: GroupLogStart): void {
-    const first = entries[0];
+  #findBase(snapshot: SnapshotMark | undefined): void {
+    const first = this.#entries.at(0);
     const mark = snapshot?.index ?? 0;
-    if (first === undefined) {
+    if (first === undefined || first.index === mark + 1) {
       this.#baseIndex = mark;
       this.#baseTerm = snapshot?.term ?? 0;
       return;
@@ -80,33 +84,16 @@ export class GroupLog implements Storage {
       first.index >= 1 && first.index <= mark + 1,
       () => `the log begins at ${first.index} and the snapshot ends at ${mark}`,
     );
-    if (first.index === mark + 1) {
-      this.#baseIndex = mark;
-      this.#baseTerm = snapshot?.term ?? 0;
-      this.#take(entries);
-    } else if (first.index === 1) {
-      this.#take(entries);
-    } else {
-      // The term of the entry before the first is gone with that entry; the first one serves as the base instead.
-      this.#baseIndex = first.index;
-      this.#baseTerm = first.term;
-      this.#take(entries.slice(1));
-    }
+    if (first.index === 1) return;
+    // The term of the entry before the first is lost, so the first entry becomes the base.
+    this.#baseIndex = first.index;
+    this.#baseTerm = first.term;
+    this.#entries.drop(1);
   }
 
-  #take(entries: readonly Entry[]): void {
-    let next = this.lastIndex() + 1;
-    for (const entry of this.#commands.own(entries)) {
-      invariant(entry.index === next, () => `the log has entry ${entry.index} where ${next} belongs`);
-      this.#entries.push(entry);
-      this.#resize(entry.data.length);
-      next++;
-    }
-  }
-
-  #resize(bytes: number): void {
-    this.#bytes += bytes;
-    if (this.#counted !== undefined) this.#counted.total += bytes;
+  #recount(): void {
+    if (this.#counted !== undefined) this.#counted.total += this.#entries.bytes - this.#bytes;
+    this.#bytes = this.#entries.bytes;
   }
 
   /** Moves the accounting of this log's bytes to `bytes`. Undefined stops it. */
@@ -124,14 +111,15 @@ export class GroupLog implements Storage {
     if (low <= this.#baseIndex) return 'compacted';
     if (high > this.lastIndex() + 1) return 'unavailable';
     const from = low - this.#baseIndex - 1;
-    const count = countWithin(this.#entries, from, high - this.#baseIndex - 1, maxSizeBytes);
-    return this.#entries.slice(from, from + count);
+    const entries = this.#entries.slice(from, from + Math.min(high - low, READ_ENTRIES_MAX), maxSizeBytes);
+    const count = countWithin(entries, 0, entries.length, maxSizeBytes);
+    return count === entries.length ? entries : entries.slice(0, count);
   }
 
   term(index: number): number | 'compacted' | 'unavailable' {
     if (index === this.#baseIndex) return this.#baseTerm;
     if (index < this.#baseIndex) return 'compacted';
-    return this.#entries[index - this.#baseIndex - 1]?.term ?? 'unavailable';
+    return index > this.lastIndex() ? 'unavailable' : this.#entries.termAt(index - this.#baseIndex - 1);
   }
 
   lastIndex(): number {
@@ -204,20 +192,15 @@ export class GroupLog implements Storage {
       first.index > this.#baseIndex && first.index <= this.lastIndex() + 1,
       () => `append at ${first.index} to a log of [${this.firstIndex()}, ${this.lastIndex()}]`,
     );
-    if (first.index <= this.lastIndex()) this.#truncateFrom(first.index);
-    this.#take(entries);
-  }
-
-  #truncateFrom(index: number): void {
-    const keep = index - this.#baseIndex - 1;
-    for (let at = keep; at < this.#entries.length; at++) this.#resize(-(this.#entries[at] as Entry).data.length);
-    this.#entries.length = keep;
+    this.#entries.truncate(first.index - this.#baseIndex - 1);
+    this.#entries.append(entries);
+    this.#recount();
   }
 
   /** A snapshot from the leader replaces the log (Raft paper, section 7). */
   install(mark: SnapshotMark): void {
-    this.#entries = [];
-    this.#resize(-this.#bytes);
+    this.#entries.truncate(0);
+    this.#recount();
     this.#baseIndex = mark.index;
     this.#baseTerm = mark.term;
     this.#snapshot = mark;
@@ -242,10 +225,10 @@ export class GroupLog implements Storage {
       () => `compaction to ${index} goes beyond the snapshot at ${this.#snapshot?.index ?? 0}`,
     );
     const dropped = index - this.#baseIndex;
-    const last = this.#entries[dropped - 1];
+    const last = this.#entries.at(dropped - 1);
     invariant(last !== undefined, () => `compaction to ${index} goes beyond the log's end ${this.lastIndex()}`);
-    for (let at = 0; at < dropped; at++) this.#resize(-(this.#entries[at] as Entry).data.length);
-    this.#entries = this.#entries.slice(dropped);
+    this.#entries.drop(dropped);
+    this.#recount();
     this.#baseIndex = index;
     this.#baseTerm = last.term;
   }
@@ -258,10 +241,17 @@ export class GroupLog implements Storage {
     let bytes = 0;
     let at = this.#entries.length;
     while (at > 0 && this.#entries.length - at < entriesMax) {
-      bytes += (this.#entries[at - 1] as Entry).data.length;
+      bytes += this.#entries.bytesAt(at - 1);
       if (bytes > bytesMax) break;
       at--;
     }
     return this.#baseIndex + at;
   }
+}
+
+function packed(entries: GroupLogStart['entries']): PackedEntries {
+  if ('clone' in entries) return entries.clone();
+  const own = new PackedEntries();
+  own.append(entries);
+  return own;
 }

@@ -1,5 +1,5 @@
 import { FlotillaError } from '@flotilla/errors';
-import type { Entry, HardState } from '@flotilla/raft-core';
+import type { HardState } from '@flotilla/raft-core';
 import type { GroupWrite, RecoveredGroup, SnapshotMark, StoredSnapshot } from '@flotilla/storage';
 import { EMPTY_LOG, type GroupLogStart } from '../group/group-log.js';
 
@@ -30,7 +30,7 @@ export function planRecovery(
   stored: StoredSnapshot | undefined,
 ): RecoveryPlan {
   const hardState = found?.hardState ?? EMPTY_LOG.hardState;
-  const entries = found?.entries ?? [];
+  const entries = found?.packed ?? found?.entries ?? [];
   const mark = found?.snapshotMark;
   if (mark !== undefined && mark.index > 0 && (stored === undefined || stored.index < mark.index)) {
     throw corrupt(
@@ -38,7 +38,7 @@ export function planRecovery(
       `its log begins behind a snapshot at ${mark.index}, and the newest one that is stored ${stored === undefined ? 'does not exist' : `is at ${stored.index}`}`,
     );
   }
-  const last = entries[entries.length - 1]?.index ?? mark?.index ?? 0;
+  const last = entries.at(-1)?.index ?? mark?.index ?? 0;
   if (stored !== undefined && !holds(entries, mark, stored)) return finishInstallation(group, hardState, stored);
   if (hardState.commit > last) {
     throw corrupt(group, `${hardState.commit} is known to be committed, and its log ends at ${last}`);
@@ -53,11 +53,11 @@ export function planRecovery(
 }
 
 /** Whether the log agrees with the snapshot: its index is the log's own mark, or an entry of the same term. */
-function holds(entries: readonly Entry[], mark: SnapshotMark | undefined, stored: StoredSnapshot): boolean {
+function holds(entries: GroupLogStart['entries'], mark: SnapshotMark | undefined, stored: StoredSnapshot): boolean {
   if (mark !== undefined && mark.index === stored.index) return mark.term === stored.term;
-  const first = entries[0];
+  const first = entries.at(0);
   if (first === undefined || stored.index < first.index) return false;
-  return entries[stored.index - first.index]?.term === stored.term;
+  return entries.at(stored.index - first.index)?.term === stored.term;
 }
 
 function finishInstallation(group: number, before: HardState, stored: StoredSnapshot): RecoveryPlan {

@@ -48,9 +48,9 @@ export class StoredReplica {
     const { restoreFrom, log } = this.#plan;
     if (restoreFrom !== undefined) await restoreMachine(machine, store.read(restoreFrom));
     const from = restoreFrom?.index ?? 0;
-    const commands = log.entries.filter(
-      ({ index, type, data }) => index > from && type === EntryType.Normal && data.length > 0,
-    );
+    const commands = log.entries
+      .slice()
+      .filter(({ index, type, data }) => index > from && type === EntryType.Normal && data.length > 0);
     for (let at = 0; at < commands.length; at += RUN_MAX) machine.apply(commands.slice(at, at + RUN_MAX));
   }
 }

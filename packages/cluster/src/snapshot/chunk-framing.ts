@@ -1,4 +1,4 @@
-import { ByteWriter, crc32c } from '@flotilla/bytes';
+import { ByteWriter, bulkCrc32c } from '@flotilla/bytes';
 import { FlotillaError } from '@flotilla/errors';
 
 /** Length and CRC32C of a chunk, each 4 bytes, little-endian. */
@@ -9,7 +9,7 @@ export function chunkHeader(chunk: Uint8Array): Uint8Array {
   const header = new Uint8Array(CHUNK_HEADER_BYTES);
   const view = new DataView(header.buffer);
   view.setUint32(0, chunk.length, true);
-  view.setUint32(4, crc32c(chunk), true);
+  view.setUint32(4, bulkCrc32c(chunk), true);
   return header;
 }
 
@@ -36,7 +36,7 @@ export async function* readChunks(
       if (header === undefined) {
         header = readHeader(held.view(), chunkBytesMax);
       } else {
-        if (crc32c(held.view()) !== header.checksum) throw malformed('a chunk does not match its checksum');
+        if (bulkCrc32c(held.view()) !== header.checksum) throw malformed('a chunk does not match its checksum');
         yield held.view();
         header = undefined;
       }

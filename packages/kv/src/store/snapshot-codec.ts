@@ -1,4 +1,4 @@
-import { ByteReader, ByteWriter, crc32c, MalformedBytes } from '@flotilla/bytes';
+import { ByteReader, ByteWriter, bulkCrc32c, crc32c, MalformedBytes } from '@flotilla/bytes';
 import { FlotillaError } from '@flotilla/errors';
 import { NO_SPLITS, SplitHistory } from '@flotilla/routing';
 import type { PinnedLease } from '../lease/lease-table.js';
@@ -101,7 +101,7 @@ export class SnapshotWriter {
   /** What was written since the last chunk. */
   take(): Uint8Array {
     const chunk = this.#writer.copy();
-    this.#crc = crc32c(chunk, this.#crc);
+    this.#crc = bulkCrc32c(chunk, this.#crc);
     this.#recordsTaken = this.#records;
     this.#writer.reset();
     return chunk;

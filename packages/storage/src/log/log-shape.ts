@@ -21,11 +21,13 @@ export class LogShape {
   readonly #groups = new Map<number, GroupShape>();
 
   /** Starts with the recovered groups. */
-  reset(groups: Iterable<Pick<RecoveredGroup, 'group' | 'snapshotMark' | 'entries'>>): void {
+  reset(groups: Iterable<Pick<RecoveredGroup, 'group' | 'snapshotMark' | 'entries' | 'packed'>>): void {
     this.#groups.clear();
-    for (const { group, snapshotMark, entries } of groups) {
+    for (const found of groups) {
+      const { group, snapshotMark } = found;
+      const entries = found.packed ?? found.entries;
       const mark = snapshotMark?.index ?? 0;
-      const first = entries[0]?.index ?? mark + 1;
+      const first = entries.at(0)?.index ?? mark + 1;
       this.#groups.set(group, { first, next: first + entries.length, mark });
     }
   }

@@ -1,4 +1,4 @@
-import { type ByteWriter, crc32c } from '@flotilla/bytes';
+import { type ByteWriter, bulkCrc32c, crc32c } from '@flotilla/bytes';
 import { SECTOR_BYTES } from '../files.js';
 import { firstZeroSector } from './sectors.js';
 
@@ -80,7 +80,7 @@ export function sealBatch(writer: ByteWriter, sequence: number): Uint8Array {
   view.setUint32(0, tag, true);
   view.setUint32(4, sectors, true);
   view.setUint32(8, payloadBytes, true);
-  view.setUint32(12, crc32c(bytes, 0, BATCH_HEADER_BYTES, bytes.length), true);
+  view.setUint32(12, bulkCrc32c(bytes.subarray(BATCH_HEADER_BYTES)), true);
   view.setUint32(16, sequence % 0x1_0000_0000, true);
   view.setUint32(20, Math.floor(sequence / 0x1_0000_0000), true);
   view.setUint32(OWN_CHECKSUM_AT, crc32c(bytes, 0, 0, OWN_CHECKSUM_AT), true);
@@ -117,7 +117,7 @@ export function headersChecksum(sector: Uint8Array, previous: number): number {
 
 /** Whether the content of a batch matches its checksum. */
 export function isBatchWhole(header: BatchHeader, bytes: Uint8Array): boolean {
-  return crc32c(bytes, 0, BATCH_HEADER_BYTES, bytes.length) === header.checksum;
+  return bulkCrc32c(bytes.subarray(BATCH_HEADER_BYTES)) === header.checksum;
 }
 
 /**

@@ -3,7 +3,7 @@ import type { Entry } from '@flotilla/raft-core';
 import { SECTOR_BYTES } from '../files.js';
 import type { GroupWrite } from '../log-engine.js';
 import { beginBatch, headersChecksum, sealBatch } from './batch-frame.js';
-import { encodeGroupWrite } from './group-record.js';
+import { decodeGroupWrite, encodeGroupWrite } from './group-record.js';
 import type { GroupIndex, LogIndex } from './log-index.js';
 import { readBatches } from './log-scan.js';
 import { decodeBatch } from './recovery.js';
@@ -78,7 +78,7 @@ export async function copyLive(
   for (const source of sources) {
     const reader = new SegmentReader(source.handle, source.end);
     await readBatches(reader, source.end, (header, payload, position) => {
-      decodeBatch(payload, source.path, position, (write) => {
+      decodeBatch(payload, source.path, position, decodeGroupWrite, (write) => {
         const kept = liveOf(write, header.sequence, source, index);
         if (kept !== undefined) output.add(kept);
       });

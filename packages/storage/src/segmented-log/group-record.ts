@@ -1,6 +1,7 @@
 import { type ByteReader, type ByteWriter } from '@flotilla/bytes';
 import type { ConfState, Entry, EntryType, HardState } from '@flotilla/raft-core';
 import type { GroupWrite, SnapshotMark } from '../log-engine.js';
+import type { Run } from '../log/packed-entries.js';
 
 /*
  * A group's part of a batch on disk: the group as varint, a byte of flags, then the fields with a flag, in the order of
@@ -65,12 +66,37 @@ export function encodeGroupWrite(writer: ByteWriter, write: GroupWrite): void {
  * @throws MalformedBytes
  */
 export function decodeGroupWrite(reader: ByteReader): GroupWrite {
+  return decodeRecord(reader, decodeEntries);
+}
+
+/** A record with its entries in another form. */
+export type RecordOf<Entries> = Omit<GroupWrite, 'entries'> & { readonly entries?: Entries };
+
+/** The entries of a record, without an object for each. */
+export interface EntryRuns {
+  readonly first: number;
+  readonly length: number;
+  readonly runs: readonly Run[];
+}
+
+/** Like `decodeGroupWrite`, for recovery. @param bytes The reader's array. */
+export function decodeGroupRuns(reader: ByteReader, bytes: Uint8Array): RecordOf<EntryRuns> {
+  return decodeRecord(reader, (_, first, length) => ({
+    first,
+    length,
+    runs: decodeRuns(reader, first, length, bytes),
+  }));
+}
+
+type EntriesDecoder<Entries> = (reader: ByteReader, first: number, count: number) => Entries;
+
+function decodeRecord<Entries>(reader: ByteReader, decode: EntriesDecoder<Entries>): RecordOf<Entries> {
   const group = reader.varint();
   const flags = reader.u8();
   if ((flags & ~KNOWN_FLAGS) !== 0) reader.fail(`unknown flags ${flags}`);
   const snapshotMark = (flags & SNAPSHOT_MARK) === 0 ? undefined : decodeSnapshotMark(reader);
   const hardState = (flags & HARD_STATE) === 0 ? undefined : decodeHardState(reader);
-  const entries = (flags & ENTRIES) === 0 ? undefined : decodeEntries(reader);
+  const entries = (flags & ENTRIES) === 0 ? undefined : decodeRange(reader, decode);
   const compactTo = (flags & COMPACT_TO) === 0 ? undefined : reader.varint();
   return {
     group,
@@ -115,11 +141,29 @@ function encodeEntries(writer: ByteWriter, entries: readonly Entry[]): void {
   }
 }
 
-function decodeEntries(reader: ByteReader): Entry[] {
+function decodeRange<Entries>(reader: ByteReader, decode: EntriesDecoder<Entries>): Entries {
   const first = reader.varint();
   const count = reader.count(3);
   if (first === 0 || !Number.isSafeInteger(first + count))
     reader.fail(`invalid entry range: ${count} entries from index ${first}`);
+  return decode(reader, first, count);
+}
+
+function decodeRuns(reader: ByteReader, first: number, count: number, { buffer, byteOffset }: Uint8Array): Run[] {
+  const runs: Run[] = [];
+  let run: Run | undefined;
+  for (let index = first; index < first + count; index++) {
+    const term = reader.varint();
+    const type = decodeEntryType(reader);
+    const length = reader.varint();
+    if (run?.term !== term || run.type !== type) runs.push((run = { index, term, type, buffer, spans: [] }));
+    run.spans.push(byteOffset + reader.offset, length);
+    reader.skip(length);
+  }
+  return runs;
+}
+
+function decodeEntries(reader: ByteReader, first: number, count: number): Entry[] {
   const entries: Entry[] = [];
   for (let i = 0; i < count; i++) {
     const term = reader.varint();

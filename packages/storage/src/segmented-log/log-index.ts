@@ -1,5 +1,6 @@
 import { SECTOR_BYTES } from '../files.js';
 import type { GroupWrite } from '../log-engine.js';
+import type { EntryRuns, RecordOf } from './group-record.js';
 import type { Segment } from './segment.js';
 
 /** The entries of one group in one segment. */
@@ -55,7 +56,7 @@ export class LogIndex {
   readonly groups: Map<number, GroupIndex> = new Map();
 
   /** Adds a durable record; `bytes` is its share of its batch. Records must come in log order. */
-  apply(write: GroupWrite, sequence: number, segment: Segment, bytes: number): void {
+  apply(write: GroupWrite | RecordOf<EntryRuns>, sequence: number, segment: Segment, bytes: number): void {
     let index = this.groups.get(write.group);
     if (index === undefined) this.groups.set(write.group, (index = new GroupIndex()));
     if (write.removed === true) {
@@ -65,9 +66,10 @@ export class LogIndex {
     if (write.snapshotMark !== undefined) setMark(index, segment, sequence, write.snapshotMark.index);
     if (write.removed === true || write.resetLog === true) truncateFrom(index, 0);
     if (write.hardState !== undefined) setHardState(index, segment, sequence);
-    const first = write.entries?.[0]?.index;
-    if (write.entries !== undefined && first !== undefined) {
-      append(index, segment, first, first + write.entries.length - 1, bytes);
+    const { entries } = write;
+    if (entries !== undefined && entries.length > 0) {
+      const first = 'first' in entries ? entries.first : (entries[0]?.index ?? 0);
+      append(index, segment, first, first + entries.length - 1, bytes);
     }
     if (write.compactTo !== undefined) dropUpTo(index, write.compactTo);
     if (index.isEmpty) this.groups.delete(write.group);

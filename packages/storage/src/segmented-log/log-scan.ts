@@ -12,6 +12,9 @@ import {
 import { firstZeroSector, isZero } from './sectors.js';
 import type { SegmentReader } from './segment-reader.js';
 
+/** The empty end of a segment is checked in steps of this size. */
+const ZEROS_STEP_BYTES = 32 * SECTOR_BYTES;
+
 /** Called for each valid batch in order. The payload is valid only during the call. */
 export type BatchVisitor = (header: BatchHeader, payload: Uint8Array, position: number) => void;
 
@@ -143,10 +146,13 @@ async function endOfTorn(
 ): Promise<number | undefined> {
   const tag = tagOf(sequence);
   let tornTo: number | undefined;
-  for (let at = position; at < capacityBytes; at += SECTOR_BYTES) {
-    const sector = reader.peek(at, SECTOR_BYTES) ?? (await reader.fill(at, SECTOR_BYTES));
-    if (isZero(sector)) continue;
-    const found = new DataView(sector.buffer, sector.byteOffset).getUint32(0, true);
+  for (let at = position, length = 0; at < capacityBytes; at += length) {
+    length = Math.min(ZEROS_STEP_BYTES, capacityBytes - at);
+    const bytes = reader.peek(at, length) ?? (await reader.fill(at, length));
+    if (isZero(bytes)) continue;
+    length = SECTOR_BYTES;
+    if (isZero(bytes, 0, length)) continue;
+    const found = new DataView(bytes.buffer, bytes.byteOffset).getUint32(0, true);
     if (found !== tag || at >= limit) {
       throw corrupt(reader.path, at, `unexpected data after the end of the log at byte ${position}`);
     }

@@ -1,9 +1,10 @@
 import { ByteReader, fromHex, MalformedBytes } from '@flotilla/bytes';
 import { type Files, SECTOR_BYTES } from '../files.js';
-import type { GroupWrite, RecoveredGroup } from '../log-engine.js';
+import type { RecoveredGroup } from '../log-engine.js';
+import { readAhead } from '../read-ahead.js';
 import { corrupt } from '../storage-errors.js';
 import type { BatchHeader } from './batch-frame.js';
-import { decodeGroupWrite } from './group-record.js';
+import { decodeGroupRuns } from './group-record.js';
 import { LogIndex, shareOf } from './log-index.js';
 import { type BatchVisitor, readBatches, scanLogSegment } from './log-scan.js';
 import { Replay } from './replay.js';
@@ -179,12 +180,13 @@ async function readChain(
   let activeAt = 0;
   let tornTo: number | undefined;
   let mendedAt: number | undefined;
-  for (const [at, segment] of chain.entries()) {
+  const readers = readAhead({ count: chain.length, ahead: 2 }, (at) => readerAt(chain, at));
+  for await (const { at, segment, reader, isLoaded } of readers) {
+    replay.settle();
     const visit: BatchVisitor = (header, payload, position) => {
       lastBatch = { segment, position };
-      replayBatch(segment, header, payload, position, index, replay);
+      replayBatch(segment, header, isLoaded ? payload : payload.slice(), position, index, replay);
     };
-    const reader = new SegmentReader(segment.handle, segment.capacityBytes);
     if (segment.header.state === 'compacted') {
       lastSequence = await readCompacted(segment, segment.header, reader, visit);
       segment.lastSequence = lastSequence;
@@ -207,9 +209,25 @@ async function readChain(
     tornTo ??= scan.tornTo;
     mendedAt ??= scan.mendedAt;
   }
+  replay.settle();
   const end = replay.finish();
   if ('refused' in end) throw corrupt(folder, 0, end.refused);
   return { activeAt, lastSequence, lastBatch, tornTo, groups: end.groups, index };
+}
+
+/**
+ * A full segment is loaded into an array of its own, which its entries may keep. The last two can be almost empty, so
+ * they are read through a reused window.
+ */
+async function readerAt(
+  chain: readonly Segment[],
+  at: number,
+): Promise<{ at: number; segment: Segment; reader: SegmentReader; isLoaded: boolean }> {
+  const segment = chain[at] as Segment;
+  const reader = new SegmentReader(segment.handle, segment.capacityBytes);
+  const isLoaded = at < chain.length - 2;
+  if (isLoaded) await reader.fill(0, segment.capacityBytes);
+  return { at, segment, reader, isLoaded };
 }
 
 async function readCompacted(
@@ -240,8 +258,7 @@ function replayBatch(
   index: LogIndex,
   replay: Replay,
 ): void {
-  // The reader reuses its window. One copy serves all entries: an array for each would cost more than most commands.
-  decodeBatch(payload.slice(), segment.path, position, (write, recordBytes) => {
+  decodeBatch(payload, segment.path, position, decodeGroupRuns, (write, recordBytes) => {
     index.apply(write, header.sequence, segment, shareOf(recordBytes, header.payloadBytes, header.sectors));
     replay.apply(write);
   });
@@ -252,17 +269,18 @@ function replayBatch(
  *
  * @throws StorageCorrupt
  */
-export function decodeBatch(
+export function decodeBatch<Write>(
   payload: Uint8Array,
   path: string,
   position: number,
-  visit: (write: GroupWrite, recordBytes: number) => void,
+  decode: (reader: ByteReader, payload: Uint8Array) => Write,
+  visit: (write: Write, recordBytes: number) => void,
 ): void {
   const reader = new ByteReader(payload);
   try {
     while (reader.remaining > 0) {
       const start = reader.offset;
-      const write = decodeGroupWrite(reader);
+      const write = decode(reader, payload);
       visit(write, reader.offset - start);
     }
   } catch (error) {

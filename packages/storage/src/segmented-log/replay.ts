@@ -1,13 +1,15 @@
 import type { Entry, HardState } from '@flotilla/raft-core';
 import { EMPTY_HARD_STATE } from '../log/group-state.js';
-import type { GroupWrite, RecoveredGroup, SnapshotMark } from '../log-engine.js';
+import { PackedEntries } from '../log/packed-entries.js';
+import type { EntryRuns, RecordOf } from './group-record.js';
+import type { RecoveredGroup, SnapshotMark } from '../log-engine.js';
 
 /** A group during replay. */
 interface ReplayedGroup {
   hardState: HardState | undefined;
   snapshotMark: SnapshotMark | undefined;
-  /** Contiguous runs of entries, ascending, none of them empty. */
-  runs: Entry[][];
+  /** Contiguous ranges of entries, ascending, none of them empty. */
+  ranges: PackedEntries[];
 }
 
 /**
@@ -19,58 +21,75 @@ interface ReplayedGroup {
 export class Replay {
   readonly #groups = new Map<number, ReplayedGroup>();
 
-  /** Applies a record. Its entries are kept. */
-  apply(write: GroupWrite): void {
+  /** Applies a record. The bytes of its entries must not change. */
+  apply(write: RecordOf<EntryRuns>): void {
     let group = this.#groups.get(write.group);
     if (group === undefined || write.removed === true) {
-      group = { hardState: undefined, snapshotMark: undefined, runs: [] };
+      group = { hardState: undefined, snapshotMark: undefined, ranges: [] };
       this.#groups.set(write.group, group);
     }
     if (write.snapshotMark !== undefined) group.snapshotMark = write.snapshotMark;
-    if (write.resetLog === true) group.runs = [];
+    if (write.resetLog === true) group.ranges = [];
     if (write.hardState !== undefined) group.hardState = write.hardState;
-    if (write.entries !== undefined) replaceSuffix(group.runs, write.entries);
-    if (write.compactTo !== undefined) dropUpTo(group.runs, write.compactTo);
+    if (write.entries !== undefined) replaceSuffix(group.ranges, write.entries);
+    if (write.compactTo !== undefined) dropUpTo(group.ranges, write.compactTo);
+  }
+
+  /** Call after each segment, so that a few live entries do not keep all of it in memory. */
+  settle(): void {
+    for (const { ranges } of this.#groups.values()) for (const range of ranges) range.settle();
   }
 
   /** The groups, sorted by id, or the reason why records are missing. */
   finish(): { readonly groups: readonly RecoveredGroup[] } | { readonly refused: string } {
     const groups: RecoveredGroup[] = [];
-    for (const [group, { hardState, snapshotMark, runs }] of this.#groups) {
-      const [entries = [], behind] = runs;
+    for (const [group, { hardState, snapshotMark, ranges }] of this.#groups) {
+      const [entries = new PackedEntries(), behind] = ranges;
       const mark = snapshotMark?.index ?? 0;
-      const first = entries[0]?.index ?? mark + 1;
+      const first = entries.at(0)?.index ?? mark + 1;
       const last = entries.at(-1)?.index ?? mark;
       if (behind !== undefined || first > mark + 1 || last < mark) {
         return {
           refused:
-            `group ${group} has entries ${first} to ${last}${behind === undefined ? '' : `, entries from ${behind[0]?.index}`} ` +
+            `group ${group} has entries ${first} to ${last}${behind === undefined ? '' : `, entries from ${behind.at(0)?.index}`} ` +
             `and the snapshot mark ${mark}, but those in between are missing`,
         };
       }
       if (hardState === undefined && snapshotMark === undefined && entries.length === 0) continue;
-      groups.push({ group, hardState: hardState ?? EMPTY_HARD_STATE, snapshotMark, entries });
+      groups.push(withEntries({ group, hardState: hardState ?? EMPTY_HARD_STATE, snapshotMark }, entries));
     }
     groups.sort((a, b) => a.group - b.group);
     return { groups };
   }
 }
 
-function replaceSuffix(runs: Entry[][], entries: readonly Entry[]): void {
-  const first = entries[0]?.index;
-  if (first === undefined) return;
-  for (let tail = runs.at(-1); tail !== undefined && (tail.at(-1)?.index ?? 0) >= first; tail = runs.at(-1)) {
-    tail.length = Math.max(0, first - (tail[0]?.index ?? 0));
-    if (tail.length === 0) runs.pop();
-  }
-  let run = runs.at(-1);
-  if (run === undefined || run.at(-1)?.index !== first - 1) runs.push((run = []));
-  for (const entry of entries) run.push(entry);
+function withEntries(group: Omit<RecoveredGroup, 'entries'>, packed: PackedEntries): RecoveredGroup {
+  let entries: readonly Entry[] | undefined;
+  const recovered = {
+    ...group,
+    get entries(): readonly Entry[] {
+      return (entries ??= packed.slice());
+    },
+  };
+  // Not enumerable: a copy with other entries must not inherit it.
+  return Object.defineProperty(recovered, 'packed', { value: packed });
 }
 
-function dropUpTo(runs: Entry[][], compactTo: number): void {
-  for (let head = runs[0]; head !== undefined && (head[0]?.index ?? 0) <= compactTo; head = runs[0]) {
-    head.splice(0, compactTo - (head[0]?.index ?? 0) + 1);
-    if (head.length === 0) runs.shift();
+function replaceSuffix(ranges: PackedEntries[], entries: EntryRuns): void {
+  if (entries.length === 0) return;
+  const { first } = entries;
+  for (let tail = ranges.at(-1); tail !== undefined && (tail.at(-1)?.index ?? 0) >= first; tail = ranges.at(-1)) {
+    tail.truncate(Math.max(0, first - (tail.at(0)?.index ?? 0)));
+    if (tail.length === 0) ranges.pop();
+  }
+  let range = ranges.at(-1);
+  if (range === undefined || range.at(-1)?.index !== first - 1) ranges.push((range = new PackedEntries()));
+  for (const run of entries.runs) range.borrow(run);
+}
+
+function dropUpTo(ranges: PackedEntries[], compactTo: number): void {
+  for (let head = ranges[0]; head !== undefined && (head.at(0)?.index ?? 0) <= compactTo; head = ranges[0]) {
+    head.drop(compactTo - (head.at(0)?.index ?? 0) + 1);
+    if (head.length === 0) ranges.shift();
   }
 }

@@ -8,22 +8,10 @@ export function wholeSectors(bytes: number): number {
 /** Whether every byte in [start, end) is zero. */
 export function isZero(bytes: Uint8Array, start: number = 0, end: number = bytes.length): boolean {
   let at = start;
-  const wholeEnd = end - 7;
-  while (at < wholeEnd) {
-    if (
-      ((bytes[at] ?? 0) |
-        (bytes[at + 1] ?? 0) |
-        (bytes[at + 2] ?? 0) |
-        (bytes[at + 3] ?? 0) |
-        (bytes[at + 4] ?? 0) |
-        (bytes[at + 5] ?? 0) |
-        (bytes[at + 6] ?? 0) |
-        (bytes[at + 7] ?? 0)) !==
-      0
-    ) {
-      return false;
-    }
-    at += 8;
+  if (end - start > SECTOR_BYTES && (bytes.byteOffset + start) % 4 === 0) {
+    const words = new Int32Array(bytes.buffer, bytes.byteOffset + start, Math.floor((end - start) / 4));
+    for (let word = 0; word < words.length; word++) if (words[word] !== 0) return false;
+    at += words.byteLength;
   }
   while (at < end) if (bytes[at++] !== 0) return false;
   return true;

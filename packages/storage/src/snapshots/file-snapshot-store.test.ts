@@ -3,6 +3,8 @@ import { snapshotStoreConformance, snapshotStoreCrashConformance } from '../conf
 import { MemoryFiles } from '../memory.js';
 import { FileSnapshotStore } from './file-snapshot-store.js';
 
+const confState = { voters: [1], learners: [], votersOutgoing: [], learnersNext: [], autoLeave: false };
+
 describe('FileSnapshotStore', () => {
   const runner = { describe, test };
   snapshotStoreConformance(runner, {
@@ -22,7 +24,6 @@ describe('FileSnapshotStore', () => {
 test('closing the store closes the file of a read in progress, and fails that read', async () => {
   const files = new MemoryFiles();
   const store = await FileSnapshotStore.open({ files, folder: 'snapshots' });
-  const confState = { voters: [1], learners: [], votersOutgoing: [], learnersNext: [], autoLeave: false };
   const writer = await store.create(1, { index: 1, term: 1, confState });
   await writer.write(new Uint8Array(1_000_000));
   const reader = store.read(await writer.commit());
@@ -30,4 +31,15 @@ test('closing the store closes the file of a read in progress, and fails that re
   await store.close();
   expect(files.openHandles).toEqual([]);
   await expect(reader.next()).rejects.toMatchObject({ code: 'StorageFailed' });
+});
+
+test('a failed sync in the background fails the commit, although the next sync succeeds', async () => {
+  const files = new MemoryFiles();
+  const store = await FileSnapshotStore.open({ files, folder: 'snapshots' });
+  const writer = await store.create(1, { index: 1, term: 1, confState });
+  files.onCall = ({ operation }) => (operation === 'sync' ? { kind: 'fail' } : undefined);
+  await writer.write(new Uint8Array(3 * 2 ** 20));
+  files.onCall = undefined;
+  await expect(writer.commit()).rejects.toMatchObject({ code: 'StorageFailed' });
+  expect(files.openHandles).toEqual([]);
 });

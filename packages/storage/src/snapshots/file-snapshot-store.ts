@@ -1,4 +1,4 @@
-import { crc32c, equals } from '@flotilla/bytes';
+import { bulkCrc32c, equals } from '@flotilla/bytes';
 import { isFlotillaError } from '@flotilla/errors';
 import type { Runtime } from '@flotilla/runtime';
 import { systemRuntime } from '@flotilla/runtime/system';
@@ -112,7 +112,8 @@ export class FileSnapshotStore implements SnapshotStore {
       let checksum = 0;
       let at = 0;
       for await (const piece of file.content(snapshot.size, options.reuse === true)) {
-        checksum = crc32c(piece, checksum);
+        this.#checkOpen('read');
+        checksum = bulkCrc32c(piece, checksum);
         const skipped = Math.min(piece.length, Math.max(0, offset - at));
         at += piece.length;
         // Hold the last piece back until the checksum is verified, so that no reader gets all of a damaged snapshot.

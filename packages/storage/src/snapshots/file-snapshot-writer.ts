@@ -1,4 +1,4 @@
-import { crc32c } from '@flotilla/bytes';
+import { bulkCrc32c } from '@flotilla/bytes';
 import type { SnapshotWriter, StoredSnapshot } from '../snapshot-store.js';
 import { asStorageError, corrupt, failed } from '../storage-errors.js';
 import type { SnapshotProgress } from './snapshot-format.js';
@@ -6,6 +6,8 @@ import type { SnapshotFile } from './snapshot-file.js';
 
 /** Content is synced, and progress recorded, at least this often. */
 const CHECKPOINT_BYTES = 16 * 1024 * 1024;
+/** Content is pushed to the disk in steps of this size, because a write of the log waits for a whole step. */
+const FLUSH_BYTES = 2 * 1024 * 1024;
 
 /** What the writer needs from its store. */
 export interface SnapshotWriterHost {
@@ -23,6 +25,9 @@ export class FileSnapshotWriter implements SnapshotWriter {
   #checksum: number;
   #turn: number;
   #uncheckedBytes = 0;
+  #unflushedBytes = 0;
+  /** Must be awaited before the next sync: the system reports a failure only once. */
+  #flushing: Promise<void> | undefined;
   #isDone = false;
 
   /** @param progress Where to continue; undefined: from the beginning. */
@@ -41,12 +46,14 @@ export class FileSnapshotWriter implements SnapshotWriter {
   async write(chunk: Uint8Array): Promise<void> {
     this.#checkOpen('write');
     await this.#orDrop('write', async () => {
-      const checksum = crc32c(chunk, this.#checksum);
+      const checksum = bulkCrc32c(chunk, this.#checksum);
       await this.#file.handle.writeAt(this.#file.contentAt + this.#offset, chunk);
       this.#checksum = checksum;
       this.#offset += chunk.length;
       this.#uncheckedBytes += chunk.length;
+      this.#unflushedBytes += chunk.length;
       if (this.#uncheckedBytes >= CHECKPOINT_BYTES) await this.#checkpoint();
+      else if (this.#unflushedBytes >= FLUSH_BYTES) await this.#startFlush();
     });
   }
 
@@ -62,6 +69,7 @@ export class FileSnapshotWriter implements SnapshotWriter {
           `expected ${expected.size} bytes with checksum ${expected.checksum}, got ${snapshot.size} with ${snapshot.checksum}`,
         );
       }
+      await this.#flushing;
       await this.#note(true);
       await handle.sync();
       await handle.close();
@@ -89,9 +97,18 @@ export class FileSnapshotWriter implements SnapshotWriter {
    * is still correct.
    */
   async #checkpoint(): Promise<void> {
+    await this.#flushing;
     await this.#file.handle.sync();
     await this.#note(false);
     this.#uncheckedBytes = 0;
+  }
+
+  /** Syncs while the next chunks are written. */
+  async #startFlush(): Promise<void> {
+    await this.#flushing;
+    this.#unflushedBytes = 0;
+    this.#flushing = this.#file.handle.sync();
+    this.#flushing.catch(() => undefined);
   }
 
   async #note(isComplete: boolean): Promise<void> {
@@ -110,6 +127,7 @@ export class FileSnapshotWriter implements SnapshotWriter {
 
   async #drop(): Promise<void> {
     this.#isDone = true;
+    await this.#flushing?.catch(() => undefined);
     try {
       await this.#file.handle.close();
     } finally {

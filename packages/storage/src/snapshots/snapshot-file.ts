@@ -1,5 +1,6 @@
-import { crc32c } from '@flotilla/bytes';
+import { bulkCrc32c } from '@flotilla/bytes';
 import { type FileHandle, SECTOR_BYTES } from '../files.js';
+import { readAhead } from '../read-ahead.js';
 import { corrupt } from '../storage-errors.js';
 import {
   decodeProgress,
@@ -78,13 +79,16 @@ export class SnapshotFile {
 
   /** The first `size` bytes of content, in new arrays unless `reuse` is set. Ends early if the file does. */
   async *content(size: number, reuse: boolean): AsyncGenerator<Uint8Array, void, undefined> {
-    const shared = reuse ? new Uint8Array(Math.min(PIECE_BYTES, size)) : undefined;
-    for (let at = 0; at < size;) {
-      const target = shared ?? new Uint8Array(Math.min(PIECE_BYTES, size - at));
-      const piece = await readInto(this.handle, this.contentAt + at, target.subarray(0, size - at));
+    // One is with the caller while the other is filled.
+    const shared: Uint8Array[] = [];
+    const pieces = readAhead({ count: Math.ceil(size / PIECE_BYTES), ahead: 1 }, (at) => {
+      const length = Math.min(PIECE_BYTES, size - at * PIECE_BYTES);
+      const target = reuse ? (shared[at % 2] ??= new Uint8Array(length)) : new Uint8Array(length);
+      return readInto(this.handle, this.contentAt + at * PIECE_BYTES, target.subarray(0, length));
+    });
+    for await (const piece of pieces) {
       if (piece.length === 0) return;
       yield piece;
-      at += piece.length;
     }
   }
 
@@ -93,7 +97,7 @@ export class SnapshotFile {
     let checksum = 0;
     let length = 0;
     for await (const piece of this.content(size, true)) {
-      checksum = crc32c(piece, checksum);
+      checksum = bulkCrc32c(piece, checksum);
       length += piece.length;
     }
     return length === size ? checksum : undefined;

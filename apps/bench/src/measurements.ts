@@ -7,6 +7,7 @@ import { IDLE } from './groups/idle-command.js';
 import { RESTART } from './groups/restart-command.js';
 import { SNAPSHOT } from './groups/snapshot-command.js';
 import { LOCKS } from './locks/locks-command.js';
+import { CEILING } from './puts/ceiling-command.js';
 import { PUTS } from './puts/puts-command.js';
 import { TIMELINE } from './timeline/timeline-command.js';
 
@@ -14,6 +15,7 @@ import { TIMELINE } from './timeline/timeline-command.js';
 export const MEASUREMENTS: readonly Measurement[] = [
   PUTS,
   TIMELINE,
+  CEILING,
   LOCKS,
   GROUPS,
   FAILOVER,

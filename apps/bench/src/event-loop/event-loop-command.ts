@@ -37,6 +37,7 @@ async function measure(flags: Flags): Promise<Table> {
       'puts per s': load.perSecond,
       'p99 CPU ms': highest('p99Cpu'),
       'worst CPU ms': highest('worstCpu'),
+      'worst CPU ms without GC': highest('worstCodeCpu'),
       'worst wait ms': highest('worst'),
     });
   }

@@ -1,3 +1,4 @@
+import { PerformanceObserver } from 'node:perf_hooks';
 import { setTimeout as delay } from 'node:timers/promises';
 
 /** The times between two calls of a 1 ms timer, in ms. */
@@ -7,6 +8,8 @@ export interface LoopPauses {
   /** CPU time of the event loop's thread, which includes its garbage collection. */
   readonly worstCpu: number;
   readonly p99Cpu: number;
+  /** Like `worstCpu`, among the times in which the garbage collector did not stop the thread. */
+  readonly worstCodeCpu: number;
 }
 
 /** Node 24 has it; the types are those of the oldest Node that is supported. */
@@ -14,19 +17,30 @@ const host = process as typeof process & { threadCpuUsage(): NodeJS.CpuUsage };
 
 /** Watches the event loop of this process. */
 export async function watchLoop(seconds: number): Promise<LoopPauses> {
-  const used: number[] = [];
-  let worst = 0;
+  const collections: number[] = [];
+  const observer = new PerformanceObserver((list) => {
+    for (const { startTime } of list.getEntries()) collections.push(startTime);
+  });
+  observer.observe({ entryTypes: ['gc'] });
+  const pauses: { from: number; to: number; cpu: number }[] = [];
   let before = clocks();
   const timer = setInterval(() => {
     const now = clocks();
-    used.push(now.cpu - before.cpu);
-    worst = Math.max(worst, now.wall - before.wall);
+    pauses.push({ from: before.wall, to: now.wall, cpu: now.cpu - before.cpu });
     before = now;
   }, 1);
   await delay(1_000 * seconds);
   clearInterval(timer);
-  used.sort((a, b) => a - b);
-  return { worst, worstCpu: used.at(-1) ?? 0, p99Cpu: used[Math.floor(used.length * 0.99)] ?? 0 };
+  // Collections are reported a moment later.
+  await delay(50);
+  observer.disconnect();
+  pauses.sort((a, b) => b.cpu - a.cpu);
+  return {
+    worst: pauses.reduce((worst, { from, to }) => Math.max(worst, to - from), 0),
+    worstCpu: pauses[0]?.cpu ?? 0,
+    p99Cpu: pauses[Math.floor(pauses.length / 100)]?.cpu ?? 0,
+    worstCodeCpu: pauses.find(({ from, to }) => !collections.some((at) => at >= from && at < to))?.cpu ?? 0,
+  };
 }
 
 function clocks(): { readonly wall: number; readonly cpu: number } {

@@ -1,9 +1,9 @@
 import { ETCD_VERSION } from '../etcd/etcd-program.js';
-import { type Load, medianOf } from '../figures/load.js';
+import { medianOf } from '../figures/load.js';
 import type { Flags, Measurement } from '../figures/measurement.js';
 import { cellText, type Row, type Table } from '../figures/table.js';
 import { measureDisk } from './disk.js';
-import { type Operation, startEtcd, startFlotilla, type Store } from './stores.js';
+import { type Run, run, startEtcd, startFlotilla, warmUp } from './stores.js';
 
 export const PUTS: Measurement = {
   name: 'puts',
@@ -15,29 +15,21 @@ local servers. --beside takes the flotilla command of another build, to compare 
     'value-bytes': '256',
     seconds: '1.5',
     runs: '3',
+    'warm-up': '30',
     beside: 'etcd',
   },
   measure,
 };
 
-const WARM_UP_SECONDS = 4;
-
-interface Run extends Load {
-  /** CPU time of all servers per request, in µs. */
-  readonly cpu: number;
-}
-
 async function measure(flags: Flags): Promise<Table> {
   const operations = flags.choices('operations', ['put', 'get']);
   const [counts, valueBytes] = [flags.numbers('clients'), flags.number('value-bytes')];
   const [seconds, runs, beside] = [flags.number('seconds'), flags.number('runs'), flags.text('beside')];
+  const warmUpSeconds = flags.number('warm-up');
   const peer = await (beside === 'etcd' ? startEtcd(valueBytes) : startFlotilla(valueBytes, beside));
   await using other = peer.isMeasured ? peer : undefined;
   await using flotilla = await startFlotilla(valueBytes);
-  // Many clients write all keys. Few clients take other paths through the code, which must be compiled too.
-  for (const clients of [256, 16, 1]) {
-    for (const store of [flotilla, other]) await store?.load('put', clients, WARM_UP_SECONDS);
-  }
+  await warmUp([flotilla, other], warmUpSeconds);
   const rows: Row[] = [];
   for (const operation of operations) {
     for (const clients of counts) {
@@ -53,12 +45,6 @@ async function measure(flags: Flags): Promise<Table> {
   const { overwrite, append } = await measureDisk(0.5);
   const disk = `The disk alone, 4 KiB at a time: ${cellText(overwrite)} durable overwrites/s, ${cellText(append)} synced appends/s.`;
   return { rows, notes: peer.isMeasured ? [disk] : [disk, `etcd was not measured: ${peer.reason}`] };
-}
-
-async function run(store: Store, operation: Operation, clients: number, seconds: number): Promise<Run> {
-  const before = await store.cpuSeconds();
-  const load = await store.load(operation, clients, seconds);
-  return { ...load, cpu: (1e6 * ((await store.cpuSeconds()) - before)) / load.requests };
 }
 
 function compared(ours: readonly Run[], theirs: readonly Run[], peer: string): Row {

@@ -19,6 +19,24 @@ export interface Store extends AsyncDisposable {
   cpuSeconds(): Promise<number>;
 }
 
+export interface Run extends Load {
+  /** CPU time of all servers per request, in µs. */
+  readonly cpu: number;
+}
+
+export async function run(store: Store, operation: Operation, clients: number, seconds: number): Promise<Run> {
+  const before = await store.cpuSeconds();
+  const load = await store.load(operation, clients, seconds);
+  return { ...load, cpu: (1e6 * ((await store.cpuSeconds()) - before)) / load.requests };
+}
+
+/** Many clients write all keys. Few clients take other paths through the code, which V8 must compile too. */
+export async function warmUp(stores: readonly (Store | undefined)[], seconds: number): Promise<void> {
+  for (const store of stores) await store?.load('put', 256, seconds / 6);
+  for (const store of stores) await store?.load('put', 16, seconds / 3);
+  for (const store of stores) await store?.load('put', 1, seconds / 2);
+}
+
 /** The key of a request. The factor is a prime, so the requests visit all keys, out of order. */
 export function keyOf(request: number, keys: number = KEYS): string {
   return `key-${(request * 7_919) % keys}`;

@@ -1,3 +1,5 @@
+import type { ByteWriter } from '@flotilla/bytes';
+
 /**
  * Converts bytes to a string with one character per byte. Such strings sort like the bytes, and the engine stores them
  * compactly on its heap.
@@ -20,6 +22,12 @@ export function toOneByteString(bytes: Uint8Array): string {
   }
   for (; at < length; at++) text += String.fromCharCode(bytes[at] as number);
   return text;
+}
+
+/** Writes a one-byte string like `ByteWriter.bytes`, without an array in between. */
+export function writeOneByteString(writer: ByteWriter, text: string): void {
+  writer.varint(text.length);
+  for (let at = 0; at < text.length; at++) writer.u8(text.charCodeAt(at));
 }
 
 /** The bytes of a one-byte string, from the character at `start` on. */

@@ -1,15 +1,20 @@
+import { ByteWriter } from '@flotilla/bytes';
 import { type SplitHistory, vshardOfKey } from '@flotilla/routing';
 import { keyspaceOfKey, keyspacePrefixLength, SHARDED_KEYSPACE } from '../protocol/keyspace.js';
-import { fromOneByteString } from '../protocol/one-byte-string.js';
 import type { KeyEntry, KeyIndex } from '../store/key-index.js';
 import { Version } from '../store/version.js';
 
 type KeyEntries = IterableIterator<readonly [string, KeyEntry]>;
 
+/** Reused, because a new array for each key costs more than its hash. */
+const keyBytes = new ByteWriter();
+
 /** Whether a composite key belongs to a vShard that has left. Keys of pinned keyspaces never leave. */
 export function isForeign(history: SplitHistory, key: string): boolean {
   if (keyspaceOfKey(key) !== SHARDED_KEYSPACE) return false;
-  return history.hasLeft(vshardOfKey(fromOneByteString(key, keyspacePrefixLength(key))));
+  keyBytes.reset();
+  for (let at = keyspacePrefixLength(key); at < key.length; at++) keyBytes.u8(key.charCodeAt(at));
+  return history.hasLeft(vshardOfKey(keyBytes.view()));
 }
 
 /**

@@ -1,9 +1,9 @@
-import { ByteReader, ByteWriter, bulkCrc32c, crc32c, MalformedBytes } from '@flotilla/bytes';
+import { ByteReader, ByteWriter, bulkCrc32c, MalformedBytes } from '@flotilla/bytes';
 import { FlotillaError } from '@flotilla/errors';
 import { NO_SPLITS, SplitHistory } from '@flotilla/routing';
 import type { PinnedLease } from '../lease/lease-table.js';
 import { KEY_BYTES_MAX, VALUE_BYTES_MAX } from '../protocol/limits.js';
-import { fromOneByteString, toOneByteString } from '../protocol/one-byte-string.js';
+import { toOneByteString, writeOneByteString } from '../protocol/one-byte-string.js';
 import { KvStore, type KvStoreMemory, type StoreContents } from './kv-store.js';
 import { Version } from './version.js';
 
@@ -47,7 +47,8 @@ export function* encodeSnapshot(contents: StoreContents): Generator<Uint8Array, 
     writer.lease(lease);
     if (writer.isFull) yield writer.take();
   }
-  for (let next: string | undefined = ''; next !== undefined;) {
+  // Without a compaction, all versions are in the history.
+  for (let next = contents.compactRevision > 0 ? '' : undefined; next !== undefined;) {
     const low: string = next;
     let visits = 0;
     next = undefined;
@@ -58,7 +59,7 @@ export function* encodeSnapshot(contents: StoreContents): Generator<Uint8Array, 
       }
       visits++;
       const base = baseOf(newest, contents.compactRevision);
-      if (base !== undefined && includes(base)) writer.base(fromOneByteString(base.key), base);
+      if (base !== undefined && includes(base)) writer.base(base.key, base);
     }
     // The index may change before the next chunk is asked for: the walk begins again where it stopped.
     if (next !== undefined && !writer.isEmpty) yield writer.take();
@@ -124,13 +125,13 @@ export class SnapshotWriter {
   }
 
   /** A live version from before the compaction point. @param key - With its keyspace's prefix */
-  base(key: Uint8Array, version: SnapshotVersion): void {
+  base(key: Uint8Array | string, version: SnapshotVersion): void {
     this.#write(RECORD_BASE, key, version);
   }
 
   /** A write from the compaction point on. */
   change(version: Version): void {
-    this.#write(version.deleted ? RECORD_DELETE : RECORD_PUT, fromOneByteString(version.key), version);
+    this.#write(version.deleted ? RECORD_DELETE : RECORD_PUT, version.key, version);
   }
 
   /** The last chunks. */
@@ -142,11 +143,12 @@ export class SnapshotWriter {
     yield this.#writer.copy();
   }
 
-  #write(record: number, key: Uint8Array, { mod, create, version, lease, value }: SnapshotVersion): void {
+  #write(record: number, key: Uint8Array | string, { mod, create, version, lease, value }: SnapshotVersion): void {
     this.#records++;
     const writer = this.#writer;
     writer.u8(record);
-    writer.bytes(key);
+    if (typeof key === 'string') writeOneByteString(writer, key);
+    else writer.bytes(key);
     writer.varint(mod);
     if (record === RECORD_DELETE) return;
     writer.varint(create);
@@ -202,14 +204,21 @@ export class SnapshotDecoder {
     }
     let at = 0;
     while (at < bytes.length) {
+      const wasSummed = this.#isSummed;
       const next = this.#readItem(bytes, at);
       if (next === undefined) break;
-      if (this.#state !== 'done') this.#crc = crc32c(bytes, this.#crc, at, next);
       this.#offset += next - at;
       at = next;
+      if (wasSummed && !this.#isSummed) this.#crc = bulkCrc32c(bytes.subarray(0, at), this.#crc);
     }
+    if (this.#isSummed) this.#crc = bulkCrc32c(bytes.subarray(0, at), this.#crc);
     this.#rest = at === bytes.length ? EMPTY : bytes.slice(at);
     if (this.#rest.length > RECORD_BYTES_MAX) throw this.#corrupt('a record exceeds the maximum length');
+  }
+
+  /** Whether the checksum covers the next item. */
+  get #isSummed(): boolean {
+    return this.#state !== 'checksum' && this.#state !== 'done';
   }
 
   /** The store, once all chunks were given. */

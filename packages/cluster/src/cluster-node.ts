@@ -362,7 +362,7 @@ export class ClusterNode implements AsyncDisposable {
     return this.#life.requireMember().control.members;
   }
 
-  /** Hands the leadership of a group to one of its voters, through its present leader; resolves when it leads. */
+  /** Hands the leadership of a group to one of its voters, once that has caught up; resolves when it leads. */
   async transfer(group: number, to: number, options: WaitOptions = {}): Promise<void> {
     check('group', group, WHOLE);
     check('to', to, WHOLE);

@@ -5,6 +5,7 @@ import type { ClusterMember } from './cluster-member.js';
 import type { ClusterMemberOptions } from './cluster-member-options.js';
 import { changeMembership } from './membership/membership-changes.js';
 import {
+  CATCH_UP,
   CHANGE_MEMBERSHIP,
   LEADER_ANNOUNCEMENT,
   METADATA_PULL,
@@ -38,6 +39,10 @@ export function answerRequests(member: ClusterMember, options: ClusterMemberOpti
   requests.handle(CHANGE_MEMBERSHIP, (command, _from, signal) => changeMembership(groups, command, { signal }));
   requests.handle(OPEN_REPLICA, async (replica) => {
     await replicas.open(replica);
+    return undefined;
+  });
+  requests.handle(CATCH_UP, async (group, _from, signal) => {
+    await groups.readIndex(group, { signal });
     return undefined;
   });
   requests.handle(TRANSFER, async ({ group, to }, _from, signal) => {

@@ -17,4 +17,5 @@ export const RequestId = {
   NodeLoad: 15,
   Rebalance: 16,
   ForwardRebalance: 17,
+  CatchUp: 18,
 } as const;

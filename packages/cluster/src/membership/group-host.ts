@@ -13,6 +13,8 @@ export interface GroupHost {
   /** Progress of all peers of a led group by id; undefined where this node does not lead it. */
   progress(group: number): ReadonlyMap<number, PeerProgress> | undefined;
   proposeConfChange(group: number, change: ConfChange | ConfChangeV2, options?: WaitOptions): Promise<ConfChanged>;
+  /** Resolves when this node has applied all that is committed now. */
+  readIndex(group: number, options?: WaitOptions): Promise<number>;
   transferLeadership(group: number, to: number, options?: WaitOptions): Promise<void>;
   /**
    * Opens an empty replica, for the group's leader to fill. Status shows `voters` and `learners` until the leader was

@@ -178,6 +178,19 @@ export const TRANSFER: RequestKind<TransferCommand, undefined> = {
   answer: NOTHING,
 };
 
+/** The cluster level that `CATCH_UP` needs. */
+export const CATCH_UP_LEVEL = 2;
+
+/** Names a group. The node answers when it has applied all that the group had committed at the time of the question. */
+export const CATCH_UP: RequestKind<number, undefined> = {
+  id: RequestId.CatchUp,
+  name: 'catch up with a group',
+  fenced: false,
+  open: false,
+  question: { write: (writer, group) => writer.varint(group), read: (reader) => reader.varint() },
+  answer: NOTHING,
+};
+
 /** A change of the cluster's nodes, for group 0's leader to decide. */
 export type MemberCommand =
   | { readonly kind: 'add'; readonly node: number }

@@ -1,8 +1,12 @@
+import { isFlotillaError } from '@flotilla/errors';
 import type { Peers } from '../liveness/peers.js';
+import type { ClusterView } from '../metadata/cluster-view.js';
 import type { WaitOptions } from '../multi-raft/hosted-groups.js';
 import type { GroupHost } from './group-host.js';
 import { changeMembership } from './membership-changes.js';
 import {
+  CATCH_UP,
+  CATCH_UP_LEVEL,
   CHANGE_MEMBERSHIP,
   type MembershipAnswer,
   type MembershipCommand,
@@ -17,11 +21,13 @@ export class ReplicaCommands {
   readonly #groups: GroupHost;
   readonly #replicas: ReplicaKeeper;
   readonly #peers: Peers;
+  readonly #view: ClusterView;
 
-  constructor(groups: GroupHost, replicas: ReplicaKeeper, peers: Peers) {
+  constructor(groups: GroupHost, replicas: ReplicaKeeper, peers: Peers, view: ClusterView) {
     this.#groups = groups;
     this.#replicas = replicas;
     this.#peers = peers;
+    this.#view = view;
   }
 
   /** Has a node open an empty replica, for the group's leader to fill. */
@@ -36,9 +42,28 @@ export class ReplicaCommands {
     return this.#peers.call(leader, CHANGE_MEMBERSHIP, command, { group: command.group });
   }
 
-  /** Has a group's leader hand its leadership to `to`. */
+  /** Has a group's leader hand its leadership to `to`, once that has caught up. */
   async transferLeadership(leader: number, group: number, to: number, wait: WaitOptions = {}): Promise<void> {
+    if (to !== leader) await this.#catchUp(to, group, wait);
     if (leader === this.#peers.nodeId) await this.#groups.transferLeadership(group, to, wait);
     else await this.#peers.call(leader, TRANSFER, { group, to }, { group, signal: wait.signal });
+  }
+
+  /**
+   * A replica can have the whole log and still restore a snapshot or replay entries. As the leader it would stall its
+   * group, and Raft's transfer only checks the log (thesis, section 3.10).
+   *
+   * @throws Timeout
+   */
+  async #catchUp(node: number, group: number, { signal }: WaitOptions): Promise<void> {
+    const peers = this.#peers;
+    if (this.#view.state.level < CATCH_UP_LEVEL) return;
+    try {
+      if (node === peers.nodeId) await this.#groups.readIndex(group, signal === undefined ? {} : { signal });
+      else if (peers.isAlive(node)) await peers.call(node, CATCH_UP, group, { group, signal });
+    } catch (error) {
+      // An older node does not know the request. The transfer reports other failures more precisely.
+      if (isFlotillaError(error, 'Timeout')) throw error;
+    }
   }
 }

@@ -151,6 +151,36 @@ describe('snapshots and compaction', () => {
     expect(world.node(3).machine(1).restores).toBe(1);
   });
 
+  test('a snapshot that arrives during a slow restore is not overwritten by the older one', async () => {
+    const world = await RaftWorld.of(3, [1], { snapshotting: SMALL });
+    const leader = await world.elect(1, 1);
+    const follower = world.node(3);
+    const machine = follower.machine(1);
+    const restore = machine.restore.bind(machine);
+    const slow = Promise.withResolvers<void>();
+    let restores = 0;
+    machine.restore = async (chunks) => {
+      if (restores++ > 0) return restore(chunks);
+      const pieces: Uint8Array[] = [];
+      for await (const chunk of chunks) pieces.push(chunk);
+      await slow.promise;
+      return restore(pieces as never);
+    };
+    for (const name of ['a', 'b', 'c']) {
+      world.network.isolate(3);
+      for (let round = 0; round < 3; round++) await proposeAll(world, leader, 1, numbered(`${name}${round}-`, 20));
+      await world.until(() => leader.groups.status(1).firstIndex > follower.groups.status(1).lastIndex + 1);
+      world.network.heal();
+      await world.virtual.advance(2_000);
+    }
+    slow.resolve();
+    await proposeAll(world, leader, 1, ['after']);
+    await world.virtual.advance(1_000);
+    expect(machine.applied).toEqual(leader.machine(1).applied);
+    // The second snapshot was replaced before its turn.
+    expect(restores).toBe(2);
+  });
+
   test('an installed snapshot survives a restart of the follower', async () => {
     const world = await RaftWorld.of(3, [1], { snapshotting: SMALL });
     const leader = await world.elect(1, 1);

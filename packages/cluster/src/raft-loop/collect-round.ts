@@ -66,6 +66,7 @@ export class CollectRound {
     const ready = group.collect();
     if (ready !== undefined) this.#take(group, ready);
     for (const message of group.takeClockMessages()) outbox.add(group, message);
+    if (ready !== undefined && ready.readStates.length > 0) snapshots.served();
     if (group.log.takeSnapshotWanted()) snapshots.want(group);
     if (group.hasApplies) applies.add(group);
   }

@@ -58,7 +58,7 @@ export class LoopSnapshots {
 
   /** Restores a state machine. Rejects if the content is damaged. */
   restore(snapshot: StoredSnapshot, machine: StateMachine): Promise<void> {
-    return this.#options.keeper.restore(snapshot, machine);
+    return this.#options.keeper.restore(snapshot, machine, 'urgent');
   }
 
   /** A state machine was restored from the snapshot: removes older ones. */
@@ -67,10 +67,19 @@ export class LoopSnapshots {
     this.#exclusive.run(group, () => keeper.prune(group, index)).catch(failed);
   }
 
+  // Pace
+
+  /** Requests were served. Snapshots yield to them, unless the logs are so long that proposals may soon be refused. */
+  served(): void {
+    const { keeper, groups } = this.#options;
+    if (groups.logBytes <= keeper.options.nodeBytesMax / 2) keeper.served();
+  }
+
   // Taking
 
   /** The group applied entries: takes a snapshot if the policy says so. */
   consider(group: Group): void {
+    this.served();
     this.#taking.consider(group);
   }
 
@@ -92,7 +101,7 @@ export class LoopSnapshots {
     const { keeper } = this.#options;
     return this.#exclusive.run(group, async () => {
       await keeper.removeAll(group);
-      return keeper.write(group, mark, state, () => true);
+      return keeper.write(group, mark, state, 'urgent', () => true);
     });
   }
 

@@ -11,7 +11,7 @@ import {
 import type { Group } from '../group/group.js';
 import { overloaded } from '../group/refusals.js';
 import type { GroupSet } from '../multi-raft/group-set.js';
-import { type Exclusive, Lanes } from '../snapshot/exclusive.js';
+import { Exclusive, Lanes } from '../snapshot/exclusive.js';
 import type { SnapshotKeeper } from '../snapshot/snapshot-keeper.js';
 import type { AppendQueue } from './append-queue.js';
 import type { EpochMark } from './peer-network.js';
@@ -43,7 +43,12 @@ const NO_ERROR = new Uint8Array(0);
 export class SnapshotInstallation {
   readonly #options: SnapshotInstallationOptions;
   readonly #lanes: Lanes;
-  /** Received and not yet restored, by group. */
+  /**
+   * The next snapshot can arrive during a restore. If the older one finished last, it would replace the newer state
+   * while the applied index stays at the newer one.
+   */
+  readonly #restores = new Exclusive();
+  /** Received and not yet accepted, by group. */
   readonly #received = new Map<Group, StoredSnapshot>();
 
   constructor(options: SnapshotInstallationOptions) {
@@ -118,7 +123,7 @@ export class SnapshotInstallation {
       return;
     }
     this.#options.appends.whenDurable({
-      durable: () => void this.#restore(group, stored),
+      durable: () => void this.#restores.run(group.id, () => this.#restore(group, stored)),
       failed: () => undefined,
     });
   }
@@ -126,9 +131,11 @@ export class SnapshotInstallation {
   async #restore(group: Group, stored: StoredSnapshot): Promise<void> {
     const { keeper, pause, installed } = this.#options;
     const { index, term, confState } = stored;
+    const isWanted = (): boolean => group.state === 'running' && group.log.snapshotMark?.index === index;
+    if (!isWanted()) return;
     try {
       await restoreInAttempts(
-        () => keeper.restore(stored, group.machine),
+        () => keeper.restore(stored, group.machine, 'background'),
         pause,
         () => group.installed({ index, term, confState }),
       );
@@ -136,7 +143,7 @@ export class SnapshotInstallation {
       group.fail(error);
       return;
     }
-    installed(stored);
+    if (isWanted()) installed(stored);
   }
 }
 

@@ -70,7 +70,7 @@ export class SnapshotTaking {
     const { keeper } = this.#options;
     const { mark, pinned } = pin(group);
     try {
-      await keeper.write(group.id, mark, pinned, () => group.state === 'running');
+      await keeper.write(group.id, mark, pinned, 'background', () => group.state === 'running');
     } finally {
       pinned.release();
     }

@@ -4,6 +4,7 @@ import type { SnapshotMark, SnapshotStore, StoredSnapshot } from '@flotilla/stor
 import type { IncomingStream } from '@flotilla/transport';
 import type { SnapshotStreamHeader } from '@flotilla/wire';
 import type { PinnedSnapshot, StateMachine } from '../state-machine.js';
+import { BackgroundPace } from './background-pace.js';
 import { restoreMachine } from './restore-machine.js';
 import { DEFAULT_SNAPSHOT_OPTIONS, nodeLogBounds, type SnapshotOptions } from './snapshot-options.js';
 import { type Received, SnapshotReceiver } from './snapshot-receiver.js';
@@ -18,6 +19,9 @@ export interface SnapshotKeeperOptions {
   readonly options?: Partial<SnapshotOptions> | undefined;
 }
 
+/** `urgent`: requests wait for the work, as during a start or a split. `background`: it yields to them. */
+export type Priority = 'urgent' | 'background';
+
 /**
  * Moves the bytes of snapshots: from a state machine to the disk and back, to other nodes and from them. When, and in which order, the loop decides
  * (`LoopSnapshots`). For one group it writes, receives and prunes one after the other.
@@ -25,6 +29,7 @@ export interface SnapshotKeeperOptions {
 export class SnapshotKeeper {
   readonly options: SnapshotOptions;
   readonly #runtime: Runtime;
+  readonly #paces: Readonly<Record<Priority, BackgroundPace>>;
   readonly #store: SnapshotStore;
   readonly #sender: SnapshotSender;
   readonly #receiver: SnapshotReceiver;
@@ -34,6 +39,8 @@ export class SnapshotKeeper {
 
   constructor({ runtime, store, peers, options }: SnapshotKeeperOptions) {
     this.options = { ...DEFAULT_SNAPSHOT_OPTIONS, ...nodeLogBounds(runtime.memory?.()), ...options };
+    // The urgent pace is never told about requests, so it never rests.
+    this.#paces = { urgent: new BackgroundPace(runtime), background: new BackgroundPace(runtime) };
     this.#runtime = runtime;
     this.#store = store;
     const parts = { runtime, store, options: this.options };
@@ -57,18 +64,28 @@ export class SnapshotKeeper {
     });
   }
 
+  /** The node has served requests, so background work slows down. */
+  served(): void {
+    this.#paces.background.served();
+  }
+
   /** Writes a state to the disk; resolves when it is durable. Rejects with Shutdown as soon as it is not wanted any more. */
   async write(
     group: number,
     mark: SnapshotMark,
     state: PinnedSnapshot,
+    priority: Priority,
     isWanted: () => boolean,
   ): Promise<StoredSnapshot> {
+    const pace = this.#paces[priority];
     const writer = await this.#store.create(group, mark);
     try {
+      let endStep = pace.begin();
       for await (const piece of state.read()) {
+        await endStep();
         if (this.#stopped || !isWanted()) throw snapshotAborted();
         await writer.write(piece);
+        endStep = pace.begin();
       }
     } catch (error) {
       await writer.abort();
@@ -80,9 +97,10 @@ export class SnapshotKeeper {
   }
 
   /** Restores a state machine. Rejects if the content is damaged; the machine then keeps its former state. */
-  restore(snapshot: StoredSnapshot, machine: StateMachine): Promise<void> {
+  restore(snapshot: StoredSnapshot, machine: StateMachine, priority: Priority): Promise<void> {
+    const pace = this.#paces[priority];
     const content = this.#store.read(snapshot);
-    return restoreMachine(machine, machine.restoresInSlices === true ? timeSlices(content, this.#runtime) : content);
+    return restoreMachine(machine, machine.restoresInSlices === true ? timeSlices(content, pace) : content);
   }
 
   /** Sends a group's newest snapshot to a peer. Resolves to undefined if another transfer takes its place. */

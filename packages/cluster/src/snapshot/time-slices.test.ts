@@ -1,6 +1,7 @@
 import { concat } from '@flotilla/bytes';
 import { systemRuntime } from '@flotilla/runtime/system';
 import { expect, test } from 'vitest';
+import { BackgroundPace } from './background-pace.js';
 import { timeSlices } from './time-slices.js';
 
 const PIECE = Uint8Array.from({ length: 262_144 }, (_, at) => at % 251);
@@ -12,7 +13,7 @@ async function largestSlice(msPerKiB: number, how: 'blocks' | 'waits'): Promise<
     yield* [PIECE, PIECE];
   }
   const slices: Uint8Array[] = [];
-  for await (const slice of timeSlices(pieces(), { ...systemRuntime, now: () => nowMs })) {
+  for await (const slice of timeSlices(pieces(), new BackgroundPace({ ...systemRuntime, now: () => nowMs }))) {
     slices.push(slice);
     nowMs += (msPerKiB * slice.length) / 1_024;
     if (how === 'waits') await new Promise<void>((resolve) => systemRuntime.nextTurn(resolve));

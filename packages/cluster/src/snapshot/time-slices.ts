@@ -1,4 +1,4 @@
-import type { Runtime } from '@flotilla/runtime';
+import type { BackgroundPace } from './background-pace.js';
 
 /** The time that a reader should need for one slice, in ms. */
 const SLICE_MS = 1;
@@ -11,22 +11,18 @@ const SLICE_BYTES_MAX = 1024 * 1024;
  */
 export async function* timeSlices(
   pieces: AsyncIterable<Uint8Array>,
-  runtime: Pick<Runtime, 'now' | 'nextTurn'>,
+  pace: BackgroundPace,
 ): AsyncGenerator<Uint8Array, void, undefined> {
   let bytes = SLICE_BYTES_MIN;
-  let turns = 0;
   for await (const piece of pieces) {
     for (let at = 0; at < piece.length;) {
       const slice = piece.subarray(at, at + bytes);
       at += slice.length;
-      const [beginMs, turnsBefore] = [runtime.now(), turns];
-      const turn = new Promise((resolve) => runtime.nextTurn(() => resolve(turns++)));
+      const endStep = pace.begin();
       yield slice;
-      // A reader that waited, as for its own disk, has not blocked the loop.
-      const blockedMs = turns === turnsBefore ? runtime.now() - beginMs : 0;
+      const blockedMs = await endStep();
       if (blockedMs > SLICE_MS) bytes = Math.max(SLICE_BYTES_MIN, bytes / 2);
       else if (blockedMs < SLICE_MS / 2 && slice.length === bytes) bytes = Math.min(SLICE_BYTES_MAX, 2 * bytes);
-      await turn;
     }
   }
 }

@@ -17,6 +17,7 @@ import { longOldTail } from './long-old-tail.js';
 import { lostCampaign } from './lost-campaign.js';
 import { returningFollower } from './returning-follower.js';
 import { snapshotBelowATail } from './snapshot-below-a-tail.js';
+import { snapshotDuringARestore } from './snapshot-during-a-restore.js';
 import { snapshotOverWaitingEntries } from './snapshot-over-waiting-entries.js';
 import type { Scenario } from './scenario.js';
 import { splitsUnderLoad } from './splits-under-load.js';
@@ -44,6 +45,7 @@ export const SCENARIOS: readonly Scenario[] = [
   powerCutInASplit,
   returningFollower,
   snapshotBelowATail,
+  snapshotDuringARestore,
   snapshotOverWaitingEntries,
   splitsUnderLoad,
 ];

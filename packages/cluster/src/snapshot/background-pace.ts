@@ -1,0 +1,54 @@
+import { delay, type Runtime } from '@flotilla/runtime';
+
+/** The share of the event loop that background work gets while the node serves requests. */
+const SHARE = 1 / 4;
+/** A node is idle after this long without a request, in ms. */
+const IDLE_AFTER_MS = 100;
+/** A longer step counts as this long, in ms. It may have included a pause of the whole process. */
+const STEP_MS_MAX = 10;
+/** Timers are no finer than this, so shorter rests add up first (ms). */
+const REST_MS_MIN = 1;
+
+/** Ends a step. Resolves when the next one may begin, to the time for which this one blocked the event loop (ms). */
+export type StepEnd = () => Promise<number>;
+
+/**
+ * Paces the encoding and restoring of all snapshots of a node. Short steps alone are not enough: without rests, the
+ * work fills a core, and each hop of a request waits for a step. An idle node works at full speed.
+ */
+export class BackgroundPace {
+  readonly #runtime: Runtime;
+  #servedAtMs = -Infinity;
+  #restsUntilMs = -Infinity;
+
+  constructor(runtime: Runtime) {
+    this.#runtime = runtime;
+  }
+
+  /** The node has served a request. */
+  served(): void {
+    this.#servedAtMs = this.#runtime.now();
+  }
+
+  /** Begins a step. The event loop takes at least one turn before it has ended. */
+  begin(): StepEnd {
+    const runtime = this.#runtime;
+    const beginMs = runtime.now();
+    let hasWaited = false;
+    const turn = new Promise((resolve) => runtime.nextTurn(() => resolve((hasWaited = true))));
+    return async () => {
+      // A step that waited, as for its own disk, has not blocked the loop.
+      const blockedMs = hasWaited ? 0 : runtime.now() - beginMs;
+      const restMs = this.#restAfter(Math.min(blockedMs, STEP_MS_MAX));
+      await (restMs < REST_MS_MIN ? turn : delay(runtime, restMs));
+      return blockedMs;
+    };
+  }
+
+  #restAfter(stepMs: number): number {
+    const nowMs = this.#runtime.now();
+    if (nowMs - this.#servedAtMs > IDLE_AFTER_MS) return 0;
+    this.#restsUntilMs = Math.max(this.#restsUntilMs, nowMs - stepMs) + stepMs / SHARE;
+    return this.#restsUntilMs - nowMs;
+  }
+}

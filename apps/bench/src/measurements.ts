@@ -8,12 +8,13 @@ import { RESTART } from './groups/restart-command.js';
 import { SNAPSHOT } from './groups/snapshot-command.js';
 import { LOCKS } from './locks/locks-command.js';
 import { CEILING } from './puts/ceiling-command.js';
-import { PUTS } from './puts/puts-command.js';
+import { ONE_GROUP, PUTS } from './puts/puts-command.js';
 import { TIMELINE } from './timeline/timeline-command.js';
 
 /** The benchmarks behind docs/performance.md. */
 export const MEASUREMENTS: readonly Measurement[] = [
   PUTS,
+  ONE_GROUP,
   TIMELINE,
   CEILING,
   LOCKS,

@@ -12,6 +12,7 @@ local servers. --beside takes the flotilla command of another build, to compare 
   flags: {
     operations: 'put,get',
     clients: '1,16,256,1024',
+    groups: '8',
     'value-bytes': '256',
     seconds: '1.5',
     runs: '3',
@@ -21,14 +22,21 @@ local servers. --beside takes the flotilla command of another build, to compare 
   measure,
 };
 
+export const ONE_GROUP: Measurement = {
+  name: 'one-group',
+  description: 'Like puts, but Flotilla has a single data group, as etcd has.',
+  flags: { ...PUTS.flags, operations: 'put', groups: '1' },
+  measure,
+};
+
 async function measure(flags: Flags): Promise<Table> {
   const operations = flags.choices('operations', ['put', 'get']);
   const [counts, valueBytes] = [flags.numbers('clients'), flags.number('value-bytes')];
   const [seconds, runs, beside] = [flags.number('seconds'), flags.number('runs'), flags.text('beside')];
-  const warmUpSeconds = flags.number('warm-up');
-  const peer = await (beside === 'etcd' ? startEtcd(valueBytes) : startFlotilla(valueBytes, beside));
+  const [warmUpSeconds, settings] = [flags.number('warm-up'), [`--num-groups=${flags.number('groups')}`]];
+  const peer = await (beside === 'etcd' ? startEtcd(valueBytes) : startFlotilla(valueBytes, settings, beside));
   await using other = peer.isMeasured ? peer : undefined;
-  await using flotilla = await startFlotilla(valueBytes);
+  await using flotilla = await startFlotilla(valueBytes, settings);
   await warmUp([flotilla, other], warmUpSeconds);
   const rows: Row[] = [];
   for (const operation of operations) {

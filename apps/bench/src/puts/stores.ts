@@ -43,8 +43,12 @@ export function keyOf(request: number, keys: number = KEYS): string {
 }
 
 /** @param program The `flotilla` command of another build. */
-export async function startFlotilla(valueBytes: number, program?: string): Promise<Store> {
-  const servers = await LocalServers.start([], program);
+export async function startFlotilla(
+  valueBytes: number,
+  flags: readonly string[] = [],
+  program?: string,
+): Promise<Store> {
+  const servers = await LocalServers.start(flags, program);
   const client = await servers.connect();
   const value = new Uint8Array(valueBytes).fill(7);
   const requests = {

@@ -248,7 +248,7 @@ export class ObservedCluster {
     const { disks } = this.#group(image.group);
     const former = disks.get(nodeId);
     if (former === image) return;
-    image.former = former?.isGone === true ? former : undefined;
+    image.former = former?.isGone === true ? former : former?.former;
     disks.set(nodeId, image);
   }
 

@@ -19,6 +19,9 @@ import type { ReadLease } from './read-lease.js';
 import { ReadQueue } from './read-queue.js';
 import { notLeader, outcomeUnknown, overloaded, proposalDropped } from './refusals.js';
 
+/** Small enough that the numbers of reads stay small integers for the engine. */
+const FIRST_CONTEXT_MAX = 2 ** 29;
+
 /** What the requests of a group need from it. */
 export interface RequestedGroup {
   readonly id: number;
@@ -55,12 +58,14 @@ export class GroupRequests {
   readonly #queue = new ProposalQueue();
   readonly #group: RequestedGroup;
   readonly #now: () => number;
+  readonly #random: () => number;
   #queuedConfChanges: { readonly change: ConfChange | ConfChangeV2; readonly sink: ConfChangeSink }[] = [];
   #readContext = 0;
 
-  constructor(group: RequestedGroup, lease: ReadLease, now: () => number) {
+  constructor(group: RequestedGroup, lease: ReadLease, { now, random }: Record<'now' | 'random', () => number>) {
     this.#group = group;
     this.#now = now;
+    this.#random = random;
     this.lease = lease;
     this.table = new ProposalTable(group.id);
     this.reads = new ReadQueue(group.id);
@@ -237,7 +242,9 @@ export class GroupRequests {
     if (askedMs !== undefined && raw.role === Role.Leader) this.lease.confirmed(raw.term, askedMs);
   }
 
+  /** The first number is random, because the leader may still answer a question from before this replica's restart. */
   #nextContext(): number {
+    this.#readContext ||= Math.floor(this.#random() * FIRST_CONTEXT_MAX);
     this.#readContext++;
     return this.#readContext;
   }
@@ -313,7 +320,7 @@ export class GroupRequests {
     this.transfers.failAskedBy(tick - 2 * electionTicks, 2 * electionTicks * tickMs);
     if (this.#queue.size > 0) this.#group.wake();
     if (raw.role !== Role.Leader && this.reads.hasOverdue(tick - this.#group.limits.readRetryTicks)) {
-      this.reads.askAgain(this.#nextContext(), tick, this.#now());
+      this.reads.askAgain(this.#nextContext(), tick);
       raw.readIndex(this.#readContext);
     }
   }

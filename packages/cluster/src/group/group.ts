@@ -92,7 +92,7 @@ export class Group {
       now: options.now,
     });
     // The parts get this group, not callbacks: every replica would have its own closures.
-    this.requests = new GroupRequests(this, lease, options.now);
+    this.requests = new GroupRequests(this, lease, options);
     this.#committed = new CommittedDelivery(this);
     // A leader may hold a lease on what this node promised in its former life, and has forgotten.
     if (rules.leaseReads && log.hardState.term > 0) this.#votesFromTick = electionTicks + 1;

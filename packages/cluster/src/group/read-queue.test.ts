@@ -47,22 +47,34 @@ describe('ReadQueue', () => {
     expect(queue.pending).toBe(0);
   });
 
-  test('asked again under another number, the old answer counts no more', () => {
+  test('an answer counts for the reads before its question, also after a retry, and never for later ones', () => {
+    const queue = new ReadQueue(1);
+    const outcomes = new Outcomes();
+    for (const slot of [1, 2, 3]) {
+      queue.add(outcomes, slot);
+      queue.ask(slot, slot, 0);
+    }
+    expect([queue.hasOverdue(0), queue.hasOverdue(1)]).toEqual([false, true]);
+    queue.askAgain(4, 5);
+    expect(queue.hasOverdue(4)).toBe(false);
+    queue.add(outcomes, 4);
+    queue.ask(5, 6, 0);
+    queue.confirmed(1, 7);
+    queue.appliedTo(100);
+    expect(outcomes.list).toEqual(['1 at 7']);
+    queue.confirmed(4, 8);
+    queue.appliedTo(100);
+    expect(outcomes.list).toEqual(['1 at 7', '2 at 8', '3 at 8']);
+  });
+
+  test('an answer to a question that was never asked is ignored', () => {
     const queue = new ReadQueue(1);
     const outcomes = new Outcomes();
     queue.add(outcomes, 1);
-    queue.ask(1, 0, 0);
-    queue.add(outcomes, 2);
-    queue.ask(2, 1, 0);
-    expect([queue.hasOverdue(-1), queue.hasOverdue(0)]).toEqual([false, true]);
-    queue.askAgain(3, 5, 0);
-    expect(queue.hasOverdue(4)).toBe(false);
-    for (const context of [1, 2]) queue.confirmed(context, 4);
+    queue.ask(10, 0, 0);
+    for (const context of [9, 11]) queue.confirmed(context, 4);
     queue.appliedTo(100);
     expect(outcomes.list).toEqual([]);
-    queue.confirmed(3, 4);
-    queue.appliedTo(4);
-    expect(outcomes.list).toEqual(['1 at 4', '2 at 4']);
   });
 
   test('all fail when the node stops', () => {

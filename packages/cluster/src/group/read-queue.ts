@@ -3,12 +3,12 @@ import type { ReadSink } from './completion-sink.js';
 
 /** Reads that share one ReadIndex. */
 interface ReadBatch {
-  /** The number given to the core's `readIndex`; a later one replaces it when it is asked again. */
-  context: number;
+  /** The number of the first question that was asked after these reads arrived. */
+  readonly context: number;
   /** Tick of the group at which it was asked. */
-  askedAt: number;
+  readonly askedAt: number;
   /** When it was asked, ms of this node's clock. */
-  askedMs: number;
+  readonly askedMs: number;
   /** The confirmed read index; undefined until then. */
   index: number | undefined;
   readonly sinks: ReadSink[];
@@ -28,6 +28,9 @@ export class ReadQueue {
   #unconfirmed: ReadBatch[] = [];
   #confirmed: ReadBatch[] = [];
   #pending = 0;
+  /** The number of the newest question. Numbers ascend. */
+  #lastContext = 0;
+  #askedAgainAt = 0;
   /** Reads that were ever added. */
   total = 0;
 
@@ -54,6 +57,7 @@ export class ReadQueue {
 
   /** Puts all new reads under one ReadIndex, asked with `context` at `tick`, at `nowMs` of this node's clock. */
   ask(context: number, tick: number, nowMs: number): void {
+    this.#lastContext = context;
     this.#unconfirmed.push({
       context,
       askedAt: tick,
@@ -67,17 +71,18 @@ export class ReadQueue {
   }
 
   /**
-   * The core confirmed `context` at `index`. Returns when it had been asked, by this node's clock; undefined for a
-   * number that is not known any more: it was asked again, or failed.
+   * The core confirmed `context` at `index`. That answers all reads that arrived before this question, but no later ones.
+   * Returns when the last of them was asked, by this node's clock; undefined if none was waiting.
    */
   confirmed(context: number, index: number): number | undefined {
-    const at = this.#unconfirmed.findIndex((batch) => batch.context === context);
-    if (at < 0) return undefined;
-    const [batch] = this.#unconfirmed.splice(at, 1);
-    if (batch === undefined) return undefined;
-    batch.index = index;
-    this.#confirmed.push(batch);
-    return batch.askedMs;
+    if (context > this.#lastContext) return undefined;
+    const later = this.#unconfirmed.findIndex((batch) => batch.context > context);
+    const answered = this.#unconfirmed.splice(0, later < 0 ? Infinity : later);
+    for (const batch of answered) {
+      batch.index = index;
+      this.#confirmed.push(batch);
+    }
+    return answered.at(-1)?.askedMs;
   }
 
   /** Serves the reads whose index is applied. */
@@ -98,24 +103,16 @@ export class ReadQueue {
   /** Whether a question asked at or before `tick` is still open. */
   hasOverdue(tick: number): boolean {
     const oldest = this.#unconfirmed[0];
-    return oldest !== undefined && oldest.askedAt <= tick;
+    return oldest !== undefined && Math.max(oldest.askedAt, this.#askedAgainAt) <= tick;
   }
 
   /**
-   * Puts all unconfirmed batches under one question again, asked with `context` at `tick`: a read may always be
-   * confirmed later than asked.
+   * Notes another question for all unconfirmed reads. The answers to earlier ones still count: otherwise no read would
+   * ever end on a link whose round trip is longer than the retry interval.
    */
-  askAgain(context: number, tick: number, nowMs: number): void {
-    const [first, ...others] = this.#unconfirmed;
-    if (first === undefined) return;
-    for (const other of others) {
-      for (const sink of other.sinks) first.sinks.push(sink);
-      for (const slot of other.slots) first.slots.push(slot);
-    }
-    first.context = context;
-    first.askedAt = tick;
-    first.askedMs = nowMs;
-    this.#unconfirmed = [first];
+  askAgain(context: number, tick: number): void {
+    this.#lastContext = context;
+    this.#askedAgainAt = tick;
   }
 
   /** Fails the reads that no leader has confirmed: term or role changed. */

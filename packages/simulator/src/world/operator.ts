@@ -73,7 +73,8 @@ export class Operator {
     const seen = new Set<number>();
     for (const { running } of nodes.values()) {
       for (const { group, confState } of running?.groupStatuses() ?? []) {
-        seen.add(group);
+        // A replica that is still empty does not know its voters.
+        if (confState.voters.length > 0) seen.add(group);
         for (const half of [confState.voters, confState.votersOutgoing]) {
           if (half.length > 0 && half.length < 3 && (id === undefined || half.includes(id))) return false;
         }

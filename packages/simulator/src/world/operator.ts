@@ -205,7 +205,7 @@ export class Operator {
     }
     cluster.story.note(`operator: removes node ${left.id}, which never comes back`, { node: name });
     this.#busy = true;
-    const done = cluster.admin.members.remove(left.id).finally(() => {
+    const done = this.#remove(left.id).finally(() => {
       this.#busy = false;
     });
     cluster.background(`removal of node ${left.id}`, done);
@@ -226,11 +226,25 @@ export class Operator {
     const { members } = cluster.admin;
     // The new node may have taken a free place in the groups. The refusal then advises a removal.
     const removeInstead = (error: unknown): Promise<unknown> =>
-      isFlotillaError(error, 'UnsafeMembershipChange') ? members.remove(old) : Promise.reject(error);
-    const done = (isLast ? members.replace(old, fresh).catch(removeInstead) : members.remove(old)).finally(() => {
+      isFlotillaError(error, 'UnsafeMembershipChange') ? this.#remove(old) : Promise.reject(error);
+    const done = (isLast ? members.replace(old, fresh).catch(removeInstead) : this.#remove(old)).finally(() => {
       this.#busy = false;
     });
     cluster.background(`retirement of node ${old}`, done);
+  }
+
+  /** Some removals need the next cluster level. Their refusal advises an upgrade, which the operator then does. */
+  async #remove(id: number): Promise<void> {
+    const { admin, nodes, heldBack, startedHeldBack } = this.#cluster;
+    try {
+      await admin.members.remove(id);
+    } catch (error) {
+      if (isFlotillaError(error, 'UnsafeMembershipChange') && error.message.includes('earlier release')) {
+        const old = [...nodes.values()].find(({ name }) => startedHeldBack.has(name) && !heldBack.has(name));
+        if (old?.running !== undefined) this.#restart(old);
+      }
+      throw error;
+    }
   }
 
   #recovered(name: string): void {

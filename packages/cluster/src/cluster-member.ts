@@ -120,7 +120,11 @@ export class ClusterMember {
       },
       groupStopped: (group, error) => onEvent({ name: 'group.stopped', group, error: error.message }),
       groupAdded: (group) => onEvent({ name: 'group.added', group }),
-      groupRemoved: (group) => onEvent({ name: 'group.removed', group }),
+      groupRemoved: (group) => {
+        onEvent({ name: 'group.removed', group });
+        // A node without group 0 has nothing to wait for.
+        if (group === METADATA_GROUP) this.#latch.open();
+      },
     };
   }
 

@@ -50,3 +50,19 @@ test('a removal that becomes a replacement gives what is left to the node that w
   await world.settle(removal);
   await world.until(() => held.every((group) => votersOf(world, group).includes(f.node.nodeId)));
 });
+
+test('a node becomes ready although the empty replica of group 0 that it waits for is dropped', async () => {
+  const { world, nodes, leader } = await grown();
+  const f = world.node('f');
+  await f.start({ seeds: [leader.address] });
+  await world.allReady(f);
+  const { nodeId } = (nodes.find((node) => node !== leader) as ClusterWorldNode).node;
+  leader.node.members.replace(nodeId, f.node.nodeId).catch(() => undefined);
+  await world.until(() => f.eventsNamed('group.added').some(({ group }) => group === 0));
+  f.crash();
+  await world.settle(leader.node.members.keep(nodeId));
+  await world.virtual.advance(5_000);
+  await f.start();
+  expect(f.node.groupStatus(0).appliedIndex).toBe(0);
+  await world.allReady(f);
+});

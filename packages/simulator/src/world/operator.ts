@@ -95,7 +95,7 @@ export class Operator {
     }
     if (RESTARTED.has(error.code)) return this.#unlessOver(node, () => this.#restart(node));
     if (error.code === 'UnknownIncarnation') {
-      cluster.expelled.add(node.name);
+      cluster.neverFounding.add(node.name);
       return this.#unlessOver(node, () => this.rejoin(node.name));
     }
     if (CORRUPT.has(error.code) && node.disk.isDamaged) return this.#unlessOver(node, () => this.replace(node.name));
@@ -129,6 +129,11 @@ export class Operator {
   /** The machine gets an empty disk, and its node joins under a new id. */
   rejoin(name: string): void {
     const node = this.#cluster.node(name);
+    // Two empty seeds can be a majority, which would found a second cluster (docs/operating.md).
+    const isAnotherEmpty = [...this.#cluster.nodes.values()].some(
+      (other) => other !== node && other.nodeId === undefined,
+    );
+    if (isAnotherEmpty) this.#cluster.neverFounding.add(name);
     node.wipe();
     this.#cluster.story.note('operator: empty disk, joins anew', { node: name });
     this.#start(node);

@@ -68,8 +68,8 @@ export class SimulatedCluster {
   readonly upgraded: Set<string> = new Set();
   /** Machines whose latest process started with the first release. */
   readonly startedHeldBack: Set<string> = new Set();
-  /** Machines that were removed, and restarted with `existingCluster` as their error message advises. */
-  readonly expelled: Set<string> = new Set();
+  /** Machines that the operator starts with `existingCluster`, as an error message or the manual advises. */
+  readonly neverFounding: Set<string> = new Set();
   readonly #founders: readonly string[];
   readonly #recoveries: ((name: string) => void)[] = [];
 
@@ -200,7 +200,7 @@ export class SimulatedCluster {
   #seedsOf(name: string): Pick<ClusterNodeConfig, 'seeds' | 'existingCluster'> {
     const machines = this.names.filter((machine) => /^n\d+$/.test(machine));
     const hasGrown = name === 'n1' && this.#founders.length === 1 && machines.length > 1;
-    if (hasGrown || this.expelled.has(name)) return { seeds: machines.map(addressOf), existingCluster: true };
+    if (hasGrown || this.neverFounding.has(name)) return { seeds: machines.map(addressOf), existingCluster: true };
     return { seeds: this.#founders, existingCluster: false };
   }
 

@@ -111,7 +111,7 @@ export class ControlPlane implements GroupObserver {
       onEvent,
     });
     const metadata = new MetadataGroup({ view, leadership: this.#leadership, groups, leaders, peers });
-    const commands = new ReplicaCommands(groups, replicas, peers, view);
+    const commands = new ReplicaCommands({ runtime, groups, replicas, peers, view });
     this.leaders = leaders;
     this.metadata = metadata;
     this.commands = commands;

@@ -24,6 +24,10 @@ test('a leader keeps serving until its successor has restored its snapshot', asy
   await world.virtual.advance(1_000);
   expect(successor.node.groupStatus(1).appliedIndex).toBeLessThan(50);
 
+  for (const { node } of [leader, successor]) {
+    await expect(world.settle(node.transfer(1, successor.node.nodeId))).rejects.toMatchObject({ code: 'Timeout' });
+  }
+
   const transfer = leader.node.transfer(1, successor.node.nodeId);
   await world.virtual.advance(100);
   await propose(50);

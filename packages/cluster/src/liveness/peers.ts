@@ -5,7 +5,7 @@ import type { PeerLinks } from './peer-links.js';
 import type { PeerRequests, RequestKind } from './peer-requests.js';
 
 /** How long a member may take to answer a request (ms). */
-const REQUEST_TIMEOUT_MS = 5_000;
+export const REQUEST_TIMEOUT_MS = 5_000;
 
 /** Options for `Peers`. */
 export interface PeersOptions {

@@ -1,5 +1,6 @@
-import { isFlotillaError } from '@flotilla/errors';
-import type { Peers } from '../liveness/peers.js';
+import { FlotillaError, isFlotillaError } from '@flotilla/errors';
+import { type Runtime, withDeadline } from '@flotilla/runtime';
+import { type Peers, REQUEST_TIMEOUT_MS } from '../liveness/peers.js';
 import type { ClusterView } from '../metadata/cluster-view.js';
 import type { WaitOptions } from '../multi-raft/hosted-groups.js';
 import type { GroupHost } from './group-host.js';
@@ -16,14 +17,25 @@ import {
 } from './membership-requests.js';
 import type { ReplicaKeeper } from './replica-keeper.js';
 
+/** Options for `ReplicaCommands`. */
+export interface ReplicaCommandsOptions {
+  readonly runtime: Runtime;
+  readonly groups: GroupHost;
+  readonly replicas: ReplicaKeeper;
+  readonly peers: Peers;
+  readonly view: ClusterView;
+}
+
 /** Commands about one replica. They run directly on this node, and by request on others. */
 export class ReplicaCommands {
+  readonly #runtime: Runtime;
   readonly #groups: GroupHost;
   readonly #replicas: ReplicaKeeper;
   readonly #peers: Peers;
   readonly #view: ClusterView;
 
-  constructor(groups: GroupHost, replicas: ReplicaKeeper, peers: Peers, view: ClusterView) {
+  constructor({ runtime, groups, replicas, peers, view }: ReplicaCommandsOptions) {
+    this.#runtime = runtime;
     this.#groups = groups;
     this.#replicas = replicas;
     this.#peers = peers;
@@ -59,11 +71,23 @@ export class ReplicaCommands {
     const peers = this.#peers;
     if (this.#view.state.level < CATCH_UP_LEVEL) return;
     try {
-      if (node === peers.nodeId) await this.#groups.readIndex(group, signal === undefined ? {} : { signal });
+      if (node === peers.nodeId) await this.#catchUpHere(group, signal);
       else if (peers.isAlive(node)) await peers.call(node, CATCH_UP, group, { group, signal });
     } catch (error) {
       // An older node does not know the request. The transfer reports other failures more precisely.
       if (isFlotillaError(error, 'Timeout')) throw error;
     }
+  }
+
+  #catchUpHere(group: number, signal: AbortSignal | undefined): Promise<unknown> {
+    const ms = REQUEST_TIMEOUT_MS;
+    const expired = (): Error =>
+      new FlotillaError('Timeout', {
+        message: `this node did not catch up with group ${group} within ${ms} ms`,
+        details: { operation: CATCH_UP.name, ms },
+      });
+    return withDeadline(this.#runtime, { ms, signal, expired }, (end) =>
+      this.#groups.readIndex(group, { signal: end }),
+    );
   }
 }

@@ -1,3 +1,4 @@
+import { systemRuntime } from '@flotilla/runtime/system';
 import { VirtualWorld } from '@flotilla/runtime/virtual';
 import { expect, test } from 'vitest';
 import { BackgroundPace } from './background-pace.js';
@@ -9,7 +10,7 @@ async function elapsedMs({ stepMs = 1, jobs = 1, isServing = true }): Promise<nu
   let workedMs = 0;
   const now = () => runtime.now() + workedMs;
   const pace = new BackgroundPace({
-    ...runtime,
+    ...systemRuntime,
     now,
     setTimer: (ms, callback) => runtime.setTimer(ms, callback),
     nextTurn: (callback) => runtime.nextTurn(callback),

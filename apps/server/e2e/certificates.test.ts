@@ -284,7 +284,7 @@ describe('identities in a cluster with mutual TLS', () => {
     const good = await readFile(tlsKey, 'utf8');
     await copyFile(filesOf(2).tlsKey, tlsKey);
     server.running.child.kill('SIGHUP');
-    await until('it says so', () => server.running.stderr.includes('certificate.not_taken'));
+    await server.logs('certificate.not_taken');
     expect(server.running.stderr).toMatch(/tlsKey: not the key of the certificate/);
     await writeFile(tlsKey, good);
     const renewed = await cert('renew', tlsCert, '--ca', certificates.authority, '--days', '90');
@@ -300,7 +300,7 @@ describe('identities in a cluster with mutual TLS', () => {
     const next = await certificates.node('node-3-next', { nodeId: 3 });
     await server.start({ ...next });
     const { spkiPin } = await cert('show', next.tlsCert);
-    await until('it says so', () => server.running.stderr.includes('certificate.key_not_on_record'));
+    await server.logs('certificate.key_not_on_record');
     await until('others refuse it', () =>
       servers.list.slice(0, 2).every(({ running }) => running.stderr.includes(`members pin 3 --add ${spkiPin}`)),
     );

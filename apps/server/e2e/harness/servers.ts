@@ -114,14 +114,17 @@ export class TestServer {
     };
   }
 
-  /** Waits until it is ready; ends early, with what it said, when the process does. */
   async ready(deadlineMs = 60_000): Promise<void> {
-    await until(
-      `${this.name} is ready`,
-      async () => (await this.get('/readyz')).status === 200,
-      deadlineMs,
-      () => !this.running.isRunning,
-    ).catch((error: unknown) => {
+    await this.#until('is ready', async () => (await this.get('/readyz')).status === 200, deadlineMs);
+  }
+
+  async logs(text: string): Promise<void> {
+    await this.#until(`logs ${text}`, () => this.running.stderr.includes(text));
+  }
+
+  /** Fails with the server's log, and at once if the process ends. */
+  async #until(what: string, holds: () => Promise<boolean> | boolean, deadlineMs = 60_000): Promise<void> {
+    await until(`${this.name} ${what}`, holds, deadlineMs, () => !this.running.isRunning).catch((error: unknown) => {
       throw new Error(`${String(error)}\n${this.running.stderr.slice(-4_000)}`, { cause: error });
     });
   }

@@ -25,6 +25,8 @@ export const splitsUnderLoad: Scenario = {
       if (leader === undefined) return undefined;
       const delayed = round % 2 === 1 ? clients : [];
       for (const client of delayed) cluster.network.clog(leader.name, client);
+      // The parent applies the next request of each client before it forks.
+      if (delayed.length > 0) await wait(100);
       cluster.background('split', leader.node.split(1, { vshards: [vshardOfKey(utf8Encode(key))] }));
       await wait(100);
       // With another leader, the retries are answered.

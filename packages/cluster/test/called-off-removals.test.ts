@@ -57,6 +57,7 @@ test('a node becomes ready although the empty replica of group 0 that it waits f
   await f.start({ seeds: [leader.address] });
   await world.allReady(f);
   const { nodeId } = (nodes.find((node) => node !== leader) as ClusterWorldNode).node;
+  // It rejects when it is called off below.
   leader.node.members.replace(nodeId, f.node.nodeId).catch(() => undefined);
   await world.until(() => f.eventsNamed('group.added').some(({ group }) => group === 0));
   f.crash();

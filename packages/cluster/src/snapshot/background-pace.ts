@@ -6,7 +6,7 @@ const SHARE = 1 / 4;
 const IDLE_AFTER_MS = 100;
 /** A longer step counts as this long, in ms. It may have included a pause of the whole process. */
 const STEP_MS_MAX = 10;
-/** Timers are no finer than this, so shorter rests add up first (ms). */
+/** The resolution of timers, in ms. Shorter rests add up until they reach it. */
 const REST_MS_MIN = 1;
 
 /** Ends a step. Resolves when the next one may begin, to the time for which this one blocked the event loop (ms). */

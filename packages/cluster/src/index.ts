@@ -82,4 +82,4 @@ export { DEFAULT_SNAPSHOT_OPTIONS, type SnapshotOptions } from './snapshot/snaps
 export { DEFAULT_SNAPSHOT_POLICY, type SnapshotPolicy } from './snapshot/snapshot-policy.js';
 export type { ProposeOptions } from './standalone/leader-waits.js';
 export type { MemberChange } from './standalone/member-change.js';
-export type { Command, PinnedSnapshot, StateMachine } from './state-machine.js';
+export type { Command, ForkedState, PinnedSnapshot, StateMachine } from './state-machine.js';

@@ -16,6 +16,16 @@ export interface PinnedSnapshot {
   release(): void;
 }
 
+/** The state of the vShards that left in a split. It may be read more than once. */
+export interface ForkedState extends PinnedSnapshot {
+  /**
+   * Puts the state into the child's new state machine, directly from memory. The result must equal that of `restore`.
+   * Called after the state was read to its end, and later reads must still give the same bytes. Optional; without it,
+   * or if it returns false, the child is restored from the bytes.
+   */
+  handOver?(child: StateMachine): boolean;
+}
+
 /**
  * The state that a group replicates, with one instance per replica. Calls come from one thread and are never nested.
  *
@@ -38,11 +48,16 @@ export interface StateMachine {
   /** Pins the state as of the last applied command; streaming happens later. */
   snapshot(): PinnedSnapshot;
   /**
-   * Removes these vShards from the state and returns their state in the form that `restore` reads. The result may be
-   * read more than once. Called between two commands, on every replica at the same index. Optional: a group can be
-   * split only if its state machine has `fork` and is wrapped in a `SessionStateMachine`.
+   * Removes these vShards from the state and returns their state in the form that `restore` reads. Called between two
+   * commands, on every replica at the same index. Optional: a group can be split only if its state machine has `fork`
+   * and is wrapped in a `SessionStateMachine`.
    */
-  fork?(split: Split): PinnedSnapshot;
+  fork?(split: Split): ForkedState;
+  /**
+   * Does a short step of the work for a coming `fork`, while the group still serves the vShards. It is called between
+   * commands until it returns false. It must not change any result, since a replica may fork without it. Optional.
+   */
+  prepareFork?(split: Split): boolean;
   /** Whether this node lacks the memory for a second copy of the state, which a split may need. Optional. */
   readonly isShortOfMemory?: boolean;
   /** Builds the state of a snapshot aside and swaps it in when the stream has ended; a throw leaves the old state. */

@@ -51,6 +51,34 @@ test('a state machine with fork is split, and every node reports it', async () =
   }
 });
 
+/** Takes three steps to prepare, and hands the child's state over from memory. */
+function preparing(machine: RecordingMachine): StateMachine {
+  const fork = machine.fork.bind(machine);
+  let stepsLeft = 3;
+  return withSessions(
+    Object.assign(machine, {
+      prepareFork: () => --stepsLeft > 0,
+      fork(split: { readonly vshards: readonly number[] }) {
+        const applied = machine.applied.filter(({ text }) => split.vshards.includes(Number(text)));
+        const handOver = (child: RecordingMachine) => stepsLeft === 0 && Boolean(Object.assign(child, { applied }));
+        return { ...fork(split), handOver };
+      },
+    }),
+  );
+}
+
+test('a prepared child starts from memory, and from its snapshot after a restart', async () => {
+  const { world, nodes } = await started(preparing);
+  await world.settle(nodes[2]!.node.split(1));
+  await world.virtual.advance(1_000);
+  nodes.forEach(expectSplit);
+  expect(nodes.map(({ machines }) => machines.get(2)?.restores)).toEqual([0, 0, 0]);
+  for (const node of nodes) node.crash('none');
+  for (const node of nodes) await node.start();
+  await world.virtual.advance(10_000);
+  nodes.forEach(expectSplit);
+});
+
 test('a group without sessions is not split', async () => {
   const { world, nodes } = await started((machine) => machine);
   await expect(world.settle(nodes[0]!.node.split(1))).rejects.toThrow('needs fork() and a SessionStateMachine');

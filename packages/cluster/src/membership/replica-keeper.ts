@@ -85,7 +85,7 @@ export class ReplicaKeeper {
       if (this.#held.has(spec.group)) return;
       const stored = await disk.write(spec.group, first);
       await this.#change(spec.group, { ...spec, established: false });
-      await disk.open(spec, stored);
+      await disk.open(spec, stored, first.state);
     });
   }
 

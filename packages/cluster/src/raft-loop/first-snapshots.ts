@@ -1,13 +1,13 @@
 import type { SnapshotMark, StoredSnapshot } from '@flotilla/storage';
 import type { GroupDriver } from '../multi-raft/group-driver.js';
 import type { GroupSpec } from '../multi-raft/group-spec.js';
-import type { PinnedSnapshot } from '../state-machine.js';
+import type { ForkedState } from '../state-machine.js';
 import { type OpeningPlaces, openPrepared, prepareOpening } from './group-opening.js';
 
 /** The state with which a group starts. All its founders have the same. */
 export interface FirstSnapshot {
   readonly mark: SnapshotMark;
-  readonly state: PinnedSnapshot;
+  readonly state: ForkedState;
 }
 
 /** Options for `FirstSnapshots`. */
@@ -25,17 +25,22 @@ export class FirstSnapshots {
     this.#options = options;
   }
 
+  /** Prepares a first state in the background: repeats a short step until it returns false. */
+  prepare(step: () => boolean): Promise<void> {
+    return this.#options.snapshots.inBackground(step);
+  }
+
   /** Resolves when the snapshot is durable. The caller releases the state. */
   async write(group: number, { mark, state }: FirstSnapshot): Promise<StoredSnapshot> {
     this.#checkRunning();
     return this.#options.snapshots.replace(group, mark, state);
   }
 
-  /** Restores the state machine, makes the mark durable in the log, and opens the replica. */
-  async open(spec: GroupSpec, stored: StoredSnapshot): Promise<void> {
+  /** Fills the state machine, makes the mark durable in the log, and opens the replica. `stored` holds `state`. */
+  async open(spec: GroupSpec, stored: StoredSnapshot, state: ForkedState): Promise<void> {
     const { appends, groups, loop } = this.#options;
     this.#checkRunning();
-    const opening = await prepareOpening(spec, groups.keptVotes?.logOf(spec.group), stored, this.#options);
+    const opening = await prepareOpening(spec, groups.keptVotes?.logOf(spec.group), stored, this.#options, state);
     this.#checkRunning();
     if (opening.plan !== undefined) {
       const snapshot = { ...stored, data: NO_DATA };

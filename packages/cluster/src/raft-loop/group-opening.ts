@@ -3,7 +3,7 @@ import type { GroupWrite, LogEngine, RecoveredGroup, StoredSnapshot } from '@flo
 import { EMPTY_LOG, GroupLog } from '../group/group-log.js';
 import type { GroupSpec } from '../multi-raft/group-spec.js';
 import type { HostedGroups } from '../multi-raft/hosted-groups.js';
-import type { StateMachine } from '../state-machine.js';
+import type { ForkedState, StateMachine } from '../state-machine.js';
 import type { AppendQueue } from './append-queue.js';
 import type { LoopSnapshots } from './loop-snapshots.js';
 import { planRecovery, type RecoveryPlan } from './recovery.js';
@@ -68,17 +68,19 @@ export async function openGroups(specs: readonly GroupSpec[], places: OpeningPla
   return { recovered: ids(true), fresh: ids(false), dropped: dropped.sort((a, b) => a - b) };
 }
 
+/** @param forked The content of `stored`, if it is still in memory */
 export async function prepareOpening(
   spec: GroupSpec,
   found: RecoveredGroup | undefined,
   stored: StoredSnapshot | undefined,
   { groups, snapshots, pause }: OpeningPlaces,
+  forked?: ForkedState,
 ): Promise<Opening> {
   const machine = groups.newStateMachine(spec.group);
   try {
     const plan = planRecovery(spec.group, found, stored);
     const { restoreFrom } = plan;
-    if (restoreFrom !== undefined) {
+    if (restoreFrom !== undefined && forked?.handOver?.(machine) !== true) {
       await restoreInAttempts(
         () => snapshots.restore(restoreFrom, machine),
         pause,

@@ -75,6 +75,11 @@ export class LoopSnapshots {
     if (groups.logBytes <= keeper.options.nodeBytesMax / 2) keeper.served();
   }
 
+  /** Repeats a short step until it returns false. It shares the time that snapshots get. */
+  inBackground(step: () => boolean): Promise<void> {
+    return this.#options.keeper.inBackground(step);
+  }
+
   // Taking
 
   /** The group applied entries: takes a snapshot if the policy says so. */

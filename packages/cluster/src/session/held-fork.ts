@@ -1,4 +1,4 @@
-import type { PinnedSnapshot } from '../state-machine.js';
+import type { ForkedState } from '../state-machine.js';
 
 /**
  * The first state of a child group. It is part of the parent's replicated state, snapshots included, until a quorum of
@@ -6,19 +6,23 @@ import type { PinnedSnapshot } from '../state-machine.js';
  */
 export class HeldFork {
   readonly child: number;
-  readonly #state: PinnedSnapshot;
+  readonly #state: ForkedState;
   /** The parent, and each pin. */
   #holders = 1;
 
-  constructor(child: number, state: PinnedSnapshot) {
+  constructor(child: number, state: ForkedState) {
     this.child = child;
     this.#state = state;
   }
 
   /** The state stays readable until the pin is released, even if the parent releases the fork first. */
-  pin(): PinnedSnapshot {
+  pin(): ForkedState {
     this.#holders++;
-    return { read: () => this.#state.read(), release: () => this.release() };
+    return {
+      read: () => this.#state.read(),
+      handOver: (child) => this.#state.handOver?.(child) === true,
+      release: () => this.release(),
+    };
   }
 
   release(): void {

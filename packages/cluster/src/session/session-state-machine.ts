@@ -3,7 +3,7 @@ import { FlotillaError, invariant, isFlotillaError } from '@flotilla/errors';
 import { NO_SPLITS, type Split, type SplitHistory } from '@flotilla/routing';
 import { decodeSessionEnvelope, type SessionCommand, type SessionEnvelope } from '@flotilla/wire';
 import { badRequest } from '../refusals.js';
-import type { Command, PinnedSnapshot, StateMachine } from '../state-machine.js';
+import type { Command, ForkedState, PinnedSnapshot, StateMachine } from '../state-machine.js';
 import { HeldFork } from './held-fork.js';
 import { EMPTY_RESULT, failedResult, okResult } from './session-result.js';
 import { readSessions, sessionSnapshot } from './session-snapshot.js';
@@ -85,6 +85,10 @@ export class SessionStateMachine implements StateMachine {
     return this.#fork;
   }
 
+  prepareFork(split: Split): boolean {
+    return !this.#splits.hasChild(split.child) && this.inner.prepareFork?.(split) === true;
+  }
+
   refusal(command: Uint8Array): FlotillaError | undefined {
     try {
       if (decodeSplitCommand(command) !== undefined) return canFork(this) ? undefined : cannotFork();
@@ -134,7 +138,17 @@ export class SessionStateMachine implements StateMachine {
     const sessions = this.#table.extract(new Set(split.vshards));
     const state = { lastIndex: 0, sessions, splits: NO_SPLITS, fork: undefined };
     this.#splits = this.#splits.with(split);
-    this.#hold(new HeldFork(split.child, sessionSnapshot(state, this.inner.fork(split))));
+    const inner = this.inner.fork(split);
+    const handOver = (child: StateMachine): boolean =>
+      child instanceof SessionStateMachine && child.#inherit(sessions, inner);
+    this.#hold(new HeldFork(split.child, { ...sessionSnapshot(state, inner), handOver }));
+  }
+
+  /** Takes the first state from the parent's memory. */
+  #inherit(sessions: readonly Session[], inner: ForkedState): boolean {
+    if (inner.handOver?.(this.inner) !== true) return false;
+    for (const session of sessions) this.#table.restore({ ...session, results: new Map(session.results), touched: 0 });
+    return true;
   }
 
   #hold(fork: HeldFork | undefined): void {

@@ -69,6 +69,15 @@ export class SnapshotKeeper {
     this.#paces.background.served();
   }
 
+  /** Repeats a short step at the background pace, until it returns false or the node stops. */
+  async inBackground(step: () => boolean): Promise<void> {
+    while (!this.#stopped) {
+      const endStep = this.#paces.background.begin();
+      if (!step()) return;
+      await endStep();
+    }
+  }
+
   /** Writes a state to the disk; resolves when it is durable. Rejects with Shutdown as soon as it is not wanted any more. */
   async write(
     group: number,

@@ -6,7 +6,7 @@ import { isRouted } from '../metadata/split-changes.js';
 import type { HostedGroups } from '../multi-raft/hosted-groups.js';
 import type { FirstSnapshots } from '../raft-loop/first-snapshots.js';
 import { canFork } from '../session/session-state-machine.js';
-import type { PinnedSnapshot } from '../state-machine.js';
+import type { ForkedState } from '../state-machine.js';
 
 /** Options for `ChildReplicas`. */
 export interface ChildReplicasOptions {
@@ -53,7 +53,7 @@ export class ChildReplicas {
     return () => replicas.open({ ...placement, metadataIndex: state.index }).then(() => replicas.reconcile());
   }
 
-  async #found(parent: number, { group, incarnation, voters }: GroupPlacement, state: PinnedSnapshot): Promise<void> {
+  async #found(parent: number, { group, incarnation, voters }: GroupPlacement, state: ForkedState): Promise<void> {
     const { groups, replicas, firstSnapshots } = this.#options;
     const confState = { voters, learners: [], votersOutgoing: [], learnersNext: [], autoLeave: false };
     try {

@@ -24,16 +24,19 @@ const RETRY_MS = 200;
  * Does this node's part of the splits that group 0 has begun. Each step follows from replicated state, so a split
  * continues after any crash.
  *
- * 1. The parent's leader proposes `fork`. From that entry on, the parent refuses the vShards and holds their state.
- * 2. Each voter writes that state as the child's first snapshot, and opens the child.
- * 3. The child's leader confirms that it has a quorum, and has group 0 route the vShards to the child.
- * 4. The parent's leader proposes `release`, and has group 0 end the split.
+ * 1. Each voter prepares the child's state in the background, while the parent still serves the vShards.
+ * 2. The parent's leader proposes `fork`. From that entry on, the parent refuses the vShards and holds their state.
+ * 3. Each voter writes that state as the child's first snapshot, and opens the child.
+ * 4. The child's leader confirms that it has a quorum, and has group 0 route the vShards to the child.
+ * 5. The parent's leader proposes `release`, and has group 0 end the split.
  */
 export class SplitDriver {
   readonly #options: SplitDriverOptions;
   readonly #children: ChildReplicas;
   /** Groups with a step in flight. */
   readonly #busy = new Set<number>();
+  /** Children whose state this node has prepared. */
+  readonly #prepared = new Set<number>();
   #isScheduled = false;
 
   constructor(options: SplitDriverOptions) {
@@ -73,9 +76,22 @@ export class SplitDriver {
       this.#begin(placement.group, this.#children.opening(state, placement));
     }
     for (const split of state.splits) {
-      this.#begin(split.parent, this.#parentStep(state, split));
+      this.#begin(split.parent, this.#preparation(state, split) ?? this.#parentStep(state, split));
       this.#begin(split.child, this.#childStep(state, split));
     }
+  }
+
+  #preparation({ routing }: MetadataState, split: PendingSplit): SplitStep | undefined {
+    const { groups, firstSnapshots } = this.#options;
+    const { parent, child } = split;
+    const group = groups.set.get(parent);
+    const isFounder = routing.groups.get(child)?.voters.includes(groups.nodeId) === true;
+    if (!isFounder || group === undefined || this.#prepared.has(child)) return undefined;
+    return () => {
+      // A failed preparation is not retried: the fork works without it.
+      this.#prepared.add(child);
+      return firstSnapshots.prepare(() => group.state === 'running' && group.machine.prepareFork?.(split) === true);
+    };
   }
 
   #parentStep(state: MetadataState, split: PendingSplit): SplitStep | undefined {

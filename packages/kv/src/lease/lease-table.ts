@@ -1,9 +1,14 @@
+import type { SplitHistory } from '@flotilla/routing';
 import { SHARDED_KEYSPACE } from '../protocol/keyspace.js';
+import { vshardOfLease } from '../protocol/lease-operation.js';
 import { ATTACHMENT_BYTES, Lease, LEASE_BYTES } from './lease.js';
 import { RenewalOrder } from './renewal-order.js';
 
 /** A lease as a snapshot has it. Its keys follow from the versions that name it. */
 export type PinnedLease = Pick<Lease, 'keyspace' | 'id' | 'ttlMs'>;
+
+/** A lease that left its group in a split, with the keys that it had then. */
+export type LeavingLease = PinnedLease & Pick<Lease, 'keys'>;
 
 /**
  * The leases of a group, in the order in which they were granted. Only commands change which leases there are, so all
@@ -72,6 +77,24 @@ export class LeaseTable {
     this.#leases.set(nameOf(keyspace, id), lease);
     this.order(ttlMs).renew(lease);
     return lease;
+  }
+
+  /** Removes the leases of the vShards that leave, and returns them. */
+  extract(leaving: SplitHistory): LeavingLease[] {
+    const extracted: LeavingLease[] = [];
+    for (const lease of this.#leases.values()) {
+      const { keyspace, id, ttlMs, keys } = lease;
+      if (keyspace !== SHARDED_KEYSPACE || !leaving.hasLeft(vshardOfLease(id))) continue;
+      extracted.push({ keyspace, id, ttlMs, keys });
+      this.remove(lease);
+    }
+    return extracted;
+  }
+
+  /** Adds a lease that left another table, and takes over its set of keys. */
+  inherit(lease: LeavingLease): void {
+    this.load(lease).keys = lease.keys;
+    this.#attachments += lease.keys?.size ?? 0;
   }
 
   /** Removes a lease whose keys are gone. */

@@ -1,10 +1,11 @@
-import type { Command, PinnedSnapshot, StateMachine } from '@flotilla/cluster';
+import type { Command, ForkedState, PinnedSnapshot, StateMachine } from '@flotilla/cluster';
 import { type FlotillaError, isFlotillaError } from '@flotilla/errors';
 import { crc32c } from '@flotilla/bytes';
 import type { Split } from '@flotilla/routing';
 import { encodeAnswer, encodeErrorAnswer } from '../protocol/answer-codec.js';
 import { checkCommand } from '../protocol/command-check.js';
 import { decodeCommand, isKnownVersion, unknownCommandVersion } from '../protocol/command-codec.js';
+import { ChildStore } from '../split/child-store.js';
 import { checkOwnership } from '../split/ownership.js';
 import { executeCommand } from '../store/command-execution.js';
 import { KvStore, type KvStoreMemory, type StoreContents } from '../store/kv-store.js';
@@ -12,6 +13,8 @@ import { encodeSnapshot, SnapshotDecoder } from '../store/snapshot-codec.js';
 
 /** Versions that compaction may drop after each batch of commands, beyond twice the number of commands. */
 const COMPACTION_STEP = 1_024;
+
+const NO_BYTES = new Uint8Array(0);
 
 /** Observes a group's state. It is called from inside `apply` and `restore`, and must not throw. */
 export interface KvStateListener {
@@ -44,6 +47,8 @@ export interface StoreGuard {
 export class KvStateMachine implements StateMachine {
   readonly restoresInSlices = true;
   #store = new KvStore();
+  /** The copy for a split that has begun, until the fork. */
+  #childStore: ChildStore | undefined;
   readonly #listeners = new Set<KvStateListener>();
   readonly #guard: StoreGuard | undefined;
 
@@ -58,7 +63,11 @@ export class KvStateMachine implements StateMachine {
   }
 
   get isShortOfMemory(): boolean {
-    return this.#guard?.hasRoomFor?.(this.#store.memory) === false;
+    return !this.#fits(this.#store.memory);
+  }
+
+  #fits(memory: KvStoreMemory): boolean {
+    return this.#guard?.hasRoomFor?.(memory) !== false;
   }
 
   get bytes(): number {
@@ -115,10 +124,52 @@ export class KvStateMachine implements StateMachine {
     return this.#pinned(this.#store.pinContents());
   }
 
-  fork(split: Split): PinnedSnapshot {
+  prepareFork(split: Split): boolean {
+    if (this.#store.splits.hasChild(split.child)) return false;
+    this.#childStore = this.#childStoreOf(split) ?? new ChildStore(this.#store, split, (copy) => this.#fits(copy));
+    return this.#childStore.copySome();
+  }
+
+  fork(split: Split): ForkedState {
+    const copy = this.#childStoreOf(split);
+    this.#childStore = undefined;
     const contents = this.#store.fork(split);
+    copy?.forked(contents);
     for (const listener of this.#listeners) listener.forked?.();
-    return this.#pinned(contents);
+    const pinned = this.#pinned(contents);
+    return copy === undefined ? pinned : KvStateMachine.#copied(copy, pinned);
+  }
+
+  /** A replica that lags may still hold the copy for another split. That one is given up. */
+  #childStoreOf({ child }: Split): ChildStore | undefined {
+    if (this.#childStore?.child === child) return this.#childStore;
+    this.#childStore?.release();
+    return undefined;
+  }
+
+  static #copied(copy: ChildStore, pinned: PinnedSnapshot): ForkedState {
+    let heir: KvStateMachine | undefined;
+    return {
+      async *read() {
+        // Empty chunks let the reader pace the rest of the copy.
+        while (copy.copySome()) yield NO_BYTES;
+        // The bytes are the same, but the copy has no keys to skip.
+        yield* copy.contents === undefined ? pinned.read() : encodeSnapshot(copy.contents);
+      },
+      handOver: (child) => {
+        if (!(child instanceof KvStateMachine)) return false;
+        const store = copy.take();
+        if (store === undefined) return false;
+        heir = child;
+        child.#replace(store);
+        return true;
+      },
+      release: () => {
+        copy.release();
+        pinned.release();
+        heir?.dropCompacted();
+      },
+    };
   }
 
   #pinned(contents: StoreContents): PinnedSnapshot {
@@ -140,7 +191,12 @@ export class KvStateMachine implements StateMachine {
       decoder.push(chunk);
       this.#guard?.restoring(decoder.memory);
     }
-    this.#store = decoder.finish();
+    this.#replace(decoder.finish());
+  }
+
+  #replace(store: KvStore): void {
+    this.#store = store;
+    this.#childStore = undefined;
     for (const listener of this.#listeners) listener.restored();
   }
 

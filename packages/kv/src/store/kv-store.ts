@@ -1,8 +1,7 @@
 import { FlotillaError, invariant } from '@flotilla/errors';
 import { NO_SPLITS, type Split, type SplitHistory } from '@flotilla/routing';
-import { LeaseTable, type PinnedLease } from '../lease/lease-table.js';
-import { keyspaceOfKey, SHARDED_KEYSPACE } from '../protocol/keyspace.js';
-import { vshardOfLease } from '../protocol/lease-operation.js';
+import { LeaseTable, type LeavingLease, type PinnedLease } from '../lease/lease-table.js';
+import { keyspaceOfKey } from '../protocol/keyspace.js';
 import { ForeignKeys, isForeign } from '../split/foreign-keys.js';
 import { History, type HistorySlice } from './history.js';
 import { KeyIndex, type KeyWalk, type WhichKeys } from './key-index.js';
@@ -54,6 +53,11 @@ export interface StoreContents {
   readonly splits: SplitHistory;
   /** Whether a version in `index` or `history` belongs to these contents. */
   readonly includes: (version: Version) => boolean;
+}
+
+/** The contents of the vShards that left in a split. */
+export interface ForkedContents extends StoreContents {
+  readonly leases: readonly LeavingLease[];
 }
 
 /**
@@ -376,13 +380,10 @@ export class KvStore {
    * Gives vShards away and returns their contents: keys, history and leases, at the same revisions. The caller unpins
    * them.
    */
-  fork(split: Split): StoreContents {
+  fork(split: Split): ForkedContents {
     const contents = this.pinContents();
     const leaving = NO_SPLITS.with(split);
-    const leases = [...this.leases.all()].filter(
-      ({ keyspace, id }) => keyspace === SHARDED_KEYSPACE && leaving.hasLeft(vshardOfLease(id)),
-    );
-    for (const lease of leases) this.leases.remove(lease);
+    const leases = this.leases.extract(leaving);
     this.#splits = this.#splits.with(split);
     this.#foreign = new ForeignKeys(this.#splits, this.#revision, this.#pins);
     return { ...contents, leases, splits: NO_SPLITS, includes: ({ key }) => isForeign(leaving, key) };

@@ -5,7 +5,7 @@ import type { PinnedLease } from '../lease/lease-table.js';
 import { KEY_BYTES_MAX, VALUE_BYTES_MAX } from '../protocol/limits.js';
 import { toOneByteString, writeOneByteString } from '../protocol/one-byte-string.js';
 import { KvStore, type KvStoreMemory, type StoreContents } from './kv-store.js';
-import { Version } from './version.js';
+import { baseOf, Version } from './version.js';
 
 /** Version of the form of snapshots without leases, which every release reads. Every version stays readable. */
 export const SNAPSHOT_VERSION = 1;
@@ -156,16 +156,6 @@ export class SnapshotWriter {
     writer.varint(lease);
     writer.bytes(value);
   }
-}
-
-/**
- * The version below the compaction point that still shows there: the newest at or before it, unless that is in the
- * history itself or a delete.
- */
-function baseOf(newest: Version, compactRevision: number): Version | undefined {
-  let version: Version | undefined = newest;
-  while (version !== undefined && version.mod > compactRevision) version = version.prev;
-  return version === undefined || version.mod === compactRevision || version.deleted ? undefined : version;
 }
 
 /** Bytes of the longest record, and of the head and the end. */

@@ -69,3 +69,9 @@ export function versionAt(newest: Version | undefined, revision: number): Versio
   while (version !== undefined && version.mod > revision) version = version.prev;
   return version === undefined || version.version === 0 ? undefined : version;
 }
+
+/** The live version at the compaction point, unless it was written at that revision and so is in the history. */
+export function baseOf(newest: Version, compactRevision: number): Version | undefined {
+  const version = versionAt(newest, compactRevision);
+  return version?.mod === compactRevision ? undefined : version;
+}

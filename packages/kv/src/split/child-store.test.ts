@@ -1,0 +1,127 @@
+import { concat, utf8Encode } from '@flotilla/bytes';
+import type { PinnedSnapshot } from '@flotilla/cluster';
+import { VSHARD_COUNT, vshardOfKey } from '@flotilla/routing';
+import fc from 'fast-check';
+import { expect, test } from 'vitest';
+import { type Command, deleteRangeOperation, encodeCommand, putOperation } from '../protocol.js';
+import { KvStateMachine } from '../state-machine/kv-state-machine.js';
+
+const KEYS = Array.from({ length: 8 }, (_, at) => utf8Encode(`k${at}`));
+const splitOf = (child: number, keys: Uint8Array[]) => ({
+  child,
+  vshards: keys.map((key) => vshardOfKey(key)).sort((a, b) => a - b),
+});
+const SPLIT = splitOf(3, KEYS.slice(4));
+const EARLIER_SPLIT = splitOf(2, KEYS.slice(0, 1));
+const HALF = { child: 2, vshards: Array.from({ length: VSHARD_COUNT / 2 }, (_, at) => 2 * at) };
+
+function apply(machine: KvStateMachine, operation: Command['operation']) {
+  const splits = machine.store.splits.splits.length;
+  return machine.apply([{ index: 1, term: 1, data: encodeCommand({ keyspace: 0, operation, splits }) }])[0]!;
+}
+
+async function chunksOf(state: PinnedSnapshot) {
+  const chunks: Uint8Array[] = [];
+  for await (const chunk of state.read()) chunks.push(chunk);
+  return chunks;
+}
+
+const bytesOf = async (state: PinnedSnapshot) => concat(await chunksOf(state));
+
+async function restored(state: PinnedSnapshot) {
+  const machine = new KvStateMachine();
+  await machine.restore(state.read());
+  return machine;
+}
+
+const KINDS = ['put', 'put', 'leased', 'delete', 'compact', 'grant', 'revoke', 'prepare', 'earlier split'];
+const steps = fc.array(fc.tuple(fc.constantFrom(...KINDS), fc.constantFrom(...KEYS)), { maxLength: 60, size: 'max' });
+
+function play(machine: KvStateMachine, played: readonly (readonly [string, Uint8Array])[], prepares = false) {
+  for (const [at, [kind, key]] of played.entries()) {
+    const lease = VSHARD_COUNT + vshardOfKey(key);
+    if (kind === 'put') apply(machine, putOperation(key, utf8Encode(`value ${at}`)));
+    if (kind === 'leased') apply(machine, putOperation(key, key, { lease }));
+    if (kind === 'delete') apply(machine, deleteRangeOperation({ key, end: undefined }));
+    if (kind === 'compact') apply(machine, { kind: 'compact', revision: Math.max(1, machine.store.revision - 3) });
+    if (kind === 'grant') apply(machine, { kind: 'leaseGrant', lease, ttlMs: 5_000 });
+    if (kind === 'revoke') apply(machine, { kind: 'leaseRevoke', lease });
+    if (kind === 'prepare' && prepares) machine.prepareFork(SPLIT);
+    if (kind === 'earlier split' && prepares && machine.store.splits.isEmpty) machine.fork(EARLIER_SPLIT).release();
+  }
+}
+
+test('a copied child equals a restored one, whatever happens during the copy and after it', () =>
+  fc.assert(
+    fc.asyncProperty(steps, steps, async (before, after) => {
+      const parent = new KvStateMachine();
+      play(parent, [...before, ['prepare', KEYS[0]!], ...after], true);
+      const expected = (await restored(parent.snapshot())).fork(SPLIT);
+      const fork = parent.fork(SPLIT);
+      play(parent, after);
+      expect(await bytesOf(fork)).toEqual(await bytesOf(expected));
+      const [child, twin] = [new KvStateMachine(), await restored(expected)];
+      expect(fork.handOver?.(child)).toBe(true);
+      for (const machine of [child, twin]) play(machine, before);
+      expect(await bytesOf(fork)).toEqual(await bytesOf(expected));
+      fork.release();
+      expect(child.stateHash()).toBe(twin.stateHash());
+      expect(child.store.stats).toEqual(twin.store.stats);
+    }),
+    { seed: 1, numRuns: 300 },
+  ));
+
+/** Half of the keys are from before the compaction point. */
+function large(guard?: ConstructorParameters<typeof KvStateMachine>[0]) {
+  const machine = new KvStateMachine(guard);
+  for (let at = 0; at < 4_000; at++) apply(machine, putOperation(utf8Encode(`key ${at}`), utf8Encode(`value ${at}`)));
+  apply(machine, { kind: 'compact', revision: 2_000 });
+  return machine;
+}
+
+test('a large store is copied in many steps, and the fork leaves only its last writes to copy', async () => {
+  const parent = large();
+  let count = 0;
+  while (parent.prepareFork(HALF)) {
+    if (count++ < 12) apply(parent, putOperation(utf8Encode(`key ${300 * count}`), utf8Encode('new')));
+  }
+  expect(count).toBeGreaterThan(10);
+  const expected = (await restored(parent.snapshot())).fork(HALF);
+  const chunks = await chunksOf(parent.fork(HALF));
+  expect(chunks.filter(({ length }) => length === 0)).toHaveLength(1);
+  expect(concat(chunks)).toEqual(await bytesOf(expected));
+});
+
+test('only one child gets the copy, and only a complete one', async () => {
+  const parent = large();
+  parent.prepareFork(HALF);
+  const fork = parent.fork(HALF);
+  expect(fork.handOver?.(new KvStateMachine())).toBe(false);
+  await bytesOf(fork);
+  expect(fork.handOver?.(new KvStateMachine())).toBe(true);
+  expect(fork.handOver?.(new KvStateMachine())).toBe(false);
+});
+
+test('a copy that outgrows the quota is given up, and the fork is read from the parent', async () => {
+  const parent = large({
+    refusal: () => undefined,
+    restoring: () => undefined,
+    hasRoomFor: ({ heapBytes }) => heapBytes < 100_000,
+  });
+  while (parent.prepareFork(HALF));
+  const fork = parent.fork(HALF);
+  expect(await bytesOf(fork)).toEqual(await bytesOf(large().fork(HALF)));
+  expect(fork.handOver?.(new KvStateMachine())).toBe(false);
+});
+
+test('the parent frees the keys that left after the release, also if it is asked to prepare again', () => {
+  const [parent, twin] = [large(), large()];
+  parent.prepareFork(HALF);
+  for (const machine of [parent, twin]) machine.fork(HALF).release();
+  expect(parent.prepareFork(HALF)).toBe(false);
+  for (const machine of [parent, twin]) {
+    apply(machine, { kind: 'compact', revision: machine.store.revision });
+    while (machine.store.compactionPending) machine.dropCompacted();
+  }
+  expect(parent.store.stats).toEqual(twin.store.stats);
+});

@@ -1,0 +1,118 @@
+import { NO_SPLITS, type Split, type SplitHistory } from '@flotilla/routing';
+import { type ForkedContents, KvStore, type KvStoreMemory, type StoreContents } from '../store/kv-store.js';
+import { baseOf, Version } from '../store/version.js';
+import { isForeign } from './foreign-keys.js';
+
+/** Keys or versions that one step looks at. */
+const STEP_VISITS = 512;
+/** A step also ends after it has copied this many bytes of values. */
+const STEP_BYTES = 1024 * 1024;
+
+/**
+ * The store of a split's child, copied from the parent's memory in small steps. The copy starts before the fork, while
+ * the parent still serves the vShards, and follows the parent's history. So little is left to do after the fork.
+ *
+ * Steps must run between commands. The copy pins the parent's history until it is released.
+ */
+export class ChildStore {
+  readonly child: number;
+  readonly #parent: KvStore;
+  readonly #leaving: SplitHistory;
+  readonly #fits: (memory: KvStoreMemory) => boolean;
+  /** Undefined once it was taken or given up. */
+  #store: KvStore | undefined = new KvStore();
+  /** The parent's contents when the copy began. */
+  readonly #start: StoreContents;
+  /** The copy of versions from before the compaction point continues at this key; undefined: it is done. */
+  #nextKey: string | undefined;
+  /** The copy of the parent's history continues at this position. */
+  #position: number;
+  /** `end` is the position in the parent's history where it forked. */
+  #fork: { readonly contents: ForkedContents; readonly end: number } | undefined;
+  #complete: { readonly store: KvStore; readonly contents: StoreContents } | undefined;
+
+  /** @param fits Whether the node has room for a copy of this size. If not, the copy is given up. */
+  constructor(parent: KvStore, split: Split, fits: (memory: KvStoreMemory) => boolean) {
+    this.child = split.child;
+    this.#parent = parent;
+    this.#leaving = NO_SPLITS.with(split);
+    this.#fits = fits;
+    this.#start = parent.pinContents();
+    this.#nextKey = parent.compactRevision > 0 ? '' : undefined;
+    this.#position = parent.history.seek(parent.compactRevision);
+  }
+
+  /** The child's first state, pinned; undefined until the copy is complete. */
+  get contents(): StoreContents | undefined {
+    return this.#complete?.contents;
+  }
+
+  /** The parent has forked just now. Its later writes are not copied. */
+  forked(contents: ForkedContents): void {
+    this.#fork = { contents, end: this.#parent.history.end };
+  }
+
+  /** Takes one step. Returns false if there was nothing to do. */
+  copySome(): boolean {
+    const store = this.#store;
+    if (store === undefined || this.#complete !== undefined) return false;
+    const end = this.#fork?.end ?? this.#parent.history.end;
+    if (!this.#fits(store.memory)) this.release();
+    else if (this.#nextKey !== undefined) this.#nextKey = this.#copyBase(store, this.#nextKey);
+    else if (this.#position < end) this.#copyHistory(store, Math.min(end, this.#position + STEP_VISITS));
+    else if (this.#fork !== undefined) this.#finish(store, this.#fork.contents);
+    else return false;
+    return true;
+  }
+
+  /** Returns the complete store, once. Its first state stays pinned until the release. */
+  take(): KvStore | undefined {
+    if (this.#complete === undefined) return undefined;
+    const store = this.#store;
+    this.#store = undefined;
+    return store;
+  }
+
+  /** Idempotent. */
+  release(): void {
+    this.#store = undefined;
+    this.#parent.unpin(this.#start.pin);
+    this.#complete?.store.unpin(this.#complete.contents.pin);
+  }
+
+  /** Returns the key at which the next step continues. */
+  #copyBase(store: KvStore, low: string): string | undefined {
+    const { index, compactRevision } = this.#start;
+    let visits = 0;
+    let bytes = 0;
+    for (const [key, { newest }] of index.ascending(low)) {
+      if (visits++ === STEP_VISITS || bytes >= STEP_BYTES) return key;
+      const base = baseOf(newest, compactRevision);
+      if (base !== undefined) bytes += this.#copy(store, base, 'base');
+    }
+    return undefined;
+  }
+
+  #copyHistory(store: KvStore, end: number): void {
+    const { history } = this.#parent;
+    for (let bytes = 0; this.#position < end && bytes < STEP_BYTES;) {
+      bytes += this.#copy(store, history.at(this.#position++), 'history');
+    }
+  }
+
+  /** Copies a version if it leaves, and returns the bytes of value that were copied. */
+  #copy(store: KvStore, source: Version, where: 'base' | 'history'): number {
+    const { key, mod, create, version, lease } = source;
+    // The lookup is cheaper than the hash of the key.
+    if (store.latest(key) === undefined && !isForeign(this.#leaving, key)) return 0;
+    store.load(new Version(key, mod, create, version, lease, undefined), source.value, where);
+    return source.valueLength;
+  }
+
+  /** If the parent compacted during the copy, the child drops these versions later, as after any compaction. */
+  #finish(store: KvStore, { revision, compactRevision, leases }: ForkedContents): void {
+    for (const lease of leases) store.leases.inherit(lease);
+    store.loaded(revision, compactRevision);
+    this.#complete = { store, contents: store.pinContents() };
+  }
+}

@@ -1,16 +1,16 @@
-import { LeaderHints } from '@flotilla/routing';
+import { type LeaderHint, LeaderHints } from '@flotilla/routing';
 import type { LeaderChange } from '../group/group-status.js';
 import type { Peers } from '../liveness/peers.js';
 import type { ClusterView } from '../metadata/cluster-view.js';
 import type { LeaderFinder } from '../metadata/through-leader.js';
 
-/** The last known leader of each group: from the local replica, or else from the latest announcement. */
+/** The last known leader of each group: from the local replica or the latest announcement, whichever is newer. */
 export class KnownLeaders implements LeaderFinder {
   readonly hints: LeaderHints = new LeaderHints();
   readonly #peers: Peers;
   readonly #view: ClusterView;
   /** Leaders of the groups held here; 0: unknown. */
-  readonly #live = new Map<number, number>();
+  readonly #live = new Map<number, LeaderHint>();
 
   constructor(peers: Peers, view: ClusterView) {
     this.#peers = peers;
@@ -22,12 +22,15 @@ export class KnownLeaders implements LeaderFinder {
   }
 
   leaderOf(group: number): number | undefined {
-    return this.ofReplica(group) ?? this.hints.get(group)?.leader;
+    const hint = this.hints.get(group);
+    // A replica that was removed from its group hears of no later election.
+    const isReplicaBehind = hint !== undefined && hint.term > (this.#live.get(group)?.term ?? 0);
+    return isReplicaBehind ? hint.leader : (this.ofReplica(group) ?? hint?.leader);
   }
 
   /** The leader as this node's own replica sees it. */
   ofReplica(group: number): number | undefined {
-    const live = this.#live.get(group) ?? 0;
+    const live = this.#live.get(group)?.leader ?? 0;
     return live === 0 ? undefined : live;
   }
 
@@ -46,8 +49,8 @@ export class KnownLeaders implements LeaderFinder {
 
   /** A replica held here sees another leader, or term. Returns whether the leader is another one. */
   changed({ group, leader, term }: LeaderChange): boolean {
-    const before = this.#live.get(group) ?? 0;
-    this.#live.set(group, leader);
+    const before = this.#live.get(group)?.leader ?? 0;
+    this.#live.set(group, { leader, term });
     if (leader === 0) this.hints.forget(group);
     else this.hints.learn(group, leader, term);
     return leader !== before;

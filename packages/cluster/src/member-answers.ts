@@ -36,7 +36,9 @@ export function answerRequests(member: ClusterMember, options: ClusterMemberOpti
     control.fullMembers.heard(from.node, report);
     return undefined;
   });
-  requests.handle(CHANGE_MEMBERSHIP, (command, _from, signal) => changeMembership(groups, command, { signal }));
+  requests.handle(CHANGE_MEMBERSHIP, (command, _from, signal) =>
+    changeMembership(groups, view.state, command, { signal }),
+  );
   requests.handle(OPEN_REPLICA, async (replica) => {
     await replicas.open(replica);
     return undefined;

@@ -19,8 +19,18 @@ function leaderThatHearsOf(...active: readonly number[]): { readonly host: Group
   };
   return { host: host as unknown as GroupHost, removed };
 }
-const remove = (host: GroupHost, node: number): Promise<unknown> =>
-  changeMembership(host, { group: 1, incarnation: 0, change: 'remove', node });
+
+function remove(host: GroupHost, node: number, voters = [1, 2, 3, 4, 5].filter((voter) => voter !== node)) {
+  const targets = new Map([[1, { group: 1, incarnation: 0, voters, learners: [], confIndex: 0 }]]);
+  return changeMembership(host, { targets }, { group: 1, incarnation: 0, change: 'remove', node });
+}
+
+test('a voter stays until the leader knows a target without it, and all voters of that target vote', async () => {
+  const { host, removed } = leaderThatHearsOf(2, 3, 4, 5);
+  await expect(remove(host, 5, [1, 2, 3, 4, 5])).rejects.toThrow('still needs node 5');
+  await expect(remove(host, 5, [1, 2, 3, 4, 6])).rejects.toThrow('node 6 must vote in group 1 before node 5 leaves');
+  expect(removed).toEqual([]);
+});
 
 test('a voter that is heard of does not go while too few of the others are', async () => {
   const { host, removed } = leaderThatHearsOf(2, 3);

@@ -1,5 +1,6 @@
 import { FlotillaError } from '@flotilla/errors';
 import { ConfChangeType, type ConfState } from '@flotilla/raft-core';
+import type { MetadataState } from '../metadata/metadata-state.js';
 import type { WaitOptions } from '../multi-raft/hosted-groups.js';
 import type { GroupHost } from './group-host.js';
 import type { MembershipAnswer, MembershipCommand } from './membership-requests.js';
@@ -17,6 +18,7 @@ const NO_CONTEXT = new Uint8Array(0);
  */
 export async function changeMembership(
   host: GroupHost,
+  { targets }: Pick<MetadataState, 'targets'>,
   command: MembershipCommand,
   options: WaitOptions = {},
 ): Promise<MembershipAnswer> {
@@ -32,6 +34,7 @@ export async function changeMembership(
   const conf = status.confState;
   const present = conf.voters.includes(node) || conf.votersOutgoing.includes(node) || isLearner(conf, node);
   if (present === (change === 'add-learner')) return answerOf(status.appliedIndex, conf);
+  if (change === 'remove' && conf.voters.includes(node)) checkReplaced(group, node, conf, targets.get(group)?.voters);
   if (change === 'remove' && node === host.nodeId) {
     await handOver(host, group, conf, options);
     throw notReady(`node ${node} handed the leadership of group ${group} over before it leaves`);
@@ -40,6 +43,16 @@ export async function changeMembership(
   const type = change === 'add-learner' ? ConfChangeType.AddLearnerNode : ConfChangeType.RemoveNode;
   const applied = await host.proposeConfChange(group, { kind: 'v1', type, nodeId: node, context: NO_CONTEXT }, options);
   return answerOf(applied.index, applied.confState);
+}
+
+/**
+ * Refuses to remove a voter before all target voters vote. Group 0 checks that too, but its record of the members can
+ * be out of date, and lists the outgoing voters of a joint configuration.
+ */
+function checkReplaced(group: number, node: number, { voters }: ConfState, target: readonly number[] = []): void {
+  if (target.includes(node)) throw notReady(`group ${group} still needs node ${node}, as far as its leader knows`);
+  const missing = target.find((voter) => !voters.includes(voter));
+  if (missing !== undefined) throw notReady(`node ${missing} must vote in group ${group} before node ${node} leaves`);
 }
 
 async function handOver(host: GroupHost, group: number, conf: ConfState, options: WaitOptions): Promise<void> {

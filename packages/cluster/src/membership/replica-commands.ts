@@ -50,7 +50,7 @@ export class ReplicaCommands {
 
   /** Has a group's leader add or remove a member. */
   changeMembership(leader: number, command: MembershipCommand): Promise<MembershipAnswer> {
-    if (leader === this.#peers.nodeId) return changeMembership(this.#groups, command);
+    if (leader === this.#peers.nodeId) return changeMembership(this.#groups, this.#view.state, command);
     return this.#peers.call(leader, CHANGE_MEMBERSHIP, command, { group: command.group });
   }
 

@@ -55,7 +55,7 @@ test('a copied child equals a restored one, whatever happens during the copy and
   fc.assert(
     fc.asyncProperty(steps, steps, async (before, after) => {
       const parent = new KvStateMachine();
-      play(parent, [...before, ['prepare', KEYS[0]!], ...after], true);
+      play(parent, [...before, ...after, ['prepare', KEYS[0]!]], true);
       const expected = (await restored(parent.snapshot())).fork(SPLIT);
       const fork = parent.fork(SPLIT);
       play(parent, after);
@@ -66,6 +66,10 @@ test('a copied child equals a restored one, whatever happens during the copy and
       expect(await bytesOf(fork)).toEqual(await bytesOf(expected));
       fork.release();
       expect(child.stateHash()).toBe(twin.stateHash());
+      for (const machine of [child, twin]) {
+        apply(machine, putOperation(KEYS[7]!, KEYS[7]!));
+        apply(machine, { kind: 'compact', revision: machine.store.revision });
+      }
       expect(child.store.stats).toEqual(twin.store.stats);
     }),
     { seed: 1, numRuns: 300 },

@@ -33,12 +33,14 @@ const QUOTA_SHARE = 1 / 8;
  * compacted.
  */
 const EXCEEDED_SHARE = 1 / 64;
+/** Rest between two steps that drop versions, in ms. Without it, a compaction or a purge would fill a core. */
+const DROP_REST_MS = 4;
 
 /**
  * Proposes compactions to keep the history of led groups within the policy. The state machine never compacts by itself,
  * because replicas may be configured differently.
  *
- * On every replica, it also frees compacted versions while the group is idle.
+ * On every replica, it also frees compacted versions in the background.
  */
 export class HistoryKeeper implements ProposalSink {
   readonly #node: EndpointNode;
@@ -92,7 +94,7 @@ export class HistoryKeeper implements ProposalSink {
   #dropLater(group: number, machine: KvStateMachine): void {
     if (this.#dropping.has(group)) return;
     this.#dropping.add(group);
-    this.#runtime.nextTurn(() => {
+    this.#runtime.setTimer(DROP_REST_MS, () => {
       this.#dropping.delete(group);
       if (!this.#stopped) machine.dropCompacted();
     });

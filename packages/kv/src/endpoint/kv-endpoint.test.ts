@@ -260,7 +260,7 @@ describe('a long range', () => {
     expect(found.revision).toBe(KEYS + 1);
     expect((found.answer as RangeAnswer).kvs.length).toBe(KEYS);
     expect(endpoint.stats.scans).toBe(0);
-    apply(putOperation(utf8('z'), utf8('')));
+    machine.dropCompacted();
     expect(machine.store.compactionPending).toBe(false);
   });
 

@@ -11,8 +11,10 @@ import { executeCommand } from '../store/command-execution.js';
 import { KvStore, type KvStoreMemory, type StoreContents } from '../store/kv-store.js';
 import { encodeSnapshot, SnapshotDecoder } from '../store/snapshot-codec.js';
 
-/** Versions that compaction may drop after each batch of commands, beyond twice the number of commands. */
+/** Versions that one step of compaction may drop. */
 const COMPACTION_STEP = 1_024;
+/** Versions that may be dropped after a batch of commands, beyond twice those that it wrote. So drops outrun writes. */
+const BATCH_STEP = 64;
 
 const NO_BYTES = new Uint8Array(0);
 
@@ -81,10 +83,12 @@ export class KvStateMachine implements StateMachine {
   }
 
   apply(commands: readonly Command[]): readonly Uint8Array[] {
+    const { history } = this.#store;
+    const before = history.end;
     const results = commands.map((command) => this.#applyOne(command.data));
     // Before anything is dropped: a batch may hold writes and a compaction above them, and watches want to see both.
     for (const listener of this.#listeners) listener.applied();
-    this.dropCompacted(COMPACTION_STEP + 2 * commands.length);
+    this.dropCompacted(BATCH_STEP + 2 * (history.end - before));
     return results;
   }
 

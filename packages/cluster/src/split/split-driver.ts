@@ -86,7 +86,7 @@ export class SplitDriver {
     const { parent, child } = split;
     const group = groups.set.get(parent);
     const isFounder = routing.groups.get(child)?.voters.includes(groups.nodeId) === true;
-    if (!isFounder || group === undefined || this.#prepared.has(child)) return undefined;
+    if (!isFounder || group === undefined || groups.hasGroup(child) || this.#prepared.has(child)) return undefined;
     return () => {
       // A failed preparation is not retried: the fork works without it.
       this.#prepared.add(child);

@@ -89,11 +89,21 @@ test('a large store is copied in many steps, and the fork leaves only its last w
   while (parent.prepareFork(HALF)) {
     if (count++ < 12) apply(parent, putOperation(utf8Encode(`key ${300 * count}`), utf8Encode('new')));
   }
-  expect(count).toBeGreaterThan(10);
+  expect(count).toBeGreaterThan(8);
+  for (let at = 0; at < 10; at++) apply(parent, putOperation(utf8Encode(`key ${at}`), utf8Encode('last')));
   const expected = (await restored(parent.snapshot())).fork(HALF);
   const chunks = await chunksOf(parent.fork(HALF));
-  expect(chunks.filter(({ length }) => length === 0)).toHaveLength(1);
+  expect(chunks.filter(({ length }) => length === 0)).toEqual([]);
   expect(concat(chunks)).toEqual(await bytesOf(expected));
+});
+
+test('the copy catches up with a parent that writes more between two steps than a step copies', () => {
+  const parent = large();
+  let written = 0;
+  for (let step = 0; parent.prepareFork(HALF); step++) {
+    expect(step).toBeLessThan(40);
+    for (let left = 600; left > 0; left--) apply(parent, putOperation(utf8Encode(`later ${written++}`), KEYS[0]!));
+  }
 });
 
 test('only one child gets the copy, and only a complete one', async () => {

@@ -8,6 +8,28 @@ const STEP_VISITS = 512;
 /** A step also ends after it has copied this many bytes of values. */
 const STEP_BYTES = 1024 * 1024;
 
+/** The work that one step may still do. */
+class Step {
+  #extra: number;
+  #visits = 0;
+  #bytes = 0;
+
+  /** @param extra Visits beyond the limits: one for each new version of the parent. So no load can outrun the copy. */
+  constructor(extra: number) {
+    this.#extra = extra;
+  }
+
+  get isOver(): boolean {
+    return this.#visits >= STEP_VISITS || this.#bytes >= STEP_BYTES;
+  }
+
+  visited(bytes: number): void {
+    if (this.#extra-- > 0) return;
+    this.#visits++;
+    this.#bytes += bytes;
+  }
+}
+
 /**
  * The store of a split's child, copied from the parent's memory in small steps. The copy starts before the fork, while
  * the parent still serves the vShards, and follows the parent's history. So little is left to do after the fork.
@@ -27,8 +49,9 @@ export class ChildStore {
   #nextKey: string | undefined;
   /** The copy of the parent's history continues at this position. */
   #position: number;
-  /** `end` is the position in the parent's history where it forked. */
-  #fork: { readonly contents: ForkedContents; readonly end: number } | undefined;
+  /** The position in the parent's history at which the copy has caught up. */
+  #end: number;
+  #fork: ForkedContents | undefined;
   #complete: { readonly store: KvStore; readonly contents: StoreContents } | undefined;
 
   /** @param fits Whether the node has room for a copy of this size. If not, the copy is given up. */
@@ -40,6 +63,7 @@ export class ChildStore {
     this.#start = parent.pinContents();
     this.#nextKey = parent.compactRevision > 0 ? '' : undefined;
     this.#position = parent.history.seek(parent.compactRevision);
+    this.#end = parent.history.end;
   }
 
   /** The child's first state, pinned; undefined until the copy is complete. */
@@ -49,20 +73,31 @@ export class ChildStore {
 
   /** The parent has forked just now. Its later writes are not copied. */
   forked(contents: ForkedContents): void {
-    this.#fork = { contents, end: this.#parent.history.end };
+    this.#follow();
+    this.#fork = contents;
   }
 
-  /** Takes one step. Returns false if there was nothing to do. */
+  /** Takes one step. Returns false once the copy has caught up, is complete, or was given up. */
   copySome(): boolean {
     const store = this.#store;
     if (store === undefined || this.#complete !== undefined) return false;
-    const end = this.#fork?.end ?? this.#parent.history.end;
-    if (!this.#fits(store.memory)) this.release();
-    else if (this.#nextKey !== undefined) this.#nextKey = this.#copyBase(store, this.#nextKey);
-    else if (this.#position < end) this.#copyHistory(store, Math.min(end, this.#position + STEP_VISITS));
-    else if (this.#fork !== undefined) this.#finish(store, this.#fork.contents);
-    else return false;
-    return true;
+    if (!this.#fits(store.memory)) {
+      this.release();
+      return false;
+    }
+    const step = new Step(this.#follow());
+    if (this.#nextKey === undefined) this.#copyHistory(store, step);
+    else this.#nextKey = this.#copyBase(store, this.#nextKey, step);
+    if (this.#nextKey !== undefined || this.#position < this.#end) return true;
+    if (this.#fork !== undefined) this.#finish(store, this.#fork);
+    return false;
+  }
+
+  /** Moves the end of the copy to the parent's last write, until the fork. Returns how many versions that adds. */
+  #follow(): number {
+    const before = this.#end;
+    if (this.#fork === undefined) this.#end = this.#parent.history.end;
+    return this.#end - before;
   }
 
   /** Returns the complete store, once. Its first state stays pinned until the release. */
@@ -81,22 +116,20 @@ export class ChildStore {
   }
 
   /** Returns the key at which the next step continues. */
-  #copyBase(store: KvStore, low: string): string | undefined {
+  #copyBase(store: KvStore, low: string, step: Step): string | undefined {
     const { index, compactRevision } = this.#start;
-    let visits = 0;
-    let bytes = 0;
     for (const [key, { newest }] of index.ascending(low)) {
-      if (visits++ === STEP_VISITS || bytes >= STEP_BYTES) return key;
+      if (step.isOver) return key;
       const base = baseOf(newest, compactRevision);
-      if (base !== undefined) bytes += this.#copy(store, base, 'base');
+      step.visited(base === undefined ? 0 : this.#copy(store, base, 'base'));
     }
     return undefined;
   }
 
-  #copyHistory(store: KvStore, end: number): void {
+  #copyHistory(store: KvStore, step: Step): void {
     const { history } = this.#parent;
-    for (let bytes = 0; this.#position < end && bytes < STEP_BYTES;) {
-      bytes += this.#copy(store, history.at(this.#position++), 'history');
+    while (this.#position < this.#end && !step.isOver) {
+      step.visited(this.#copy(store, history.at(this.#position++), 'history'));
     }
   }
 

@@ -3,6 +3,7 @@ import { vshardOfKey } from '@flotilla/routing';
 import type { Load } from '../load/load.js';
 import type { Fleet } from '../processes/fleet.js';
 import { sleep, until } from '../processes/until.js';
+import { PutProbe } from './put-probe.js';
 
 /** Keys with this tag are in the hot vShard. */
 export const HOT_TAG = '{hot}';
@@ -50,7 +51,8 @@ async function migrate(scene: Scene): Promise<string> {
   const { group: parent } = await client.put(HOT_TAG, 'before');
   const home = living(fleet, await client.admin.members.list()).find(({ voterOf }) => !voterOf.includes(parent));
   if (home === undefined) throw new Error(`all servers vote in group ${parent}`);
-  const { voters } = await client.admin.migrate(vshard, home.id, { timeoutMs: PATIENCE_MS });
+  const moving = client.admin.migrate(vshard, home.id, { timeoutMs: PATIENCE_MS });
+  const [{ voters }, waitMs] = await Promise.all([moving, longestHotPut(client, moving)]);
   const { group } = await client.put(HOT_TAG, 'after');
   if (group === parent || !voters.includes(home.id)) {
     throw new Error(`vShard ${vshard} did not move to node ${home.id}: it is in group ${group} on ${voters.join(' ')}`);
@@ -58,7 +60,18 @@ async function migrate(scene: Scene): Promise<string> {
   fleet.groups++;
   const even = await untilEven(scene);
   for (const key of load.keys.all) if (key.includes(HOT_TAG)) load.ledger.groups.set(key, group);
-  return `vShard ${vshard} left group ${parent} for the new group ${group} on ${home.name}; ${even}`;
+  const move = `vShard ${vshard} left group ${parent} for the new group ${group} on ${home.name}`;
+  return `${move}; its slowest put took ${waitMs.toFixed(0)} ms; ${even}`;
+}
+
+/** The latency of the slowest put to the hot vShard until the work ends, in ms. */
+async function longestHotPut(client: FlotillaClient, work: Promise<unknown>): Promise<number> {
+  const probe = new PutProbe(HOT_TAG);
+  const latenciesMs = probe.lap();
+  const ended = new AbortController();
+  await Promise.all([probe.run(client, ended.signal), work.finally(() => ended.abort())]);
+  if (probe.failures.length > 0) throw new Error(probe.failures.join('; '));
+  return Math.max(...latenciesMs);
 }
 
 async function drain(scene: Scene): Promise<string> {

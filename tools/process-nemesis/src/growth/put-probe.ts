@@ -4,10 +4,16 @@ import { sleep } from '../processes/until.js';
 const EVERY_MS = 10;
 const KEYS = 100;
 
-/** Times puts to all groups. It does not wait for one before the next, so a stall counts for as long as it lasts. */
+/** Times puts. It does not wait for one before the next, so a stall counts for as long as it lasts. */
 export class PutProbe {
   readonly failures: string[] = [];
+  readonly #tag: string;
   #latenciesMs: number[] = [];
+
+  /** @param tag A hash tag, so that all puts go to one vShard. By default they go to all groups. */
+  constructor(tag = '') {
+    this.#tag = tag;
+  }
 
   /** Returns a list that receives the latencies of the puts that begin from now until the next call. */
   lap(): readonly number[] {
@@ -19,7 +25,7 @@ export class PutProbe {
   async run(client: FlotillaClient, signal: AbortSignal): Promise<void> {
     const puts: Promise<void>[] = [];
     while (!signal.aborted) {
-      puts.push(this.#put(client, `probe/${puts.length % KEYS}`, this.#latenciesMs));
+      puts.push(this.#put(client, `probe/${this.#tag}${puts.length % KEYS}`, this.#latenciesMs));
       await sleep(EVERY_MS, signal);
     }
     await Promise.all(puts);

@@ -3,14 +3,8 @@ export type { QuotaState, QuotaUse, StorageQuota } from './quota/storage-quota.j
 export { KvGroups } from './state-machine/kv-groups.js';
 export { KvStateMachine, type KvStateListener, type StoreGuard } from './state-machine/kv-state-machine.js';
 export { executeCommand } from './store/command-execution.js';
-export {
-  KvStore,
-  type KvStoreMemory,
-  type KvStoreStats,
-  type Pin,
-  SKIPPED_REVISIONS,
-  type StoreContents,
-} from './store/kv-store.js';
+export { KvStore, type KvStoreMemory, type KvStoreStats, SKIPPED_REVISIONS } from './store/kv-store.js';
+export type { ForkedContents, Pin, StoreContents } from './store/store-contents.js';
 export { encodeSnapshot, SNAPSHOT_VERSION, SnapshotDecoder } from './store/snapshot-codec.js';
 export {
   type WatchChunk,

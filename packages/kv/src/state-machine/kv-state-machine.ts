@@ -8,8 +8,9 @@ import { decodeCommand, isKnownVersion, unknownCommandVersion } from '../protoco
 import { ChildStore } from '../split/child-store.js';
 import { checkOwnership } from '../split/ownership.js';
 import { executeCommand } from '../store/command-execution.js';
-import { KvStore, type KvStoreMemory, type StoreContents } from '../store/kv-store.js';
+import { KvStore, type KvStoreMemory } from '../store/kv-store.js';
 import { encodeSnapshot, SnapshotDecoder } from '../store/snapshot-codec.js';
+import type { StoreContents } from '../store/store-contents.js';
 
 /** Versions that one step of compaction may drop. */
 const COMPACTION_STEP = 1_024;

@@ -1,10 +1,12 @@
-import { FlotillaError, invariant } from '@flotilla/errors';
+import { invariant } from '@flotilla/errors';
 import { NO_SPLITS, type Split, type SplitHistory } from '@flotilla/routing';
-import { LeaseTable, type LeavingLease, type PinnedLease } from '../lease/lease-table.js';
+import { LeaseTable } from '../lease/lease-table.js';
 import { keyspaceOfKey } from '../protocol/keyspace.js';
 import { ForeignKeys, isForeign } from '../split/foreign-keys.js';
-import { History, type HistorySlice } from './history.js';
+import { History } from './history.js';
 import { KeyIndex, type KeyWalk, type WhichKeys } from './key-index.js';
+import { compacted, futureRevision } from './revision-errors.js';
+import type { ForkedContents, Pin, StoreContents } from './store-contents.js';
 import { ValueArena } from './value-arena.js';
 import { Version, VERSION_BYTES, versionAt } from './version.js';
 
@@ -13,11 +15,6 @@ import { Version, VERSION_BYTES, versionAt } from './version.js';
  * backups.
  */
 export const SKIPPED_REVISIONS = 1_000_000_000;
-
-/** Protects the versions visible at `revision` and later from compaction. */
-export interface Pin {
-  readonly revision: number;
-}
 
 /** Size of a store. */
 export interface KvStoreStats {
@@ -39,25 +36,6 @@ export interface KvStoreMemory {
   readonly heapBytes: number;
   /** Beside the heap: the blocks that hold the values. */
   readonly valueBytes: number;
-}
-
-/** The state of a store at one revision, unaffected by later writes. */
-export interface StoreContents {
-  readonly pin: Pin;
-  readonly revision: number;
-  readonly compactRevision: number;
-  /** Holds keys and versions of later writes too; those of `revision` are all in it as long as the pin is held. */
-  readonly index: KeyIndex;
-  readonly history: HistorySlice;
-  readonly leases: readonly PinnedLease[];
-  readonly splits: SplitHistory;
-  /** Whether a version in `index` or `history` belongs to these contents. */
-  readonly includes: (version: Version) => boolean;
-}
-
-/** The contents of the vShards that left in a split. */
-export interface ForkedContents extends StoreContents {
-  readonly leases: readonly LeavingLease[];
 }
 
 /**
@@ -415,18 +393,4 @@ export class KvStore {
     this.#revision = revision;
     this.#compactRevision = compactRevision;
   }
-}
-
-function compacted(revision: number, compactRevision: number): FlotillaError<'Compacted'> {
-  return new FlotillaError('Compacted', {
-    message: `revision ${revision} was compacted; revisions from ${compactRevision} on can be read`,
-    details: { revision, compactRevision },
-  });
-}
-
-function futureRevision(revision: number, currentRevision: number): FlotillaError<'FutureRevision'> {
-  return new FlotillaError('FutureRevision', {
-    message: `revision ${revision} does not exist yet; the last one is ${currentRevision}`,
-    details: { revision, currentRevision },
-  });
 }

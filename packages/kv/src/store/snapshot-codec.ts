@@ -4,7 +4,8 @@ import { NO_SPLITS, SplitHistory } from '@flotilla/routing';
 import type { PinnedLease } from '../lease/lease-table.js';
 import { KEY_BYTES_MAX, VALUE_BYTES_MAX } from '../protocol/limits.js';
 import { toOneByteString, writeOneByteString } from '../protocol/one-byte-string.js';
-import { KvStore, type KvStoreMemory, type StoreContents } from './kv-store.js';
+import { KvStore, type KvStoreMemory } from './kv-store.js';
+import type { StoreContents } from './store-contents.js';
 import { baseOf, Version } from './version.js';
 
 /** Version of the form of snapshots without leases, which every release reads. Every version stays readable. */

@@ -1,0 +1,29 @@
+import type { SplitHistory } from '@flotilla/routing';
+import type { LeavingLease, PinnedLease } from '../lease/lease-table.js';
+import type { HistorySlice } from './history.js';
+import type { KeyIndex } from './key-index.js';
+import type { Version } from './version.js';
+
+/** Protects the versions visible at `revision` and later from compaction. */
+export interface Pin {
+  readonly revision: number;
+}
+
+/** The state of a store at one revision, unaffected by later writes. */
+export interface StoreContents {
+  readonly pin: Pin;
+  readonly revision: number;
+  readonly compactRevision: number;
+  /** Holds keys and versions of later writes too; those of `revision` are all in it as long as the pin is held. */
+  readonly index: KeyIndex;
+  readonly history: HistorySlice;
+  readonly leases: readonly PinnedLease[];
+  readonly splits: SplitHistory;
+  /** Whether a version in `index` or `history` belongs to these contents. */
+  readonly includes: (version: Version) => boolean;
+}
+
+/** The contents of the vShards that left in a split. */
+export interface ForkedContents extends StoreContents {
+  readonly leases: readonly LeavingLease[];
+}

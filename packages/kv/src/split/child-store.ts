@@ -6,30 +6,8 @@ import { isForeign } from './foreign-keys.js';
 
 /** Keys or versions that one step looks at. */
 const STEP_VISITS = 512;
-/** A step also ends after it has copied this many bytes of values. */
-const STEP_BYTES = 1024 * 1024;
-
-/** The work that one step may still do. */
-class Step {
-  #extra: number;
-  #visits = 0;
-  #bytes = 0;
-
-  /** @param extra Visits beyond the limits: one for each new version of the parent. So no load can outrun the copy. */
-  constructor(extra: number) {
-    this.#extra = extra;
-  }
-
-  get isOver(): boolean {
-    return this.#visits >= STEP_VISITS || this.#bytes >= STEP_BYTES;
-  }
-
-  visited(bytes: number): void {
-    if (this.#extra-- > 0) return;
-    this.#visits++;
-    this.#bytes += bytes;
-  }
-}
+/** Copying this many bytes of a value counts as one more visit, so a step copies about 1 MiB at most. */
+const VISIT_BYTES = 2_048;
 
 /**
  * The store of a split's child, copied from the parent's memory in small steps. The copy starts before the fork, while
@@ -52,6 +30,9 @@ export class ChildStore {
   #position: number;
   /** The position in the parent's history at which the copy has caught up. */
   #end: number;
+  #visitsLeft = 0;
+  /** Visits that a step gets beyond its limit: one for each new version of the parent. So no load outruns the copy. */
+  #freeVisits = 0;
   #fork: ForkedContents | undefined;
   #complete: { readonly store: KvStore; readonly contents: StoreContents } | undefined;
 
@@ -86,9 +67,10 @@ export class ChildStore {
       this.release();
       return false;
     }
-    const step = new Step(this.#follow());
-    if (this.#nextKey === undefined) this.#copyHistory(store, step);
-    else this.#nextKey = this.#copyBase(store, this.#nextKey, step);
+    this.#visitsLeft = STEP_VISITS;
+    this.#freeVisits = this.#follow();
+    if (this.#nextKey === undefined) this.#copyHistory(store);
+    else this.#nextKey = this.#copyBase(store, this.#nextKey);
     if (this.#nextKey !== undefined || this.#position < this.#end) return true;
     if (this.#fork !== undefined) this.#finish(store, this.#fork);
     return false;
@@ -117,30 +99,30 @@ export class ChildStore {
   }
 
   /** Returns the key at which the next step continues. */
-  #copyBase(store: KvStore, low: string, step: Step): string | undefined {
+  #copyBase(store: KvStore, low: string): string | undefined {
     const { index, compactRevision } = this.#start;
     for (const [key, { newest }] of index.ascending(low)) {
-      if (step.isOver) return key;
-      const base = baseOf(newest, compactRevision);
-      step.visited(base === undefined ? 0 : this.#copy(store, base, 'base'));
+      if (this.#visitsLeft <= 0) return key;
+      this.#visit(store, baseOf(newest, compactRevision), 'base');
     }
     return undefined;
   }
 
-  #copyHistory(store: KvStore, step: Step): void {
+  #copyHistory(store: KvStore): void {
     const { history } = this.#parent;
-    while (this.#position < this.#end && !step.isOver) {
-      step.visited(this.#copy(store, history.at(this.#position++), 'history'));
+    while (this.#position < this.#end && this.#visitsLeft > 0) {
+      this.#visit(store, history.at(this.#position++), 'history');
     }
   }
 
-  /** Copies a version if it leaves, and returns the bytes of value that were copied. */
-  #copy(store: KvStore, source: Version, where: 'base' | 'history'): number {
+  /** Copies a version if it leaves, and counts the visit. */
+  #visit(store: KvStore, source: Version | undefined, where: 'base' | 'history'): void {
+    if (this.#freeVisits-- <= 0) this.#visitsLeft -= 1 + (source?.valueLength ?? 0) / VISIT_BYTES;
+    if (source === undefined) return;
     const { key, mod, create, version, lease } = source;
     // The lookup is cheaper than the hash of the key.
-    if (store.latest(key) === undefined && !isForeign(this.#leaving, key)) return 0;
+    if (store.latest(key) === undefined && !isForeign(this.#leaving, key)) return;
     store.load(new Version(key, mod, create, version, lease, undefined), source.value, where);
-    return source.valueLength;
   }
 
   /** If the parent compacted during the copy, the child drops these versions later, as after any compaction. */

@@ -65,7 +65,7 @@ export function initialRoutingTable(options: InitialPlacementOptions): RoutingTa
 
 function invalid(argument: string, reason: string): FlotillaError<'InvalidArgument'> {
   return new FlotillaError('InvalidArgument', {
-    message: `no cluster can be placed so: ${argument}: ${reason}`,
+    message: `the cluster was not placed: ${argument}: ${reason}`,
     details: { argument, reason },
   });
 }

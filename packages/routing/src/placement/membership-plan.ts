@@ -209,7 +209,7 @@ function belowFactor(
 
 function invalid(argument: string, reason: string): FlotillaError<'InvalidArgument'> {
   return new FlotillaError('InvalidArgument', {
-    message: `the members cannot be changed so: ${reason}. Nothing was changed`,
+    message: `the members were not changed: ${reason}`,
     details: { argument, reason },
   });
 }

@@ -216,7 +216,7 @@ function ascends(ids: readonly number[]): boolean {
 
 function invalid(argument: string, reason: string): FlotillaError<'InvalidArgument'> {
   return new FlotillaError('InvalidArgument', {
-    message: `the routing table cannot be changed so: ${reason}. It is as before`,
+    message: `the routing table was not changed: ${reason}`,
     details: { argument, reason },
   });
 }

@@ -1,5 +1,6 @@
 import { FlotillaError } from '@flotilla/errors';
 import { ConfChangeType, type ConfState } from '@flotilla/raft-core';
+import { notLeader } from '../group/refusals.js';
 import type { MetadataState } from '../metadata/metadata-state.js';
 import type { WaitOptions } from '../multi-raft/hosted-groups.js';
 import type { GroupHost } from './group-host.js';
@@ -24,7 +25,7 @@ export async function changeMembership(
 ): Promise<MembershipAnswer> {
   const { group, incarnation, change, node } = command;
   const status = host.status(group);
-  if (status.role !== 'leader') throw notLeader(group, status.leader);
+  if (status.role !== 'leader') throw notLeader(group, status.leader ?? 0, undefined);
   if (status.incarnation !== incarnation) {
     throw new FlotillaError('GroupNotFound', {
       message: `group ${group} is here in incarnation ${status.incarnation}, not ${incarnation}`,
@@ -96,11 +97,4 @@ function isLearner(conf: ConfState, node: number): boolean {
 
 function answerOf(confIndex: number, conf: ConfState): MembershipAnswer {
   return { confIndex, voters: conf.voters, learners: conf.learners };
-}
-
-function notLeader(group: number, leader: number | undefined): FlotillaError {
-  return new FlotillaError('NotLeader', {
-    message: `this node does not lead group ${group}`,
-    details: leader === undefined ? { group } : { group, leader },
-  });
 }

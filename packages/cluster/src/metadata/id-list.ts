@@ -10,3 +10,8 @@ export function writeIds(writer: ByteWriter, ids: readonly number[]): void {
 export function readIds(reader: ByteReader): number[] {
   return Array.from({ length: reader.count(1) }, () => reader.varint());
 }
+
+/** Whether the ids are above 0 and strictly ascending. */
+export function ascends(ids: readonly number[]): boolean {
+  return ids.every((id, place) => id > (ids[place - 1] ?? 0));
+}

@@ -17,6 +17,7 @@ import {
   withVshardMoved,
 } from '@flotilla/routing';
 import { badRequest } from '../refusals.js';
+import { ascends } from './id-list.js';
 import type { ClusterChange, MetadataEntry, TopologyChange } from './metadata-entry.js';
 import { APPLIED, type MetadataResult } from './metadata-result.js';
 import type { MetadataState } from './metadata-state.js';
@@ -193,10 +194,6 @@ function withTargets(state: MetadataState, changed: readonly GroupTarget[]): Map
 function drained(state: MetadataState, node: NodeInfo): ClusterTopology {
   const { topology } = node.state === 'joining' ? activate(state, node.id, node.incarnation) : state;
   return withNodeState(topology, node.id, 'draining');
-}
-
-function ascends(ids: readonly number[]): boolean {
-  return ids.every((id, place) => id > (ids[place - 1] ?? 0));
 }
 
 function decommission(state: MetadataState, id: number): MetadataState {

@@ -11,6 +11,7 @@ import {
   type GroupTarget,
   type RoutingTable,
 } from '@flotilla/routing';
+import { laterVersion } from './later-version.js';
 import { readIds, writeIds } from './id-list.js';
 import type { SplitEntry } from './split-changes.js';
 
@@ -208,7 +209,7 @@ export function decodeMetadataEntry(bytes: Uint8Array): MetadataEntry {
   try {
     const reader = new ByteReader(bytes);
     const version = reader.u8();
-    if (version !== FIRST_VERSION && version !== VERSION) throw laterVersion(version);
+    if (version !== FIRST_VERSION && version !== VERSION) throw laterVersion('a command', version, VERSION);
     const entry = readEntry(reader);
     if (versionOf(entry) !== version) reader.fail(`${entry.kind} in format version ${version}`);
     reader.end();
@@ -423,11 +424,4 @@ export function writePins(writer: ByteWriter, pins: readonly string[]): void {
 /** Reads them. @throws MalformedBytes */
 export function readPins(reader: ByteReader): string[] {
   return Array.from({ length: reader.count(PIN_BYTES) }, () => toHex(reader.raw(PIN_BYTES)));
-}
-
-function laterVersion(version: number): FlotillaError {
-  return new FlotillaError('IncompatibleVersion', {
-    message: `a command of group 0 has format version ${version}, this build reads ${VERSION}. Upgrade this node`,
-    details: { ours: String(VERSION), theirs: String(version) },
-  });
 }

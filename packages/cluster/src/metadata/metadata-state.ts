@@ -14,7 +14,8 @@ import {
   type Split,
   writeSplit,
 } from '@flotilla/routing';
-import { readIds, writeIds } from './id-list.js';
+import { laterVersion } from './later-version.js';
+import { ascends, readIds, writeIds } from './id-list.js';
 
 /** A split that has begun and not ended. It cannot be cancelled. */
 export interface PendingSplit extends Split {
@@ -105,7 +106,7 @@ export function decodeMetadataState(bytes: Uint8Array): MetadataState {
   try {
     const reader = new ByteReader(bytes);
     const version = reader.u8();
-    if (version !== FIRST_VERSION && version !== VERSION) throw laterVersion(version);
+    if (version !== FIRST_VERSION && version !== VERSION) throw laterVersion('the state', version, VERSION);
     const index = reader.varint();
     const clusterId = reader.boolean() ? toHex(reader.raw(CLUSTER_ID_BYTES)) : undefined;
     const replicationFactor = reader.varint();
@@ -145,15 +146,4 @@ function readTargets(reader: ByteReader, routing: RoutingTable): Map<number, Gro
   }
   if (targets.size !== routing.groups.size) reader.fail(`${targets.size} targets for ${routing.groups.size} groups`);
   return targets;
-}
-
-function ascends(ids: readonly number[]): boolean {
-  return ids.every((id, place) => id > (ids[place - 1] ?? 0));
-}
-
-function laterVersion(version: number): FlotillaError {
-  return new FlotillaError('IncompatibleVersion', {
-    message: `the state of group 0 has format version ${version}, this build reads ${VERSION}. Upgrade this node`,
-    details: { ours: String(VERSION), theirs: String(version) },
-  });
 }

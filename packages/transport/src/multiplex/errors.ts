@@ -88,3 +88,8 @@ export function overloaded(resource: string, limit: number): FlotillaError<'Over
 export function asError(thrown: unknown): Error {
   return thrown instanceof Error ? thrown : new Error(String(thrown), { cause: thrown });
 }
+
+/** A stream was used in a way that its state does not allow. */
+export function misuse(reason: string): FlotillaError<'InvalidArgument'> {
+  return new FlotillaError('InvalidArgument', { message: reason, details: { argument: 'stream', reason } });
+}

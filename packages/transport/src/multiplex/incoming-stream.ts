@@ -1,7 +1,7 @@
 import { FlotillaError } from '@flotilla/errors';
 import type { IncomingStream } from '../transport.js';
 import { abortText } from './control-lane.js';
-import { aborted, limitExceeded, malformedFrame } from './errors.js';
+import { aborted, limitExceeded, malformedFrame, misuse } from './errors.js';
 import type { LaneHost, LaneOutlet } from './lane-host.js';
 import { Piece, STREAM_HEADER_BYTES_MAX, STREAM_WINDOW_BYTES } from './pieces.js';
 
@@ -166,8 +166,4 @@ export class MultiplexedIncomingStream implements IncomingStream {
     if (this.#endReceived)
       throw malformedFrame(this.#owner.host.address, `data for stream ${this.number} after its end`);
   }
-}
-
-function misuse(reason: string): FlotillaError<'InvalidArgument'> {
-  return new FlotillaError('InvalidArgument', { message: reason, details: { argument: 'stream', reason } });
 }

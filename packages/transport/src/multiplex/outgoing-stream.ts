@@ -2,7 +2,7 @@ import type { ByteWriter } from '@flotilla/bytes';
 import { FlotillaError } from '@flotilla/errors';
 import type { OutgoingStream } from '../transport.js';
 import { abortText } from './control-lane.js';
-import { aborted, malformedFrame, overloaded } from './errors.js';
+import { aborted, malformedFrame, misuse, overloaded } from './errors.js';
 import type { LaneHost, LaneOutlet } from './lane-host.js';
 import { PART_BYTES_MIN, Piece, PIECE_BYTES_MAX, STREAM_WINDOW_BYTES } from './pieces.js';
 
@@ -191,8 +191,4 @@ export class MultiplexedOutgoingStream implements OutgoingStream {
     }
     this.#settledByReceiver = true;
   }
-}
-
-function misuse(reason: string): FlotillaError<'InvalidArgument'> {
-  return new FlotillaError('InvalidArgument', { message: reason, details: { argument: 'stream', reason } });
 }

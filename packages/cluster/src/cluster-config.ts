@@ -215,7 +215,7 @@ type ClusterDefaults = Omit<
 >;
 
 /** Values that apply if the configuration does not say otherwise. */
-export const DEFAULT_CLUSTER_CONFIG: ClusterDefaults = clusterDefaults();
+export const DEFAULT_CLUSTER_CONFIG: ClusterDefaults = /* @__PURE__ */ clusterDefaults();
 
 function clusterDefaults(): ClusterDefaults {
   const {

@@ -64,6 +64,8 @@ export class Group {
   #role: Role = Role.Follower;
   #leader = 0;
   #campaignAfterApply = false;
+  /** The leader's last call to take over, and the tick at which it expires. */
+  #takeover: { readonly call: Message; readonly endTick: number } | undefined;
   /** Votes are withheld before this tick. */
   #votesFromTick = 0;
   #clockStands = false;
@@ -229,7 +231,9 @@ export class Group {
       const result = this.raw.step(given);
       if (stood) this.#clock.woken(message.from);
       if (given.term < this.raw.term && this.#owesTerm(given)) this.#clock.tell(given.from);
-      if (given.type === MessageType.Heartbeat) {
+      if (given.type === MessageType.TimeoutNow) {
+        this.#takeover = { call: given, endTick: this.#tick + this.#timing.electionTicks / 2 };
+      } else if (given.type === MessageType.Heartbeat) {
         const lost = this.#lostLog.heartbeatTaken(given, result);
         if (lost !== undefined) this.fail(lost);
       }
@@ -258,6 +262,18 @@ export class Group {
     this.#campaignAfterApply = this.raw.commit > this.appliedIndex;
     if (this.#campaignAfterApply) this.wake();
     else this.#guarded(() => this.raw.campaign());
+  }
+
+  /**
+   * The core ignores a call to take over while a membership change is not applied, and the group would stall until the
+   * transfer times out. So the call is repeated, like a duplicate in the network. It expires well before the leader
+   * gives up, because a later campaign would depose a leader that serves again.
+   */
+  #repeatTakeover(): void {
+    if (this.#takeover === undefined) return;
+    const { call, endTick } = this.#takeover;
+    if (call.term === this.raw.term && this.#tick < endTick) this.#guarded(() => this.raw.step(call));
+    else this.#takeover = undefined;
   }
 
   /** Messages to `node` may have been lost. */
@@ -408,6 +424,7 @@ export class Group {
       this.host.observer.appliedTo(this.id, this.watermark.index);
       this.wake();
       if (this.#campaignAfterApply) this.campaign();
+      this.#repeatTakeover();
     }
     return entries;
   }

@@ -8,7 +8,7 @@ export interface KeyRange {
 }
 
 /** All keys of the keyspace. */
-export const ALL_KEYS: KeyRange = { key: new Uint8Array(1), end: RANGE_END_OPEN };
+export const ALL_KEYS: KeyRange = { key: /* @__PURE__ */ new Uint8Array(1), end: RANGE_END_OPEN };
 
 /** Whether `end` means that the range has no end. */
 export function isOpenEnd(end: Uint8Array): boolean {

@@ -134,7 +134,12 @@ export class ControlPlane implements GroupObserver {
       leaders,
       peers,
       groups,
-      balancer: this.#balancer,
+      balancer: {
+        weigh: (loads) => {
+          this.#balancer.weigh(loads);
+          this.placement.pace.weigh(loads);
+        },
+      },
       traffic: options.traffic,
       replaceParts: options.rebalancerParts,
       onEvent,

@@ -1,5 +1,9 @@
 /** Time between the starts of two moves, in ms. */
 const GAP_MS = 300;
+/** The same in a busy cluster, where the catch-up and clean-up of one move should end before the next begins. */
+const BUSY_GAP_MS = 1_000;
+/** A cluster is busy above this many requests per second. */
+const BUSY_REQUESTS = 100;
 
 /** The gap shrinks with many groups, so that all of them can start within this time, in ms. */
 const ALL_GROUPS_MS = 10_000;
@@ -11,6 +15,14 @@ const ALL_GROUPS_MS = 10_000;
 export class MovePace {
   readonly #startMs = new Map<number, number>();
   #nextMs = -Infinity;
+  #gapMs = GAP_MS;
+
+  /** Takes the requests per second of each data group. */
+  weigh(loads: ReadonlyMap<number, number>): void {
+    let requests = 0;
+    for (const load of loads.values()) requests += load;
+    this.#gapMs = requests > BUSY_REQUESTS ? BUSY_GAP_MS : GAP_MS;
+  }
 
   /** Whether the move of a group may start. The first call reserves its turn. */
   isDue(group: number, groupCount: number, nowMs: number): boolean {
@@ -18,14 +30,14 @@ export class MovePace {
     if (startMs === undefined) {
       startMs = Math.max(nowMs, this.#nextMs);
       this.#startMs.set(group, startMs);
-      this.#nextMs = startMs + Math.min(GAP_MS, ALL_GROUPS_MS / groupCount);
+      this.#nextMs = startMs + Math.min(this.#gapMs, ALL_GROUPS_MS / groupCount);
     }
     return nowMs >= startMs;
   }
 
   /** A split is as much work as a move, so the next move keeps its distance. */
   splitRuns(nowMs: number): void {
-    this.#nextMs = Math.max(this.#nextMs, nowMs + GAP_MS);
+    this.#nextMs = Math.max(this.#nextMs, nowMs + this.#gapMs);
   }
 
   /** The group has no move left to start. */

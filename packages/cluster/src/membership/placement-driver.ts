@@ -26,8 +26,8 @@ const RETRY_MS = 300;
  * advance independently, one step at a time. Steps are idempotent, so a new leader of group 0 can resume from the log.
  */
 export class PlacementDriver {
+  readonly pace: MovePace = new MovePace();
   readonly #options: PlacementDriverOptions;
-  readonly #pace = new MovePace();
   readonly #busy = new Set<number>();
   /** Replicas that were opened at this node's word, as `group/incarnation/node`: once is enough. */
   readonly #opened = new Set<string>();
@@ -66,7 +66,7 @@ export class PlacementDriver {
     const { metadata } = this.#options;
     if (this.#stopped || !metadata.acting) return;
     const { state } = metadata;
-    if (state.splits.length > 0) this.#pace.splitRuns(this.#options.runtime.now());
+    if (state.splits.length > 0) this.pace.splitRuns(this.#options.runtime.now());
     for (const group of state.targets.keys()) this.#lookAt(group);
     for (const node of nodesInState(state.topology, 'draining')) {
       if (isEmptied(state, node.id)) void this.#try(() => this.#decommission(node.id));
@@ -91,9 +91,9 @@ export class PlacementDriver {
   #isDue(group: number, steps: readonly PlacementStep[]): boolean {
     const { metadata, runtime } = this.#options;
     if (steps.some((step) => step.kind === 'add-learner' && step.open)) {
-      return this.#pace.isDue(group, metadata.state.targets.size, runtime.now());
+      return this.pace.isDue(group, metadata.state.targets.size, runtime.now());
     }
-    this.#pace.forget(group);
+    this.pace.forget(group);
     return true;
   }
 

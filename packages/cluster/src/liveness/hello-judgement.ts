@@ -166,7 +166,7 @@ function wrongClusterMessage(theirs: string, ours: string, address: string): str
 function recoveredWithout(node: string, former: string, present: string): string {
   return (
     `${node} belongs to cluster ${former}, which was recovered without it and is now ${present}. ` +
-    'It must not take part any more: stop it, remove its data folder, and start it again to join as a new node'
+    'Stop it, remove its data folder, and start it again to join as a new node'
   );
 }
 

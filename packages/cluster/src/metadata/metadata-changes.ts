@@ -110,7 +110,7 @@ function reserve(state: MetadataState, id: number): Changed {
   const node = id === 0 ? topology.lastNodeId + 1 : id;
   if (topology.nodes.has(node)) {
     throw new FlotillaError('NodeIdCollision', {
-      message: `node id ${node} is taken, and ids are never used again. Give another, or none, so that the cluster chooses`,
+      message: `node id ${node} is taken, and ids are never reused. Choose another id, or leave it unset`,
       details: { node },
     });
   }

@@ -82,7 +82,7 @@ function markOf(stored: StoredSnapshot): SnapshotMark {
 
 function corrupt(group: number, reason: string): FlotillaError<'StorageCorrupt'> {
   return new FlotillaError('StorageCorrupt', {
-    message: `what is stored of group ${group} is inconsistent: ${reason}. This replica must not vote; remove it and add it again, so that its peers rebuild it`,
+    message: `the stored data of group ${group} is inconsistent: ${reason}. This replica must not vote; remove it and add it again, so that its peers rebuild it`,
     details: { path: `group ${group}`, offset: 0, reason },
   });
 }

@@ -283,7 +283,7 @@ function decode(command: Command): SessionEnvelope | FlotillaError {
 
 function expired({ clientId, sequence }: SessionCommand, why: string): FlotillaError<'SessionExpired'> {
   return new FlotillaError('SessionExpired', {
-    message: `sequence ${sequence} was not applied: ${why}; open a new session, and mind that an earlier attempt may have been applied`,
+    message: `sequence ${sequence} was not applied: ${why}; open a new session. An earlier attempt may have been applied`,
     details: { session: toHex(clientId) },
     outcome: 'definite',
   });

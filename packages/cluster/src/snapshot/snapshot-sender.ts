@@ -229,7 +229,7 @@ function refusalIn(answer: SnapshotStreamAnswer, peer: number): Error {
 
 function notLeadingAnyMore(group: number): FlotillaError<'NotLeader'> {
   return new FlotillaError('NotLeader', {
-    message: `this node does not lead group ${group} any more; the transfer of its snapshot was aborted`,
+    message: `this node no longer leads group ${group}; its snapshot transfer was aborted`,
     details: { group },
   });
 }

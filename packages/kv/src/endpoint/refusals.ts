@@ -15,7 +15,7 @@ export function overloaded(resource: string, limit: number): FlotillaError<'Over
 /** This node holds no replica of the group. */
 export function groupNotFound(group: number): FlotillaError<'GroupNotFound'> {
   return new FlotillaError('GroupNotFound', {
-    message: `this node holds no replica of group ${group}; ask for the cluster's map and go to one that does`,
+    message: `this node holds no replica of group ${group}; fetch the cluster map again`,
     details: { group },
   });
 }

@@ -1,9 +1,8 @@
-import { FlotillaError } from '@flotilla/errors';
 import { type GroupPlacement, METADATA_GROUP, type RoutingTable } from '../routing-table/routing-table.js';
 import type { ClusterTopology } from '../topology/topology.js';
 import type { GroupTarget } from './group-target.js';
 import { votersMax } from './join-placement.js';
-import { checkQuorum, votersRequired } from './membership-plan.js';
+import { checkQuorum, tooFewVoters, votersRequired } from './membership-plan.js';
 
 /** What the plan of a departure reads. */
 export interface DeparturePlanInput {
@@ -46,7 +45,7 @@ function targetWithout(input: DeparturePlanInput, target: GroupPlacement): Group
   // Removing an unreachable voter does not reduce the failures that the group tolerates.
   const mayShrink = !present.includes(remove) || !reachable.has(remove) || present.length <= 2;
   const required = mayShrink ? 1 : votersRequired(target, input.replicationFactor);
-  if (voters.length < required) throw tooFew(remove, group, voters.length, required);
+  if (voters.length < required) throw tooFewVoters(remove, group, voters.length, required);
   const left = present.filter((id) => id !== remove);
   checkQuorum(reachable, group, left.length === 0 ? voters : left, `once node ${remove} is out`);
   return { group, voters, learners };
@@ -63,18 +62,4 @@ function substituteFor(input: DeparturePlanInput, target: GroupPlacement): numbe
       voter && state === 'active' && id !== remove && reachable.has(id) && !target.voters.includes(id),
   );
   return free.toSorted((a, b) => groupsOf(a.id) - groupsOf(b.id) || a.id - b.id)[0]?.id;
-}
-
-function tooFew(
-  node: number,
-  group: number,
-  voters: number,
-  required: number,
-): FlotillaError<'UnsafeMembershipChange'> {
-  return new FlotillaError('UnsafeMembershipChange', {
-    message:
-      `without node ${node}, group ${group} would have ${voters} of the ${required} voters that it needs, and no other node can take its ` +
-      'place. Nothing was changed; add a node first (members add), or replace this one (members replace)',
-    details: { node, group, voters, required },
-  });
 }

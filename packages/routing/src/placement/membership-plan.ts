@@ -107,7 +107,7 @@ function checkStep(input: MembershipPlanInput, placement: GroupPlacement, step: 
   const kept = voters.filter((voter) => voter !== step.remove);
   const after = step.add === undefined ? kept : [...kept, step.add];
   const required = votersRequired(placement, input.replicationFactor);
-  if (after.length < required) throw belowFactor(step.remove, group, voters.length, required);
+  if (after.length < required) throw tooFewVoters(step.remove, group, voters.length - 1, required);
   checkQuorum(input.reachable, group, voters, `to take node ${step.remove} out`);
   checkQuorum(input.reachable, group, after, `once node ${step.remove} is out`);
 }
@@ -193,7 +193,8 @@ function presentNode(topology: ClusterTopology, id: number): NodeInfo {
   return node;
 }
 
-function belowFactor(
+/** The refusal of a removal. `voters` is the number that would be left. */
+export function tooFewVoters(
   node: number,
   group: number,
   voters: number,
@@ -201,9 +202,9 @@ function belowFactor(
 ): FlotillaError<'UnsafeMembershipChange'> {
   return new FlotillaError('UnsafeMembershipChange', {
     message:
-      `taking node ${node} out would leave group ${group} with ${voters - 1} of the ${required} voters that it must have, and ` +
+      `taking node ${node} out would leave group ${group} with ${voters} of the ${required} voters that it must have, and ` +
       'no other node can take its place. Nothing was changed; add a node first (members add), or replace this one (members replace)',
-    details: { node, group, voters: voters - 1, required },
+    details: { node, group, voters, required },
   });
 }
 

@@ -84,14 +84,14 @@ function refused(error: FlotillaError): Admission {
 
 function badNode(reason: string): FlotillaError<'InvalidArgument'> {
   return new FlotillaError('InvalidArgument', {
-    message: `the node was not let in: ${reason}. Correct its configuration and start it again`,
+    message: `the join was refused: ${reason}. Correct its configuration and start it again`,
     details: { argument: 'node', reason },
   });
 }
 
 function collision(node: number, why: string): FlotillaError<'NodeIdCollision'> {
   return new FlotillaError('NodeIdCollision', {
-    message: `the node was not let in: id ${node} ${why}. Give it another id, or none, so that the cluster chooses`,
+    message: `the join was refused: id ${node} ${why}. Choose another id, or leave it unset`,
     details: { node },
   });
 }
@@ -100,7 +100,7 @@ function otherKey({ id, spkiPins }: NodeInfo, shown: readonly string[]): Flotill
   const what = shown.length === 0 ? 'no certificate' : `the key ${shown.join(', ')}`;
   const reason = `node ${id} is known by ${spkiPins.length === 1 ? 'another key' : 'other keys'} than it shows: ${what}`;
   return new FlotillaError('Unauthorized', {
-    message: `the node was not let in: ${reason}. Start it with the certificate that it had, or put its key on record (members pin)`,
+    message: `the join was refused: ${reason}. Start it with the certificate that it had, or put its key on record (members pin)`,
     details: { reason },
   });
 }
@@ -108,7 +108,7 @@ function otherKey({ id, spkiPins }: NodeInfo, shown: readonly string[]): Flotill
 function diskOfAnother(node: number, owner: number): FlotillaError<'NodeIdCollision'> {
   return new FlotillaError('NodeIdCollision', {
     message:
-      `the node was not let in: it asks for id ${node}, but its disk is that of node ${owner}. ` +
+      `the join was refused: the node asks for id ${node}, but its disk is that of node ${owner}. ` +
       `Start it as node ${owner}, or with an empty data folder`,
     details: { node },
   });
@@ -117,8 +117,8 @@ function diskOfAnother(node: number, owner: number): FlotillaError<'NodeIdCollis
 function wiped(node: number): FlotillaError<'UnknownIncarnation'> {
   return new FlotillaError('UnknownIncarnation', {
     message:
-      `the node was not let in: node ${node} is known with another disk than this one, and without what that disk held ` +
-      `it must not vote. Let it join under a new id, then replace node ${node} by it (members replace)`,
+      `the join was refused: node ${node} is known with another disk, and must not vote without it. ` +
+      `Join under a new id, then replace node ${node} (members replace)`,
     details: { node },
   });
 }

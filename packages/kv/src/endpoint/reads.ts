@@ -251,7 +251,7 @@ export class Reads implements ReadSink {
 
 function replaying(group: number, appliedIndex: number): FlotillaError<'NotReady'> {
   return new FlotillaError('NotReady', {
-    message: `group ${group} has had no leader since this node started, or is still catching up (${appliedIndex} is applied)`,
+    message: `group ${group} has had no known leader since this node started, or is catching up (${appliedIndex} is applied)`,
     details: { reason: 'the replica is behind since its start' },
   });
 }

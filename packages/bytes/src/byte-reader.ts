@@ -151,10 +151,16 @@ export class ByteReader {
 
   /** A varint length, then that many bytes as a view of the array. `max` bounds the length. */
   bytes(max: number = Number.MAX_SAFE_INTEGER): Uint8Array {
+    return this.#bytes.subarray(this.skipBytes(max), this.#offset);
+  }
+
+  /** Like `bytes`, without a view: returns the position at which they start. They end at `offset`. */
+  skipBytes(max: number): number {
     const at = this.#offset;
     const length = this.varint();
     if (length > max) throw new MalformedBytes(`length must be ≤ ${max}, got ${length}`, at);
-    return this.raw(length);
+    this.skip(length);
+    return this.#offset - length;
   }
 
   /** A varint length in bytes, then UTF-8. `maxBytes` bounds the length. */

@@ -2,6 +2,16 @@ import { describe, expect, test } from 'vitest';
 import { ByteReader, ByteWriter } from './index.js';
 
 describe('a writer', () => {
+  test('writes a range of bytes, and text with one byte per character, which a reader can skip', () => {
+    const writer = new ByteWriter(1);
+    writer.raw(Uint8Array.of(1, 2, 3, 4), 1, 2);
+    writer.raw(Uint8Array.of(5, 6), 1);
+    writer.latin1('a\u00ff');
+    expect([...writer.view()]).toEqual([2, 3, 6, 2, 97, 255]);
+    const reader = new ByteReader(writer.view(), 3);
+    expect([reader.skipBytes(2), reader.offset]).toEqual([4, 6]);
+  });
+
   test('lays out integers little-endian', () => {
     const writer = new ByteWriter();
     writer.u16(0x0102);

@@ -1,10 +1,10 @@
+import { copyRange } from './copy-range.js';
 import { utf8Encode } from './utf8.js';
 import { VARINT_BYTES_MAX, varintLength } from './varint.js';
 
 const CAPACITY_DEFAULT = 256;
 /** Size of the arrays that the results of `cut` share. */
 const SHARED_BYTES = 8_192;
-const SHORT_COPY_MAX = 32;
 const TWO_32 = 0x1_0000_0000;
 
 /**
@@ -134,18 +134,22 @@ export class ByteWriter {
     this.u8(value ? 1 : 0);
   }
 
-  /** The bytes without a length. */
-  raw(bytes: Uint8Array): void {
-    const count = bytes.length;
+  /** The bytes without a length. `start` and `count` select a range of them, which spares the caller a view. */
+  raw(bytes: Uint8Array, start: number = 0, count: number = bytes.length - start): void {
     this.reserve(count);
-    if (count <= SHORT_COPY_MAX) {
-      const target = this.#bytes;
-      const at = this.#length;
-      for (let i = 0; i < count; i++) target[at + i] = bytes[i] ?? 0;
-    } else {
-      this.#bytes.set(bytes, this.#length);
-    }
+    copyRange(bytes, start, count, this.#bytes, this.#length);
     this.#length += count;
+  }
+
+  /** A varint length, then one byte for each character. The caller ensures that all are below 256. */
+  latin1(text: string): void {
+    const count = text.length;
+    this.varint(count);
+    this.reserve(count);
+    const bytes = this.#bytes;
+    const at = this.#length;
+    for (let i = 0; i < count; i++) bytes[at + i] = text.charCodeAt(i);
+    this.#length = at + count;
   }
 
   /** A varint length, then the bytes. */

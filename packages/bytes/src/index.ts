@@ -1,6 +1,7 @@
 export { ByteReader } from './byte-reader.js';
 export { ByteWriter, prefixedLength } from './byte-writer.js';
 export { bulkCrc32c } from './bulk-crc32c.js';
+export { copyRange } from './copy-range.js';
 export { crc32c } from './crc32c.js';
 export { fromHex, toHex } from './hex.js';
 export { formatIpv6, parseIpv4, parseIpv6 } from './ip-address.js';

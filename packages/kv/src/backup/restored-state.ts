@@ -31,7 +31,8 @@ export class RestoredState implements StateMachine {
       for (const { key, value, createRevision, modRevision, version, lease } of pairs) {
         // Its owner was alive when the backup was made. It takes the lock, or registers, again.
         if (lease !== 0) continue;
-        writer.base(key, { mod: modRevision, create: createRevision, version, lease, value });
+        const place = { valueSource: value, valueStart: 0, valueLength: value.length };
+        writer.base(key, { mod: modRevision, create: createRevision, version, lease, ...place });
         if (writer.isFull) yield writer.take();
       }
     }

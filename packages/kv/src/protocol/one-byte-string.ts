@@ -1,14 +1,11 @@
-import type { ByteWriter } from '@flotilla/bytes';
-
 /**
  * Converts bytes to a string with one character per byte. Such strings sort like the bytes, and the engine stores them
  * compactly on its heap.
  */
-export function toOneByteString(bytes: Uint8Array): string {
-  const length = bytes.length;
+export function toOneByteString(bytes: Uint8Array, start: number = 0, end: number = bytes.length): string {
   let text = '';
-  let at = 0;
-  for (; at + 8 <= length; at += 8) {
+  let at = start;
+  for (; at + 8 <= end; at += 8) {
     text += String.fromCharCode(
       bytes[at] as number,
       bytes[at + 1] as number,
@@ -20,14 +17,8 @@ export function toOneByteString(bytes: Uint8Array): string {
       bytes[at + 7] as number,
     );
   }
-  for (; at < length; at++) text += String.fromCharCode(bytes[at] as number);
+  for (; at < end; at++) text += String.fromCharCode(bytes[at] as number);
   return text;
-}
-
-/** Writes a one-byte string like `ByteWriter.bytes`, without an array in between. */
-export function writeOneByteString(writer: ByteWriter, text: string): void {
-  writer.varint(text.length);
-  for (let at = 0; at < text.length; at++) writer.u8(text.charCodeAt(at));
 }
 
 /** The bytes of a one-byte string, from the character at `start` on. */

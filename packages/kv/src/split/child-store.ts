@@ -119,10 +119,11 @@ export class ChildStore {
   #visit(store: KvStore, source: Version | undefined, where: 'base' | 'history'): void {
     if (this.#freeVisits-- <= 0) this.#visitsLeft -= 1 + (source?.valueLength ?? 0) / VISIT_BYTES;
     if (source === undefined) return;
-    const { key, mod, create, version, lease } = source;
+    const { key, mod, create, version, lease, valueStart, valueLength } = source;
     // The lookup is cheaper than the hash of the key.
     if (store.latest(key) === undefined && !isForeign(this.#leaving, key)) return;
-    store.load(new Version(key, mod, create, version, lease, undefined), source.value, where);
+    const copy = new Version(key, mod, create, version, lease, undefined);
+    store.load(copy, source.valueSource, where, valueStart, valueLength);
   }
 
   /** If the parent compacted during the copy, the child drops these versions later, as after any compaction. */

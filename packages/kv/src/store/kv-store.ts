@@ -175,7 +175,7 @@ export class KvStore {
       before = newest;
       version = new Version(newest.key, mod, newest.create, newest.version + 1, lease, newest);
     }
-    this.#arena.own(version, value);
+    this.#arena.own(version, value, 0, value.length);
     this.#append(version);
     return before;
   }
@@ -369,10 +369,16 @@ export class KvStore {
 
   /**
    * Adds a version from a snapshot, in the order of the snapshot: those from before the compaction point, then the
-   * history.
+   * history. Its value is `length` bytes of `source` from `start` on.
    */
-  load(version: Version, value: Uint8Array, where: 'base' | 'history'): void {
-    this.#arena.own(version, value);
+  load(
+    version: Version,
+    source: Uint8Array,
+    where: 'base' | 'history',
+    start: number = 0,
+    length: number = source.length,
+  ): void {
+    this.#arena.own(version, source, start, length);
     version.prev = this.#index.get(version.key);
     const lived = version.prev !== undefined && version.prev.version > 0;
     if (version.version > 0 && !lived) this.#keys++;

@@ -3,8 +3,8 @@ import { FlotillaError } from '@flotilla/errors';
 import { NO_SPLITS, SplitHistory } from '@flotilla/routing';
 import type { PinnedLease } from '../lease/lease-table.js';
 import { KEY_BYTES_MAX, VALUE_BYTES_MAX } from '../protocol/limits.js';
-import { toOneByteString, writeOneByteString } from '../protocol/one-byte-string.js';
 import { KvStore, type KvStoreMemory } from './kv-store.js';
+import { RecentKeys } from './recent-keys.js';
 import type { StoreContents } from './store-contents.js';
 import { baseOf, Version } from './version.js';
 
@@ -23,8 +23,12 @@ const RECORD_LEASE = 4;
 const RECORD_SPLITS = 5;
 
 const CHUNK_BYTES = 131_072;
-/** Time is spent per record, so a chunk of small records must end early, or it would block the event loop. */
-const CHUNK_RECORDS = 512;
+/**
+ * Time is spent per record, so a chunk of small records must end early, or it would block the event loop. The first
+ * chunks are shorter, because their code may not be optimised yet.
+ */
+const CHUNK_RECORDS_MIN = 256;
+const CHUNK_RECORDS_MAX = 2_048;
 /** Initial size of the writer. Snapshots of small stores need only a fraction of a chunk. */
 const WRITER_BYTES = 4_096;
 /** A chunk is emitted after this many visited keys, even if it is small. */
@@ -75,7 +79,10 @@ export function* encodeSnapshot(contents: StoreContents): Generator<Uint8Array, 
 }
 
 /** The fields of a live version in a snapshot, without its key. */
-export type SnapshotVersion = Pick<Version, 'mod' | 'create' | 'version' | 'lease' | 'value'>;
+export type SnapshotVersion = Pick<
+  Version,
+  'mod' | 'create' | 'version' | 'lease' | 'valueSource' | 'valueStart' | 'valueLength'
+>;
 
 /** Writes a snapshot without a store, record by record: live versions in key order, then the history. */
 export class SnapshotWriter {
@@ -97,7 +104,8 @@ export class SnapshotWriter {
 
   /** Enough was written for a chunk. */
   get isFull(): boolean {
-    return this.#writer.length >= CHUNK_BYTES || this.#records - this.#recordsTaken >= CHUNK_RECORDS;
+    const recordsMax = Math.min(CHUNK_RECORDS_MAX, CHUNK_RECORDS_MIN + (this.#recordsTaken >>> 2));
+    return this.#writer.length >= CHUNK_BYTES || this.#records - this.#recordsTaken >= recordsMax;
   }
 
   /** What was written since the last chunk. */
@@ -144,18 +152,20 @@ export class SnapshotWriter {
     yield this.#writer.copy();
   }
 
-  #write(record: number, key: Uint8Array | string, { mod, create, version, lease, value }: SnapshotVersion): void {
+  #write(record: number, key: Uint8Array | string, source: SnapshotVersion): void {
+    const { mod, create, version, lease, valueSource, valueStart, valueLength } = source;
     this.#records++;
     const writer = this.#writer;
     writer.u8(record);
-    if (typeof key === 'string') writeOneByteString(writer, key);
+    if (typeof key === 'string') writer.latin1(key);
     else writer.bytes(key);
     writer.varint(mod);
     if (record === RECORD_DELETE) return;
     writer.varint(create);
     writer.varint(version);
     writer.varint(lease);
-    writer.bytes(value);
+    writer.varint(valueLength);
+    writer.raw(valueSource, valueStart, valueLength);
   }
 }
 
@@ -169,6 +179,7 @@ const RECORD_BYTES_MAX = VALUE_BYTES_MAX + COMPOSITE_KEY_BYTES_MAX + 64;
  */
 export class SnapshotDecoder {
   readonly #store = new KvStore();
+  readonly #keys = new RecentKeys(this.#store);
   #rest: Uint8Array = EMPTY;
   #offset = 0;
   #crc = 0;
@@ -226,7 +237,7 @@ export class SnapshotDecoder {
       if (this.#state === 'done') throw this.#corrupt('bytes after its end');
       if (this.#state === 'head') this.#readHead(reader);
       else if (this.#state === 'checksum') this.#readChecksum(reader);
-      else this.#readRecord(reader);
+      else this.#readRecord(reader, bytes);
       return reader.offset;
     } catch (error) {
       if (!(error instanceof MalformedBytes)) throw error;
@@ -266,7 +277,7 @@ export class SnapshotDecoder {
     this.#records++;
   }
 
-  #readRecord(reader: ByteReader): void {
+  #readRecord(reader: ByteReader, bytes: Uint8Array): void {
     const record = reader.u8();
     if (record === RECORD_END) {
       const records = reader.varint();
@@ -278,21 +289,20 @@ export class SnapshotDecoder {
     if (record === RECORD_LEASE) return this.#readLease(reader);
     if (this.#state === 'leases') this.#state = 'base';
     if (record > RECORD_DELETE) throw this.#corrupt(`unknown record ${record}`);
-    const read = toOneByteString(reader.bytes(COMPOSITE_KEY_BYTES_MAX));
-    // The versions of a key share one string, as they do after writes.
-    const key = record === RECORD_BASE ? read : (this.#store.latest(read)?.key ?? read);
+    const key = this.#keys.of(bytes, reader.skipBytes(COMPOSITE_KEY_BYTES_MAX), reader.offset);
     const mod = reader.varint();
     const deleted = record === RECORD_DELETE;
     const create = deleted ? 0 : reader.varint();
     const count = deleted ? 0 : reader.varint();
     const lease = deleted ? 0 : reader.varint();
-    const value = deleted ? EMPTY : reader.bytes(VALUE_BYTES_MAX);
+    const valueStart = deleted ? reader.offset : reader.skipBytes(VALUE_BYTES_MAX);
     if (!deleted && (count < 1 || create < 1 || create > mod)) throw this.#corrupt('a version has invalid revisions');
     if (record === RECORD_BASE) this.#checkBase(key, mod);
     else this.#checkHistory(mod);
     this.#records++;
     const where = record === RECORD_BASE ? 'base' : 'history';
-    this.#store.load(new Version(key, mod, create, count, lease, undefined), value, where);
+    const version = new Version(key, mod, create, count, lease, undefined);
+    this.#store.load(version, bytes, where, valueStart, reader.offset - valueStart);
   }
 
   #checkBase(key: string, mod: number): void {

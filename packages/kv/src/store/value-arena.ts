@@ -1,3 +1,4 @@
+import { copyRange } from '@flotilla/bytes';
 import type { Version } from './version.js';
 
 const SLAB_BYTES = 65_536;
@@ -32,24 +33,23 @@ export class ValueArena {
     return this.#bytes;
   }
 
-  /** Gives the version a copy of `value` that it owns. */
-  own(version: Version, value: Uint8Array): void {
-    const { length } = value;
+  /** Gives the version a copy of its value, which is `length` bytes of `source` from `start` on. */
+  own(version: Version, source: Uint8Array, start: number, length: number): void {
     if (length === 0) return;
     version.valueLength = length;
     if (length > SHARED_VALUE_BYTES_MAX) {
-      version.slab = { bytes: value.slice(), used: length, versions: undefined, dropped: 0 };
+      version.slab = { bytes: source.slice(start, start + length), used: length, versions: undefined, dropped: 0 };
       this.#bytes += length;
     } else {
-      this.#place(version, value);
+      this.#place(version, source, start);
     }
   }
 
-  #place(version: Version, value: Uint8Array): void {
-    const { length } = value;
+  #place(version: Version, source: Uint8Array, start: number): void {
+    const length = version.valueLength;
     const slab = this.#slabFor(length);
     const at = this.#filled;
-    slab.bytes.set(value, at);
+    copyRange(source, start, length, slab.bytes, at);
     this.#filled = at + length;
     slab.used += length;
     slab.versions?.push(version);
@@ -94,7 +94,7 @@ export class ValueArena {
     slab.versions = [];
     this.#bytes -= SLAB_BYTES;
     for (const version of versions) {
-      if (version.slab === slab) this.#place(version, version.value);
+      if (version.slab === slab) this.#place(version, slab.bytes, version.valueStart);
     }
     return true;
   }

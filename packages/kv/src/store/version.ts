@@ -46,9 +46,14 @@ export class Version {
 
   /** A view of the value. It is made for each call, since a view takes more memory than most values. */
   get value(): Uint8Array {
-    const { slab, valueStart, valueLength } = this;
-    if (slab !== undefined) return slab.bytes.subarray(valueStart, valueStart + valueLength);
-    invariant(valueLength === 0, 'the value of a dropped version was asked for');
+    const { valueSource, valueStart, valueLength } = this;
+    return valueLength === 0 ? EMPTY : valueSource.subarray(valueStart, valueStart + valueLength);
+  }
+
+  /** The array that holds the value, from `valueStart` on. */
+  get valueSource(): Uint8Array {
+    if (this.slab !== undefined) return this.slab.bytes;
+    invariant(this.valueLength === 0, 'the value of a dropped version was read');
     return EMPTY;
   }
 

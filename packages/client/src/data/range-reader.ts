@@ -1,4 +1,3 @@
-import { concat } from '@flotilla/bytes';
 import {
   checkRange,
   type Command,
@@ -28,7 +27,6 @@ import { acrossSplits, positionOf, type Spread, spreadOf } from './spread.js';
 
 const PAGE_LIMIT_DEFAULT = 1_000;
 const BUFFERED_PAIRS_DEFAULT = 4_096;
-const ZERO = Uint8Array.of(0);
 
 /** Where a page begins: what is left of the range, and the revisions that its groups are read at. */
 interface PageStart {
@@ -216,7 +214,7 @@ class ScanPage {
 function behind(range: KeyRange, key: Uint8Array, descending: boolean): KeyRange {
   if (descending) return { key: range.key, end: key };
   // A key of maximum length cannot be extended, so continue after its prefix.
-  const next = key.length < KEY_BYTES_MAX ? concat([key, ZERO]) : prefixEnd(key);
+  const next = key.length < KEY_BYTES_MAX ? Uint8Array.of(...key, 0) : prefixEnd(key);
   // Nothing follows in a single-key range, so return an empty range.
   return { key: next, end: range.end ?? next };
 }

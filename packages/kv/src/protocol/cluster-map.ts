@@ -1,4 +1,4 @@
-import { ByteReader, ByteWriter } from '@flotilla/bytes';
+import { ByteReader, ByteWriter, equals } from '@flotilla/bytes';
 import {
   type ClusterTopology,
   decodeRoutingTable,
@@ -60,7 +60,19 @@ function encodedOnce<T extends object>(
   return bytes;
 }
 
-/** Decodes a map. @throws {FlotillaError} MalformedFrame, IncompatibleVersion */
+/** A client that waits for a leader asks for the map every few ms, and its tables are nearly always the same. */
+const readRouting = /* @__PURE__ */ rememberingLast(decodeRoutingTable);
+const readTopology = /* @__PURE__ */ rememberingLast(decodeTopology);
+
+function rememberingLast<T>(decode: (bytes: Uint8Array) => T): (bytes: Uint8Array) => T {
+  let last: readonly [bytes: Uint8Array, table: T] | undefined;
+  return (bytes) => {
+    if (last === undefined || !equals(last[0], bytes)) last = [new Uint8Array(bytes), decode(bytes)];
+    return last[1];
+  };
+}
+
+/** Decodes a map. Maps may share their tables, so do not change them. @throws {FlotillaError} MalformedFrame, IncompatibleVersion */
 export function decodeClusterMap(bytes: Uint8Array): ClusterMap {
   const reader = new ByteReader(bytes);
   try {
@@ -68,8 +80,8 @@ export function decodeClusterMap(bytes: Uint8Array): ClusterMap {
     if (version !== MAP_VERSION) reader.fail(`map of version ${version}`);
     const nodeId = reader.varint();
     const clusterId = reader.string(CLUSTER_ID_CHARACTERS);
-    const routing = decodeRoutingTable(reader.bytes());
-    const topology = decodeTopology(reader.bytes());
+    const routing = readRouting(reader.bytes());
+    const topology = readTopology(reader.bytes());
     const leaders: GroupLeader[] = [];
     for (let left = reader.count(2); left > 0; left--) leaders.push({ group: reader.varint(), node: reader.varint() });
     reader.end();

@@ -228,6 +228,21 @@ describe('the request lane', () => {
     refusesWithTypedErrors(decodeClusterMap, fc.constant(encodeClusterMap(map)));
   });
 
+  test('decodes a table again only if its bytes have changed, even in the same array', () => {
+    const map = {
+      nodeId: 1,
+      clusterId: undefined,
+      routing: EMPTY_ROUTING_TABLE,
+      topology: EMPTY_TOPOLOGY,
+      leaders: [],
+    };
+    const bytes = encodeClusterMap(map);
+    const { routing } = decodeClusterMap(bytes);
+    expect(decodeClusterMap(bytes.slice()).routing).toBe(routing);
+    bytes.set(encodeClusterMap({ ...map, routing: { ...EMPTY_ROUTING_TABLE, version: 7 } }));
+    expect(decodeClusterMap(bytes).routing.version).toBe(7);
+  });
+
   test('replies carry values and errors', () => {
     expect(decodeJsonReply(encodeJsonReply({ a: [1] }))).toEqual({ a: [1] });
     expect(decodeJsonReply(encodeJsonReply(undefined))).toBeNull();

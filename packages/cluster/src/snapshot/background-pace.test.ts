@@ -32,14 +32,14 @@ test('an idle node does not rest', async () => {
   expect(await elapsedMs({ isServing: false })).toBe(100);
 });
 
-test.each([0.1, 1, 5])('steps of %s ms get a quarter of the time of a node that serves requests', async (stepMs) => {
-  expect((100 * stepMs) / (await elapsedMs({ stepMs }))).toBeCloseTo(0.25, 1);
+test.each([0.1, 1, 5])('steps of %s ms get an eighth of the time of a node that serves requests', async (stepMs) => {
+  expect((100 * stepMs) / (await elapsedMs({ stepMs }))).toBeCloseTo(1 / 8, 2);
 });
 
-test('all jobs share that quarter', async () => {
-  expect(300 / (await elapsedMs({ jobs: 3 }))).toBeCloseTo(0.25, 1);
+test('all jobs share that eighth', async () => {
+  expect(300 / (await elapsedMs({ jobs: 3 }))).toBeCloseTo(1 / 8, 2);
 });
 
 test('a pause of the process during a step causes no long rest', async () => {
-  expect(await elapsedMs({ stepMs: 30_000 })).toBe(100 * 30_000 + 100 * 30);
+  expect(await elapsedMs({ stepMs: 30_000 })).toBe(100 * 30_000 + 100 * 70);
 });

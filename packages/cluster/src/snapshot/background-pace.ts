@@ -1,7 +1,10 @@
 import { delay, type Runtime } from '@flotilla/runtime';
 
-/** The share of the event loop that background work gets while the node serves requests. */
-const SHARE = 1 / 4;
+/**
+ * The share of the event loop that background work gets while the node serves requests. It is small, because the
+ * garbage collector and the compiler spend as much again on that work.
+ */
+const SHARE = 1 / 8;
 /** A node is idle after this long without a request, in ms. */
 const IDLE_AFTER_MS = 100;
 /** A longer step counts as this long, in ms. It may have included a pause of the whole process. */

@@ -91,9 +91,9 @@ export class SnapshotKeeper {
     try {
       let endStep = pace.begin();
       for await (const piece of state.read()) {
-        await endStep();
         if (this.#stopped || !isWanted()) throw snapshotAborted();
-        await writer.write(piece);
+        // The write runs during the rest: on a busy node, each wait takes a whole turn of the event loop.
+        await Promise.all([writer.write(piece), endStep()]);
         endStep = pace.begin();
       }
     } catch (error) {

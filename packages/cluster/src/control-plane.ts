@@ -266,6 +266,7 @@ export class ControlPlane implements GroupObserver {
   /** Group 0 decided something. `changed` follows, once for all that was decided in a turn. */
   decided(state: MetadataState, previous: MetadataState): void {
     this.#strays.changed(state, previous);
+    this.rebalancer.decided(state, previous);
   }
 
   /** What this node knows of the cluster changed. */

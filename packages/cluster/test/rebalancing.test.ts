@@ -64,6 +64,18 @@ describe('a cluster that grows', () => {
     expect(Math.max(...counts) - Math.min(...counts)).toBeLessThanOrEqual(1);
   });
 
+  test('by nodes that join two seconds apart copies no replica in vain', async () => {
+    const { world, seeds } = await threeNodes();
+    for (const name of ['d', 'e', 'f']) {
+      await world.node(name).start({ seeds });
+      await world.allReady(world.node(name));
+      await world.virtual.advance(2_000);
+    }
+    await eventually(world, () => world.settled(3) && loads(world).join() === '4,4,4,4,4,4');
+    const reports = await world.settle(world.node('a').node.rebalanceLog());
+    expect(reports.flatMap(({ moves }) => moves).length).toBe(12);
+  });
+
   test('over zones has each group in all of them', async () => {
     const world = new ClusterWorld({ config: QUICK });
     const names = ['a', 'b', 'c', 'd', 'e', 'f'];

@@ -118,6 +118,32 @@ describe('when it sweeps', () => {
     expect(sweeps.reports.length).toBe(2);
   });
 
+  test('after a join, when no further node has joined for a while; on request at once', async () => {
+    const sweeps = new Sweeps({ joinDelayMs: 3_000 });
+    sweeps.run();
+    for (let node = 0; node < 3; node++) {
+      sweeps.loop.joined();
+      sweeps.loop.kick();
+      await sweeps.world.advance(2_000);
+    }
+    expect((await sweeps.sweep()).outcome).toBe('moved');
+    await sweeps.world.advance(999);
+    expect(sweeps.reports.length).toBe(1);
+    await sweeps.world.advance(2);
+    expect(sweeps.reports.length).toBe(2);
+  });
+
+  test('also while nodes keep joining', async () => {
+    const sweeps = new Sweeps({ joinDelayMs: 3_000 });
+    sweeps.run();
+    for (let second = 0; second < 32; second++) {
+      sweeps.loop.joined();
+      sweeps.loop.kick();
+      await sweeps.world.advance(1_000);
+    }
+    expect(sweeps.reports.length).toBe(1);
+  });
+
   test('never after it was stopped, though it was kicked', async () => {
     const sweeps = new Sweeps();
     sweeps.run();

@@ -30,6 +30,8 @@ export interface RebalancerLoopOptions extends Partial<SplitThresholds> {
   readonly intervalMs: number;
   /** A kick waits for this long, and all kicks of that time are one (ms). */
   readonly kickDelayMs: number;
+  /** After `joined`, the loop waits this long for further nodes (ms, default 0). */
+  readonly joinDelayMs?: number;
   /** A node that nobody hears for this long loses its replicas to others (ms); 0: never. */
   readonly replaceDeadAfterMs: number;
   /** Called after every sweep except dry runs. */
@@ -55,6 +57,8 @@ export interface RebalancerMetrics {
 
 /** A group that moved by load stays where it is for this many intervals. */
 const COOLING_INTERVALS = 10;
+/** A sweep waits for at most this many joins, so that repairs go on while nodes keep joining. */
+const JOIN_WAITS_MAX = 10;
 
 /**
  * Looks again and again at where replicas are and how busy the nodes are, and moves replicas while its node leads group
@@ -78,6 +82,7 @@ export class RebalancerLoop {
   readonly #coolingUntilMs = new Map<number, number>();
   #epoch = 0;
   #kicked = false;
+  #joinsEndMs = 0;
   #wake: (() => void) | undefined;
   #tail: Promise<unknown> = Promise.resolve();
 
@@ -94,6 +99,7 @@ export class RebalancerLoop {
     while (!signal.aborted) {
       await this.#sleep(intervalMs, signal, () => this.#kicked);
       if (this.#kicked) await this.#sleep(kickDelayMs, signal, () => false);
+      await this.#awaitJoins(signal);
       this.#kicked = false;
       if (!signal.aborted && this.#options.metadata.acting) await this.sweepOnce();
     }
@@ -104,6 +110,22 @@ export class RebalancerLoop {
   kick(): void {
     this.#kicked = true;
     this.#wake?.();
+  }
+
+  /**
+   * A node has joined. Nodes often start together, so the next sweep waits for the others and plans for all of them.
+   * `sweepOnce` does not wait.
+   */
+  joined(): void {
+    const { runtime, joinDelayMs = 0 } = this.#options;
+    this.#joinsEndMs = runtime.now() + joinDelayMs;
+  }
+
+  async #awaitJoins(signal: AbortSignal): Promise<void> {
+    const { runtime } = this.#options;
+    for (let left = JOIN_WAITS_MAX; left > 0 && runtime.now() < this.#joinsEndMs; left--) {
+      await this.#sleep(this.#joinsEndMs - runtime.now(), signal, () => false);
+    }
   }
 
   /** Sweeps as soon as no other sweep runs. Never rejects: failures are in the report. */

@@ -5,6 +5,7 @@ import type { Peers } from '../liveness/peers.js';
 import type { LeaderBalancer } from '../membership/leader-balancer.js';
 import { LeaderCommand } from '../membership/leader-command.js';
 import type { MetadataAuthority } from '../membership/metadata-group.js';
+import type { MetadataState } from '../metadata/metadata-state.js';
 import { type LeaderFinder, redirect } from '../metadata/through-leader.js';
 import type { HostedGroups, WaitOptions } from '../multi-raft/hosted-groups.js';
 import type { ClientTraffic } from './client-traffic.js';
@@ -75,6 +76,7 @@ export class Rebalancer {
       ...(replaceParts === undefined ? parts : replaceParts(parts)),
       intervalMs: config.rebalanceIntervalMs,
       kickDelayMs: 2 * config.electionTimeoutMs,
+      joinDelayMs: 6 * config.electionTimeoutMs,
       replaceDeadAfterMs: config.replaceDeadAfterMs,
       splitBytes: config.splitBytes,
       splitRequestsPerSecond: config.splitRequestsPerSecond,
@@ -98,6 +100,13 @@ export class Rebalancer {
    */
   start(stopping: AbortSignal): void {
     if (this.#options.config.rebalanceIntervalMs > 0) void this.#loop.run(stopping);
+  }
+
+  /** Group 0 decided something. */
+  decided({ topology }: MetadataState, previous: MetadataState): void {
+    for (const { id, voter, state } of topology.nodes.values()) {
+      if (voter && state === 'active' && previous.topology.nodes.get(id)?.state === 'joining') this.#loop.joined();
+    }
   }
 
   /** The cluster changed: there may be something to move. */

@@ -16,7 +16,7 @@ export interface Delivery {
  * neighbours.
  */
 export class ApplyQueue {
-  #works: ApplyWork[] = [];
+  readonly #works: ApplyWork[] = [];
   #position = 0;
 
   get isEmpty(): boolean {
@@ -29,10 +29,8 @@ export class ApplyQueue {
 
   /** Removes all pending work, which a snapshot has replaced. */
   takeAll(): readonly ApplyWork[] {
-    const works = this.#works;
-    this.#works = [];
     this.#position = 0;
-    return works;
+    return this.#works.splice(0);
   }
 
   /** The next entries within the limits, but at least one. Undefined when the current work is done. */

@@ -170,8 +170,9 @@ export class GroupClock {
       this.#confirmed(message);
       return undefined;
     }
-    if (!this.#agrees(message)) return { ...message, reject: false };
-    this.#send(MessageType.HeartbeatResp, message.from);
+    const { type, to, from, term, commit } = message;
+    if (!this.#agrees(message)) return createMessage({ type, to, from, term, commit });
+    this.#send(MessageType.HeartbeatResp, from);
     return undefined;
   }
 

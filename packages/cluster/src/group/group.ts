@@ -56,7 +56,7 @@ export class Group {
   readonly #committed: CommittedDelivery;
   readonly #lostLog: LostLog;
   readonly #mayVote: GroupOptions['mayVote'];
-  #state: GroupState = 'running';
+  #state: GroupState;
   #failure: Error | undefined;
   #closedBy: FlotillaError | undefined;
   #tick = 0;
@@ -72,6 +72,9 @@ export class Group {
 
   constructor(options: GroupOptions) {
     const { group, log, limits, timing, rules } = options;
+    // Not an initializer: V8 takes a field that was stored once for a constant, and the first change would deoptimise
+    // the hot path of all groups.
+    this.#state = 'running';
     this.id = group;
     this.incarnation = options.incarnation;
     this.nodeId = options.nodeId;

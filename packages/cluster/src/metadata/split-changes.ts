@@ -35,10 +35,11 @@ function begin(state: MetadataState, parent: number, vshards: readonly number[])
   checkSplit(state, parent, vshards);
   const child = Math.max(...state.routing.groups.keys()) + 1;
   const routing = withChild(state.routing, parent, child);
-  const target = { ...targetOf(state, parent), group: child, incarnation: parent };
+  const { confIndex, voters, learners } = targetOf(state, parent);
+  const target = { group: child, incarnation: parent, confIndex, voters, learners };
   const targets = new Map(state.targets).set(child, target);
   const splits = [...state.splits, { parent, child, vshards }];
-  return { state: { ...state, routing, targets, splits }, result: { ...APPLIED, node: child } };
+  return { state: { ...state, routing, targets, splits }, result: { node: child, value: APPLIED.value } };
 }
 
 function route(state: MetadataState, split: PendingSplit): MetadataState {

@@ -120,5 +120,6 @@ function isAcknowledgement({ type, reject }: Message): boolean {
  * term.
  */
 function withRequests(append: AppendWork, requests: readonly Message[]): AppendWork {
-  return { ...append, responses: [...append.responses, ...requests] };
+  const { entries, hardState, snapshot, responses } = append;
+  return { entries, hardState, snapshot, responses: [...responses, ...requests] };
 }

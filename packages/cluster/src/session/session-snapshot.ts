@@ -28,7 +28,7 @@ export interface SessionState {
 
 /** Pins the state of a group with sessions. Releasing it releases `inner` too. */
 export function sessionSnapshot(state: SessionState, inner: PinnedSnapshot): PinnedSnapshot {
-  const sessions = state.sessions.map((session) => ({ ...session, results: new Map(session.results) }));
+  const sessions = state.sessions.map(({ results, ...rest }) => ({ results: new Map(results), ...rest }));
   const fork = state.fork?.pin();
   return {
     async *read() {

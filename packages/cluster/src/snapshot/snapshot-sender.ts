@@ -1,5 +1,5 @@
 import { decodeError, FlotillaError } from '@flotilla/errors';
-import type { Message } from '@flotilla/raft-core';
+import { createMessage, type Message } from '@flotilla/raft-core';
 import { backoffMs, delay, type Runtime } from '@flotilla/runtime';
 import type { SnapshotStore, StoredSnapshot } from '@flotilla/storage';
 import {
@@ -208,11 +208,13 @@ function headerOf(
   offset: number,
 ): SnapshotStreamHeader {
   const { index, term, confState, size, checksum } = stored;
+  const { type, to, from } = message;
+  const snapshot = { index, term, confState, data: new Uint8Array(0) };
   return {
     clusterEpoch: epoch(),
     group: group.id,
     incarnation: group.incarnation,
-    message: { ...message, snapshot: { index, term, confState, data: new Uint8Array(0) } },
+    message: createMessage({ type, to, from, term: message.term, snapshot }),
     size,
     checksum,
     offset,

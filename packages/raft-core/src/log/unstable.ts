@@ -13,7 +13,7 @@ const NONE: readonly Entry[] = [];
  * offsetInProgress <= offset + entries.length`.
  */
 export class Unstable {
-  snapshot: Snapshot | undefined = undefined;
+  snapshot: Snapshot | undefined;
   snapshotInProgress: boolean = false;
   entries: Entry[] = [];
   offset: number;
@@ -22,6 +22,8 @@ export class Unstable {
   private readonly trace: TraceSink | undefined;
 
   constructor(offset: number, id: number, trace: TraceSink | undefined) {
+    // A second store, so that V8 does not take the field for a constant and deoptimise at the first snapshot.
+    this.snapshot = undefined;
     this.offset = offset;
     this.offsetInProgress = offset;
     this.id = id;

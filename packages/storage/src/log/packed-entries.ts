@@ -130,7 +130,7 @@ export class PackedEntries {
     if (count >= this.length) return this.truncate(0);
     this.#bytes -= this.#bytesIn(this.#first, this.#first + count);
     this.#first += count;
-    this.#runs = this.#runs.slice(this.#placeOf(this.#first));
+    this.#runs.splice(0, this.#placeOf(this.#first));
   }
 
   /** An independent list that shares the data. */

@@ -6,6 +6,7 @@ import { type HttpEndpoint, isLoopbackUrl, startHttp } from '../http/http-server
 import type { Logger } from '../log/logger.js';
 import { memoryCheck, memoryStatus } from './data-memory.js';
 import { DiskSpace } from './disk-space.js';
+import { keepHeapHeadroom } from './heap-headroom.js';
 import type { HostStatus } from './host-status.js';
 import { startWithLargerHeap } from './larger-heap.js';
 import type { ServeConfig } from './node-config.js';
@@ -84,6 +85,7 @@ export async function startServer(
     },
   };
   await using stack = new CleanupStack();
+  stack.use(keepHeapHeadroom(systemRuntime, () => state.open?.groups.quota.uses ?? []));
   const http = await whenPossible(async () => {
     const host = httpUrl.hostname.replaceAll(/^\[|\]$/g, '');
     await checkAddress({ key: 'http', address: config.http, host, port: Number(httpUrl.port) });

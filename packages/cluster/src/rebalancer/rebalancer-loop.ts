@@ -57,7 +57,7 @@ export interface RebalancerMetrics {
 
 /** A group that moved by load stays where it is for this many intervals. */
 const COOLING_INTERVALS = 10;
-/** A sweep waits for at most this many joins, so that repairs go on while nodes keep joining. */
+/** Joins postpone a sweep at most this many times, so that repairs go on while nodes keep joining. */
 const JOIN_WAITS_MAX = 10;
 
 /**

@@ -28,7 +28,7 @@ export interface SessionState {
 
 /** Pins the state of a group with sessions. Releasing it releases `inner` too. */
 export function sessionSnapshot(state: SessionState, inner: PinnedSnapshot): PinnedSnapshot {
-  const sessions = state.sessions.map(({ results, ...rest }) => ({ results: new Map(results), ...rest }));
+  const sessions = state.sessions.map(copyOf);
   const fork = state.fork?.pin();
   return {
     async *read() {
@@ -41,6 +41,11 @@ export function sessionSnapshot(state: SessionState, inner: PinnedSnapshot): Pin
       inner.release();
     },
   };
+}
+
+/** Not a spread: overriding `results` in a clone would deoptimise all code that reads sessions. */
+function copyOf({ clientId, vshard, ttlMs, acknowledged, highest, results, bytes, touched }: Session): Session {
+  return { clientId, vshard, ttlMs, acknowledged, highest, results: new Map(results), bytes, touched };
 }
 
 /** A record with the splits, one for each chunk of the held fork, and an empty one. */

@@ -10,7 +10,7 @@ const SLOTS = 1_024;
  */
 export class RecentKeys {
   readonly #store: KvStore;
-  readonly #slots: string[] = new Array<string>(SLOTS).fill('');
+  readonly #slots: string[] = [];
 
   constructor(store: KvStore) {
     this.#store = store;
@@ -20,7 +20,7 @@ export class RecentKeys {
   of(bytes: Uint8Array, start: number, end: number): string {
     let hash = 0;
     for (let at = start; at < end; at++) hash = (hash * 31 + (bytes[at] as number)) & (SLOTS - 1);
-    const recent = this.#slots[hash] as string;
+    const recent = this.#slots[hash] ?? '';
     let at = start;
     if (recent.length === end - start) while (at < end && recent.charCodeAt(at - start) === bytes[at]) at++;
     if (at - start === recent.length && at === end) return recent;

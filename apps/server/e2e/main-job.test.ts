@@ -90,7 +90,9 @@ describe('the main job: flotilla dev', () => {
       new RegExp(`^${victim?.name} \\(pid ${before.pid}\\) died by SIGKILL; the others go on`, 'm'),
     );
     expect(await flotilla('kv', 'get', 'greeting')).toContain('hello');
-    const terminal = new Running('/bin/sh', ['-c', command], { cwd: repository });
+    // npx would run the repository's prepare script, which replaces the builds that other tests are running.
+    const env = { npm_config_ignore_scripts: 'true' };
+    const terminal = new Running('/bin/sh', ['-c', command], { cwd: repository, env });
     const status = await until('it is ready again', async () => {
       const now = await statusAt(victim?.http ?? '');
       return now.lifecycle === 'ready' && now;

@@ -72,7 +72,11 @@ function rememberingLast<T>(decode: (bytes: Uint8Array) => T): (bytes: Uint8Arra
   };
 }
 
-/** Decodes a map. Maps may share their tables, so do not change them. @throws {FlotillaError} MalformedFrame, IncompatibleVersion */
+/**
+ * Decodes a map. Maps may share their tables, so do not change them.
+ *
+ * @throws {FlotillaError} MalformedFrame, IncompatibleVersion
+ */
 export function decodeClusterMap(bytes: Uint8Array): ClusterMap {
   const reader = new ByteReader(bytes);
   try {

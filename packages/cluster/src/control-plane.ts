@@ -162,7 +162,7 @@ export class ControlPlane implements GroupObserver {
     // On every node
     this.members = new MemberCommands({ view, leaders, decisions });
     this.moves = new ManualMoves({ view, metadata, leaders, loads: this.rebalancer.loads, stopping });
-    this.#splits = new SplitDriver({ ...options, metadata });
+    this.#splits = new SplitDriver({ ...options, metadata, commands });
     this.#reports = new MembershipReports(runtime, groups, metadata);
     this.announcements = new LeaderAnnouncements({
       runtime,

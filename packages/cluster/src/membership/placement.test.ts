@@ -175,7 +175,7 @@ describe('promotion of a learner that has caught up', () => {
   ): unknown => {
     const isHeard = (node: number) => !silent.includes(node);
     const caughtUp = members.learners.filter((node) => isHeard(node) && !behind.includes(node));
-    return promotionOf(state, { group, leader, conf: members, isHeard, caughtUp }, learner);
+    return promotionOf(state, { group, leader, conf: members, isHeard, caughtUp, mayReplace: () => true }, learner);
   };
 
   test('a second voter comes only with a third: alone it would be one more node whose death stops the group', () => {

@@ -12,7 +12,9 @@ import type { MetadataState } from '../metadata/metadata-state.js';
 import { isSplitting } from '../metadata/split-changes.js';
 import type { LearnerPromotion } from '../raft-loop/learner-promotion.js';
 import type { MembershipEvent } from './membership-event.js';
+import { CATCH_UP_LEVEL } from './membership-requests.js';
 import { isQuorumHeard } from './quorum-kept.js';
+import { ReadyLearners } from './ready-learners.js';
 
 const NO_CONTEXT = new Uint8Array(0);
 
@@ -26,18 +28,21 @@ export interface PromotionPolicyOptions {
 /**
  * Decides on learners that have caught up, if the group's target wants them as voters.
  *
- * - A group grows by one voter to an odd number, and by two at once where one more would make the number even (`isSteadyVoterCount`): it never
- *   stops for a failure that it stood before.
- * - If a voter is to leave, one joint change puts the learner in and that voter out. In group 0 a voter leaves only once it has left all data
- *   groups. A leader does not put itself out: its leadership leaves first. If it is the only voter, nobody could take that over, so the learner is
- *   promoted beside it, and the leader leaves in a step of its own.
- * - Nothing is changed while too few of those who would vote then are heard of.
+ * - A group grows by one voter to an odd number, and by two at once if one more would make the number even
+ *   (`isSteadyVoterCount`). So it survives every failure that it survived before.
+ * - If a voter is to leave, one joint change adds the learner and removes that voter. A live voter stays until the
+ *   learner has applied its log. A dead one is replaced at once, since the stored log is enough for a quorum.
+ * - A voter leaves group 0 only after all data groups.
+ * - A leader hands over before it leaves. If it is the only voter, the learner is first promoted beside it.
+ * - Nothing changes unless a quorum of the new voters is active.
  */
 export class PromotionPolicy implements LearnerPromotion {
   readonly #options: PromotionPolicyOptions;
+  readonly #learners: ReadyLearners;
 
   constructor(options: PromotionPolicyOptions) {
     this.#options = options;
+    this.#learners = new ReadyLearners(options.peers);
   }
 
   promote(
@@ -48,9 +53,14 @@ export class PromotionPolicy implements LearnerPromotion {
     caughtUp: readonly number[],
   ): ConfChange | ConfChangeV2 | 'later' | undefined {
     const { view, peers } = this.#options;
-    const there = caughtUp.filter((node) => peers.isReachable(node) && peers.isAlive(node));
-    const change = promotionOf(view.state, { group, leader: peers.nodeId, conf, isHeard, caughtUp: there }, learner);
-    // One whose process just ended counts as heard of for a moment longer.
+    const { state } = view;
+    const isUp = (node: number): boolean => peers.isReachable(node) && peers.isAlive(node);
+    const there = caughtUp.filter(isUp);
+    const mayReplace = (voter: number): boolean =>
+      state.level < CATCH_UP_LEVEL || !isUp(voter) || this.#learners.isReady(group, learner);
+    const led = { group, leader: peers.nodeId, conf, isHeard, caughtUp: there, mayReplace };
+    const change = promotionOf(state, led, learner);
+    // A node whose process just ended counts as active for a moment longer.
     return change === undefined && there.length < caughtUp.length ? 'later' : change;
   }
 
@@ -69,9 +79,11 @@ export interface LedGroup {
   readonly isHeard: (node: number) => boolean;
   /** Learners that have caught up and are heard of. */
   readonly caughtUp: readonly number[];
+  /** Whether the learner may take this voter's place now. */
+  readonly mayReplace: (voter: number) => boolean;
 }
 
-/** The change that promotes a caught-up learner. Undefined: no promotion. `later`: once more voters are active. */
+/** The change that promotes a caught-up learner. Undefined: no promotion. `later`: ask again soon. */
 export function promotionOf(
   state: MetadataState,
   led: LedGroup,
@@ -90,7 +102,7 @@ export function promotionOf(
   if (mayGo.length === 0) return undefined;
   const without = (out: number): readonly number[] => added.filter((voter) => voter !== out);
   const out = mayGo.find((voter) => isQuorumHeard(without(voter), isHeard));
-  return out === undefined ? 'later' : replace(out, learner);
+  return out !== undefined && led.mayReplace(out) ? replace(out, learner) : 'later';
 }
 
 /** Whether the group's target has the node as a voter, and the node may vote. */

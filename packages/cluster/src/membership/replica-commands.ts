@@ -56,25 +56,25 @@ export class ReplicaCommands {
 
   /** Has a group's leader hand its leadership to `to`, once that has caught up. */
   async transferLeadership(leader: number, group: number, to: number, wait: WaitOptions = {}): Promise<void> {
-    if (to !== leader) await this.#catchUp(to, group, wait);
+    if (to !== leader) await this.catchUp(to, group, wait);
     if (leader === this.#peers.nodeId) await this.#groups.transferLeadership(group, to, wait);
     else await this.#peers.call(leader, TRANSFER, { group, to }, { group, signal: wait.signal });
   }
 
   /**
-   * A replica can have the whole log and still restore a snapshot or replay entries. As the leader it would stall its
-   * group, and Raft's transfer only checks the log (thesis, section 3.10).
+   * Waits until a live node has applied what the group has committed. A replica can have the whole log and still restore
+   * a snapshot. As the leader it would stall its group, and Raft's transfer only checks the log (thesis, section 3.10).
    *
    * @throws Timeout
    */
-  async #catchUp(node: number, group: number, { signal }: WaitOptions): Promise<void> {
+  async catchUp(node: number, group: number, { signal }: WaitOptions): Promise<void> {
     const peers = this.#peers;
     if (this.#view.state.level < CATCH_UP_LEVEL) return;
     try {
       if (node === peers.nodeId) await this.#catchUpHere(group, signal);
       else if (peers.isAlive(node)) await peers.call(node, CATCH_UP, group, { group, signal });
     } catch (error) {
-      // An older node does not know the request. The transfer reports other failures more precisely.
+      // An older node does not know the request. The caller's next step reports other failures better.
       if (isFlotillaError(error, 'Timeout')) throw error;
     }
   }

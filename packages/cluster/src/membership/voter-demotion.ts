@@ -16,7 +16,7 @@ const VOTERS_MIN = 4;
  * The voter that becomes a learner, where a removal left an even number of voters (`isSteadyVoterCount`): one that is
  * not heard of, or else the one with the highest id. Undefined: none; the number is right, or is about to change.
  */
-export function demotionOf(state: MetadataState, led: Omit<LedGroup, 'caughtUp'>): number | undefined {
+export function demotionOf(state: MetadataState, led: Omit<LedGroup, 'caughtUp' | 'mayReplace'>): number | undefined {
   const { group, leader, conf, isHeard } = led;
   const target = state.targets.get(group);
   const { voters, votersOutgoing } = conf;

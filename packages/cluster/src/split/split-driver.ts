@@ -2,6 +2,7 @@ import { toFlotillaError } from '@flotilla/errors';
 import { parentOf } from '@flotilla/routing';
 import { delay } from '@flotilla/runtime';
 import type { MetadataAuthority } from '../membership/metadata-group.js';
+import type { ReplicaCommands } from '../membership/replica-commands.js';
 import type { ClusterView } from '../metadata/cluster-view.js';
 import type { MetadataState, PendingSplit } from '../metadata/metadata-state.js';
 import { isRouted, isSplitting, type SplitEntry } from '../metadata/split-changes.js';
@@ -14,6 +15,7 @@ import { type SplitEvent, splitEvents } from './split-event.js';
 export interface SplitDriverOptions extends ChildReplicasOptions {
   readonly view: ClusterView;
   readonly metadata: MetadataAuthority;
+  readonly commands: Pick<ReplicaCommands, 'catchUp'>;
   readonly onEvent: (event: SplitEvent) => void;
 }
 
@@ -82,15 +84,18 @@ export class SplitDriver {
   }
 
   #preparation({ routing }: MetadataState, split: PendingSplit): SplitStep | undefined {
-    const { groups, firstSnapshots } = this.#options;
+    const { groups, commands, firstSnapshots, stopping } = this.#options;
     const { parent, child } = split;
     const group = groups.set.get(parent);
-    const isFounder = routing.groups.get(child)?.voters.includes(groups.nodeId) === true;
+    const founders = routing.groups.get(child)?.voters ?? [];
+    const isFounder = founders.includes(groups.nodeId);
     if (!isFounder || group === undefined || groups.hasGroup(child) || this.#prepared.has(child)) return undefined;
-    return () => {
+    return async () => {
       // A failed preparation is not retried: the fork works without it.
       this.#prepared.add(child);
-      return firstSnapshots.prepare(() => group.state === 'running' && group.machine.prepareFork?.(split) === true);
+      // A voter that still restores the parent would miss the fork, and need the child's snapshot too. The wait is limited.
+      await Promise.allSettled(founders.map((node) => commands.catchUp(node, parent, { signal: stopping })));
+      await firstSnapshots.prepare(() => group.state === 'running' && group.machine.prepareFork?.(split) === true);
     };
   }
 

@@ -3,10 +3,10 @@
 // repository by its git URL.
 import { execFileSync, spawn, spawnSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { programs } from './examples.mjs';
+import { freePorts } from './free-ports.mjs';
 import { typePage } from './typed-page.mjs';
 import { Findings, read, root } from './workspace.mjs';
 
@@ -177,7 +177,7 @@ export const others = [LocalCluster.start, connectFromPage];
 
 /** A server and its client in one program. */
 async function serveAndConnect(data) {
-  const listen = `ws://127.0.0.1:${await freePort()}`;
+  const listen = `ws://127.0.0.1:${await freePorts(1)}`;
   return `import { connect, serve } from 'flotilla';
 await using server = await serve({ folder: '${data}', listen: '${listen}', numGroups: 1 });
 await using db = await connect('${listen}');
@@ -227,35 +227,13 @@ function gitUrl() {
 async function tutorial(tarball) {
   const place = join(folder, 'tutorial');
   mkdirSync(place);
-  const ports = new Map();
-  for (const port of ['7301', '7302', '7303']) ports.set(port, `${await freePort()}`);
-  const first = await freeRun(3);
+  // Members listen on 7300 + id for each other, and on 8300 + id for HTTP.
+  const first = await freePorts(8);
+  const bases = { 730: first, 830: first + 4 };
   const edit = (text) =>
     text
-      .replace('npm install flotilla', `npm install --no-audit --no-fund --loglevel=error ${tarball}`)
-      .replaceAll(/730[123]/g, (port) => ports.get(port))
-      .replaceAll(/830([0-3])/g, (_, digit) => `${first - 1 + Number(digit)}`);
+      .replaceAll(/([78]30)([0-3])/g, (_, base, id) => `${bases[base] + Number(id)}`)
+      .replace('npm install flotilla', `npm install --no-audit --no-fund --loglevel=error ${tarball}`);
   for (const { line, what } of typePage(read('docs/tutorial.md'), place, { edit, env, timeout: 300_000 }))
     findings.add(`docs/tutorial.md:${line}`, what);
-}
-
-async function freePort(port = 0) {
-  const server = createServer();
-  await new Promise((resolve, reject) => server.once('error', reject).listen(port, '127.0.0.1', resolve));
-  const found = server.address().port;
-  await new Promise((resolve) => server.close(resolve));
-  return found;
-}
-
-/** The first of some free ports in a row. */
-async function freeRun(count) {
-  for (;;) {
-    const first = await freePort();
-    try {
-      for (let at = 1; at < count; at++) await freePort(first + at);
-      return first;
-    } catch {
-      // One of them is taken: look elsewhere.
-    }
-  }
 }

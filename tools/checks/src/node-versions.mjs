@@ -3,9 +3,9 @@
 // is not available there is skipped.
 import { execFileSync, spawn, spawnSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { freePorts } from './free-ports.mjs';
 import { packAll } from './pack.mjs';
 import { Findings, read } from './workspace.mjs';
 
@@ -61,7 +61,7 @@ function fetchNode(version) {
 
 /** Starts a server, writes a value, restarts the server with the same folder and reads the value. */
 async function tryServer(node, program, version) {
-  const address = `ws://127.0.0.1:${await freePort()}`;
+  const address = `ws://127.0.0.1:${await freePorts(1)}`;
   const run = (...args) => {
     const { status, stdout, stderr } = spawnSync(node, [program, ...args, '--endpoints', address], {
       encoding: 'utf8',
@@ -116,12 +116,4 @@ function startServer(node, program, version, address) {
       if (code !== 0) findings.add(`Node ${version}`, `flotilla serve exited with ${code}:\n${log.slice(-3_000)}`);
     },
   };
-}
-
-async function freePort() {
-  const server = createServer().listen(0, '127.0.0.1');
-  await new Promise((resolve) => server.once('listening', resolve));
-  const { port } = server.address();
-  await new Promise((resolve) => server.close(resolve));
-  return port;
 }

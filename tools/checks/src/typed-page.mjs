@@ -31,12 +31,12 @@ export function typePage(text, folder, { edit, env, timeout }) {
     env,
     timeout,
   });
+  // After a failure, the missing outputs would only hide its cause.
+  if (result.status !== 0) {
+    const what = `its commands exited with ${result.status ?? result.signal}:\n${result.stdout}${result.stderr}`;
+    return [{ line: 1, what }];
+  }
   const findings = [];
-  if (result.status !== 0)
-    findings.push({
-      line: 1,
-      what: `its commands exited with ${result.status ?? result.signal}:\n${result.stdout}${result.stderr}`,
-    });
   for (const { line, output } of parts) {
     if (output === undefined) continue;
     const said = result.stdout.split(`${mark(line)}\n`)[1]?.split(/^=== \d+ ===$/m)[0];

@@ -15,10 +15,12 @@ export {
 } from './conformance/log-engine-suite.js';
 export { type LogWorkload, randomBatches, scriptedBatches, workloadOf } from './conformance/log-workload.js';
 export {
-  snapshotStoreConformance,
-  type SnapshotStoreConformanceOptions,
   snapshotStoreCrashConformance,
   type SnapshotStoreCrashOptions,
+} from './conformance/snapshot-store-crash-suite.js';
+export {
+  snapshotStoreConformance,
+  type SnapshotStoreConformanceOptions,
   type SnapshotStoreUnderTest,
 } from './conformance/snapshot-store-suite.js';
 export type { ConformanceRunner } from './conformance/suite.js';

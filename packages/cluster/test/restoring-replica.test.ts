@@ -51,6 +51,7 @@ async function withRestoringLearner() {
   await learner.start({ seeds: [leader.address] });
   await world.allReady(learner);
   const [oldId, newId] = [follower.node.nodeId, learner.node.nodeId];
+  // Tests watch the voters instead. The call also waits for group 0, and may still run when a test ends.
   leader.node.members.replace(oldId, newId).catch(() => undefined);
   await world.virtual.advance(20_000);
   const voters = () => leader.node.routing().groups.get(1)?.voters ?? [];

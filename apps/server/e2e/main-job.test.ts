@@ -4,7 +4,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { isAlive } from '../src/dev/server-process.js';
 import { DevCluster } from './harness/dev-cluster.js';
 import { hasEnded, willEnd } from './harness/leftovers.js';
-import { freePortRun, freePorts, occupy } from './harness/ports.js';
+import { freePorts, occupy } from './harness/ports.js';
 import { run, Running, temporaryFolder } from './harness/program.js';
 import { repository } from './harness/runtimes.js';
 import { statusAt } from './harness/status.js';
@@ -18,7 +18,8 @@ describe('the main job: flotilla dev', () => {
   let clusterId: string | null;
   beforeAll(async () => {
     folder = await temporaryFolder();
-    basePort = await freePortRun(6);
+    // Six for the servers, and the ones that they move to when theirs are taken.
+    [basePort = 0] = await freePorts(16);
   });
   afterAll(async () => {
     await dev?.[Symbol.asyncDispose]();

@@ -2,7 +2,7 @@ import { spawn } from 'node:child_process';
 import { chmod, mkdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { hasEnded, kill, willEnd } from './leftovers.js';
-import { freePortRun } from './ports.js';
+import { freePorts } from './ports.js';
 import { commandLine, repository } from './runtimes.js';
 
 /** What was typed, and how it ended. */
@@ -39,7 +39,7 @@ export class DocumentedShell implements AsyncDisposable {
     await writeFile(join(bin, 'flotilla'), `#!/bin/sh\nexec ${quoted} "$@"\n`);
     await chmod(join(bin, 'flotilla'), 0o755);
     // Of as many ports in a row there are nine that end in 1 to 9.
-    const tens = async (): Promise<string> => String(Math.ceil(((await freePortRun(19)) - 1) / 10));
+    const tens = async (): Promise<string> => String(Math.ceil((((await freePorts(19))[0] ?? 0) - 1) / 10));
     return new DocumentedShell(folder, bin, await tens(), await tens());
   }
 

@@ -1,51 +1,75 @@
 import { randomInt } from 'node:crypto';
+import { createSocket } from 'node:dgram';
 import { type Server, createServer } from 'node:net';
-import { freePort } from '../../src/dev/ports.js';
 
-const given = new Set<number>();
-/**
- * The first port of this worker: two files run at a time, and neither may take a port whose server the other has just
- * killed.
- */
-const FIRST_PORT = process.env['VITEST_POOL_ID'] === '2' ? 21_000 : 12_000;
-const PORTS = 9_000;
+// A port is unbound before its server starts, and again while a test has killed that server. To keep other test
+// processes away from it, ports come in blocks: a process owns a block while it listens on the block's first port.
+// The range is below the ports of outgoing connections, and below the range of tools/process-nemesis.
+const FIRST_PORT = 10_000;
+const BLOCK_SIZE = 40;
+const BLOCKS = 450;
 
-/** Free ports of the loopback address, none of them given before. */
+/** Half of the blocks lie ahead, so that the ports of one process ascend and its first server is the smallest seed. */
+let nextBlock = randomInt(BLOCKS / 2);
+let unused: number[] = [];
+let lastRequest: Promise<unknown> = Promise.resolve();
+
+/** Consecutive ports of the loopback address, free for TCP and UDP, and reserved until this process ends. */
 export async function freePorts(count: number): Promise<number[]> {
-  const ports: number[] = [];
-  // Below the range from which systems take ports for outgoing connections.
-  let from = FIRST_PORT + randomInt(PORTS - 100);
-  while (ports.length < count) {
-    const port = await freePort(from, given);
-    given.add(port);
-    ports.push(port);
-    from = port + 1;
-  }
-  return ports;
+  if (count >= BLOCK_SIZE) throw new RangeError(`count must be below ${BLOCK_SIZE}, got ${count}`);
+  // Concurrent tests take turns.
+  const request = lastRequest.then(async () => await take(count));
+  lastRequest = request;
+  return await request;
 }
 
-/** The first of `count` free ports that follow each other. */
-export async function freePortRun(count: number): Promise<number> {
+async function take(count: number): Promise<number[]> {
   for (;;) {
-    const ports = await freePorts(count);
-    if (ports.every((port, place) => port === (ports[0] ?? 0) + place)) return ports[0] ?? 0;
+    if (unused.length < count) unused = await claimBlock();
+    const ports = unused.splice(0, count);
+    if ((await Promise.all(ports.map(isFree))).every(Boolean)) return ports;
   }
+}
+
+async function claimBlock(): Promise<number[]> {
+  for (let tried = 0; tried < BLOCKS; tried++) {
+    const first = FIRST_PORT + (nextBlock++ % BLOCKS) * BLOCK_SIZE;
+    const guard = await listenOn(first);
+    if (guard === undefined) continue;
+    guard.unref();
+    return Array.from({ length: BLOCK_SIZE - 1 }, (_, place) => first + 1 + place);
+  }
+  throw new Error(`all ${BLOCKS} blocks of ports are taken`);
+}
+
+/** Undefined if the port is taken. */
+async function listenOn(port: number): Promise<Server | undefined> {
+  return await new Promise((resolve, reject) => {
+    const server = createServer((socket) => socket.destroy());
+    server.once('error', (error: NodeJS.ErrnoException) =>
+      // Windows answers EACCES for the ports that it keeps for itself.
+      error.code === 'EADDRINUSE' || error.code === 'EACCES' ? resolve(undefined) : reject(error),
+    );
+    server.listen({ port, host: '127.0.0.1', exclusive: true }, () => resolve(server));
+  });
+}
+
+async function isFree(port: number): Promise<boolean> {
+  const server = await listenOn(port);
+  if (server === undefined) return false;
+  await server[Symbol.asyncDispose]();
+  await using socket = createSocket('udp4');
+  return await new Promise((resolve) => {
+    socket.once('error', () => resolve(false));
+    socket.bind(port, '127.0.0.1', () => resolve(true));
+  });
 }
 
 /** Holds ports as another program would. */
 export async function occupy(ports: readonly number[]): Promise<AsyncDisposable> {
-  const servers: Server[] = [];
+  const held = new AsyncDisposableStack();
   for (const port of ports) {
-    const server = createServer((socket) => socket.destroy());
-    await new Promise<void>((resolve, reject) => {
-      server.once('error', reject);
-      server.listen(port, '127.0.0.1', () => resolve());
-    });
-    servers.push(server);
+    if (held.use(await listenOn(port)) === undefined) throw new Error(`port ${port} is taken already`);
   }
-  return {
-    [Symbol.asyncDispose]: async () => {
-      await Promise.all(servers.map((server) => new Promise<void>((resolve) => server.close(() => resolve()))));
-    },
-  };
+  return held;
 }

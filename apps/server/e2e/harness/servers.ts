@@ -4,7 +4,7 @@ import type { ServerStatus } from '../../src/serve/host-status.js';
 import { freePorts } from './ports.js';
 import { type Ran, type Running, start } from './program.js';
 import { commandLine, program, type RuntimeName, runtimeOfServer, serverPermissions } from './runtimes.js';
-import { isCaughtUp, isSettled, statusAt, statusesAt } from './status.js';
+import { isCaughtUp, isSettled, leaderOf, statusAt, statusesAt } from './status.js';
 import { until } from './until.js';
 
 /** Settings as the file of `flotilla serve` has them. */
@@ -227,6 +227,14 @@ export class Servers implements AsyncDisposable {
       if (status?.id === id) return server;
     }
     throw new Error(`no server has the id ${id}`);
+  }
+
+  /** The server that leads a group. Waits for the end of an election. */
+  async leaderOf(group: number): Promise<TestServer> {
+    return await until(`group ${group} has a leader`, async () => {
+      const leader = leaderOf(await this.statuses(), group);
+      return this.list.find(({ name }) => name === leader?.status.name);
+    });
   }
 
   /** Waits until all running servers are ready and each data group has exactly `voters` voters. */

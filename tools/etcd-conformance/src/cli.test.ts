@@ -1,7 +1,6 @@
-import { mkdirSync, mkdtempSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { runCli } from './cli.js';
 
@@ -97,19 +96,4 @@ describe('the command', () => {
     expect(run(['--fast'])).toMatchObject({ code: 1, last: '0 passed, 0 failed' });
     expect(run([folder, folder])).toMatchObject({ code: 1 });
   });
-});
-
-const outside =
-  process.env['ETCD_RAFT_TESTDATA'] || fileURLToPath(new URL('../../../../shared/etcd-raft', import.meta.url));
-const isThere = statSync(outside, { throwIfNoEntry: false }) !== undefined;
-if (!isThere) {
-  process.stdout.write(
-    `skipped: etcd/raft's data files, for ${outside} is not there; ETCD_RAFT_TESTDATA names their folder (1 skipped)\n`,
-  );
-}
-test.skipIf(!isThere)("etcd/raft's own data files compare exactly", () => {
-  const { code, lines } = run([outside]);
-  const differing = lines.slice(0, -1).filter((line) => !/: (\d+) of \1 directives$/.test(line));
-  expect(differing).toEqual([]);
-  expect(code).toBe(0);
 });

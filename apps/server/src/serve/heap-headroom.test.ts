@@ -1,10 +1,8 @@
-import { setFlagsFromString } from 'node:v8';
+import v8 from 'node:v8';
 import { systemRuntime } from '@flotilla/runtime/system';
 import { VirtualWorld } from '@flotilla/runtime/virtual';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { growthPercent, keepHeapHeadroom } from './heap-headroom.js';
-
-vi.mock('node:v8', () => ({ setFlagsFromString: vi.fn() }));
 
 const MIB = 1_048_576;
 const LARGE = { heapLimitBytes: 4_096 * MIB, heapUsedBytes: 64 * MIB, totalBytes: 16_384 * MIB };
@@ -25,7 +23,7 @@ test('without a quota, the whole heap counts as live', () => {
 
 /** The flags that were set while the data grew by these steps, one per second. */
 async function flagsFor(steps: number[]): Promise<string[]> {
-  vi.mocked(setFlagsFromString).mockClear();
+  const setFlags = vi.spyOn(v8, 'setFlagsFromString').mockImplementation(() => undefined);
   const world = new VirtualWorld();
   const timers = world.createRuntime();
   const setTimer = (ms: number, callback: () => void) => timers.setTimer(ms, callback);
@@ -33,7 +31,7 @@ async function flagsFor(steps: number[]): Promise<string[]> {
   await world.advance(1_000 * steps.length);
   kept[Symbol.dispose]();
   await world.advance(5_000);
-  return vi.mocked(setFlagsFromString).mock.calls.flat();
+  return setFlags.mock.calls.flat();
 }
 
 test('the flag follows the data until it is stopped', async () => {

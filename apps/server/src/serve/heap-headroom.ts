@@ -1,4 +1,4 @@
-import { setFlagsFromString } from 'node:v8';
+import v8 from 'node:v8';
 import type { QuotaUse } from '@flotilla/kv';
 import type { HostMemory, Runtime, Timer } from '@flotilla/runtime';
 
@@ -39,7 +39,7 @@ export function keepHeapHeadroom(runtime: Runtime, uses: () => readonly QuotaUse
     const memory = runtime.memory?.();
     if (memory === undefined) return;
     const next = growthPercent(memory, uses());
-    if (next !== percent) setFlagsFromString(`${FLAG}=${next}`);
+    if (next !== percent) v8.setFlagsFromString(`${FLAG}=${next}`);
     percent = next;
     timer = runtime.setTimer(LOOK_MS, look);
   };

@@ -9,17 +9,12 @@ const folder =
   process.env['LINEARIZABILITY_TESTDATA'] ||
   fileURLToPath(new URL('../../../../shared/linearizability', import.meta.url));
 const isThere = statSync(folder, { throwIfNoEntry: false }) !== undefined;
-if (!isThere) {
-  process.stdout.write(
-    `skipped: recorded histories, for ${folder} is not there; LINEARIZABILITY_TESTDATA names their folder (1 skipped)\n`,
-  );
-}
 
 // The verdicts that come with the histories: of the files named by number these, of the others those called ok.
 const LINEARIZABLE = /^(etcd_(002|018|038|048)\.log|c\d+-ok\.txt)$/;
 const WITH_VERDICT = /^(etcd_0[0-5][02468]\.log|c\d+-(ok|bad)\.txt)$/;
 
-describe.skipIf(!isThere)('histories of others, with their verdicts', () => {
+describe.skipIf(!isThere)('histories of others (LINEARIZABILITY_TESTDATA), with their verdicts', () => {
   for (const [subfolder, format] of [
     ['etcd-jepsen', 'etcd-jepsen'],
     ['kv', 'porcupine-kv'],

@@ -1,4 +1,0 @@
-import { build } from './nx.mjs';
-
-build();
-process.stdout.write('built\n');

@@ -1,0 +1,135 @@
+// All tests of the repository, as Vitest projects. CONTRIBUTING.md says which tier runs which project.
+import { playwright } from '@vitest/browser-playwright';
+import { defineConfig, type TestProjectInlineConfiguration } from 'vitest/config';
+import { parseCLI } from 'vitest/node';
+import { findChromium } from './tools/vitest/chromium.mjs';
+import { SummaryReporter } from './tools/vitest/summary-reporter.ts';
+
+type Project = TestProjectInlineConfiguration;
+type ProjectOptions = NonNullable<Project['test']>;
+
+/** Set by `npm run test:full`: every test runs on every runtime that can run it. */
+const isFull = process.env['FLOTILLA_FULL'] === '1';
+
+/** Seeds the property tests and the order of the tests in a file. */
+const seed = Number(process.env['FLOTILLA_SEED'] ?? 1);
+if (!Number.isSafeInteger(seed))
+  throw new Error(`FLOTILLA_SEED must be an integer, got ${process.env['FLOTILLA_SEED']}`);
+
+/** Tests import the sources of other packages, so that they never use an outdated build. */
+const SOURCES = ['@flotilla/source'];
+const NOT_OURS = ['**/node_modules/**', '**/dist/**'];
+const UNIT_TESTS = '{packages,apps,tools}/*/{src,test}/**';
+const CHECKS = 'tools/checks/test/**';
+
+/** Tests of code whose result depends on the runtime: its clocks, text, cryptography, WebAssembly and ports. */
+const DIFFERS_BY_RUNTIME = [
+  'packages/{bytes,runtime,testing,transport-message-port}/**/*.test.ts',
+  'packages/transport/src/proof/*.test.ts',
+  'packages/*/src/golden.test.ts',
+];
+
+/** Unit tests on one runtime. `foo.test.ts` can run on any, `foo.<runtime>.test.ts` only on that one. */
+function unitTests(runtime: 'node' | 'deno' | 'browser', { exclude = [], ...options }: ProjectOptions): Project {
+  const others = ['node', 'deno', 'browser'].filter((name) => name !== runtime).map((name) => `**/*.${name}.test.ts`);
+  return {
+    resolve: { conditions: runtime === 'browser' ? [...SOURCES, 'browser', 'module', 'import', 'default'] : SOURCES },
+    ssr: { resolve: { conditions: SOURCES } },
+    test: {
+      exclude: [...NOT_OURS, CHECKS, ...others, ...exclude],
+      setupFiles: ['tools/vitest/seed-properties.ts'],
+      provide: { seed },
+      // A worker loads each source once for all its files. Tests therefore undo what they change outside themselves.
+      isolate: runtime === 'browser',
+      restoreMocks: true,
+      unstubGlobals: true,
+      testTimeout: 120_000,
+      hookTimeout: 60_000,
+      ...options,
+    },
+  };
+}
+
+/** Tests of the built programs and packages, in real processes. */
+function processTests({ exclude = [], ...options }: ProjectOptions): Project {
+  return { test: { exclude: [...NOT_OURS, ...exclude], testTimeout: 600_000, hookTimeout: 120_000, ...options } };
+}
+
+const fast = unitTests('node', { name: 'fast', include: [`${UNIT_TESTS}/*.test.ts`], exclude: ['**/*.slow.*'] });
+
+const slow = unitTests('node', { name: 'slow', include: [`${UNIT_TESTS}/*.slow.{,node.}test.ts`] });
+
+const deno = unitTests('deno', {
+  name: 'deno',
+  include: isFull
+    ? ['packages/*/{src,test}/**/*.test.ts']
+    : [
+        '**/*.deno.test.ts',
+        'packages/{storage-node,transport-ws,transport-quic}/**/*.test.ts',
+        'packages/quic-transport-ponyfill/test/*.test.ts',
+        ...DIFFERS_BY_RUNTIME,
+      ],
+  exclude: ['packages/storage-browser/**'],
+});
+
+const chromium = (executablePath: string): Project =>
+  unitTests('browser', {
+    name: 'chromium',
+    include: isFull ? ['packages/*/{src,test}/**/*.test.ts'] : ['**/*.browser.test.ts', ...DIFFERS_BY_RUNTIME],
+    exclude: ['packages/{storage-node,transport-ws,transport-quic}/**'],
+    globalSetup: ['packages/quic-transport-ponyfill/test/browser-servers.ts'],
+    browser: {
+      enabled: true,
+      headless: true,
+      screenshotFailures: false,
+      provider: playwright({
+        launchOptions: {
+          executablePath,
+          args: ['--disable-background-networking', '--disable-component-update', '--disable-sync', '--no-first-run'],
+        },
+      }),
+      instances: [{ browser: 'chromium', name: 'chromium' }],
+    },
+  });
+
+const SMOKE = 'apps/server/e2e/smoke.test.ts';
+
+const smoke = processTests({ name: 'smoke', include: [SMOKE] });
+
+const e2e = processTests({
+  name: 'e2e',
+  include: ['{apps,tools}/*/e2e/**/*.test.ts'],
+  exclude: [SMOKE],
+  env: { FLOTILLA_E2E_RUNTIMES: process.env['FLOTILLA_E2E_RUNTIMES'] ?? 'node,node,deno' },
+});
+
+const e2eOn = (runtime: 'node' | 'deno'): Project =>
+  processTests({
+    name: `e2e-${runtime}`,
+    include: ['apps/server/e2e/**/*.test.ts'],
+    exclude: [SMOKE],
+    env: { FLOTILLA_E2E_RUNTIMES: runtime },
+  });
+
+const checks = processTests({ name: 'checks', include: [`${CHECKS}/*.test.{ts,mjs}`], exclude: ['**/*.full.test.*'] });
+
+const checksFull = processTests({ name: 'checks-full', include: [`${CHECKS}/*.full.test.{ts,mjs}`] });
+
+function projects(): Project[] {
+  if ('Deno' in globalThis) return [deno];
+  // `npx vitest` alone needs no build, no browser and no patience.
+  const { filter, options } = parseCLI(['vitest', ...process.argv.slice(2)], { allowUnknownOptions: true });
+  if (options.project === undefined) return filter.length === 0 ? [fast] : [fast, slow, smoke, e2e, checks];
+  const browser = findChromium();
+  const all = [fast, slow, smoke, e2e, e2eOn('node'), e2eOn('deno'), checks, checksFull];
+  return browser === undefined ? all : [...all, chromium(browser)];
+}
+
+export default defineConfig({
+  test: {
+    projects: projects(),
+    maxWorkers: '100%',
+    sequence: { shuffle: { files: false, tests: true }, seed },
+    reporters: [process.stdout.isTTY ? 'default' : 'dot', new SummaryReporter(seed)],
+  },
+});

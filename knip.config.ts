@@ -1,0 +1,59 @@
+// knip finds unused files, exports and dependencies, and imports that package.json does not list. It knows the exports
+// of each package and its tests; this file adds the programs that are started by path. `!` marks production code.
+import { globSync, readFileSync } from 'node:fs';
+import { dirname } from 'node:path';
+import type { KnipConfig } from 'knip';
+
+interface Manifest {
+  readonly dependencies?: Record<string, string>;
+  readonly flotilla?: { readonly entries?: readonly string[] };
+}
+
+const manifestAt = (path: string): Manifest => JSON.parse(readFileSync(path, 'utf8')) as Manifest;
+
+/** Besides `flotilla.entries` of package.json: what a test, a script or a benchmark bundles or starts by itself. */
+const STARTED_BY_PATH: Record<string, readonly string[]> = {
+  'apps/bench': ['src/browser/page/{page,node-worker,storage-worker}.ts!'],
+  'apps/playground': ['src/{main,console/main}.tsx!', 'src/simulated/record-opening.ts!', 'examples/*/*.ts!'],
+  'apps/server': ['build-console.mjs'],
+  'packages/quic-transport-ponyfill': ['test/browser-servers.ts', 'test/processes/typescript-imports.mjs'],
+  'tools/planted-bugs': ['src/suite/suite.ts!'],
+  'tools/simulate': ['test/testdata/hashes.ts'],
+};
+
+/** Programs and libraries that tests find in node_modules without importing them. */
+const FOUND_BY_PATH = ['@arethetypeswrong/cli', '@currentspace/http3', 'publint', 'workerd'];
+
+/** Dependencies that only a bundle imports. */
+const BUNDLED: Record<string, string[]> = {
+  'apps/bench': ['@flotilla/quic-transport-ponyfill'],
+  'packages/linearizability': ['@flotilla/bytes'],
+};
+
+const workspaces = globSync('{packages,apps,tools}/*/package.json').map((path) => {
+  const folder = dirname(path).replaceAll('\\', '/');
+  const built = (manifestAt(path).flotilla?.entries ?? []).map((entry) => `${entry}!`);
+  const entry = [...built, ...(STARTED_BY_PATH[folder] ?? []), '**/*.test.{ts,mjs}'];
+  return [folder, { entry, project: ['**/*.{ts,tsx,mjs}!'], ignoreDependencies: BUNDLED[folder] ?? [] }] as const;
+});
+
+const config: KnipConfig = {
+  workspaces: {
+    '.': {
+      entry: ['tools/build/build.mjs', 'tools/lock/complete-lock.mjs', 'vitest.config.ts', 'tools/vitest/{seed-properties,*.test}.ts'],
+      project: ['*.ts', 'tools/**/*.{ts,mjs}'],
+      // Only the bundle imports these; its build compares them with those of the bundled packages.
+      ignoreDependencies: [...Object.keys(manifestAt('package.json').dependencies ?? {}), ...FOUND_BY_PATH],
+    },
+    ...Object.fromEntries(workspaces),
+  },
+  // An exported function may name a type of its own file.
+  ignoreExportsUsedInFile: { interface: true, type: true },
+  ignoreBinaries: ['flotilla', 'go', 'mount', 'nx', 'openssl', 'prlimit', 'umount', 'unshare'],
+  // The native QUIC library is an optional peer that is imported on request. Two limits may have the same value.
+  exclude: ['optionalPeerDependencies', 'duplicates'],
+  // The projects in vitest.config.ts depend on the command line.
+  vitest: false,
+};
+
+export default config;

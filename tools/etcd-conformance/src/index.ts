@@ -1,1 +1,0 @@
-export { runCli, type CliEnvironment } from './cli.js';

@@ -40,7 +40,12 @@ const workspaces = globSync('{packages,apps,tools}/*/package.json').map((path) =
 const config: KnipConfig = {
   workspaces: {
     '.': {
-      entry: ['tools/build/build.mjs', 'tools/lock/complete-lock.mjs', 'vitest.config.ts', 'tools/vitest/{seed-properties,*.test}.ts'],
+      entry: [
+        'tools/build/build.mjs',
+        'tools/lock/complete-lock.mjs',
+        'vitest.config.ts',
+        'tools/vitest/{seed-properties,*.test}.ts',
+      ],
       project: ['*.ts', 'tools/**/*.{ts,mjs}'],
       // Only the bundle imports these; its build compares them with those of the bundled packages.
       ignoreDependencies: [...Object.keys(manifestAt('package.json').dependencies ?? {}), ...FOUND_BY_PATH],

@@ -17,7 +17,7 @@ import { bytes } from './naive-store.js';
 const KEYS = ['a', 'a\0', 'aa', 'ab', 'b', 'b\xff', 'c', '\xff', '\xff\xff', '\0'];
 
 export const anyKey: fc.Arbitrary<Uint8Array> = fc.constantFrom(...KEYS).map(bytes);
-export const anyValue: fc.Arbitrary<Uint8Array> = fc.constantFrom('', 'x', 'y', 'yy', 'z'.repeat(40)).map(bytes);
+const anyValue: fc.Arbitrary<Uint8Array> = fc.constantFrom('', 'x', 'y', 'yy', 'z'.repeat(40)).map(bytes);
 const anyEnd: fc.Arbitrary<Uint8Array | undefined> = fc.oneof(
   { weight: 3, arbitrary: fc.constant(undefined) },
   { weight: 2, arbitrary: anyKey },
@@ -52,7 +52,7 @@ export const anyRangeOperation = fc
   })
   .map(({ range, options }) => rangeOperation(range, options));
 
-export const anyPut = fc
+const anyPut = fc
   .record({
     key: anyKey,
     value: anyValue,
@@ -63,12 +63,12 @@ export const anyPut = fc
     putOperation(key, ignoreValue ? new Uint8Array(0) : value, { prevKv, ignoreValue }),
   );
 
-export const anyDelete: fc.Arbitrary<Operation> = fc
+const anyDelete: fc.Arbitrary<Operation> = fc
   .record({ range: anyRange, prevKv: fc.boolean() })
   .map(({ range, prevKv }) => ({ kind: 'deleteRange', ...range, prevKv }));
 
 const anyRelation = fc.constantFrom<CompareRelation>('equal', 'notEqual', 'greater', 'less');
-export const anyCompare: fc.Arbitrary<Compare> = fc.oneof(
+const anyCompare: fc.Arbitrary<Compare> = fc.oneof(
   fc.record({
     key: anyKey,
     end: anyEnd,
@@ -86,7 +86,7 @@ export const anyCompare: fc.Arbitrary<Compare> = fc.oneof(
 );
 
 /** Operations with transactions nested up to `depth` times. */
-export function anyOperation(depth: number): fc.Arbitrary<Operation> {
+function anyOperation(depth: number): fc.Arbitrary<Operation> {
   const simple: fc.Arbitrary<Operation>[] = [anyPut, anyRangeOperation, anyDelete];
   if (depth === 0) return fc.oneof(...simple);
   const members = fc.array(anyOperation(depth - 1), { maxLength: 4 });

@@ -3,7 +3,7 @@ import type { DiskImage } from './disk.js';
 import { wordOf, type TestCluster, type TestNode } from './test-cluster.js';
 
 /** A rule of Raft does not hold. */
-export class InvariantViolation extends Error {
+class InvariantViolation extends Error {
   override readonly name = 'InvariantViolation';
 }
 

@@ -406,7 +406,7 @@ export const typeName = (type: number): string =>
   Object.entries(MessageType).find(([, value]) => value === type)?.[0] ?? String(type);
 
 /** A message in short. */
-export function describe(message: Message): string {
+function describe(message: Message): string {
   const { from, to, type, term, logTerm, index, entries, commit, reject } = message;
   const count = entries.length > 0 ? ` [${entries.length}]` : '';
   return `${from}->${to} ${typeName(type)} term ${term} at ${logTerm}/${index}${count} commit ${commit}${reject ? ' rejected' : ''}`;

@@ -22,7 +22,7 @@ export const StreamKind = {
 export const Datagram = { PING: 0x08, PONG: 0x09 } as const;
 
 /** Size of a length, in bytes. */
-export const LENGTH_BYTES = 4;
+const LENGTH_BYTES = 4;
 /** Marks the end in place of a length. */
 const END = 0xffff_ffff;
 

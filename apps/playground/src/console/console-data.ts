@@ -49,7 +49,7 @@ export async function readConsoleData(signal: AbortSignal): Promise<ConsoleData>
 }
 
 /** Reads the samples of Prometheus' text format. */
-export function samplesOf(text: string): readonly Sample[] {
+function samplesOf(text: string): readonly Sample[] {
   return text.split('\n').flatMap((line) => {
     const [, name, labels = '', value] = /^([a-z_]\w*)(?:\{(.*)\})? (\S+)$/i.exec(line) ?? [];
     if (name === undefined || value === undefined) return [];

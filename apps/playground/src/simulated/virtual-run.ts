@@ -10,7 +10,7 @@ import { RunRecorder } from './run-recorder.js';
 const TICK_MS = 10;
 const HEARTBEAT_MS = 50;
 /** A follower waits for between one and two of these. */
-export const ELECTION_TIMEOUT_MS = 150;
+const ELECTION_TIMEOUT_MS = 150;
 const LATENCY_MS = [12, 18] as const;
 const SLOW_FACTOR = 10;
 const REPLICATION_FACTOR = 3;

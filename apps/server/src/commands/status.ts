@@ -150,7 +150,7 @@ function memoryRemark(memory: unknown): string | undefined {
 }
 
 /** Entries by which a replica trails what its group's leader has committed. */
-export function trail(group: number, appliedIndex: number, groups: readonly GroupSummary[]): number {
+function trail(group: number, appliedIndex: number, groups: readonly GroupSummary[]): number {
   const summary = groups.find((one) => one.group === group);
   const commit = Math.max(0, ...(summary?.replicas.map((replica) => replica.commitIndex) ?? []));
   return Math.max(0, commit - appliedIndex);

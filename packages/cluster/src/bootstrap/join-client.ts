@@ -24,7 +24,7 @@ export interface JoinClientOptions {
 }
 
 /** Redirects that are followed in one attempt. */
-export const REDIRECTS_MAX = 3;
+const REDIRECTS_MAX = 3;
 
 /** Refusals that no retry can change. */
 const PERMANENT: ReadonlySet<ErrorCode> = new Set([

@@ -35,7 +35,7 @@ export interface JoinServerOptions {
 }
 
 /** How long a joiner's groups may take to let it in, all together (ms). */
-export const JOIN_APPLIED_TIMEOUT_MS = 5_000;
+const JOIN_APPLIED_TIMEOUT_MS = 5_000;
 /** Timeout of a forwarded join (ms): longer than the leader's wait, and shorter than the joiner's. */
 export const FORWARDED_JOIN_TIMEOUT_MS = 6_500;
 

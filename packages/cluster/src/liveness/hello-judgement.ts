@@ -198,7 +198,7 @@ function unauthorized(reason: string): FlotillaError<'Unauthorized'> {
 }
 
 /** The refusal of a node whose disk is not the one that the cluster knows it by. */
-export function unknownIncarnation(node: number, known: string, shown: string | undefined): FlotillaError {
+function unknownIncarnation(node: number, known: string, shown: string | undefined): FlotillaError {
   return new FlotillaError('UnknownIncarnation', {
     message:
       `node ${node} was known by the disk ${known} and now shows ${shown ?? 'none'}: its disk was wiped or exchanged, and it must not vote ` +

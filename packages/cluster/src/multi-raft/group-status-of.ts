@@ -4,13 +4,13 @@ import type { GroupStatus, PeerProgress, RoleName } from '../group/group-status.
 import { type GroupLoad, LOG_ENTRY_BYTES } from '../group/group-load.js';
 
 /** The voters of both halves, ascending. */
-export function votersOf(conf: ConfState): readonly number[] {
+function votersOf(conf: ConfState): readonly number[] {
   if (conf.votersOutgoing.length === 0) return conf.voters;
   return [...new Set([...conf.voters, ...conf.votersOutgoing])].sort((a, b) => a - b);
 }
 
 /** The role in words. */
-export function roleName(role: Role, isLearner: boolean): RoleName {
+function roleName(role: Role, isLearner: boolean): RoleName {
   switch (role) {
     case Role.Leader:
       return 'leader';

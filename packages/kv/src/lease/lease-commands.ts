@@ -52,7 +52,7 @@ export function checkAttachable(store: KvStore, keyspace: number, id: number): v
 }
 
 /** The refusal of what needs a lease that is gone. */
-export function leaseExpired(lease: number): FlotillaError<'LeaseExpired'> {
+function leaseExpired(lease: number): FlotillaError<'LeaseExpired'> {
   return new FlotillaError('LeaseExpired', {
     message: `requested lease not found: ${lease} has ended, or never existed; nothing was written. Grant a new one`,
     details: { lease },

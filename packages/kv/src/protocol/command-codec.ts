@@ -28,7 +28,7 @@ export const COMMAND_VERSION = 1;
 export const LEASE_COMMAND_VERSION = 2;
 
 /** Kinds of operation as they are in the log. Never renumbered. */
-export const OperationKind = {
+const OperationKind = {
   put: 1,
   deleteRange: 2,
   txn: 3,

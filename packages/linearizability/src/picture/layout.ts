@@ -100,7 +100,7 @@ export function layOut<State, Input, Output>(
 }
 
 /** A short text for an operation. */
-export function describe<State, Input, Output>(
+function describe<State, Input, Output>(
   model: Model<State, Input, Output>,
   operation: Operation<Input, Output>,
 ): string {

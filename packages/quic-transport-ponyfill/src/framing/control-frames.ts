@@ -7,7 +7,7 @@ import { FrameReader } from './frame-reader.js';
 export const VERSION = 1;
 
 /** Maximum size of a control frame's body in bytes. The largest one is a hello with a certificate chain. */
-export const MAX_CONTROL_BODY: number = 32 * 1024;
+const MAX_CONTROL_BODY: number = 32 * 1024;
 
 /** Length of a nonce, in bytes. */
 export const NONCE_BYTES = 32;

@@ -7,7 +7,7 @@ import { concatBytes, encodeVarint } from './varint.js';
 const WT_CLOSE_SESSION = 0x2843;
 const WT_DRAIN_SESSION = 0x78ae;
 /** Maximum length of a close reason, in bytes (draft-ietf-webtrans-http3, section 6). */
-export const MAX_REASON_BYTES = 1024;
+const MAX_REASON_BYTES = 1024;
 
 export type Capsule =
   | { readonly type: 'close'; readonly closeCode: number; readonly reason: string }

@@ -7,7 +7,7 @@ export const DATA = 0x00;
 export const HEADERS = 0x01;
 export const CANCEL_PUSH = 0x03;
 export const SETTINGS = 0x04;
-export const PUSH_PROMISE = 0x05;
+const PUSH_PROMISE = 0x05;
 export const GOAWAY = 0x07;
 export const MAX_PUSH_ID = 0x0d;
 /**

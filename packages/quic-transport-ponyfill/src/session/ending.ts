@@ -9,7 +9,7 @@ export type Ending =
   | { readonly type: 'failed'; readonly error: QuicError };
 
 /** Maximum length of a reason in UTF-8 bytes (W3C WebTransport, the close method). */
-export const MAX_REASON_BYTES = 1024;
+const MAX_REASON_BYTES = 1024;
 
 /**
  * The CONNECTION_CLOSE code for raw QUIC, to which the kind is added. The reason contains the application's code and

@@ -11,7 +11,7 @@ import { becomeCandidate, becomePreCandidate } from './transition.js';
 export type Campaign = 'pre-election' | 'election' | 'transfer';
 
 /** `context` of a Vote during a leadership transfer, which is granted despite a lease. */
-export const TRANSFER_CONTEXT = 1;
+const TRANSFER_CONTEXT = 1;
 
 /** Starts a campaign if this node may: at the end of its election timeout, or for the host. */
 export function startElection(raft: Raft, campaignType: Campaign): void {
@@ -97,7 +97,7 @@ export function isInLease(raft: Raft, message: Message): boolean {
 }
 
 /** The response type for Vote or PreVote. */
-export function responseType(type: MessageType): MessageType {
+function responseType(type: MessageType): MessageType {
   return type === MessageType.PreVote ? MessageType.PreVoteResp : MessageType.VoteResp;
 }
 

@@ -55,7 +55,7 @@ export function abortTransfer(raft: Raft): void {
 }
 
 /** Restarts the election clock with a new timeout. */
-export function resetElectionTimeout(raft: Raft): void {
+function resetElectionTimeout(raft: Raft): void {
   const { electionTicks, electionJitter } = raft.config;
   const jitter = electionJitter(electionTicks);
   invariant(

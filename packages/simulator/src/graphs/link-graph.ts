@@ -9,7 +9,7 @@ export interface LinkGraph {
 }
 
 /** Whether two machines hear each other. */
-export function areLinked({ cut }: LinkGraph, a: string, b: string): boolean {
+function areLinked({ cut }: LinkGraph, a: string, b: string): boolean {
   return !cut.some(([from, to]) => (from === a && to === b) || (from === b && to === a));
 }
 

@@ -58,6 +58,6 @@ export class PromiseAfterDurable implements Invariant {
 }
 
 /** What the disk of a replica holds of its group. */
-export function imageOf({ machine, group }: ObservedReplica): DiskImage {
+function imageOf({ machine, group }: ObservedReplica): DiskImage {
   return machine.disk.get(group.id) ?? new DiskImage(group.id);
 }

@@ -82,7 +82,7 @@ function placeOf(target: FaultTarget): { readonly node?: string; readonly group?
 }
 
 /** What an action does, in words. */
-export function describe({ target, durationMs, amount }: FaultAction): string {
+function describe({ target, durationMs, amount }: FaultAction): string {
   const parts: string[] = [];
   if (target.kind === 'link') parts.push(`${target.from} > ${target.to}`);
   if (target.kind === 'split') parts.push(target.sides.map((side) => side.join('+')).join(' | '));

@@ -10,7 +10,7 @@ import { ToldObservations } from '../story/told-observations.js';
 import type { Violation } from '../violation.js';
 
 /** Thrown to end a run after a violation was recorded. */
-export class RunEnded extends Error {
+class RunEnded extends Error {
   override readonly name = 'RunEnded';
 }
 

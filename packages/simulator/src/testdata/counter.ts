@@ -32,7 +32,7 @@ export interface CounterInput {
 }
 
 /** A counter that nobody replicates. */
-export const COUNTER_MODEL: Model<number, CounterInput, number> = {
+const COUNTER_MODEL: Model<number, CounterInput, number> = {
   init: 0,
   step: (sum, { add }, output) => (output === undefined || output === sum + add ? sum + add : undefined),
 };
@@ -50,7 +50,7 @@ export function counterSubject(create: () => Counter): Subject {
 }
 
 /** 4 bytes, little-endian. */
-export function numberBytes(number: number): Uint8Array {
+function numberBytes(number: number): Uint8Array {
   const bytes = new Uint8Array(4);
   new DataView(bytes.buffer).setUint32(0, number, true);
   return bytes;

@@ -119,7 +119,7 @@ export class ClientHistory {
 }
 
 /** What a client would have been answered. */
-export function outputOf(input: ClientInput, { answer }: AppliedOperation): ClientOutput {
+function outputOf(input: ClientInput, { answer }: AppliedOperation): ClientOutput {
   if (input.type === 'cas') return answer.kind === 'txn' && answer.succeeded;
   if (input.type !== 'delete') return null;
   const [first] = answer.kind === 'txn' ? answer.answers : [answer];

@@ -4,9 +4,9 @@ import { PREAMBLE_BYTES, readPreamble, writePreamble } from '../format-preamble.
 import { corrupt, readOrCorrupt } from '../storage-errors.js';
 
 /** The first eight bytes of a catalog file. */
-export const CATALOG_MAGIC = 'FLOTCATL';
+const CATALOG_MAGIC = 'FLOTCATL';
 /** The catalog version that this program writes, and the highest that it reads. */
-export const CATALOG_VERSION = 1;
+const CATALOG_VERSION = 1;
 
 const HEADER_BYTES = PREAMBLE_BYTES + 8 + 8 + 4 + 4;
 

@@ -4,9 +4,9 @@ import { PREAMBLE_BYTES, readPreamble, writePreamble } from '../format-preamble.
 import { corrupt, readOrCorrupt } from '../storage-errors.js';
 
 /** The first eight bytes of a segment file. */
-export const SEGMENT_MAGIC = 'FLOTSEGM';
+const SEGMENT_MAGIC = 'FLOTSEGM';
 /** The segment version that this program writes, and the highest that it reads. */
-export const SEGMENT_VERSION = 1;
+const SEGMENT_VERSION = 1;
 /** Size of a log's id, in bytes. */
 export const LOG_ID_BYTES = 16;
 

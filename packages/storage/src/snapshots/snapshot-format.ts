@@ -13,9 +13,9 @@ import { corrupt } from '../storage-errors.js';
  */
 
 /** The first eight bytes of a snapshot file. */
-export const SNAPSHOT_MAGIC = 'FLOTSNAP';
+const SNAPSHOT_MAGIC = 'FLOTSNAP';
 /** The snapshot version that this program writes, and the highest that it reads. */
-export const SNAPSHOT_VERSION = 1;
+const SNAPSHOT_VERSION = 1;
 
 const HEADER_BYTES_MAX = 1024 * 1024;
 const PROGRESS_MAGIC = 0x474f5250;

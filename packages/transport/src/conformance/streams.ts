@@ -230,7 +230,7 @@ export function streamTests(test: SuiteTest): void {
 }
 
 /** Collects all bytes of a stream. */
-export async function collect(stream: IncomingStream): Promise<Uint8Array> {
+async function collect(stream: IncomingStream): Promise<Uint8Array> {
   const chunks: Uint8Array[] = [];
   let length = 0;
   for await (const chunk of stream) {

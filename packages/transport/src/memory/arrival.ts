@@ -14,7 +14,7 @@ export interface Arrival {
 }
 
 /** The order of arrival: by time, then source, then sequence. */
-export function arrivesBefore(a: Arrival, b: Arrival): boolean {
+function arrivesBefore(a: Arrival, b: Arrival): boolean {
   if (a.at !== b.at) return a.at < b.at;
   if (a.link.from !== b.link.from) return a.link.from < b.link.from;
   return a.sequence < b.sequence;

@@ -3,7 +3,7 @@ import type { ConfState, Snapshot } from '@flotilla/raft-core';
 import { varintLength } from '@flotilla/bytes';
 
 /** Size of what `writeConfState` writes, in bytes. */
-export function confStateLength(state: ConfState): number {
+function confStateLength(state: ConfState): number {
   return (
     1 +
     idsLength(state.voters) +

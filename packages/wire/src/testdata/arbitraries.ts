@@ -9,7 +9,7 @@ export const count: fc.Arbitrary<number> = fc.oneof(
 );
 
 /** Node ids, ≥ 1. */
-export const nodeId: fc.Arbitrary<number> = fc.oneof(fc.integer({ min: 1, max: 9 }), fc.integer({ min: 1, max: 2 ** 53 - 1 }));
+const nodeId: fc.Arbitrary<number> = fc.oneof(fc.integer({ min: 1, max: 9 }), fc.integer({ min: 1, max: 2 ** 53 - 1 }));
 
 const entryType = fc.constantFrom<EntryType>(0, 1, 2);
 const bytes = fc.uint8Array({ maxLength: 50 });
@@ -17,7 +17,7 @@ const bytes = fc.uint8Array({ maxLength: 50 });
 const idList = fc.uniqueArray(nodeId, { maxLength: 5 }).map((ids) => ids.toSorted((a, b) => a - b));
 
 /** Configurations, joint ones included. */
-export const confState: fc.Arbitrary<ConfState> = fc.record({
+const confState: fc.Arbitrary<ConfState> = fc.record({
   voters: idList,
   learners: idList,
   votersOutgoing: idList,

@@ -5,7 +5,7 @@ import { roleName } from './names.js';
 import { describeSnapshot } from './snapshot.js';
 
 /** `Term:1 Vote:1 Commit:3` */
-export function describeHardState({ term, vote, commit }: HardState): string {
+function describeHardState({ term, vote, commit }: HardState): string {
   return `Term:${term}${vote === 0 ? '' : ` Vote:${vote}`} Commit:${commit}`;
 }
 

@@ -3,7 +3,7 @@ import type { Fleet } from '../processes/fleet.js';
 
 const MIB = 1_048_576;
 /** Maximum memory of a server, in bytes. With a few groups and a few thousand keys it never needs more. */
-export const MEMORY_MAX: number = 1_024 * MIB;
+const MEMORY_MAX: number = 1_024 * MIB;
 const LOOK_MS = 1_000;
 
 /** Measures the memory of the servers. Without /proc it measures nothing. */

@@ -10,7 +10,7 @@ import { PeerLinks } from '../peer-links.js';
 
 export const CLUSTER = 'aa'.repeat(16);
 
-export const incarnationOf = (id: number): string => id.toString(16).padStart(16, '0');
+const incarnationOf = (id: number): string => id.toString(16).padStart(16, '0');
 
 export const addressOf = (id: number): string => `mem://n${id}:1`;
 

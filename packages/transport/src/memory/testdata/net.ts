@@ -5,9 +5,9 @@ import type { CloseReason, Connection, ConnectionEvents, Listener, Transport } f
 import type { MemoryNetworkOptions } from '../memory-network-options.js';
 import { MemoryNetwork } from '../memory-network.js';
 
-export const encoder = new TextEncoder();
+const encoder = new TextEncoder();
 
-export const decoder = new TextDecoder();
+const decoder = new TextDecoder();
 
 /** Records the events on one side of a connection, with their times. */
 export class Side implements ConnectionEvents {

@@ -55,7 +55,11 @@ function processTests({ exclude = [], ...options }: ProjectOptions): Project {
   return { test: { exclude: [...NOT_OURS, ...exclude], testTimeout: 600_000, hookTimeout: 120_000, ...options } };
 }
 
-const fast = unitTests('node', { name: 'fast', include: [`${UNIT_TESTS}/*.test.ts`], exclude: ['**/*.slow.*'] });
+const fast = unitTests('node', {
+  name: 'fast',
+  include: [`${UNIT_TESTS}/*.test.ts`, 'tools/vitest/*.test.ts'],
+  exclude: ['**/*.slow.*'],
+});
 
 const slow = unitTests('node', { name: 'slow', include: [`${UNIT_TESTS}/*.slow.{,node.}test.ts`] });
 

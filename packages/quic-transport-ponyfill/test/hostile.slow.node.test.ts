@@ -56,6 +56,19 @@ async function honestClientIsServed(): Promise<void> {
   await latest();
 }
 
+const WAITING_MAX = 16;
+
+/** A listener for `WAITING_MAX` connections without a hello. It drops them only to make room, not after a timeout. */
+function smallListener(): Promise<QuicListener> {
+  return listen({
+    hostname: '127.0.0.1',
+    alpn: ALPN,
+    connectTimeoutMs: 60_000,
+    maxSessions: 20,
+    tls: { ca: cluster.authority.cert, cert: cluster.server.cert, key: cluster.server.key },
+  });
+}
+
 const bytes = (...values: readonly number[]): Uint8Array => Uint8Array.from(values);
 const frame = (type: number, body: Uint8Array): Uint8Array =>
   concatBytes(encodeVarint(type), encodeVarint(body.length), body);
@@ -136,7 +149,7 @@ describe('in place of a hello', () => {
       ),
     ],
     ['a ping', concatBytes([0], encodeControlFrame({ type: 'ping', token: 1 }))],
-    ['noise', crypto.getRandomValues(new Uint8Array(4_000)).map((byte, at) => (at === 0 ? 0 : byte | 1))],
+    ['noise', Uint8Array.from({ length: 4_000 }, (_, at) => (at === 0 ? 0 : (Math.imul(at, 0x9e37_79b1) >>> 24) | 1))],
   ];
   for (const [name, opening] of openings) {
     test(`${name} ends the connection at once, with the reason`, async () => {
@@ -170,17 +183,10 @@ describe('in place of a hello', () => {
   });
 
   test('of those who say nothing the oldest goes, and who says hello is served', async () => {
-    // Its time to say hello would last: who goes goes because others come.
-    const small = await listen({
-      hostname: '127.0.0.1',
-      alpn: ALPN,
-      connectTimeoutMs: 60_000,
-      maxSessions: 20,
-      tls: { ca: cluster.authority.cert, cert: cluster.server.cert, key: cluster.server.key },
-    });
+    const small = await smallListener();
     const port = small.address.port;
     const waiting: NativeSession[] = [];
-    for (let at = 0; at < 16; at++) waiting.push(await rawClient(cluster, port));
+    for (let at = 0; at < WAITING_MAX; at++) waiting.push(await rawClient(cluster, port));
     await using client = connect(`quic://127.0.0.1:${port}`, {
       alpn: ALPN,
       tls: {
@@ -198,13 +204,18 @@ describe('in place of a hello', () => {
     await small.close();
   });
 
-  test('a client that leaves in the middle is forgotten', async () => {
-    const session = await rawClient(cluster, listener.address.port);
-    const control = await session.openBidirectional();
-    await control.write(bytes(0, 1), false);
-    session.close(0, '');
-    await session.closed;
-    await honestClientIsServed();
+  test('a client that leaves during its hello frees its place among the waiting connections', async () => {
+    const small = await smallListener();
+    const oldest = await rawClient(cluster, small.address.port);
+    for (let left = 0; left < WAITING_MAX; left++) {
+      const session = await rawClient(cluster, small.address.port);
+      const control = await session.openBidirectional();
+      await control.write(bytes(0, 1), false);
+      session.close(0, '');
+      await session.closed;
+    }
+    await small.close();
+    expect((await oldest.closed).reason).not.toContain('dropped the oldest');
   });
 });
 

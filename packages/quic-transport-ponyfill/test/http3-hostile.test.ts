@@ -1,5 +1,5 @@
 import fc from 'fast-check';
-import { describe, expect, test } from 'vitest';
+import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { encodeFrame } from '../src/http3/frame.js';
 import type { Field } from '../src/http3/qpack.js';
 import { encodeHeaders } from '../src/http3/request-messages.js';
@@ -198,18 +198,19 @@ describe('what is answered, or ends its stream alone', () => {
     expect(await close).toMatchObject({ by: 'peer', code: 0x100 });
   });
 
-  test('whoever is judged for longer than a connection may be without a session hears the answer', async () => {
+  test('a request gets its answer although `accept` takes longer than the idle timeout', async () => {
+    vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'performance'] });
+    onTestFinished(() => void vi.useRealTimers());
     const verdict = Promise.withResolvers<boolean>();
     const client = new RawClient({ limits: { requestTimeoutMs: 300 }, accept: () => verdict.promise });
     await client.control();
     const asked = client.request(CONNECT);
-    await new Promise((resolve) => {
-      setTimeout(resolve, 700);
-    });
+    await vi.advanceTimersByTimeAsync(700);
     const late = await client.request(CONNECT);
     await expect(late.read()).rejects.toMatchObject({ streamErrorCode: 0x10b });
     verdict.resolve(false);
     expect(await statusOf(await asked)).toBe('403');
+    await vi.runAllTimersAsync();
     expect(await client.native.closed).toMatchObject({ by: 'peer', code: 0x100 });
   });
 

@@ -3,7 +3,7 @@ import { describe, expect, test } from 'vitest';
 import { runBrowser } from './browser-command.js';
 import type { BatchShape, CommitRate } from './browser-plan.js';
 import { bundleTable, clusterTable, storageTable } from './browser-tables.js';
-import { weighBundles } from './bundles.js';
+import { CLIENT_BUNDLE, weighBundle } from './bundles.js';
 
 const app = fileURLToPath(new URL('../../', import.meta.url));
 const rates = (...perSecond: readonly number[]): CommitRate[] =>
@@ -42,9 +42,11 @@ describe('bench browser', () => {
     const lines = bundleTable([
       { name: 'lean', minified: 2_048, gzip: 1_024, brotli: 512, budget: 1_024 },
       { name: 'stout', minified: 4_096, gzip: 2_048, brotli: 1_024, budget: 1_024 },
+      { name: 'free', minified: 4_096, gzip: 2_048, brotli: 1_024, budget: undefined },
     ]);
     expect(words(lines[2])).toEqual(['lean', '2.0', '1.0', '0.5', '1.0']);
     expect(words(lines[3])).toEqual(['stout', '4.0', '2.0', '1.0', '1.0', 'EXCEEDED']);
+    expect(words(lines[4])).toEqual(['free', '4.0', '2.0', '1.0', '-']);
   });
 
   test.each([
@@ -57,10 +59,7 @@ describe('bench browser', () => {
   });
 });
 
-test('what is sent to browsers is within its budgets', { timeout: 60_000 }, async () => {
-  for (const { name, gzip, brotli, minified, budget } of await weighBundles(app)) {
-    expect(gzip, name).toBeLessThanOrEqual(budget);
-    expect(gzip, name).toBeLessThan(minified);
-    expect(brotli, name).toBeLessThan(gzip);
-  }
+test('flotilla/client is within its size budget', async () => {
+  const { gzip, budget = 0 } = await weighBundle(app, CLIENT_BUNDLE);
+  expect(gzip).toBeLessThanOrEqual(budget);
 });

@@ -8,7 +8,7 @@ import type {
   StorageFigures,
   StoragePlan,
 } from './browser-plan.js';
-import { weighBundles } from './bundles.js';
+import { isOverBudget, weighBundles } from './bundles.js';
 import { ChromiumPage, findChromium } from './chromium.js';
 import { bundleTable, clusterTable, storageTable } from './browser-tables.js';
 
@@ -16,7 +16,7 @@ export const BROWSER_USAGE: string = `bench browser [--groups 1,8,64] [--entries
 
 Measures in Chromium, with its profile on this disk: durable batches per second of the browser logs and of the same bytes written
 without Flotilla (strict IndexedDB transactions, flushed writes to a file); durable puts through a cluster of three workers in a
-page; and the size of all bundles for browsers, compared with their limits. CHROMIUM selects the browser.`;
+page; and the size of all bundles for browsers. CHROMIUM selects the browser.`;
 
 interface Plans {
   readonly storage: StoragePlan;
@@ -36,7 +36,7 @@ export interface BrowserCommandEnvironment {
 /**
  * Measures storage, a cluster in a page and bundles, and prints a table for each.
  *
- * @returns 1 if a bundle exceeds its limit
+ * @returns 1 if a bundle exceeds its budget
  */
 export async function runBrowser(words: readonly string[], { print, app }: BrowserCommandEnvironment): Promise<number> {
   const plans = plansOf(words);
@@ -48,7 +48,7 @@ export async function runBrowser(words: readonly string[], { print, app }: Brows
   }
   const bundles = await weighBundles(app);
   for (const line of bundleTable(bundles)) print(line);
-  return bundles.every(({ gzip, budget }) => gzip <= budget) ? 0 : 1;
+  return bundles.some(isOverBudget) ? 1 : 0;
 }
 
 async function measureInChromium(executable: string, app: string, { storage, cluster }: Plans): Promise<string[]> {

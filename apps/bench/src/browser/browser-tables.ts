@@ -1,7 +1,7 @@
 import { median } from '../core/median.js';
 import { aligned } from '../text/aligned.js';
 import type { BatchShape, ClusterFigures, CommitRate, StorageFigures } from './browser-plan.js';
-import type { WeighedBundle } from './bundles.js';
+import { isOverBudget, type WeighedBundle } from './bundles.js';
 
 const middle = (runs: readonly CommitRate[], field: keyof CommitRate): number => median(runs.map((run) => run[field]));
 const times = (ours: number, theirs: number | undefined): string =>
@@ -61,15 +61,13 @@ export function clusterTable(
 export function bundleTable(bundles: readonly WeighedBundle[]): readonly string[] {
   const kib = (bytes: number): string => (bytes / 1_024).toFixed(1);
   return [
-    'bundles for browsers, KiB; the limits apply to gzip',
+    'bundles for browsers, KiB; the budget applies to gzip',
     ...aligned([
       ['bundle', 'minified', 'gzip', 'brotli', 'budget'],
-      ...bundles.map(({ name, minified, gzip, brotli, budget }) => [
-        name,
-        kib(minified),
-        kib(gzip),
-        kib(brotli),
-        `${kib(budget)}${gzip > budget ? ' EXCEEDED' : ''}`,
+      ...bundles.map((bundle) => [
+        bundle.name,
+        ...[bundle.minified, bundle.gzip, bundle.brotli].map(kib),
+        bundle.budget === undefined ? '-' : `${kib(bundle.budget)}${isOverBudget(bundle) ? ' EXCEEDED' : ''}`,
       ]),
     ]),
   ];

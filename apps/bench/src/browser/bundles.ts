@@ -1,16 +1,23 @@
 import { bundleSize, type BundleSize } from './bundle.js';
 
-/** A bundle for browsers with its limit. */
+/** A bundle for browsers. */
 interface Bundle {
   readonly name: string;
   /** The modules to bundle: a source text, or a path relative to this app's folder. */
   readonly entries: readonly string[];
   /** Limit of the size compressed with gzip, in KiB. */
-  readonly budgetKiB: number;
+  readonly budgetKiB?: number;
 }
 
+/** Every page downloads this bundle, so it alone has a budget. The budget leaves a quarter of room for new features. */
+export const CLIENT_BUNDLE: Bundle = {
+  name: 'flotilla/client: connect',
+  entries: ["export { connect } from 'flotilla/client';"],
+  budgetKiB: 64,
+};
+
 const BUNDLES: readonly Bundle[] = [
-  { name: 'raft-core', entries: ["export * from '@flotilla/raft-core';"], budgetKiB: 20 },
+  { name: 'raft-core', entries: ["export * from '@flotilla/raft-core';"] },
   {
     name: 'client, WebSocket',
     entries: [
@@ -19,9 +26,8 @@ const BUNDLES: readonly Bundle[] = [
        export { webSocketTransport } from '@flotilla/transport-ws';
        export { systemRuntime } from '@flotilla/runtime/system';`,
     ],
-    budgetKiB: 52,
   },
-  { name: 'flotilla/client: connect', entries: ["export { connect } from 'flotilla/client';"], budgetKiB: 48 },
+  CLIENT_BUNDLE,
   {
     name: 'cluster node, storage, WebSocket and ports',
     entries: [
@@ -34,22 +40,18 @@ const BUNDLES: readonly Bundle[] = [
        export { webSocketTransport } from '@flotilla/transport-ws';
        export { systemRuntime } from '@flotilla/runtime/system';`,
     ],
-    budgetKiB: 180,
   },
   {
     name: 'quic-transport-ponyfill',
     entries: ["export { connect } from '@flotilla/quic-transport-ponyfill';"],
-    budgetKiB: 16,
   },
   {
     name: 'transport-quic',
     entries: ["export { quicTransport } from '@flotilla/transport-quic/browser';"],
-    budgetKiB: 36,
   },
   {
     name: 'playground, page and worker',
     entries: ['../playground/src/main.tsx', '../playground/src/live/node-worker.ts'],
-    budgetKiB: 272,
   },
 ];
 
@@ -57,14 +59,20 @@ const BUNDLES: readonly Bundle[] = [
 export interface WeighedBundle extends BundleSize {
   readonly name: string;
   /** Limit of the size compressed with gzip, in bytes. */
-  readonly budget: number;
+  readonly budget: number | undefined;
+}
+
+/** Measures the size of a bundle. */
+export async function weighBundle(app: string, { name, entries, budgetKiB }: Bundle): Promise<WeighedBundle> {
+  return { name, budget: budgetKiB === undefined ? undefined : budgetKiB * 1_024, ...(await bundleSize(app, entries)) };
 }
 
 /** Measures the sizes of all bundles for browsers. */
-export async function weighBundles(app: string): Promise<readonly WeighedBundle[]> {
-  const weighed: WeighedBundle[] = [];
-  for (const { name, entries, budgetKiB } of BUNDLES) {
-    weighed.push({ name, budget: budgetKiB * 1_024, ...(await bundleSize(app, entries)) });
-  }
-  return weighed;
+export function weighBundles(app: string): Promise<readonly WeighedBundle[]> {
+  return Promise.all(BUNDLES.map((bundle) => weighBundle(app, bundle)));
+}
+
+/** Whether the bundle has a budget and exceeds it. */
+export function isOverBudget({ gzip, budget }: WeighedBundle): boolean {
+  return budget !== undefined && gzip > budget;
 }

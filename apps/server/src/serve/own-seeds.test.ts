@@ -20,13 +20,15 @@ afterEach(() => new Promise((resolve) => listener.close(resolve)));
 const own = () => [`ws://127.0.0.1:${port}`];
 
 describe('seeds', () => {
-  test('that name this machine, where the server does not listen, are refused', async () => {
-    if (outer === undefined) return;
-    await expect(checkOwnSeeds([`ws://${outer}:${port}`], own())).rejects.toMatchObject({
-      code: 'InvalidConfig',
-      details: { key: 'seeds', reason: expect.stringContaining("no seed is this server's own address") },
-    });
-  });
+  test.skipIf(outer === undefined)(
+    'that name this machine, where the server does not listen, are refused',
+    async () => {
+      await expect(checkOwnSeeds([`ws://${outer}:${port}`], own())).rejects.toMatchObject({
+        code: 'InvalidConfig',
+        details: { key: 'seeds', reason: expect.stringContaining("no seed is this server's own address") },
+      });
+    },
+  );
 
   test.each([
     ['its own address among them', () => [`ws://${outer ?? '::1'}:${port}`, `ws://127.0.0.1:${port}`]],

@@ -1,0 +1,66 @@
+// Our own rules, which the type checker and the linter cannot check.
+import { execFileSync } from 'node:child_process';
+import { join } from 'node:path';
+import { expect, test } from 'vitest';
+import { exists, read, root } from '../src/workspace.mjs';
+
+const files = execFileSync('git', ['ls-files', '--cached', '--others', '--exclude-standard'], {
+  cwd: root,
+  encoding: 'utf8',
+})
+  .split('\n')
+  .filter((path) => path !== '' && exists(join(root, path)) && !/\.(png|lock|bin)$/.test(path))
+  .filter((path) => join(root, path) !== import.meta.filename);
+const sources = files.filter((path) => /^(packages|apps|tools)\/.*(?<!\.d)\.(tsx?|mjs)$/.test(path));
+
+const linesOf = (paths) =>
+  paths.flatMap((path) =>
+    read(path)
+      .split('\n')
+      .map((text, at) => ({ place: `${path}:${at + 1}`, text })),
+  );
+const placesOf = (pattern, lines) => lines.filter(({ text }) => pattern.test(text)).map(({ place }) => place);
+
+test('files and folders are named after a concept', () => {
+  const vague =
+    /^(utils?|helpers?|common|misc|manager|base|impl|processor|context)(\.|$)|-(utils?|helpers?|manager|impl)\.ts$/;
+  const isVague = (path) => path.split('/').some((part, depth) => depth >= 2 && vague.test(part));
+  expect(sources.filter(isVague)).toEqual([]);
+});
+
+// `runtime` is the port itself, the ponyfill does not depend on our packages, and real files need real time.
+const deterministic = linesOf(
+  sources
+    .filter((path) => /^packages\/(?!(runtime|quic-transport-ponyfill|storage-node)\/)[^/]+\/src\//.test(path))
+    .filter((path) => !/\.test\.ts$|\/testdata\//.test(path)),
+).filter(({ text }) => !/^\s*(\*|\/\/|\/\*)/.test(text));
+
+test.each([
+  ['runtime.wallClock()', /\bDate\.now\(|\bnew Date\(\)/],
+  ['runtime.now()', /\bperformance\.now\(/],
+  ['runtime.random()', /\bMath\.random\(/],
+  ['runtime.setTimer()', /\b(setTimeout|setInterval|AbortSignal\.timeout)\(/],
+  ['runtime.nextTurn()', /\bsetImmediate\(/],
+  ['runtime.randomBytes()', /\bcrypto\.(randomUUID|getRandomValues)\(/],
+  ['a comparison by code unit', /\.localeCompare\(/],
+  ['an explicit release', /\bWeakRef\b|\bFinalizationRegistry\b/],
+])('deterministic code uses %s instead of %s', (_, pattern) => {
+  expect(placesOf(pattern, deterministic)).toEqual([]);
+});
+
+const everything = linesOf(files);
+
+test.each([
+  ['the host name of a registry', /registry\.npmjs|npmjs\.org|proxy\.golang|pypi\.org|deb\.debian/],
+  ['a path of one machine', /(^|[\s"'`(=])\/(work|root|home)\/[a-z]/],
+  ['a test that is focused, missing or expected to fail', /\b(describe|test|it)\.(only|todo|fails)\(/],
+])('no file contains %s', (_, pattern) => {
+  expect(placesOf(pattern, everything)).toEqual([]);
+});
+
+test.each([
+  ['is retried', /^\s*(describe|test)\b.*\{.*\bretry: \d/],
+  ['mocks a module, which its worker may have loaded for another file', /\bvi\.(mock|doMock)\(/],
+])('no test %s', (_, pattern) => {
+  expect(placesOf(pattern, everything)).toEqual([]);
+});

@@ -1,0 +1,101 @@
+// Who may import whom (docs/architecture.md). knip checks that the sources import only what package.json lists.
+import { posix } from 'node:path';
+import { describe, expect, test } from 'vitest';
+import { filesBelow, projects, read } from '../src/workspace.mjs';
+
+/** A package depends only on lower layers. */
+const LAYERS = [
+  ['errors', 'runtime', 'bytes', 'raft-core'],
+  ['wire', 'transport', 'storage', 'routing', 'linearizability', 'quic-transport-ponyfill'],
+  ['transport-ws', 'transport-quic', 'transport-message-port', 'storage-node', 'storage-browser'],
+  ['cluster'],
+  ['kv'],
+  ['client'],
+  ['testing'],
+  ['simulator'],
+];
+/** Transports and storage engines are passed in by apps and users. */
+const PASSED_IN = LAYERS[2];
+const STANDALONE = ['raft-core', 'linearizability', 'quic-transport-ponyfill'];
+
+/** A folder of packages/cluster imports only those before it. */
+const CLUSTER_FOLDERS = [
+  'group',
+  'multi-raft',
+  'snapshot',
+  'raft-loop',
+  'session',
+  'metadata',
+  'lifecycle',
+  'liveness',
+  'membership',
+  'bootstrap',
+  'standalone',
+  'refounding',
+  'split',
+  'rebalancer',
+  'observability',
+];
+
+/** The code that may import modules of Node. */
+const RUNTIME_BOUND =
+  /^packages\/(transport-ws|transport-quic|quic-transport-ponyfill|storage-node|runtime|linearizability\/src\/main\.ts$)/;
+
+const isProduct = (path) => /\/src\/.*\.tsx?$/.test(path) && !/\.test\.ts$|\/testdata\//.test(path);
+
+/** Each import of the product's sources: { file, target }. A relative target is resolved to a path. */
+const imports = projects().flatMap(({ folder }) =>
+  filesBelow(folder, isProduct).flatMap((file) =>
+    [...read(file).matchAll(/^(?:(?:import|export|\}) [^'\n]*from |import )'([^']+)';$|\bimport\('([^']+)'\)/gm)]
+      .map(([, fixed, dynamic]) => fixed ?? dynamic)
+      .map((name) => ({ folder, file, target: name.startsWith('.') ? posix.join(file, '..', name) : name })),
+  ),
+);
+
+function importsOf(prefix) {
+  const found = imports.filter(({ file }) => file.startsWith(prefix));
+  expect(found, `imports in ${prefix}`).not.toEqual([]);
+  return found;
+}
+
+describe.each(projects(['packages']))('$folder', ({ name, manifest }) => {
+  const short = (full) => full.replace('@flotilla/', '');
+  const own = short(name);
+  const dependencies = Object.keys(manifest.dependencies ?? {});
+
+  test('depends only on lower layers, and on no transport or storage engine', () => {
+    const layer = LAYERS.findIndex((names) => names.includes(own));
+    expect(layer, 'its place in LAYERS').not.toBe(-1);
+    const allowed = LAYERS.slice(0, layer)
+      .flat()
+      .filter((other) => !PASSED_IN.includes(other));
+    const forbidden = STANDALONE.includes(own)
+      ? dependencies
+      : dependencies.filter((other) => other.startsWith('@flotilla/') && !allowed.includes(short(other)));
+    expect(forbidden).toEqual([]);
+  });
+});
+
+test('a package imports others by name, not by path', () => {
+  const isPath = (target) => /^(packages|apps|tools)\//.test(target);
+  expect(imports.filter(({ folder, target }) => isPath(target) && !target.startsWith(`${folder}/`))).toEqual([]);
+});
+
+test('portable packages import no module of a runtime', () => {
+  const portable = importsOf('packages/').filter(({ file }) => !RUNTIME_BOUND.test(file));
+  expect(portable.filter(({ target }) => /^(node|jsr|npm):/.test(target))).toEqual([]);
+});
+
+test("the client and the store's protocol import no code of a server", () => {
+  const found = [...importsOf('packages/client/src/'), ...importsOf('packages/kv/src/protocol')];
+  expect(found.filter(({ target }) => /^@flotilla\/(cluster|kv(?!\/protocol$))/.test(target))).toEqual([]);
+  expect(
+    importsOf('packages/kv/src/protocol').filter(({ target }) => target.startsWith('@flotilla/transport')),
+  ).toEqual([]);
+});
+
+test.each(CLUSTER_FOLDERS)('the folder %s of cluster imports only earlier folders', (name) => {
+  const later = [...CLUSTER_FOLDERS.slice(CLUSTER_FOLDERS.indexOf(name) + 1), 'raft-node', 'cluster-node', 'index'];
+  const isLater = new RegExp(`^packages/cluster/src/(${later.join('|')})(/|\\.js$)`);
+  expect(importsOf(`packages/cluster/src/${name}/`).filter(({ target }) => isLater.test(target))).toEqual([]);
+});

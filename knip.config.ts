@@ -27,6 +27,7 @@ const FOUND_BY_PATH = ['@arethetypeswrong/cli', '@currentspace/http3', 'publint'
 /** Dependencies that only a bundle imports. */
 const BUNDLED: Record<string, string[]> = {
   'apps/bench': ['@flotilla/quic-transport-ponyfill'],
+  'apps/server': ['prom-client'],
   'packages/linearizability': ['@flotilla/bytes'],
 };
 
@@ -41,7 +42,7 @@ const config: KnipConfig = {
   workspaces: {
     '.': {
       entry: [
-        'tools/build/build.mjs',
+        'tools/build/{build,bundle}.mjs',
         'tools/lock/complete-lock.mjs',
         'vitest.config.ts',
         'tools/vitest/{seed-properties,*.test}.ts',

@@ -1,9 +1,11 @@
 // Builds the package in the current folder: JavaScript with tsup, declarations with tsc. The entry points are the
-// exports in package.json with a source condition, so that there is only one list.
+// exports in package.json with a source condition, so that there is only one list. The libraries named in
+// `flotilla.inline` are copied into the result; `flotilla.define` replaces expressions in them.
 import { execFileSync } from 'node:child_process';
 import { readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { build } from 'tsup';
+import { builtinsWithoutRequire, licences } from './inline.mjs';
 
 const manifest = JSON.parse(readFileSync('package.json', 'utf8'));
 const sources = new Set();
@@ -27,6 +29,9 @@ await build({
   target: 'node22.12',
   platform: 'neutral',
   external: [/^node:/],
+  noExternal: manifest.flotilla?.inline,
+  define: manifest.flotilla?.define,
+  esbuildPlugins: [builtinsWithoutRequire, licences],
   sourcemap: true,
   splitting: true,
   // Some modules, such as node:sqlite, only exist with the prefix.

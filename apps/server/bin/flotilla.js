@@ -1,6 +1,5 @@
 #!/usr/bin/env node
 // The flotilla command. Committed as it is, so that npm links it before the first build; the program itself is built.
-import { existsSync } from 'node:fs';
 
 const [major = 0, minor = 0] = process.versions.node.split('.').map(Number);
 if (major < 22 || (major === 22 && minor < 12)) {
@@ -18,7 +17,7 @@ try {
     );
     process.exit(2);
   }
-  if (error.code !== 'ERR_MODULE_NOT_FOUND' || existsSync(new URL('../dist/main.js', import.meta.url))) throw error;
+  if (error.code !== 'ERR_MODULE_NOT_FOUND' || !error.url?.endsWith('/dist/main.js')) throw error;
   process.stderr.write('flotilla is not built here: run "npm start" (or "npm run build") in the repository first.\n');
   process.exit(1);
 }

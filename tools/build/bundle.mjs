@@ -1,0 +1,79 @@
+// Bundles the package `flotilla` from the built packages into `dist`, so that users install a single tarball or git
+// URL. Runs in the root folder. The `dependencies` of the root package.json stay imports.
+// dist/index.js, client.js, testing.js   the entry points; beside each its .cjs, .d.ts and .d.cts
+// dist/bin/flotilla.js                   the command
+// dist/chunks                            what they share, so that each class exists once
+import { deepEqual } from 'node:assert/strict';
+import { readFileSync, rmSync } from 'node:fs';
+import { rolldown } from 'rolldown';
+import { dts } from 'rolldown-plugin-dts';
+import { build } from 'tsup';
+import { licences } from './inline.mjs';
+
+const OWN_PACKAGES = /^@flotilla\//;
+const entries = (extension) =>
+  Object.fromEntries(['index', 'client', 'testing'].map((name) => [name, `apps/flotilla/dist/${name}${extension}`]));
+const shared = {
+  target: 'node22.12',
+  splitting: true,
+  // Some modules, such as node:sqlite, only exist with the prefix.
+  removeNodeProtocol: false,
+  esbuildPlugins: [licences],
+  esbuildOptions: (options) => void (options.chunkNames = 'chunks/[name]-[hash]'),
+  silent: true,
+  config: false,
+};
+
+deepEqual(manifestOf('.').dependencies, librariesOf('flotilla'));
+rmSync('dist', { recursive: true, force: true });
+await Promise.all([
+  build({
+    ...shared,
+    format: 'esm',
+    entry: { ...entries('.js'), 'bin/flotilla': 'apps/server/bin/flotilla.js' },
+    noExternal: [OWN_PACKAGES],
+  }),
+  build({
+    ...shared,
+    format: 'cjs',
+    entry: entries('.js'),
+    // uint8arrays only exists as an ES module, which Jest cannot require.
+    noExternal: [OWN_PACKAGES, /^uint8arrays\b/],
+    // With this, Rollup converts the chunks to CommonJS. tsup's default, Sucrase, also rewrites `?.` and class fields.
+    treeshake: true,
+  }),
+  bundleDeclarations(),
+]);
+
+function manifestOf(folder) {
+  return JSON.parse(readFileSync(`${folder}/package.json`, 'utf8'));
+}
+
+/** The libraries that a built package and the packages below it import. The root package.json must list the same. */
+function librariesOf(name) {
+  const { dependencies = {}, flotilla } = manifestOf(`node_modules/${name}`);
+  const libraries = {};
+  for (const [dependency, version] of Object.entries(dependencies)) {
+    if (OWN_PACKAGES.test(dependency)) Object.assign(libraries, librariesOf(dependency));
+    else if (!flotilla?.inline?.includes(dependency)) libraries[dependency] = version;
+  }
+  return libraries;
+}
+
+/** tsup's own `dts` needs a compiler API, which TypeScript 7 does not have. */
+async function bundleDeclarations() {
+  await using bundle = await rolldown({
+    input: entries('.d.ts'),
+    checks: { pluginTimings: false },
+    plugins: [dts({ dtsInput: true, generator: 'oxc', tsconfig: false })],
+  });
+  for (const extension of ['ts', 'cts']) {
+    await bundle.write({
+      dir: 'dist',
+      // Projects whose `lib` is ES2022 or older do not know AsyncDisposable.
+      postBanner: '/// <reference lib="esnext.disposable" />',
+      entryFileNames: `[name].d.${extension}`,
+      chunkFileNames: `chunks/types-[hash].d.${extension}`,
+    });
+  }
+}

@@ -1,5 +1,9 @@
-// Fenced code blocks of a Markdown text. A block with the language ts is a program that runs unchanged.
-/** All fenced code blocks: { language, attributes, code, line }. */
+// The fenced code blocks of a Markdown text, and what they mean: programs, files, commands and their output.
+
+/**
+ * All fenced code blocks: { language, attributes, code, line, output }. `output` is the next block, if that is a text
+ * block marked `output`.
+ */
 export function codeBlocks(text) {
   const blocks = [];
   const lines = text.split('\n');
@@ -8,37 +12,52 @@ export function codeBlocks(text) {
     if (open === null) continue;
     const start = number + 1;
     while (number + 1 < lines.length && !/^\s*```\s*$/.test(lines[number + 1])) number++;
-    blocks.push({
+    const block = {
       language: open[2],
       attributes: open[3].trim(),
       code: `${lines.slice(start, number + 1).join('\n')}\n`,
       line: start,
-    });
+    };
+    if (block.language === 'text' && block.attributes === 'output') blocks.at(-1).output = block.code;
+    blocks.push(block);
     number++;
   }
   return blocks;
 }
 
 /**
- * The programs of a text: each ts block, with its expected output if the next block is a text block marked `output`. A
- * ts block marked `continues` continues the one before it; one marked `declaration` only shows types and does not run.
+ * The ts blocks of a text: { code, line, output, runs }. A block marked `continues` continues the one before it. A
+ * block marked `declaration` needs a browser or a cluster, so it is type-checked but does not run.
  */
 export function programs(text) {
   const list = [];
-  const blocks = codeBlocks(text);
-  for (const [place, block] of blocks.entries()) {
-    if (block.language !== 'ts' || block.attributes.includes('declaration')) continue;
-    const next = blocks[place + 1];
-    const output = next?.language === 'text' && next.attributes.includes('output') ? next.code : undefined;
+  for (const { language, attributes, code, line, output } of codeBlocks(text)) {
+    if (language !== 'ts') continue;
     const last = list.at(-1);
-    if (block.attributes.includes('continues') && last !== undefined) {
-      last.code += block.code;
+    if (attributes === 'continues') {
+      last.code += code;
       if (output !== undefined) last.output = (last.output ?? '') + output;
     } else {
-      list.push({ code: block.code, line: block.line, output });
+      list.push({ code, line, output, runs: attributes !== 'declaration' });
     }
   }
   return list;
+}
+
+/** The blocks whose first line is a comment with a file name: { name, code, line }. */
+export function namedFiles(text) {
+  return codeBlocks(text).flatMap(({ code, line }) => {
+    const name = /^\/\/ (\S+\.mjs)\n/.exec(code)?.[1];
+    return name === undefined ? [] : [{ name, code, line }];
+  });
+}
+
+/** The sh blocks of a text. With a heading, only those of that section. */
+export function commands(text, heading) {
+  const section = heading === undefined ? text : text.split(`\n## ${heading}\n`)[1]?.split('\n## ')[0];
+  const blocks = codeBlocks(section ?? '').filter(({ language }) => language === 'sh');
+  if (blocks.length === 0) throw new Error(`found no commands under "${heading}"`);
+  return blocks;
 }
 
 /** An example as a user of the scoped packages writes it: `flotilla/testing` becomes `@flotilla/testing`. */

@@ -14,10 +14,11 @@ export function makeStandIns(folder, { deno }) {
     useradd: '#!/bin/sh\n',
     chown: '#!/bin/sh\n',
     scp: `#!/bin/sh
-# scp -r FOLDER root@HOST:PATH
-host=\${3#*@}; path=\${host#*:}; host=\${host%%:*}
+# scp [-r] SOURCE root@HOST:PATH
+[ "$1" != -r ] || shift
+host=\${2#*@}; path=\${host#*:}; host=\${host%%:*}
 to=$(${process.execPath} -p 'JSON.parse(process.env.MACHINES)[process.argv[1]]' "$host")$path
-mkdir -p "$to" && cp -r "$2/." "$to/"
+cp -r "$1" "$to"
 `,
     curl: node(`const { setTimeout: pause } = require('node:timers/promises');
 const url = process.argv.at(-1);
@@ -36,7 +37,7 @@ if (url === 'https://deno.land/install.sh') {
 }
 `),
     systemctl: node(`const { execFileSync, spawn } = require('node:child_process');
-const { mkdirSync, openSync, readFileSync, writeFileSync } = require('node:fs');
+const { mkdirSync, openSync, readFileSync, rmSync, writeFileSync } = require('node:fs');
 const { join } = require('node:path');
 const machine = process.env.MACHINE;
 const [verb] = process.argv.slice(2);
@@ -50,8 +51,7 @@ if (verb === 'enable') {
   const [command, ...args] = value('ExecStart').split(/\\s+/);
   const log = openSync(join(machine, 'flotilla.log'), 'a');
   // A service gets its environment from its unit, not from the shell that started it.
-  const { PATH, NPM_CONFIG_REGISTRY } = process.env;
-  const child = spawn(command, args, { stdio: ['ignore', log, log], detached: true, env: { PATH, NPM_CONFIG_REGISTRY, ...environment } });
+  const child = spawn(command, args, { stdio: ['ignore', log, log], detached: true, env: { PATH: process.env.PATH, ...environment } });
   writeFileSync(pidFile, String(child.pid));
   child.unref();
 } else if (verb === 'stop') {
@@ -60,6 +60,7 @@ if (verb === 'enable') {
   const isThere = () => { try { return !/^State:\\s+Z/m.test(readFileSync('/proc/' + pid + '/status', 'utf8')); } catch { return false; } };
   const end = Date.now() + 60_000;
   while (isThere() && Date.now() < end) execFileSync('sleep', ['0.1']);
+  if (!isThere()) rmSync(pidFile);
   const stopped = readFileSync(join(machine, 'flotilla.log'), 'utf8').includes('server.stopped');
   process.exit(isThere() || !stopped ? 1 : 0);
 }

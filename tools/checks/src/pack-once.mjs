@@ -1,0 +1,29 @@
+// Vitest's global setup for the checks: packs every published package once, from the current build.
+import { execFileSync } from 'node:child_process';
+import { mkdtempSync, realpathSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { projects, read, root } from './workspace.mjs';
+
+/** Provides `scratch`, a folder, and the packages `flotilla` and `scoped`: { name, folder, manifest, tarball, files }. */
+export default function packOnce(project) {
+  const scratch = realpathSync(mkdtempSync(join(tmpdir(), 'flotilla-checks-')));
+  const published = projects(['packages', 'apps']).filter(({ manifest }) => manifest.private !== true);
+  const flotilla = { name: 'flotilla', folder: '.', manifest: JSON.parse(read('package.json')) };
+  const workspaces = published.map(({ folder }) => `--workspace=${folder}`);
+  project.provide('scratch', scratch);
+  project.provide('flotilla', pack([flotilla], [], scratch)[0]);
+  project.provide('scoped', pack(published, workspaces, scratch));
+  return () => rmSync(scratch, { recursive: true, force: true, maxRetries: 5 });
+}
+
+function pack(packages, selection, target) {
+  // Without scripts, because a build would replace files that other tests are running.
+  const args = ['pack', '--json', '--ignore-scripts', '--loglevel=error', '--pack-destination', target, ...selection];
+  const output = execFileSync('npm', args, { cwd: root, encoding: 'utf8', maxBuffer: 1 << 26 });
+  const entries = Object.values(JSON.parse(output));
+  return packages.map((one) => {
+    const { filename, files } = entries.find(({ name }) => name === one.name);
+    return { ...one, tarball: join(target, filename), files: files.map(({ path }) => path) };
+  });
+}

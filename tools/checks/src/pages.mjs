@@ -1,0 +1,38 @@
+// The Markdown pages of the repository and their programs.
+import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { programs } from './examples.mjs';
+import { filesBelow, read, root } from './workspace.mjs';
+
+/** The paths of all pages. */
+export const pages = [
+  'README.md',
+  'CONTRIBUTING.md',
+  'CHANGELOG.md',
+  ...['docs', 'packages', 'apps', 'tools'].flatMap((top) => filesBelow(top, (path) => path.endsWith('.md'))),
+];
+
+/** The programs of the pages for users: { page, file, code, line, output, runs }. */
+export const examples = pages
+  .filter((page) => !page.startsWith('tools/'))
+  .flatMap((page) =>
+    programs(read(page)).map((program) => ({
+      ...program,
+      page,
+      file: `${page.replaceAll(/\W/g, '-')}-${program.line}.mts`,
+    })),
+  );
+
+/** Writes all examples to `.nx/<name>`, where their imports resolve to the built packages. Returns that folder. */
+export function saveExamples(name) {
+  const folder = join(root, '.nx', name);
+  rmSync(folder, { recursive: true, force: true });
+  mkdirSync(folder, { recursive: true });
+  for (const { file, code } of examples) writeFileSync(join(folder, file), code);
+  return folder;
+}
+
+/** The Node version that a page names for its examples, such as '22.18'; undefined if it names none. */
+export function nodeNeededBy(page) {
+  return /That needs Node (\d+(?:\.\d+)?)/.exec(read(page))?.[1];
+}

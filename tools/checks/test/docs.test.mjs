@@ -1,0 +1,92 @@
+// The pages: their links lead somewhere, their examples compile and run, and their commands fetch nothing of ours.
+import { writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { describe, expect, test } from 'vitest';
+import { examples, nodeNeededBy, pages, saveExamples } from '../src/pages.mjs';
+import { run } from '../src/processes.mjs';
+import { registryFetches } from '../src/registry-fetches.mjs';
+import { environment } from '../src/user-machine.mjs';
+import { exists, filesBelow, read, root } from '../src/workspace.mjs';
+
+test('every relative link leads to a file, and to a heading if it names one', () => {
+  expect(pages.flatMap((page) => brokenLinks(page).map((target) => `${page}: ${target}`))).toEqual([]);
+});
+
+describe('unpublished packages', () => {
+  test('no page or deployment file fetches one from a registry', () => {
+    const found = [...pages, ...filesBelow('deploy')].flatMap((path) =>
+      registryFetches(read(path)).map((line) => `${path}: ${line}`),
+    );
+    expect(found).toEqual([]);
+  });
+
+  test.for([
+    'npm install flotilla',
+    'Type `npm i -g ws flotilla@0.3.0` first.',
+    'pnpm add @flotilla/client',
+    'deno run --allow-all npm:@flotilla/server dev',
+    "import { connect } from 'jsr:@flotilla/client';",
+    "import { connect } from 'https://esm.sh/flotilla/client';",
+    'npx --yes @flotilla/server dev',
+    'npx flotilla dev',
+  ])('%s counts as a fetch', (line) => {
+    expect(registryFetches(`${line}\nnpm start`)).toEqual([line]);
+  });
+
+  test('npx flotilla is allowed after an installation from a tarball', () => {
+    expect(registryFetches('npm install ./flotilla-*.tgz\nnpx flotilla dev')).toEqual([]);
+  });
+});
+
+describe('examples', () => {
+  const cwd = saveExamples('examples');
+  const runnable = examples.filter(({ runs }) => runs);
+
+  test('each page names the Node version that its examples need', () => {
+    const isNamed = ({ page, code }) =>
+      (/^\s*(await )?using /m.test(code) ? ['24'] : ['22.18', '24']).includes(nodeNeededBy(page));
+    expect(runnable.filter((example) => !isNamed(example)).map(({ page, line }) => `${page}:${line}`)).toEqual([]);
+  });
+
+  test('all pass the type checker, also those that cannot run here', async () => {
+    const compilerOptions = {
+      noEmit: true,
+      strict: true,
+      skipLibCheck: true,
+      target: 'es2024',
+      module: 'nodenext',
+      lib: ['esnext', 'dom'],
+      types: ['node'],
+    };
+    writeFileSync(join(cwd, 'tsconfig.json'), JSON.stringify({ compilerOptions }));
+    expect(await run(process.execPath, [join(root, 'node_modules/typescript/bin/tsc'), '-p', '.'], { cwd })).toBe('');
+  });
+
+  for (const { page, line, file, output } of runnable) {
+    test(`${page}:${line} runs and prints what the page shows`, async () => {
+      expect(await run(process.execPath, [file], { cwd, env: environment() })).toEqual(output ?? expect.any(String));
+    });
+  }
+});
+
+function brokenLinks(page) {
+  const text = read(page).replaceAll(/```[\s\S]*?```/g, '');
+  const targets = [...text.matchAll(/\]\(([^)\s]+)\)|<img src="([^"]+)"/g)].map(([, link, image]) => link ?? image);
+  return targets.filter((target) => {
+    if (/^[a-z]+:/.test(target)) return false;
+    const [path, anchor = ''] = target.split('#');
+    const file = path === '' ? page : join(dirname(page), path);
+    if (!exists(join(root, file))) return true;
+    return anchor !== '' && file.endsWith('.md') && !anchors(read(file)).includes(anchor);
+  });
+}
+
+function anchors(text) {
+  return [...text.matchAll(/^#+ (.*)$/gm)].map(([, heading]) =>
+    heading
+      .toLowerCase()
+      .replaceAll(/[^\p{L}\p{N} _-]/gu, '')
+      .trim()
+      .replaceAll(' ', '-'),
+  );
+}

@@ -1,0 +1,35 @@
+// The README's commands exactly as typed, each time in a clone of the last commit that was never built.
+import { join } from 'node:path';
+import { expect, test } from 'vitest';
+import { run, type } from '../src/processes.mjs';
+import { expectGreeting, readme, startCluster } from '../src/readme.mjs';
+import { emptyFolder, environment } from '../src/user-machine.mjs';
+import { root } from '../src/workspace.mjs';
+
+test('npm start runs a cluster that stores and returns a key', async () => {
+  const place = await freshClone();
+  const cluster = await startCluster(readme.npmStart, place);
+  await expectGreeting(readme.tryInClone, place);
+  await cluster.stop();
+});
+
+test.for([
+  ['a git URL', readme.fromGit],
+  ['a tarball', readme.fromTarball],
+])('an installation from %s runs a cluster that stores and returns a key', async ([, install]) => {
+  const clone = await freshClone();
+  await type(readme.emptyProject + install, clone);
+  const place = { ...clone, cwd: join(clone.cwd, '../my-app') };
+  expect(await run('node', ['-e', "import('flotilla').then(({ serve }) => console.log(typeof serve))"], place)).toBe(
+    'function\n',
+  );
+  const cluster = await startCluster(readme.dev, place);
+  await expectGreeting(readme.tryInProject, place);
+  await cluster.stop();
+});
+
+async function freshClone() {
+  const cwd = join(emptyFolder(), 'a clone');
+  await run('git', ['clone', '--quiet', root, cwd]);
+  return { cwd, env: environment() };
+}

@@ -1,0 +1,163 @@
+// What a new user does with the tarball of `flotilla`, on the oldest Node that it supports and on Deno.
+import { execFileSync } from 'node:child_process';
+import { mkdirSync, mkdtempSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { build } from 'esbuild';
+import { beforeAll, describe, expect, inject, test } from 'vitest';
+import { freePorts } from '../../../apps/server/e2e/harness/ports.ts';
+import { findChromium } from '../../vitest/chromium.mjs';
+import { COMMON_JS_EXAMPLE } from '../src/commonjs-example.mjs';
+import { commands, namedFiles } from '../src/examples.mjs';
+import { fetchNode, fetchTool } from '../src/fetch-tool.mjs';
+import { run, start, type } from '../src/processes.mjs';
+import { expectGreeting, readme, readmeFile, readmeFiles, startCluster, withTarball } from '../src/readme.mjs';
+import { deno, emptyFolder, environment } from '../src/user-machine.mjs';
+import { bundleForWeb, runInIsolate, runInPage } from '../src/web-example.mjs';
+import { exists, read } from '../src/workspace.mjs';
+
+const { tarball, manifest } = inject('flotilla');
+const oldest = manifest.engines.node.replace('>=', '');
+const chromium = findChromium();
+const lacksDeno = !exists(deno);
+const client = readmeFile('client.mjs');
+const standalone = readmeFiles.filter((file) => file !== client);
+
+let project;
+let env;
+
+beforeAll(() => {
+  env = environment(fetchNode(`${oldest}.0`));
+  const cwd = standInForClone();
+  const script = withTarball(readme.emptyProject + readme.fromTarball, tarball);
+  execFileSync('bash', ['-ec', script], { cwd, env, stdio: 'pipe' });
+  project = join(cwd, '../my-app');
+});
+
+describe(`the README on Node ${oldest}`, () => {
+  test('flotilla dev starts a cluster for its commands, its console and client.mjs', async () => {
+    const place = { cwd: project, env };
+    const cluster = await startCluster(readme.dev, place);
+    await expectGreeting(readme.tryInProject, place);
+    expect(await (await fetch(cluster.consoleUrl)).text()).toMatch(/<!doctype html>/i);
+    expect(await type(client.onNode, await saved(client, cluster.address))).toBe(client.output);
+    await cluster.stop();
+  });
+
+  test.for(standalone)('$name prints what the README shows', async (file) => {
+    expect(await type(file.onNode, await saved(file))).toBe(file.output);
+  });
+
+  test('counter.mjs continues from its folder', async () => {
+    const counter = readmeFile('counter.mjs');
+    expect(await type(`${counter.onNode}\n${counter.onNode}`, await saved(counter))).toBe('42\n84\n');
+  });
+});
+
+describe.skipIf(lacksDeno)('the README on Deno, with only the permissions that it names', () => {
+  test('client.mjs reaches the server of docs/deno.md', async () => {
+    const [port] = await freePorts(2);
+    const [{ code }] = commands(read('docs/deno.md'), 'One server');
+    const script = code.replaceAll(':7101', `:${port}`).replaceAll(':7201', `:${port + 1}`);
+    const server = start('bash', ['-ec', script], { cwd: project, env });
+    await server.says(/phase\W+ready/);
+    expect(await type(client.onDeno, await saved(client, `ws://127.0.0.1:${port}`))).toBe(client.output);
+    expect((await server.stop('SIGTERM')).said).toContain('server.stopped');
+  });
+
+  test.for(standalone)('$name prints what the README shows', async (file) => {
+    expect(await type(file.onDeno, await saved(file))).toBe(file.output);
+  });
+
+  test('deno compile writes a program', async () => {
+    const { cwd } = await saved(client);
+    // Deno itself stands in for its smaller runtime, which it would download. The result therefore cannot run.
+    await run(deno, ['compile', '--output', 'compiled', client.name], { cwd, env: { ...env, DENORT_BIN: deno } });
+    expect(exists(join(cwd, 'compiled'))).toBe(true);
+  });
+});
+
+test('the tutorial prints what its page shows', async () => {
+  const page = read('docs/tutorial.md');
+  // Members listen on 7300 + id for each other, and on 8300 + id for HTTP.
+  const [first] = await freePorts(8);
+  const bases = { 730: first, 830: first + 4 };
+  const withFreePorts = (text) => text.replaceAll(/([78]30)([0-3])/g, (_, base, id) => bases[base] + Number(id));
+  const [install, ...steps] = commands(page);
+  const clone = standInForClone();
+  await type(withTarball(install.code, tarball), { cwd: clone, env });
+  const cwd = join(clone, '../counter');
+  for (const { name, code } of namedFiles(page)) writeFileSync(join(cwd, name), withFreePorts(code));
+  const printed = await type(withFreePorts(steps.map(({ code }) => code).join('')), { cwd, env });
+  expect(printed).toBe(steps.map(({ output = '' }) => output).join(''));
+});
+
+test('require() loads all three entries, and they share their classes', async () => {
+  const file = { name: 'required.cjs', code: `${COMMON_JS_EXAMPLE}greet().then(console.log);\n` };
+  expect(await type('node required.cjs', await saved(file))).toBe('hello\n');
+});
+
+test.for([
+  ['import', "import('flotilla')"],
+  ['require', "require('flotilla')"],
+])('on Node 20, %s fails and names the version that is needed', async ([, code]) => {
+  const { code: exit, said } = await start(fetchNode('20.20.2'), ['-e', code], { cwd: project, env }).ended;
+  expect(said).toContain(`Node ${oldest}`);
+  expect(exit).toBe(1);
+});
+
+test.for([
+  ['commonjs', 'node', 'plain.ts'],
+  ['esnext', 'bundler', 'plain.ts'],
+  ['nodenext', 'nodenext', 'module.mts'],
+  ['nodenext', 'nodenext', 'common.cts'],
+])('TypeScript 5 finds the types with module %s and resolution %s in %s', async ([module, moduleResolution, name]) => {
+  const code = `import { connect, replicate, type StateMachine } from 'flotilla';
+import { LocalCluster } from 'flotilla/testing';
+import { connect as connectFromPage } from 'flotilla/client';
+export const member = (machine: StateMachine) => replicate({ id: 1, members: { 1: 'ws://a' }, folder: 'x', machine });
+export const text = async (): Promise<string | undefined> => (await (await connect('ws://a')).get('a'))?.text();
+export const others = [LocalCluster.start, connectFromPage];
+`;
+  const place = await saved({ name, code });
+  // As in a project for pages: no types of Node, and all declarations are checked.
+  const strict = { noEmit: true, strict: true, target: 'es2022', lib: ['es2022', 'dom'], types: [] };
+  const compilerOptions = { ...strict, skipDefaultLibCheck: true, module, moduleResolution };
+  writeFileSync(join(place.cwd, 'tsconfig.json'), JSON.stringify({ compilerOptions }));
+  expect(await run('node', [join(fetchTool('typescript', '5.9.3'), 'bin/tsc')], place)).toBe('');
+});
+
+describe('a bundle', () => {
+  const crash = readmeFile('crash.mjs');
+
+  test('for Node runs a server without node_modules', async () => {
+    const server = readmeFile('server.mjs');
+    const place = await saved({ ...server, code: `export { LocalCluster } from 'flotilla/testing';\n${server.code}` });
+    const cwd = emptyFolder();
+    const [entry, outfile] = [join(place.cwd, server.name), join(cwd, 'bundle.mjs')];
+    await build({ entryPoints: [entry], outfile, bundle: true, format: 'esm', platform: 'node' });
+    expect(await run('node', [outfile], { cwd, env })).toBe(server.output);
+  });
+
+  test('runs a cluster in an isolate that has only web globals', async () => {
+    expect(await runInIsolate(await bundleForWeb(crash.code, project, ['flotilla/client']))).toBe(crash.output);
+  });
+
+  test.skipIf(chromium === undefined)('runs a cluster in a page', async () => {
+    expect(await runInPage(await bundleForWeb(crash.code, project, ['flotilla']), chromium)).toBe(crash.output);
+  });
+});
+
+/** The commands of the pages start in a clone, and make their project beside it. */
+function standInForClone() {
+  const folder = join(emptyFolder(), 'clone');
+  mkdirSync(folder);
+  return folder;
+}
+
+/** Saves a file in a new folder of the project, with this address or a free one. Returns where to run it. */
+async function saved({ name, code }, address) {
+  const cwd = mkdtempSync(join(project, 'example-'));
+  const used = address ?? `ws://127.0.0.1:${(await freePorts(1))[0]}`;
+  writeFileSync(join(cwd, name), code.replaceAll(/ws:\/\/127\.0\.0\.1:\d+/g, used));
+  return { cwd, env };
+}

@@ -1,0 +1,50 @@
+// The Node versions that `engines` allows: the oldest one, and a recent release of each line.
+import { join } from 'node:path';
+import { beforeAll, describe, expect, inject, test } from 'vitest';
+import { freePorts } from '../../../apps/server/e2e/harness/ports.ts';
+import { fetchNode } from '../src/fetch-tool.mjs';
+import { examples, nodeNeededBy, saveExamples } from '../src/pages.mjs';
+import { run, start } from '../src/processes.mjs';
+import { emptyFolder, environment, projectWith } from '../src/user-machine.mjs';
+
+const flotilla = inject('flotilla');
+const server = inject('scoped').find(({ name }) => name === '@flotilla/server');
+const VERSIONS = [`${flotilla.manifest.engines.node.replace('>=', '')}.0`, '22.24.0', '24.24.0', '26.15.1'];
+
+describe.for([
+  { ...flotilla, needs: [flotilla] },
+  { ...server, needs: inject('scoped') },
+])('the command of $name', ({ name, manifest, needs }) => {
+  let program;
+
+  beforeAll(() => {
+    program = join(projectWith(...needs.map(({ tarball }) => tarball)), 'node_modules', name, manifest.bin.flotilla);
+  });
+
+  test.for(VERSIONS)('keeps a key across a restart on Node %s', async (version) => {
+    const node = fetchNode(version);
+    const place = { cwd: emptyFolder(), env: environment(node) };
+    const address = `ws://127.0.0.1:${(await freePorts(1))[0]}`;
+    const settings = ['--data-folder', 'data', '--listen', address, '--seeds', address, '--http', 'http://127.0.0.1:0'];
+    const ask = (...args) => run(node, [program, ...args, '--endpoints', address], place);
+    for (const isFirst of [true, false]) {
+      const running = start(node, [program, 'serve', ...settings, '--log-format', 'json'], place);
+      await running.says(/"phase":"ready"/);
+      if (isFirst) await ask('kv', 'put', 'greeting', 'hello');
+      expect(await ask('kv', 'get', 'greeting')).toBe('hello\n');
+      expect(await ask('status')).toContain(address);
+      const { code, said } = await running.stop('SIGTERM');
+      expect(code, said).toBe(0);
+    }
+  });
+});
+
+describe('on Node 22.18, which its page names,', () => {
+  const cwd = saveExamples('examples-node-22');
+
+  for (const { page, line, file, output } of examples.filter((one) => one.runs && nodeNeededBy(one.page) === '22.18')) {
+    test(`${page}:${line} runs`, async () => {
+      expect(await run(fetchNode('22.18.0'), [file], { cwd, env: environment() })).toEqual(output ?? expect.any(String));
+    });
+  }
+});

@@ -22,7 +22,7 @@ const STARTED_BY_PATH: Record<string, readonly string[]> = {
 };
 
 /** Programs and libraries that tests find in node_modules without importing them. */
-const FOUND_BY_PATH = ['@arethetypeswrong/cli', '@currentspace/http3', 'publint', 'workerd'];
+const FOUND_BY_PATH = ['@arethetypeswrong/cli', '@currentspace/http3', 'workerd'];
 
 /** Dependencies that only a bundle imports. */
 const BUNDLED: Record<string, string[]> = {

@@ -115,9 +115,20 @@ const e2eOn = (runtime: 'node' | 'deno'): Project =>
     env: { FLOTILLA_E2E_RUNTIMES: runtime },
   });
 
-const checks = processTests({ name: 'checks', include: [`${CHECKS}/*.test.{ts,mjs}`], exclude: ['**/*.full.test.*'] });
+const PACK_ONCE = 'tools/checks/src/pack-once.mjs';
 
-const checksFull = processTests({ name: 'checks-full', include: [`${CHECKS}/*.full.test.{ts,mjs}`] });
+const checks = processTests({
+  name: 'checks',
+  include: [`${CHECKS}/*.test.mjs`],
+  exclude: ['**/*.full.test.*'],
+  globalSetup: [PACK_ONCE],
+});
+
+const checksFull = processTests({
+  name: 'checks-full',
+  include: [`${CHECKS}/*.full.test.mjs`],
+  globalSetup: [PACK_ONCE],
+});
 
 function projects(): Project[] {
   if ('Deno' in globalThis) return [deno];

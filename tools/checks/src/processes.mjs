@@ -17,7 +17,7 @@ export function start(command, args, options) {
   });
   const signalGroup = (signal) => {
     try {
-      process.kill(-child.pid, signal);
+      process.kill(-Number(child.pid), signal);
     } catch (error) {
       if (error.code !== 'ESRCH') throw error;
     }

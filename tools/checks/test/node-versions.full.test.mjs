@@ -44,7 +44,9 @@ describe('on Node 22.18, which its page names,', () => {
 
   for (const { page, line, file, output } of examples.filter((one) => one.runs && nodeNeededBy(one.page) === '22.18')) {
     test(`${page}:${line} runs`, async () => {
-      expect(await run(fetchNode('22.18.0'), [file], { cwd, env: environment() })).toEqual(output ?? expect.any(String));
+      expect(await run(fetchNode('22.18.0'), [file], { cwd, env: environment() })).toEqual(
+        output ?? expect.any(String),
+      );
     });
   }
 });

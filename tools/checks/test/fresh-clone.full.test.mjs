@@ -1,13 +1,15 @@
 // The README's commands exactly as typed, each time in a clone of the last commit that was never built.
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
+import { fetchNode } from '../src/fetch-tool.mjs';
 import { run, type } from '../src/processes.mjs';
 import { expectGreeting, readme, startCluster } from '../src/readme.mjs';
 import { emptyFolder, environment } from '../src/user-machine.mjs';
 import { root } from '../src/workspace.mjs';
 
 test('npm start runs a cluster that stores and returns a key', async () => {
-  const place = await freshClone();
+  // The clone installs its own Node, so the user's may be too old for Flotilla.
+  const place = await freshClone('20.20.2');
   const cluster = await startCluster(readme.npmStart, place);
   await expectGreeting(readme.tryInClone, place);
   await cluster.stop();
@@ -17,7 +19,7 @@ test.for([
   ['a git URL', readme.fromGit],
   ['a tarball', readme.fromTarball],
 ])('an installation from %s runs a cluster that stores and returns a key', async ([, install]) => {
-  const clone = await freshClone();
+  const clone = await freshClone('22.12.0');
   await type(readme.emptyProject + install, clone);
   const place = { ...clone, cwd: join(clone.cwd, '../my-app') };
   expect(await run('node', ['-e', "import('flotilla').then(({ serve }) => console.log(typeof serve))"], place)).toBe(
@@ -28,8 +30,8 @@ test.for([
   await cluster.stop();
 });
 
-async function freshClone() {
+async function freshClone(node) {
   const cwd = join(emptyFolder(), 'a clone');
   await run('git', ['clone', '--quiet', root, cwd]);
-  return { cwd, env: environment() };
+  return { cwd, env: environment(fetchNode(node)) };
 }

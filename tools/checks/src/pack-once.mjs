@@ -1,6 +1,7 @@
 // Vitest's global setup for the checks: packs every published package once, from the current build.
 import { execFileSync } from 'node:child_process';
-import { mkdtempSync, realpathSync, rmSync } from 'node:fs';
+import { mkdtempSync, realpathSync } from 'node:fs';
+import { rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { projects, read, root } from './workspace.mjs';
@@ -14,7 +15,7 @@ export default function packOnce(project) {
   project.provide('scratch', scratch);
   project.provide('flotilla', pack([flotilla], [], scratch)[0]);
   project.provide('scoped', pack(published, workspaces, scratch));
-  return () => rmSync(scratch, { recursive: true, force: true, maxRetries: 5 });
+  return () => rm(scratch, { recursive: true, force: true, maxRetries: 5 });
 }
 
 function pack(packages, selection, target) {

@@ -8,12 +8,17 @@ import type { Answer, Request } from '../load/operation.js';
 const CHECK_MS = 120_000;
 
 /** Writes the history to a file, checks it key by key, and returns the problems. A history that fails is also drawn. */
-export async function checkHistory(history: History<Request, Answer>, folder: string, name: string): Promise<string[]> {
+export async function checkHistory(
+  history: History<Request, Answer>,
+  folder: string,
+  name: string,
+  checkMs: number = CHECK_MS,
+): Promise<string[]> {
   const path = join(folder, `${name}.jsonl`);
   await writeFile(path, formatJsonLines(history, 'key-value'));
   const model = keyValue<string>();
   const now = (): number => performance.now();
-  const verdict = checkLinearizability(model, history, { budget: { milliseconds: CHECK_MS }, now });
+  const verdict = checkLinearizability(model, history, { budget: { milliseconds: checkMs }, now });
   if (verdict.verdict === 'linearizable') return [];
   const picture = join(folder, `${name}.html`);
   await writeFile(picture, drawHtml(model, verdict, { title: name }));

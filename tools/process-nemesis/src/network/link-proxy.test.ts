@@ -112,12 +112,16 @@ test('a dial is not answered while either direction is cut, and is once both are
 
 test('the end of a connection is not heard of through a direction that is held', async () => {
   const [here, far] = await pair();
+  const [otherHere, otherFar] = await pair();
   back({ kind: 'held' });
   far.destroy();
-  here.write('into the void');
-  // A second connection, made and closed meanwhile, shows that time has passed.
-  back({ kind: 'open' });
-  back({ kind: 'held' });
+  await closeOf(far);
+  // Each passage through the open direction takes the proxy as many turns as the end would have taken.
+  for (const word of ['one', 'two', 'six']) {
+    otherHere.write(word);
+    expect(await received(otherFar, 3)).toBe(word);
+  }
+  expect(here.readyState).toBe('open');
   const closed = closeOf(here);
   network.heal();
   await closed;

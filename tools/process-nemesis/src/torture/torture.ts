@@ -139,7 +139,7 @@ class Run {
       for (let number = 1; number <= rounds + EXTRA_ROUNDS; number++) {
         const isExtra = number > rounds;
         if (isExtra && this.#missing().length === 0) break;
-        await this.#round(number, faultsMs / rounds, isExtra);
+        await this.#round(number, isExtra ? ROUND_MS : faultsMs / rounds, isExtra);
         if (this.problems.length === 0) continue;
         await keepReports(fleet, folder);
         // A run that was interrupted had no time for all kinds.

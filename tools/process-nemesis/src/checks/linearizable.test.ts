@@ -1,0 +1,25 @@
+import { mkdtemp, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import type { History } from '@flotilla/linearizability';
+import { expect, onTestFinished, test } from 'vitest';
+import type { Answer, Request } from '../load/operation.js';
+import { checkHistory } from './linearizable.js';
+
+/** Correct, and long enough for the checker to look at its clock. A delete makes it search. */
+const history: History<Request, Answer> = Array.from({ length: 5_000 }, (_, at) => ({
+  process: 'client',
+  input: at % 2 === 0 ? { type: 'put', key: 'a', value: String(at) } : { type: 'delete', key: 'a' },
+  output: null,
+  callAt: 2 * at,
+  returnAt: 2 * at + 1,
+}));
+
+test('a history that the checker cannot decide in time is a problem', async () => {
+  const folder = await mkdtemp(join(tmpdir(), 'flotilla-history-'));
+  onTestFinished(async () => await rm(folder, { recursive: true }));
+  expect(await checkHistory(history, folder, 'decided')).toEqual([]);
+  expect(await checkHistory(history, folder, 'undecided', Number.MIN_VALUE)).toEqual([
+    expect.stringContaining('the history is unknown for a'),
+  ]);
+});

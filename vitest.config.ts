@@ -98,20 +98,29 @@ const chromium = (executablePath: string): Project =>
 
 const SMOKE = 'apps/server/e2e/smoke.test.ts';
 
-const smoke = processTests({ name: 'smoke', include: [SMOKE] });
+const smoke = processTests({ name: 'smoke', include: [SMOKE], testTimeout: 120_000 });
+
+/** These tests wait about half of their time, so there are more workers than cores. */
+const E2E: ProjectOptions = { testTimeout: 240_000, maxWorkers: 3, sequence: { groupOrder: 1 } };
 
 const e2e = processTests({
+  ...E2E,
   name: 'e2e',
   include: ['{apps,tools}/*/e2e/**/*.test.ts'],
   exclude: [SMOKE],
   env: { FLOTILLA_E2E_RUNTIMES: process.env['FLOTILLA_E2E_RUNTIMES'] ?? 'node,node,deno' },
 });
 
+/** Files that choose the runtimes of their servers themselves, so that another run would only repeat them. */
+const OWN_RUNTIMES =
+  'apps/server/e2e/{backup-documented,growing-documented,deno-permissions,descriptors,kubernetes,memory,monitoring,runtimes,upgrade}.test.ts';
+
 const e2eOn = (runtime: 'node' | 'deno'): Project =>
   processTests({
+    ...E2E,
     name: `e2e-${runtime}`,
-    include: ['apps/server/e2e/**/*.test.ts'],
-    exclude: [SMOKE],
+    include: [runtime === 'node' ? 'apps/{server,playground}/e2e/**/*.test.ts' : 'apps/server/e2e/**/*.test.ts'],
+    exclude: [SMOKE, OWN_RUNTIMES],
     env: { FLOTILLA_E2E_RUNTIMES: runtime },
   });
 

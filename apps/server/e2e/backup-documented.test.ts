@@ -1,5 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { connect } from './harness/client.js';
+import { CountingLoad } from './harness/counters.js';
 import { commandsOf, DocumentedShell } from './harness/documented-shell.js';
 import { temporaryFolder } from './harness/program.js';
 import { isSettled, statusesAt } from './harness/status.js';
@@ -35,15 +36,12 @@ describe('typed as it stands', () => {
     await before.client.put('binary', binary, { keyspace: 3 });
     const written = await before.client.get('text');
 
-    let writing = true;
-    const load = (async () => {
-      for (let count = 0; writing; count++) await before.client.put(`load ${count % 100}`, String(count));
-    })();
+    await using load = new CountingLoad(before.client, 'load', 4);
+    await load.goesOn();
     expect(await type(shell, (await commandsOf('backup.md', 'Back up')).join('\n'))).toMatch(
       /keys of 8 groups.*checksum is right/s,
     );
-    writing = false;
-    await load;
+    await load.verify();
     for (const commands of await commandsOf('backup.md', 'Restore')) {
       await type(shell, commands);
       await until('the first server serves', async () => {

@@ -7,11 +7,13 @@ import { decodeRefusal, encodeHello, encodeRefusal, type Hello, WIRE_VERSIONS } 
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { cert, Certificates, tlsFlags, tlsOf, type TlsSettings } from './harness/certificates.js';
 import { connect, type TestClient } from './harness/client.js';
-import { CountingLoad } from './harness/counters.js';
+import { loadEachTest } from './harness/counters.js';
 import { parsePrometheus } from './harness/prometheus.js';
-import { run, temporaryFolder } from './harness/program.js';
+import { NO_COMPLAINT, run, temporaryFolder } from './harness/program.js';
 import { Servers, type TestServer } from './harness/servers.js';
 import { until } from './harness/until.js';
+
+const RELOAD_MS = 200;
 
 describe('flotilla cert', () => {
   let folder: Awaited<ReturnType<typeof temporaryFolder>>;
@@ -65,51 +67,49 @@ describe('flotilla cert', () => {
   });
 });
 
-// Each test goes on with the cluster that the one before it left.
+/** Three servers that listen on QUIC and WebSocket, each with a certificate that names it. */
+async function startCluster(
+  folder: string,
+): Promise<{ certificates: Certificates; ofNode: TlsSettings[]; servers: Servers }> {
+  const certificates = await Certificates.make(join(folder, 'certificates'));
+  const ofNode = await Promise.all([1, 2, 3].map((nodeId) => certificates.node(`node-${nodeId}`, { nodeId })));
+  const servers = await Servers.start(join(folder, 'cluster'), {
+    groups: 2,
+    perServer: (place, port) => {
+      const listen = [`quic://127.0.0.1:${port}`, `wss://127.0.0.1:${port}`];
+      return { ...ofNode[place - 1], tlsReloadMs: RELOAD_MS, listen };
+    },
+  });
+  return { certificates, ofNode, servers };
+}
+
 describe('identities in a cluster with mutual TLS', () => {
   let folder: Awaited<ReturnType<typeof temporaryFolder>>;
   let certificates: Certificates;
+  /** The files that each server uses now. */
   let ofNode: TlsSettings[];
   let person: TlsSettings;
-  /** What the third server shows in the end. */
-  let spare: TlsSettings;
   let servers: Servers;
   let connected: TestClient;
-  let load: CountingLoad;
 
   beforeAll(async () => {
     folder = await temporaryFolder();
-    certificates = await Certificates.make(join(folder.path, 'certificates'));
-    ofNode = [];
-    for (const nodeId of [1, 2, 3]) ofNode.push(await certificates.node(`node-${nodeId}`, { nodeId }));
+    ({ certificates, ofNode, servers } = await startCluster(folder.path));
     person = await certificates.client('person');
-    servers = await Servers.start(join(folder.path, 'cluster'), {
-      groups: 2,
-      perServer: (place, port) => {
-        const listen = [`quic://127.0.0.1:${port}`, `wss://127.0.0.1:${port}`];
-        return { ...ofNode[place - 1], tlsReloadMs: 200, listen };
-      },
-    });
-    connected = await connect(servers.endpoints, { tls: await tlsOf(await certificates.client('application')) });
-    load = new CountingLoad(connected.client, 'identities', 4);
+    connected = await connect(servers.endpoints, { tls: await tlsOf(person) });
   });
   afterAll(async () => {
-    await load?.stop();
     await connected?.[Symbol.asyncDispose]();
     await servers?.[Symbol.asyncDispose]();
     await folder?.[Symbol.asyncDispose]();
   });
+  const load = loadEachTest(4, () => ({ client: connected.client, servers }));
 
   const flags = (): string[] => [...tlsFlags(person), `--endpoints=${servers.endpoints.join(',')}`];
   const filesOf = (node: number): TlsSettings => ofNode[node - 1] ?? expect.fail('no such node');
-  const third = (): TestServer => servers.list[2] ?? expect.fail('no third server');
-  const loadGoesOn = async (): Promise<void> => {
-    const more = load.acknowledged + 50;
-    await until('the load goes on', () => load.acknowledged > more);
-    expect(load.errors).toEqual([]);
-  };
-  const linked = async (server: TestServer): Promise<void> => {
-    await until('it is linked to all', async () => await isLinked(server));
+  const third = (): TestServer => servers.at(3);
+  const linked = async (): Promise<void> => {
+    await servers.linked();
     await servers.settled();
   };
   const isLinked = async (server: TestServer): Promise<boolean> =>
@@ -146,12 +146,6 @@ describe('identities in a cluster with mutual TLS', () => {
     }
   };
 
-  test('nodes are linked by QUIC, and can be reached by WebSocket too', async () => {
-    const schemes = async (): Promise<string> =>
-      (await servers.statuses()).flatMap(({ peers }) => peers.map((peer) => peer.address?.split(':')[0])).join();
-    await until('they are', async () => (await schemes()) === 'quic,quic,quic,quic,quic,quic');
-  });
-
   describe.each(['wss:', 'quic:'])('over %s', (scheme) => {
     /** What the second node would say, shortly after its next start. */
     const second = async (): Promise<Partial<Hello>> => {
@@ -166,7 +160,7 @@ describe('identities in a cluster with mutual TLS', () => {
       );
       const joiner = { clusterId: undefined, incarnation: 'ab'.repeat(8) };
       expect(await greet(scheme, person, joiner)).toMatch(/Unauthorized: .*not a node's/);
-      await loadGoesOn();
+      await load.goesOn();
       expect(await isLinked(third())).toBe(true);
     });
 
@@ -181,7 +175,7 @@ describe('identities in a cluster with mutual TLS', () => {
       expect(await greet(scheme, loose, await second())).toMatch(
         /Unauthorized: node 2 .* shows the key [0-9a-f]{64}, which is not on record/,
       );
-      await loadGoesOn();
+      await load.goesOn();
       expect(await isLinked(third())).toBe(true);
     });
   });
@@ -249,8 +243,7 @@ describe('identities in a cluster with mutual TLS', () => {
     expect(code).toBe(2);
     expect(stderr).toMatch(/tlsCert: names another node than the data folder: the id is 8, .*belongs to node 3/);
     await server.start({ ...filesOf(3) });
-    await linked(server);
-    await loadGoesOn();
+    await linked();
   });
 
   test('a renewed certificate is taken without a restart: its key, and so its pin, stays', async () => {
@@ -269,10 +262,9 @@ describe('identities in a cluster with mutual TLS', () => {
     const status = await run(['status', ...flags()]);
     expect(status.stdout).toMatch(/certificate expires in 5 d/);
     // Also for connections made from now on, dialled and accepted.
-    await servers.list[0]?.kill();
-    await servers.list[0]?.start();
-    await linked(server);
-    await loadGoesOn();
+    await servers.at(1).kill();
+    await servers.at(1).start();
+    await linked();
   });
 
   test('SIGHUP has a server look at once, and one that it cannot use changes nothing', async () => {
@@ -290,8 +282,11 @@ describe('identities in a cluster with mutual TLS', () => {
     const renewed = await cert('renew', tlsCert, '--ca', certificates.authority, '--days', '90');
     server.running.child.kill('SIGHUP');
     await until('it shows the renewed one', async () => (await server.status()).certificate?.sha256 === renewed.sha256);
-    await linked(server);
-    await loadGoesOn();
+    await linked();
+    await load.goesOn();
+    await server.stop();
+    await server.start({ tlsReloadMs: RELOAD_MS });
+    await linked();
   });
 
   test('a server that comes back with another key is refused until an operator puts it on record', async () => {
@@ -305,69 +300,72 @@ describe('identities in a cluster with mutual TLS', () => {
       servers.list.slice(0, 2).every(({ running }) => running.stderr.includes(`members pin 3 --add ${spkiPin}`)),
     );
     expect((await server.status()).peers.map((peer) => peer.connected)).toEqual([false, false]);
-    await loadGoesOn();
+    await load.goesOn();
     expect(await run(['members', 'pin', '3', '--add', next.tlsCert, ...flags()])).toMatchObject({
       code: 0,
-      stderr: '',
+      stderr: NO_COMPLAINT,
     });
-    await linked(server);
+    await linked();
     const former = filesOf(3).tlsCert;
-    expect(await run(['members', 'pin', '3', '--remove', former, ...flags()])).toMatchObject({ code: 0, stderr: '' });
+    ofNode[2] = next;
+    expect(await run(['members', 'pin', '3', '--remove', former, ...flags()])).toMatchObject({
+      code: 0,
+      stderr: NO_COMPLAINT,
+    });
     const listed = await connected.client.admin.members.list();
     expect(listed.find((member) => member.id === 3)?.spkiPins).toEqual([spkiPin]);
     expect(await isLinked(server)).toBe(true);
     const last = await run(['members', 'pin', '3', '--remove', spkiPin, ...flags()]);
     expect(last).toMatchObject({ code: 2, stderr: expect.stringContaining('would be left without a key') });
-    await loadGoesOn();
   });
 
   test('a key taken off the record is out at once, also where it is connected', async () => {
     const server = third();
-    spare = await certificates.node('node-3-spare', { nodeId: 3 });
+    const spare = await certificates.node('node-3-spare', { nodeId: 3 });
     const { spkiPin } = await cert('show', spare.tlsCert);
     const present = (await server.status()).certificate?.spkiPin ?? '';
     const change = ['members', 'pin', '3', '--add', spkiPin, '--remove', present, ...flags()];
     expect(await run(change)).toMatchObject({ code: 0 });
     await until('its links are broken', async () => (await server.status()).peers.every((peer) => !peer.connected));
     await server.stop();
+    ofNode[2] = spare;
     await server.start({ ...spare });
-    await linked(server);
+    await linked();
   });
+});
 
-  test('after all that no acknowledged write was lost', async () => {
-    await loadGoesOn();
-    await load.stop();
-    await servers.caughtUp();
-    expect(await load.problems(connected.client)).toEqual([]);
-  });
+test('nodes are linked by QUIC, and their authority is exchanged without a restart: both are believed, all is renewed, the old one goes', async () => {
+  await using folder = await temporaryFolder();
+  const { certificates, ofNode, servers } = await startCluster(folder.path);
+  await using _ = servers;
+  const schemes = async (): Promise<string> =>
+    (await servers.statuses()).flatMap(({ peers }) => peers.map((peer) => peer.address?.split(':')[0])).join();
+  await until('all links are QUIC', async () => (await schemes()) === 'quic,quic,quic,quic,quic,quic');
 
-  test('the authority is exchanged without a restart: both are believed, all is renewed, the old one goes', async () => {
-    const next = await Certificates.make(join(folder.path, 'next'), '--name', 'the next authority');
-    const [former, coming] = await Promise.all(
-      [certificates, next].map(async ({ authority }) => await readFile(join(authority, 'ca.pem'), 'utf8')),
-    );
-    const files = [filesOf(1), filesOf(2), spare];
-    const taken = (): number[] =>
-      servers.list.map(({ running }) => running.stderr.split('certificate.taken').length - 1);
-    const eachTakes = async (change: (own: TlsSettings) => Promise<unknown>): Promise<void> => {
-      const before = taken();
-      for (const own of files) await change(own);
-      for (const { running } of servers.list) running.child.kill('SIGHUP');
-      await until('all have taken it', () => taken().every((count, place) => count > (before[place] ?? 0)));
-    };
-    await eachTakes((own) => writeFile(own.tlsCa, `${former}${coming}`));
-    await eachTakes((own) => cert('renew', own.tlsCert, '--ca', next.authority));
-    await eachTakes((own) => writeFile(own.tlsCa, coming ?? ''));
-    for (const server of servers.list) {
-      await server.kill();
-      await server.start();
-    }
-    await servers.settled();
-    for (const server of servers.list) await linked(server);
-    const mine = await next.client('me');
-    const endpoints = `--endpoints=${servers.endpoints.join(',')}`;
-    expect(await run(['members', 'list', ...tlsFlags(mine), endpoints])).toMatchObject({ code: 0 });
-    const late = await run(['members', 'list', ...flags(), '--timeout-ms=3000']);
-    expect(late).toMatchObject({ stdout: '', stderr: expect.stringContaining('certificate') });
-  });
+  const person = await certificates.client('person');
+  const next = await Certificates.make(join(folder.path, 'next'), '--name', 'the next authority');
+  const [former, coming] = await Promise.all(
+    [certificates, next].map(async ({ authority }) => await readFile(join(authority, 'ca.pem'), 'utf8')),
+  );
+  const taken = (): number[] => servers.list.map(({ running }) => running.stderr.split('certificate.taken').length - 1);
+  const eachTakes = async (change: (own: TlsSettings) => Promise<unknown>): Promise<void> => {
+    const before = taken();
+    for (const own of ofNode) await change(own);
+    for (const { running } of servers.list) running.child.kill('SIGHUP');
+    await until('all have taken it', () => taken().every((count, place) => count > (before[place] ?? 0)));
+  };
+  await eachTakes((own) => writeFile(own.tlsCa, `${former}${coming}`));
+  await eachTakes((own) => cert('renew', own.tlsCert, '--ca', next.authority));
+  await eachTakes((own) => writeFile(own.tlsCa, coming ?? ''));
+  for (const server of servers.list) {
+    await server.kill();
+    await server.start();
+  }
+  await servers.settled();
+  await servers.linked();
+  const mine = await next.client('me');
+  const endpoints = `--endpoints=${servers.endpoints.join(',')}`;
+  expect(await run(['members', 'list', ...tlsFlags(mine), endpoints])).toMatchObject({ code: 0 });
+  const late = await run(['members', 'list', ...tlsFlags(person), endpoints, '--timeout-ms=3000']);
+  expect(late).toMatchObject({ stdout: '', stderr: expect.stringContaining('certificate') });
 });

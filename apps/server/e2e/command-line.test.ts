@@ -3,7 +3,7 @@ import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { connect, pipelined } from './harness/client.js';
-import { type Ran, run, start, temporaryFolder } from './harness/program.js';
+import { NO_COMPLAINT, type Ran, run, start, temporaryFolder } from './harness/program.js';
 import { commandLine, runtimeOfCommands } from './harness/runtimes.js';
 import { Servers } from './harness/servers.js';
 import { until } from './harness/until.js';
@@ -42,7 +42,7 @@ describe('the command line of a person', () => {
     const [from, to] = [join(folder.path, 'from'), join(folder.path, 'to')];
     await writeFile(from, ANY_BYTES);
     for (const put of [`"$@" kv put blob --file '${from}'`, `"$@" kv put blob - <'${from}'`]) {
-      expect(await shell(`${put} && "$@" kv get blob --raw >'${to}'`)).toMatchObject({ code: 0, stderr: '' });
+      expect(await shell(`${put} && "$@" kv get blob --raw >'${to}'`)).toMatchObject({ code: 0, stderr: NO_COMPLAINT });
       expect(Uint8Array.from(await readFile(to))).toEqual(ANY_BYTES);
     }
   });
@@ -81,9 +81,10 @@ describe('the command line of a person', () => {
       await connected.client.put(`many/${place}`, 'x'.repeat(200));
     });
     const ran = await shell('"$@" kv scan many/ | head -n 1');
-    expect(ran).toMatchObject({ code: 0, stderr: '' });
+    expect(ran).toMatchObject({ code: 0, stderr: NO_COMPLAINT });
     expect(ran.stdout).toMatch(/^many\/0\tx+\n$/);
     expect(await shell('"$@" --help | true')).toMatchObject({ code: 0, stderr: '' });
+    await connected.client.delete({ prefix: 'many/' });
   });
 
   test('kv watch --count counts what happens, not what --start-revision replays', async () => {
@@ -116,12 +117,16 @@ describe('the command line of a person', () => {
   });
 
   test('health tells by its exit code whether a server serves', async () => {
-    const [server] = servers.list;
-    expect(await flotilla('health')).toMatchObject({ code: 0 });
-    expect(await flotilla('health', '--http', server?.http ?? '')).toMatchObject({ code: 0 });
-    await server?.kill();
-    for (const how of [[], ['--http', server?.http ?? '']]) {
-      const { code, stdout } = await flotilla('health', '--json', ...how);
+    await using own = await Servers.start(join(folder.path, 'health'), { count: 1, groups: 1 });
+    const server = own.at(1);
+    const health = async (...args: readonly string[]): Promise<Ran> =>
+      await run(['health', ...args], { cwd: folder.path, env: { FLOTILLA_ENDPOINTS: server.listen } });
+    await server.ready();
+    expect(await health()).toMatchObject({ code: 0 });
+    expect(await health('--http', server.http)).toMatchObject({ code: 0 });
+    await server.kill();
+    for (const how of [[], ['--http', server.http]]) {
+      const { code, stdout } = await health('--json', ...how);
       expect(code).toBe(4);
       expect(JSON.parse(stdout)).toMatchObject({ healthy: false, servers: [{ healthy: false }] });
     }

@@ -3,6 +3,7 @@ import { connect as connectSocket, type Socket } from 'node:net';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { connect } from './harness/client.js';
+import { answersOk } from './harness/http.js';
 import { freePorts } from './harness/ports.js';
 import { start, temporaryFolder } from './harness/program.js';
 import { commandLine } from './harness/runtimes.js';
@@ -32,7 +33,7 @@ test.runIf(process.platform === 'linux')(
     );
     const silent: Socket[] = [];
     try {
-      await until('the server is ready', async () => (await fetch(`${http}/readyz`)).ok);
+      await until('the server is ready', async () => await answersOk(`${http}/readyz`));
       for (const target of [port, httpPort]) {
         for (let count = 0; count < CONNECTIONS; count++) {
           const socket = connectSocket(target, '127.0.0.1').on('error', () => undefined);

@@ -1,7 +1,8 @@
 import { rename, rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest';
 import { connect } from './harness/client.js';
+import { getIfUp } from './harness/http.js';
 import { freePorts } from './harness/ports.js';
 import { temporaryFolder } from './harness/program.js';
 import { Servers, TestServer } from './harness/servers.js';
@@ -15,17 +16,16 @@ afterAll(async () => {
   await folder?.[Symbol.asyncDispose]();
 });
 
-// The second test goes on with the servers of the first.
 describe('servers whose disks are missing', () => {
   let servers: Servers;
   let clusterId: string | null;
-  beforeAll(async () => {
+  beforeEach(async () => {
     servers = await Servers.start(join(folder.path, 'cluster'), { groups: 1 });
     clusterId = (await servers.settled())[0]?.clusterId ?? null;
     await using connected = await connect(servers.endpoints);
     await connected.client.put('kept', 'yes');
   });
-  afterAll(async () => {
+  afterEach(async () => {
     await servers?.[Symbol.asyncDispose]();
   });
 
@@ -66,8 +66,8 @@ describe('servers whose disks are missing', () => {
     await first.start();
     const reason = /2 of 3 seeds must say that they belong to no cluster.*No answer from ws:/;
     const { text } = await until('the first seed says what it waits for', async () => {
-      const answer = await first.get('/readyz?verbose');
-      return reason.test(answer.text) && answer;
+      const answer = await getIfUp(`${first.http}/readyz?verbose`);
+      return answer !== undefined && reason.test(answer.text) && answer;
     });
     expect(text).toMatch(reason);
     expect(await first.status()).toMatchObject({ clusterId: null, lifecycleDetail: expect.stringMatching(reason) });

@@ -4,6 +4,7 @@ import { connect } from './harness/client.js';
 import { CountingLoad } from './harness/counters.js';
 import { commandsOf, DocumentedShell } from './harness/documented-shell.js';
 import { temporaryFolder } from './harness/program.js';
+import { statusesAt } from './harness/status.js';
 import { until } from './harness/until.js';
 
 /** What the page takes for granted: three servers. */
@@ -30,14 +31,22 @@ test('docs/growing.md spreads the data of three servers over six, takes one out 
   };
   await until('three servers hold everything', async () => (await replicas()) === '8,8,8');
   for (let key = 0; key < 200; key++) await client.put(`key/${key}`, String(key));
-  const load = new CountingLoad(client, 'growing', 4);
+  await using load = new CountingLoad(client, 'growing', 4);
 
   const [add, look, dryRun] = await commandsOf('growing.md', 'Add servers');
   await type(add);
   await until('six servers hold equally much', async () => (await replicas()) === '4,4,4,4,4,4');
   expect(await type(look)).toMatch(/a copy of group \d goes from node \d to node \d/);
-  // Leaders are still being spread, and a sweep during an election says only that.
-  await until('a dry run plans', async () => /moves: placement is even|would go/.test(await type(dryRun)));
+  // A sweep plans nothing while leadership moves, and it moves until the leaders are spread.
+  await until('the leaders are spread and no replica moves', async () => {
+    const statuses = await statusesAt([1, 2, 3, 4, 5, 6].map((id) => `http://127.0.0.1:${shell.http}${id}`));
+    const led = statuses.map(({ groups }) => groups.filter(({ group, role }) => group > 0 && role === 'leader').length);
+    const isKnown = statuses.every(
+      ({ groups, moves }) => (moves?.length ?? 0) === 0 && groups.every(({ leader }) => leader > 0),
+    );
+    return led.toSorted((a, b) => a - b).join() === '1,1,1,1,2,2' && isKnown;
+  });
+  expect(await type(dryRun)).toMatch(/moves: placement is even|would go/);
 
   const [watch] = await commandsOf('growing.md', 'Watch it');
   expect(await type(watch)).toMatch(/\d\/6 nodes up.*WRITES\/S.*placement is even/s);
@@ -51,7 +60,6 @@ test('docs/growing.md spreads the data of three servers over six, takes one out 
   const [split, migrate] = await commandsOf('growing.md', 'Split a group');
   expect(await type(split)).toContain('group 3 gave 64 vShards to the new group 9');
   expect(await type(migrate)).toMatch(/vShard 17 is in group 10, on nodes .*2/);
-  await load.stop();
-  expect(load.errors).toEqual([]);
+  await load.verify();
   expect((await client.range({ prefix: 'key/' }, { countOnly: true })).count).toBe(200);
 });

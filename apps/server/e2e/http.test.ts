@@ -1,4 +1,4 @@
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest';
 import { temporaryFolder } from './harness/program.js';
 import { parsePrometheus } from './harness/prometheus.js';
 import { Servers } from './harness/servers.js';
@@ -10,6 +10,9 @@ describe('HTTP of every server', () => {
   beforeAll(async () => {
     folder = await temporaryFolder();
     servers = await Servers.start(folder.path);
+  });
+  beforeEach(async () => {
+    for (const server of servers.list) await server.ready();
   });
   afterAll(async () => {
     await servers?.[Symbol.asyncDispose]();

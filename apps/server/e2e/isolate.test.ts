@@ -6,12 +6,10 @@ import { connect, type TestClient } from './harness/client.js';
 import { temporaryFolder } from './harness/program.js';
 import { freePorts } from './harness/ports.js';
 import { Servers } from './harness/servers.js';
-import { leaderOf } from './harness/status.js';
 import { until } from './harness/until.js';
 import { bundleWorker, Workerd } from './isolate/workerd.js';
 import type worker from './isolate/worker.js';
 
-// Each test goes on with the cluster that the one before it left.
 describe('a client in an isolate that has fetch and WebSocket and nothing else', () => {
   let folder: Awaited<ReturnType<typeof temporaryFolder>>;
   let servers: Servers;
@@ -86,8 +84,7 @@ describe('a client in an isolate that has fetch and WebSocket and nothing else',
   test('it follows a new leader when one is killed', async () => {
     const put = await ask('PUT', '/kept/keys/followed', 'before');
     const { group } = JSON.parse(put.text) as { readonly group: number };
-    const leader = leaderOf(await servers.statuses(), group)?.status.id ?? 0;
-    const killed = await servers.byId(leader);
+    const killed = await servers.leaderOf(group);
     await killed.kill();
     expect(await ask('PUT', '/kept/keys/followed', 'after')).toMatchObject({ status: 200 });
     expect(await ask('GET', '/keys/followed')).toEqual({ status: 200, text: 'after' });

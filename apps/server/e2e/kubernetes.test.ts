@@ -3,6 +3,7 @@ import { randomInt } from 'node:crypto';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { expect, test } from 'vitest';
+import { answersOk } from './harness/http.js';
 import { environmentOf, readManifest, writeNames } from './harness/pods.js';
 import { Running, temporaryFolder } from './harness/program.js';
 import { commandLine, repository } from './harness/runtimes.js';
@@ -121,7 +122,7 @@ esac`,
       for (const [place, { address }] of pods.entries()) {
         await until(
           `${httpGet.path} of ${address}`,
-          async () => (await fetch(`http://${address}:${portNamed(httpGet.port)}${httpGet.path}`)).ok,
+          async () => await answersOk(`http://${address}:${portNamed(httpGet.port)}${httpGet.path}`),
           60_000,
           () => running[place]?.isRunning !== true,
         ).catch((error: unknown) => {

@@ -18,7 +18,7 @@ describe('locks of real processes', () => {
 
   beforeAll(async () => {
     folder = await temporaryFolder();
-    servers = await Servers.start(join(folder.path, 'cluster'));
+    servers = await Servers.start(join(folder.path, 'cluster'), { groups: 2 });
     database = await FencedDatabase.start();
   });
   afterAll(async () => {
@@ -39,6 +39,7 @@ describe('locks of real processes', () => {
   };
   const writes = async (running: Running): Promise<void> => {
     const before = database.writesOf(running.pid);
+    database.confirm(running.pid);
     const ended = (): boolean => !running.isRunning;
     await until('it writes', () => database.writesOf(running.pid) > before, 60_000, ended);
   };
@@ -48,6 +49,7 @@ describe('locks of real processes', () => {
     paused.child.kill('SIGSTOP');
     const next = await holder('careful', 'careful');
     const before = database.writesOf(paused.pid);
+    database.confirm(paused.pid);
     paused.child.kill('SIGCONT');
     expect((await paused.ended).stdout).toMatch(/lost/);
     expect(database.writesOf(paused.pid)).toBe(before);
@@ -59,6 +61,7 @@ describe('locks of real processes', () => {
     const paused = await holder('careless', 'careless');
     paused.child.kill('SIGSTOP');
     const next = await holder('careless', 'careless');
+    database.confirm(paused.pid);
     paused.child.kill('SIGCONT');
     expect((await paused.ended).stdout).toMatch(/refused/);
     await writes(next);
@@ -68,8 +71,15 @@ describe('locks of real processes', () => {
   test('a holder that is cut off from the cluster stops by itself', async () => {
     const alone = await holder('alone', 'careful');
     for (const { running } of servers.list) running.child.kill('SIGSTOP');
+    try {
+      await until('it stops', () => {
+        database.confirm(alone.pid);
+        return !alone.isRunning;
+      });
+    } finally {
+      for (const { running } of servers.list) running.child.kill('SIGCONT');
+    }
     expect((await alone.ended).stdout).toMatch(/lost/);
-    for (const { running } of servers.list) running.child.kill('SIGCONT');
     const next = await holder('alone', 'careful');
     await next.end('SIGKILL');
   });
@@ -80,9 +90,9 @@ describe('locks of real processes', () => {
     const running = [1, 2, 3].map(() => flotilla('lock', 'job', '--', 'sh', '-c', script));
     for (const { ended } of running) expect((await ended).code).toBe(7);
     expect(await readFile(file, 'utf8')).toBe('begin\nend\n'.repeat(3));
-    const tried = flotilla('lock', 'job', '--ttl-ms', '60000', '--', 'sleep', '60');
-    const held = async (): Promise<boolean> => (await flotilla('lock', 'job', '--try', '--', 'true').ended).code === 4;
-    await until('the lock is held', held, 60_000);
+    const tried = flotilla('lock', 'job', '--ttl-ms', '60000', '--', 'sh', '-c', 'echo held; exec sleep 60');
+    await until('the lock is held', () => tried.stdout.includes('held'));
+    expect((await flotilla('lock', 'job', '--try', '--', 'true').ended).code).toBe(4);
     expect(await tried.end('SIGTERM')).toMatchObject({ code: 143 });
     expect((await flotilla('lock', 'job', '--try', '--', 'true').ended).code).toBe(0);
   });
@@ -95,12 +105,12 @@ describe('locks of real processes', () => {
       const script = `trap 'echo stopped >> ${file}; exit' TERM; trap 'echo hangup >> ${file}' HUP; echo $$ > ${file}; while :; do sleep 0.1; done`;
       const running = flotilla('lock', how, '--ttl-ms', String(TTL_MS), '--', 'sh', '-c', script);
       const text = async (): Promise<string> => await readFile(file, 'utf8').catch(() => '');
-      await until('the command runs', async () => (await text()) !== '', 60_000);
+      await until('the command runs', async () => (await text()) !== '');
       running.child.kill('SIGHUP');
-      await until('a signal is passed on', async () => (await text()).includes('hangup'), 60_000);
+      await until('a signal is passed on', async () => (await text()).includes('hangup'));
       if (how === 'killed') running.child.kill('SIGKILL');
       else for (const { id } of await client.leases.list()) await client.leases.revoke(id);
-      await until('the command is stopped', async () => (await text()).includes('stopped'), 60_000);
+      await until('the command is stopped', async () => (await text()).includes('stopped'));
       if (how === 'revoked') expect(await running.ended).toMatchObject({ code: 4 });
       await (await client.lock(how)).release();
     }
@@ -108,11 +118,11 @@ describe('locks of real processes', () => {
 
   test('flotilla elect tells who leads', async () => {
     const observer = flotilla('elect', 'boss', '--observe', '--json');
-    await until('it says that nobody leads', () => observer.stdout.includes('null'), 60_000);
+    await until('it says that nobody leads', () => observer.stdout.includes('null'));
     const leader = flotilla('elect', 'boss', '--value', 'ada');
-    await until('it says who leads', () => observer.stdout.includes('"value":"ada"'), 60_000);
+    await until('it says who leads', () => observer.stdout.includes('"value":"ada"'));
     expect((await leader.end('SIGINT')).code).toBe(0);
-    await until('it says that she resigned', () => observer.stdout.split('null').length === 3, 60_000);
+    await until('it says that she resigned', () => observer.stdout.split('null').length === 3);
     expect((await observer.end('SIGINT')).code).toBe(0);
   });
 

@@ -1,4 +1,4 @@
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { connect, pipelined } from './harness/client.js';
 import { temporaryFolder } from './harness/program.js';
 import { Servers, type TestServer } from './harness/servers.js';
@@ -8,13 +8,12 @@ import { until } from './harness/until.js';
 const longKey = (place: number): string => `filled/${String(place).padStart(4_000, '.')}`;
 const heapOf = (mebibytes: number): readonly string[] => [`--max-old-space-size=${mebibytes}`];
 
-// Each test goes on with the server that the one before it left.
 describe('a server with a heap of 64 MiB', () => {
   let folder: Awaited<ReturnType<typeof temporaryFolder>>;
   let servers: Servers;
   let server: TestServer;
 
-  beforeAll(async () => {
+  beforeEach(async () => {
     folder = await temporaryFolder();
     servers = await Servers.start(folder.path, {
       count: 1,
@@ -22,9 +21,9 @@ describe('a server with a heap of 64 MiB', () => {
       nodeFlags: () => heapOf(64),
       runtimes: () => 'node',
     });
-    server = servers.list[0] as TestServer;
+    server = servers.at(1);
   });
-  afterAll(async () => {
+  afterEach(async () => {
     await servers?.[Symbol.asyncDispose]();
     await folder?.[Symbol.asyncDispose]();
   });
@@ -44,10 +43,8 @@ describe('a server with a heap of 64 MiB', () => {
   async function makeRoom(): Promise<void> {
     await using connected = await connect(servers.endpoints);
     await connected.client.delete({ prefix: 'filled/' });
-    await until('there is room again', async () => {
-      await connected.client.put('after', 'all');
-      return true;
-    });
+    await until('there is room again', async () => (await server.status()).memory.state !== 'exceeded');
+    await connected.client.put('after', 'all');
   }
 
   test('refuses writes before the heap is full, says so, and takes them again once keys were deleted', async () => {
@@ -72,10 +69,8 @@ describe('a server with a heap of 64 MiB', () => {
     await server.start();
     // A server is ready once its groups have leaders, which may be before they have applied their logs.
     await until('it runs with a larger heap', () => /heap\.too_small.*server\.started/s.test(server.running.stderr));
-    await until('it refuses writes', async () => {
-      expect(await fill(1)).toMatchObject({ code: 'QuotaExceeded' });
-      return true;
-    });
+    await until('its memory is exceeded', async () => (await servers.statuses())[0]?.memory.state === 'exceeded');
+    expect(await fill(1)).toMatchObject({ code: 'QuotaExceeded' });
     await makeRoom();
     expect(server.isRunning).toBe(true);
   });

@@ -8,9 +8,9 @@ import { webSocketTransport } from '@flotilla/transport-ws';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import type { ServerStatus } from '../src/serve/host-status.js';
 import { Certificates, tlsOf, type TlsSettings } from './harness/certificates.js';
-import { CountingLoad } from './harness/counters.js';
+import { loadEachTest } from './harness/counters.js';
 import { temporaryFolder } from './harness/program.js';
-import { Servers, type Settings, type TestServer } from './harness/servers.js';
+import { Servers, type Settings } from './harness/servers.js';
 import { until } from './harness/until.js';
 
 /** Makes the native library of QUIC one that is not installed. */
@@ -24,7 +24,6 @@ registerHooks({
 });
 `;
 
-// Each test goes on with the cluster that the one before it left.
 describe('a cluster with QUIC between some of its nodes, and WebSocket to one that has no QUIC', () => {
   let folder: Awaited<ReturnType<typeof temporaryFolder>>;
   let certificates: Certificates;
@@ -33,13 +32,11 @@ describe('a cluster with QUIC between some of its nodes, and WebSocket to one th
   let servers: Servers;
   let transports: Transport[];
   let client: FlotillaClient;
-  let load: CountingLoad;
 
   beforeAll(async () => {
     folder = await temporaryFolder();
     certificates = await Certificates.make(join(folder.path, 'certificates'));
-    ofNode = [];
-    for (const nodeId of [1, 2, 3]) ofNode.push(await certificates.node(`node-${nodeId}`, { nodeId }));
+    ofNode = await Promise.all([1, 2, 3].map((nodeId) => certificates.node(`node-${nodeId}`, { nodeId })));
     hook = join(folder.path, 'without-library.mjs');
     await writeFile(hook, WITHOUT_LIBRARY);
     servers = await Servers.start(join(folder.path, 'cluster'), {
@@ -63,25 +60,18 @@ describe('a cluster with QUIC between some of its nodes, and WebSocket to one th
       runtime: systemRuntime,
       requestTimeoutMs: 60_000,
     });
-    load = new CountingLoad(client, 'mixed', 8);
   });
   afterAll(async () => {
-    await load?.stop();
     await client?.close();
     await Promise.all((transports ?? []).map((transport) => transport.close()));
     await servers?.[Symbol.asyncDispose]();
     await folder?.[Symbol.asyncDispose]();
   });
+  const load = loadEachTest(8, () => ({ client, servers }));
 
-  const place = (number: number): TestServer => servers.list[number - 1] ?? expect.fail('no such server');
-  const loadGoesOn = async (): Promise<void> => {
-    const more = load.acknowledged + 200;
-    await until('the load goes on', () => load.acknowledged > more);
-    expect(load.errors).toEqual([]);
-  };
   /** Schemes of the links between 1 and 2, 1 and 3, 2 and 3. */
   const links = async (): Promise<string> => {
-    const [one, two] = await Promise.all([place(1).status(), place(2).status()]);
+    const [one, two] = await Promise.all([servers.at(1).status(), servers.at(2).status()]);
     const scheme = (from: ServerStatus, to: number): string | undefined =>
       from.peers.find(({ id }) => id === to)?.address?.split(':')[0];
     return [scheme(one, 2), scheme(one, 3), scheme(two, 3)].join();
@@ -92,20 +82,18 @@ describe('a cluster with QUIC between some of its nodes, and WebSocket to one th
 
   test('peers choose what both speak', async () => {
     await linkedBy('wss,wss,quic');
-    await loadGoesOn();
   });
 
   test.each([1, 2, 3])('node %i is killed under load and comes back over what it was linked by', async (number) => {
-    await place(number).kill();
-    await loadGoesOn();
-    await place(number).start();
+    await servers.at(number).kill();
+    await load.goesOn();
+    await servers.at(number).start();
     await servers.settled();
     await linkedBy('wss,wss,quic');
-    await loadGoesOn();
   });
 
   test('a node that listens on WebSocket instead is reached by that, and by either where it listens on both', async () => {
-    const server = place(3);
+    const server = servers.at(3);
     const { port } = new URL(server.listen);
     const [quic, wss] = [`quic://127.0.0.1:${port}`, `wss://127.0.0.1:${port}`];
     await server.stop();
@@ -113,13 +101,17 @@ describe('a cluster with QUIC between some of its nodes, and WebSocket to one th
     await servers.settled();
     // The third dials the second where that is faster: by what the second listens on.
     await linkedBy('wss,wss,wss', 'wss,wss,quic');
-    await loadGoesOn();
+    await load.goesOn();
     await server.stop();
     await server.start({ listen: [quic, wss] });
     await servers.settled();
     await linkedBy('wss,wss,wss', 'wss,wss,quic');
     expect((await server.status()).addresses).toEqual([quic, wss]);
-    await loadGoesOn();
+    await load.goesOn();
+    await server.stop();
+    await server.start({ listen: [quic] });
+    await servers.settled();
+    await linkedBy('wss,wss,quic');
   });
 
   test('a node without QUIC joins, though the first of its seeds is one that it cannot dial', async () => {
@@ -128,16 +120,12 @@ describe('a cluster with QUIC between some of its nodes, and WebSocket to one th
       voter: false,
     });
     server.nodeFlags = ['--import', hook];
-    await server.start({ seeds: [place(2).listen.replace('wss:', 'quic:'), place(1).listen] });
+    await server.start({ seeds: [servers.at(2).listen.replace('wss:', 'quic:'), servers.at(1).listen] });
     await server.ready();
     expect((await server.status()).peers.find(({ id }) => id === 1)?.address).toMatch(/^wss:/);
-    await loadGoesOn();
-  });
-
-  test('nothing that was acknowledged was lost, nothing was applied twice', async () => {
-    await loadGoesOn();
-    await load.stop();
-    await servers.caughtUp();
-    expect(await load.problems(client)).toEqual([]);
+    await load.goesOn();
+    await server.stop();
+    servers.list.pop();
+    await client.admin.members.remove(4);
   });
 });

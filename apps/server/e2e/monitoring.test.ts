@@ -2,7 +2,7 @@ import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { parse } from 'yaml';
-import { Certificates, tlsOf } from './harness/certificates.js';
+import { Certificates, tlsOf, type TlsSettings } from './harness/certificates.js';
 import { connect } from './harness/client.js';
 import { temporaryFolder } from './harness/program.js';
 import { type Family, parsePrometheus } from './harness/prometheus.js';
@@ -49,35 +49,38 @@ async function documentedMetrics(): Promise<ReadonlyMap<string, readonly string[
 /** Alerts that say more of the machine that runs the test than of the servers. */
 const OF_THE_MACHINE = new Set(['FlotillaDiskNearlyFull', 'FlotillaEventLoopBusy']);
 
+const scrapes = async (servers: Servers): Promise<ReadonlyMap<string, ReadonlyMap<string, Family>>> => {
+  const found = new Map<string, ReadonlyMap<string, Family>>();
+  for (const server of servers.up) found.set(server.name, parsePrometheus((await server.get('/metrics')).text));
+  return found;
+};
+const scrape = async (servers: Servers): Promise<ReadonlyMap<string, readonly Series[]>> =>
+  scraped(await scrapes(servers), 'flotilla');
+
+/** Alerts that would fire after their time, among those that one scrape decides. */
+const firing = async (servers: Servers): Promise<readonly string[]> => {
+  const now = await scrape(servers);
+  const rules = (await alertRules()).filter(({ alert, expr }) => !expr.startsWith('up{') && !OF_THE_MACHINE.has(alert));
+  return rules.filter(({ expr }) => (new Expression(expr).evaluate(now)?.length ?? 0) > 0).map(({ alert }) => alert);
+};
+
 describe('metrics of a cluster with certificates', () => {
   let folder: Awaited<ReturnType<typeof temporaryFolder>>;
   let servers: Servers;
+  let files: readonly TlsSettings[];
 
-  const scrapes = async (): Promise<ReadonlyMap<string, ReadonlyMap<string, Family>>> => {
-    const found = new Map<string, ReadonlyMap<string, Family>>();
-    for (const server of servers.up) found.set(server.name, parsePrometheus((await server.get('/metrics')).text));
-    return found;
-  };
-  const scrape = async (): Promise<ReadonlyMap<string, readonly Series[]>> => scraped(await scrapes(), 'flotilla');
-
-  /** Alerts that would fire after their time, among those that one scrape decides. */
-  const firing = async (): Promise<readonly string[]> => {
-    const now = await scrape();
-    const rules = (await alertRules()).filter(
-      ({ alert, expr }) => !expr.startsWith('up{') && !OF_THE_MACHINE.has(alert),
-    );
-    return rules.filter(({ expr }) => (new Expression(expr).evaluate(now)?.length ?? 0) > 0).map(({ alert }) => alert);
-  };
-
-  beforeAll(async () => {
-    folder = await temporaryFolder();
-    const certificates = await Certificates.make(join(folder.path, 'certificates'));
-    const files = await Promise.all([1, 2, 3].map((place) => certificates.node(`node-${place}`, { nodeId: place })));
-    servers = await Servers.start(join(folder.path, 'cluster'), {
+  const startCluster = async (name: string): Promise<Servers> =>
+    await Servers.start(join(folder.path, name), {
       groups: 2,
       perServer: (place) => ({ ...files[place - 1] }),
       runtimes: () => 'node',
     });
+
+  beforeAll(async () => {
+    folder = await temporaryFolder();
+    const certificates = await Certificates.make(join(folder.path, 'certificates'));
+    files = await Promise.all([1, 2, 3].map((place) => certificates.node(`node-${place}`, { nodeId: place })));
+    servers = await startCluster('cluster');
     await using connected = await connect(servers.endpoints, { tls: await tlsOf(await certificates.client('me')) });
     await connected.client.put('secret-key', 'secret-value');
     await connected.client.get('secret-key');
@@ -88,14 +91,14 @@ describe('metrics of a cluster with certificates', () => {
   });
 
   test('requests are counted where they were served, and no key is in any label', async () => {
-    const series = await scrape();
+    const series = await scrape(servers);
     const put = (series.get('flotilla_requests_total') ?? []).filter(({ labels }) => labels['operation'] === 'put');
     expect(put.reduce((sum, { value }) => sum + value, 0)).toBeGreaterThanOrEqual(1);
     for (const server of servers.up) expect((await server.get('/metrics')).text).not.toContain('secret');
   });
 
   test('all that the alert rules and the dashboard ask for exists', async () => {
-    const now = await scrape();
+    const now = await scrape(servers);
     const expressions = [...(await alertRules()).map(({ expr }) => expr), ...(await dashboardExpressions())];
     expect(expressions.length).toBeGreaterThan(40);
     for (const expression of expressions) expect(missingFrom(new Expression(expression), now), expression).toEqual([]);
@@ -103,7 +106,7 @@ describe('metrics of a cluster with certificates', () => {
 
   test('docs/monitoring.md has every metric, as the servers describe it', async () => {
     const documented = await documentedMetrics();
-    const families = new Map([...(await scrapes()).values()].flatMap((each) => [...each]));
+    const families = new Map([...(await scrapes(servers)).values()].flatMap((each) => [...each]));
     // The page says that these are the others once more.
     for (const name of families.keys()) if (/^flotilla_(process|nodejs)_/.test(name)) families.delete(name);
     expect([...documented.keys()]).toEqual([...families.keys()].toSorted());
@@ -116,12 +119,13 @@ describe('metrics of a cluster with certificates', () => {
   });
 
   test('no alert fires on a healthy cluster; without a majority it says which groups have no leader', async () => {
-    await until('all is well', async () => (await firing()).length === 0).catch(async () =>
-      expect(await firing()).toEqual([]),
+    await using own = await startCluster('alerts');
+    await until('all is well', async () => (await firing(own)).length === 0).catch(async () =>
+      expect(await firing(own)).toEqual([]),
     );
-    for (const server of servers.list.slice(1)) await server.kill();
+    for (const server of own.list.slice(1)) await server.kill();
     const alerts = await until('an alert fires', async () => {
-      const now = await firing();
+      const now = await firing(own);
       return now.includes('FlotillaGroupWithoutLeader') && now.includes('FlotillaPeerDisconnected') && now;
     });
     expect(alerts).not.toContain('FlotillaTwoClusters');

@@ -8,7 +8,7 @@ import { webSocketTransport } from '@flotilla/transport-ws';
 import { decodeRefusal, encodeHello, encodeRefusal, WIRE_VERSIONS } from '@flotilla/wire';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { connect, type TestClient } from './harness/client.js';
-import { CountingLoad } from './harness/counters.js';
+import { loadEachTest } from './harness/counters.js';
 import { run, temporaryFolder } from './harness/program.js';
 import { Servers } from './harness/servers.js';
 import { until } from './harness/until.js';
@@ -17,7 +17,6 @@ describe('bad input from the network, under load', () => {
   let folder: Awaited<ReturnType<typeof temporaryFolder>>;
   let servers: Servers;
   let connected: TestClient;
-  let load: CountingLoad;
   let address: string;
   let pids: number[];
 
@@ -25,22 +24,19 @@ describe('bad input from the network, under load', () => {
     folder = await temporaryFolder();
     servers = await Servers.start(join(folder.path, 'cluster'), { groups: 2 });
     connected = await connect(servers.endpoints);
-    load = new CountingLoad(connected.client, 'network', 8);
     address = servers.list[0]?.listen ?? '';
     pids = servers.list.map((server) => server.running.pid);
   });
   afterAll(async () => {
-    await load?.stop();
     await connected?.[Symbol.asyncDispose]();
     await servers?.[Symbol.asyncDispose]();
     await folder?.[Symbol.asyncDispose]();
   });
+  const load = loadEachTest(8, () => ({ client: connected.client, servers }));
 
   /** The cluster is as it was: same processes, all ready, and the load goes on. */
   const expectUnharmed = async (): Promise<void> => {
-    const more = load.acknowledged + 50;
-    await until('the load goes on', () => load.acknowledged > more);
-    expect(load.errors).toEqual([]);
+    await load.goesOn(50);
     for (const status of await servers.statuses()) {
       expect(status.lifecycle).toBe('ready');
       expect(status.groups.filter((group) => group.stopped !== null)).toEqual([]);
@@ -193,10 +189,5 @@ describe('bad input from the network, under load', () => {
     expect(ran).toMatchObject({ code: 2, stdout: '' });
     expect(ran.stderr).toMatch(/5000 key bytes where at most 4096 are allowed; nothing was written/);
     await expectUnharmed();
-  });
-
-  test('after all that no write was lost', async () => {
-    await load.stop();
-    expect(await load.problems(connected.client)).toEqual([]);
   });
 });

@@ -5,10 +5,11 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { connect } from './harness/client.js';
 import { CountingLoad } from './harness/counters.js';
+import { answersOk } from './harness/http.js';
 import { hasEnded, kill, willEnd } from './harness/leftovers.js';
 import { freePorts } from './harness/ports.js';
 import { temporaryFolder } from './harness/program.js';
-import { commandLine, runtimeOfCommands } from './harness/runtimes.js';
+import { commandLine, type RuntimeName, runtimesInUse } from './harness/runtimes.js';
 import { Servers, TestServer } from './harness/servers.js';
 import { statusAt } from './harness/status.js';
 import { until } from './harness/until.js';
@@ -25,12 +26,24 @@ describe('signals', () => {
     await folder?.[Symbol.asyncDispose]();
   });
 
+  const serverOn = (runtime: RuntimeName): TestServer =>
+    servers.list.find((server) => server.runtime === runtime) ?? expect.fail(`no server runs on ${runtime}`);
+
+  /** The groups that a server leads, once the leaders are spread and so no longer move by themselves. */
+  const ledOnceSpread = async (server: TestServer): Promise<number[]> =>
+    await until('the leaders are spread', async () => {
+      const led = (await servers.statuses()).map(({ groups }) =>
+        groups.filter(({ role }) => role === 'leader').map(({ group }) => group),
+      );
+      const counts = led.map((groups) => groups.filter((group) => group > 0).length);
+      return counts.toSorted((a, b) => a - b).join() === '2,3,3' && led[servers.list.indexOf(server)];
+    });
+
   test('SIGTERM: a server hands over all that it leads before it stops, each in turn under load', async () => {
     await using connected = await connect(servers.endpoints);
-    const load = new CountingLoad(connected.client, 'rolling', 16);
+    await using load = new CountingLoad(connected.client, 'rolling', 16);
     for (const server of servers.list) {
-      const { groups } = await server.status();
-      const led = groups.filter(({ role }) => role === 'leader').map(({ group }) => group);
+      const led = await ledOnceSpread(server);
       const { code, stderr } = await server.stop();
       expect(code).toBe(0);
       const [, stopping = ''] = stderr.split('server.stopping');
@@ -44,41 +57,39 @@ describe('signals', () => {
       await server.ready();
       await servers.settled();
     }
-    await load.stop();
-    expect(load.errors).toEqual([]);
-    expect(await load.problems(connected.client)).toEqual([]);
+    await load.verify();
   });
 
-  test('SIGHUP does not end a server without certificates', async () => {
-    const server = servers.list[0];
-    server?.running.child.kill('SIGHUP');
-    await until('it is logged', () => server?.running.stderr.includes('certificate.none'));
-    expect(await server?.get('/livez')).toMatchObject({ status: 200 });
+  test.each(runtimesInUse)('SIGHUP does not end a server without certificates, on %s', async (runtime) => {
+    const server = serverOn(runtime);
+    server.running.child.kill('SIGHUP');
+    await server.logs('certificate.none');
+    expect(await server.get('/livez')).toMatchObject({ status: 200 });
   });
 
-  test('a second SIGTERM ends it at once', async () => {
-    // A handover to servers that stand still takes some time.
-    const leaving = servers.list.find(({ running }) => running.stderr.length > 0) ?? servers.list[0];
+  test.each(runtimesInUse)('a second SIGTERM ends it at once, on %s', async (runtime) => {
+    const leaving = serverOn(runtime);
     const others = servers.list.filter((server) => server !== leaving);
-    await until('it leads something', async () =>
-      (await leaving?.status())?.groups.some(({ role }) => role === 'leader'),
-    );
+    await ledOnceSpread(leaving);
+    // A handover to servers that stand still takes some time.
     for (const { running } of others) running.child.kill('SIGSTOP');
     try {
-      leaving?.running.child.kill('SIGTERM');
-      await until('it stops', () => leaving?.running.stderr.includes('server.stopping'));
-      const again = setInterval(() => leaving?.running.child.kill('SIGTERM'), 50);
-      const ended = await leaving?.running.ended;
+      leaving.running.child.kill('SIGTERM');
+      await leaving.logs('server.stopping');
+      const again = setInterval(() => leaving.running.child.kill('SIGTERM'), 50);
+      const ended = await leaving.running.ended;
       clearInterval(again);
-      expect(ended?.code).toBe(130);
-      expect(ended?.stderr).not.toContain('server.stopped');
+      expect(ended.code).toBe(130);
+      expect(ended.stderr).not.toContain('server.stopped');
     } finally {
       for (const { running } of others) running.child.kill('SIGCONT');
     }
+    await leaving.start();
+    await servers.settled();
   });
 });
 
-describe('whoever reads the log', () => {
+describe.each(runtimesInUse)('whoever reads the log of a server on %s', (runtime) => {
   let folder: Awaited<ReturnType<typeof temporaryFolder>>;
   beforeAll(async () => {
     folder = await temporaryFolder();
@@ -88,7 +99,7 @@ describe('whoever reads the log', () => {
   });
 
   test('goes away: the server goes on', async () => {
-    const server = new TestServer('gone', join(folder.path, 'gone'), await freePorts(2), { numGroups: 1 });
+    const server = new TestServer('gone', join(folder.path, 'gone'), await freePorts(2), { numGroups: 1 }, runtime);
     const { child } = await server.start({ seeds: [server.listen] });
     await server.ready();
     child.stderr?.destroy();
@@ -112,7 +123,7 @@ describe('whoever reads the log', () => {
     const pipe = await open(fifo, constants.O_RDWR | constants.O_NONBLOCK);
     for (const size of [4_096, 1]) await fill(pipe, size);
     const [port, http] = await freePorts(2);
-    const { command, args } = commandLine(runtimeOfCommands);
+    const { command, args } = commandLine(runtime);
     const listen = `ws://127.0.0.1:${port}`;
     const flags = [`--listen=${listen}`, `--seeds=${listen}`, `--http=http://127.0.0.1:${http}`, '--log-level=debug'];
     const child = spawn('sh', ['-c', shell, 'sh', command, ...args, 'serve', ...flags, '--num-groups=64'], {
@@ -123,7 +134,7 @@ describe('whoever reads the log', () => {
     willEnd(child.pid);
     let pid: number | undefined;
     try {
-      await until('it is ready', async () => (await fetch(`http://127.0.0.1:${http}/readyz`)).ok);
+      await until('it is ready', async () => await answersOk(`http://127.0.0.1:${http}/readyz`));
       pid = (await statusAt(`http://127.0.0.1:${http}`)).pid;
       willEnd(pid);
       kill(pid, 'SIGTERM');

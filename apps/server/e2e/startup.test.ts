@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { freePorts } from './harness/ports.js';
 import { type Ran, run, start, temporaryFolder } from './harness/program.js';
+import { commandLine, runtimesInUse } from './harness/runtimes.js';
 import { Servers, TestServer } from './harness/servers.js';
 import { until } from './harness/until.js';
 
@@ -31,7 +32,7 @@ describe('a configuration that cannot be is refused', () => {
         ...(file === undefined ? [] : ['--config', config]),
         ...flags,
       ],
-      { cwd: folder.path, env, deadlineMs: 20_000 },
+      { cwd: folder.path, env },
     );
     if (ran.code === 2) held.set(ran, await readdir(join(folder.path, 'flotilla-data')).catch(() => []));
     return ran;
@@ -136,12 +137,12 @@ describe('a configuration that cannot be is refused', () => {
   });
 });
 
-describe('what the machine refuses', () => {
+describe.each(runtimesInUse)('what the machine refuses a server on %s', (runtime) => {
   let folder: Awaited<ReturnType<typeof temporaryFolder>>;
   let servers: Servers;
   beforeAll(async () => {
     folder = await temporaryFolder();
-    servers = await Servers.start(join(folder.path, 'cluster'), { count: 1, groups: 2 });
+    servers = await Servers.start(join(folder.path, 'cluster'), { count: 1, groups: 2, runtimes: () => runtime });
   });
   afterAll(async () => {
     await servers?.[Symbol.asyncDispose]();
@@ -149,7 +150,7 @@ describe('what the machine refuses', () => {
   });
 
   const another = async (name: string, settings: Record<string, unknown>): Promise<Ran> => {
-    const server = new TestServer(name, join(folder.path, name), await freePorts(2), { numGroups: 2 });
+    const server = new TestServer(name, join(folder.path, name), await freePorts(2), { numGroups: 2 }, runtime);
     const running = await server.start({ seeds: [server.listen], ...settings });
     return await running.ended;
   };
@@ -190,9 +191,9 @@ describe('what the machine refuses', () => {
   });
 
   test('seeds of which none answers: it tries as often as it was told, and says so', async () => {
-    const [port] = await freePorts(1);
+    const [port, ...own] = await freePorts(3);
     // Smaller than its own address: so it must join, not found.
-    const server = new TestServer('alone', join(folder.path, 'alone'), [(port ?? 0) + 1, (port ?? 0) + 2], {});
+    const server = new TestServer('alone', join(folder.path, 'alone'), own, {}, runtime);
     const running = await server.start({
       seeds: [`ws://127.0.0.1:${port}`],
       joinRetryMaxAttempts: 2,
@@ -212,11 +213,11 @@ describe('what the machine refuses', () => {
       `http://127.0.0.1:${http}`,
     ];
     await using cwd = await temporaryFolder();
-    const running = start(['serve', ...config], { cwd: cwd.path });
+    const running = start(['serve', ...config], { cwd: cwd.path, on: commandLine(runtime) });
     await until(
       'it joins',
       () => running.stderr.includes('join.attempt_failed'),
-      20_000,
+      60_000,
       () => !running.isRunning,
     );
     expect(await running.end('SIGINT')).toMatchObject({ code: 0 });

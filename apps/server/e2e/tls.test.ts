@@ -3,11 +3,9 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { Certificates, tlsFlags, tlsOf, type TlsSettings } from './harness/certificates.js';
 import { connect, type TestClient } from './harness/client.js';
 import { CountingLoad } from './harness/counters.js';
-import { run, temporaryFolder } from './harness/program.js';
+import { NO_COMPLAINT, run, temporaryFolder } from './harness/program.js';
 import { Servers } from './harness/servers.js';
-import { until } from './harness/until.js';
 
-// Each test goes on with the cluster that the one before it left.
 describe('a cluster over wss: with certificates of one authority', () => {
   let folder: Awaited<ReturnType<typeof temporaryFolder>>;
   let certificates: Certificates;
@@ -20,14 +18,14 @@ describe('a cluster over wss: with certificates of one authority', () => {
     folder = await temporaryFolder();
     certificates = await Certificates.make(join(folder.path, 'certificates'));
     other = await Certificates.make(join(folder.path, 'others'), '--name', 'another authority');
-    const ofNode: TlsSettings[] = [];
-    for (const place of [1, 2, 3]) ofNode.push(await certificates.node(`node-${place}`, { nodeId: place }));
+    const ofNode = await Promise.all([1, 2, 3].map((nodeId) => certificates.node(`node-${nodeId}`, { nodeId })));
     person = await certificates.client('person');
     servers = await Servers.start(join(folder.path, 'cluster'), {
       groups: 2,
       perServer: (place) => ({ ...ofNode[place - 1] }),
     });
     connected = await connect(servers.endpoints, { tls: await tlsOf(await certificates.client('application')) });
+    await connected.client.put('greeting', 'hello');
   });
   afterAll(async () => {
     await connected?.[Symbol.asyncDispose]();
@@ -38,6 +36,7 @@ describe('a cluster over wss: with certificates of one authority', () => {
   const flags = (files: TlsSettings): string[] => [...tlsFlags(files), `--endpoints=${servers.endpoints.join(',')}`];
 
   test('it is founded and joined, and every member is reached over wss:', async () => {
+    await servers.linked();
     for (const status of await servers.statuses()) {
       expect(status.lifecycle).toBe('ready');
       expect(status.addresses).toEqual([expect.stringMatching(/^wss:/)]);
@@ -57,8 +56,8 @@ describe('a cluster over wss: with certificates of one authority', () => {
   });
 
   test('who shows a certificate of the authority is served, as an application and on the command line', async () => {
-    await connected.client.put('greeting', 'hello');
-    expect(await run(['kv', 'get', 'greeting', ...flags(person)])).toMatchObject({ code: 0, stderr: '' });
+    expect((await connected.client.get('greeting'))?.text()).toBe('hello');
+    expect(await run(['kv', 'get', 'greeting', ...flags(person)])).toMatchObject({ code: 0, stderr: NO_COMPLAINT });
     const status = await run(['status', '--json', ...flags(person)]);
     expect(status).toMatchObject({ code: 0, stderr: '' });
     expect((JSON.parse(status.stdout) as { readonly nodes: readonly unknown[] }).nodes).toHaveLength(3);
@@ -93,16 +92,12 @@ describe('a cluster over wss: with certificates of one authority', () => {
   });
 
   test('a member that was killed comes back under load, and nothing is lost', async () => {
-    const load = new CountingLoad(connected.client, 'tls', 8);
-    const [first] = servers.list;
-    await first?.kill();
-    const before = load.acknowledged;
-    await until('the load goes on', () => load.acknowledged > before + 100);
-    await first?.start();
+    await using load = new CountingLoad(connected.client, 'tls', 8);
+    await servers.at(1).kill();
+    await load.goesOn();
+    await servers.at(1).start();
     await servers.settled();
-    await load.stop();
-    expect(load.errors).toEqual([]);
+    await load.verify();
     await servers.caughtUp();
-    expect(await load.problems(connected.client)).toEqual([]);
   });
 });

@@ -1,15 +1,17 @@
 import { execFileSync } from 'node:child_process';
 import { mkdir, readdir, readFile, rename, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { openAuthority, renewCertificate } from '../src/certificates/issue.js';
 import { Certificates } from './harness/certificates.js';
+import { getIfUp } from './harness/http.js';
 import { freePorts } from './harness/ports.js';
 import { temporaryFolder } from './harness/program.js';
+import { runtimesInUse } from './harness/runtimes.js';
 import { type Settings, TestServer } from './harness/servers.js';
 import { until } from './harness/until.js';
 
-describe('a server waits for what is not there yet', () => {
+describe.each(runtimesInUse)('a server on %s waits for what is not there yet', (runtime) => {
   let folder: Awaited<ReturnType<typeof temporaryFolder>>;
   beforeAll(async () => {
     folder = await temporaryFolder();
@@ -20,22 +22,29 @@ describe('a server waits for what is not there yet', () => {
 
   /** Starts a server that must wait, and checks that it tells everybody so. */
   const startWaiting = async (name: string, settings: Settings, reason: RegExp): Promise<TestServer> => {
-    const server = new TestServer(name, join(folder.path, name), await freePorts(2), { numGroups: 1, ...settings });
+    const server = new TestServer(
+      name,
+      join(folder.path, name),
+      await freePorts(2),
+      { numGroups: 1, ...settings },
+      runtime,
+    );
+    onTestFinished(async () => await server[Symbol.asyncDispose]());
     const running = await server.start({ seeds: [server.listen] });
     const text = await until(
       'it says what it waits for',
       async () => {
-        const { status, text: said } = await server.get('/readyz');
-        return status === 503 && said.includes('waiting') && said;
+        const answer = await getIfUp(`${server.http}/readyz`);
+        return answer?.status === 503 && answer.text.includes('waiting') && answer.text;
       },
-      20_000,
+      60_000,
       () => !running.isRunning,
     ).catch((error: unknown) => {
       throw new Error(`${String(error)}\n${running.stderr}`);
     });
     expect(text).toMatch(reason);
     expect(await server.get('/livez')).toMatchObject({ status: 200, text: 'ok\n' });
-    expect(running.stderr).toMatch(/start\.waiting/);
+    await server.logs('start.waiting');
     expect(running.stderr).toMatch(reason);
     return server;
   };
@@ -85,9 +94,7 @@ describe('a server waits for what is not there yet', () => {
       mounted('ro');
       execFileSync('umount', [mount]);
     } catch {
-      console.log('skipped: a file system cannot be mounted here');
-      context.skip();
-      return;
+      context.skip('this user may not mount a file system');
     }
     const server = await startWaiting('mount', { dataMount: mount, dataFolder: join(mount, 'data') }, /is not mounted/);
     expect(await readdir(mount), 'nothing was written in its place').toEqual([]);

@@ -1,4 +1,11 @@
+import { setTimeout } from 'node:timers/promises';
 import type { FlotillaClient } from '@flotilla/client';
+import { afterEach, beforeEach, expect } from 'vitest';
+import type { Servers } from './servers.js';
+import { until } from './until.js';
+
+/** Writes per second of a load that runs beside a test. Unthrottled, it would take the processor from other tests. */
+const BACKGROUND_RATE = 100;
 
 /** What is known of one key that counts up. */
 interface Counter {
@@ -23,16 +30,20 @@ export interface Acknowledgement {
  * Writers under load: each has a key of its own and writes 1, 2, 3, … to it, one after the other. So a value that is
  * read tells which writes were lost, and the version of the key whether one was applied twice.
  */
-export class CountingLoad {
+export class CountingLoad implements AsyncDisposable {
   readonly #client: FlotillaClient;
   readonly #counters: Counter[];
   readonly #ended: Promise<unknown>;
   readonly #watchers = new Set<(acknowledgement: Acknowledgement) => void>();
   readonly errors: unknown[] = [];
+  readonly #pauseMs: number;
+  /** The writers do not pause until this many writes are acknowledged. */
+  #hurryUntil = 0;
   #stopping = false;
   acknowledged = 0;
 
-  constructor(client: FlotillaClient, name: string, writers: number) {
+  constructor(client: FlotillaClient, name: string, writers: number, { throttled = true } = {}) {
+    this.#pauseMs = throttled ? (1_000 * writers) / BACKGROUND_RATE : 0;
     this.#client = client;
     this.#counters = Array.from({ length: writers }, (_, place) => ({
       key: `${name}/${place}`,
@@ -61,7 +72,16 @@ export class CountingLoad {
         this.errors.push(error);
         return;
       }
+      if (this.#pauseMs > 0 && this.acknowledged >= this.#hurryUntil) await setTimeout(this.#pauseMs);
     }
+  }
+
+  /** Waits for `count` more acknowledged writes, at full speed. Fails if any write has failed. */
+  async goesOn(count = 100): Promise<void> {
+    const wanted = this.acknowledged + count;
+    this.#hurryUntil = wanted;
+    await until('the load goes on', () => this.acknowledged >= wanted || this.errors.length > 0);
+    expect(this.errors).toEqual([]);
   }
 
   /** Resolves at the first acknowledgement that `wanted` takes. */
@@ -82,6 +102,17 @@ export class CountingLoad {
     await this.#ended;
   }
 
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.stop();
+  }
+
+  /** Stops, and checks through `client` that no write failed, was lost, or was applied twice. */
+  async verify(client: FlotillaClient = this.#client): Promise<void> {
+    await this.stop();
+    expect(this.errors).toEqual([]);
+    expect(await this.problems(client)).toEqual([]);
+  }
+
   /** Reads all keys through `client` and returns what is wrong with them, in words. */
   async problems(client: FlotillaClient): Promise<string[]> {
     const found = await Promise.all(
@@ -98,4 +129,25 @@ export class CountingLoad {
     );
     return found.filter((problem) => problem !== undefined);
   }
+}
+
+/**
+ * Runs each test of a suite under a load of its own. After each test, the load must go on, all replicas must catch up,
+ * and no write may be lost or applied twice.
+ */
+export function loadEachTest(
+  writers: number,
+  cluster: () => { readonly client: FlotillaClient; readonly servers: Servers },
+): Pick<CountingLoad, 'goesOn'> {
+  let load: CountingLoad;
+  beforeEach(({ task }) => {
+    load = new CountingLoad(cluster().client, `load/${task.id}`, writers);
+  });
+  afterEach(async () => {
+    await using ending = load;
+    await ending.goesOn();
+    await ending.verify();
+    await cluster().servers.caughtUp();
+  });
+  return { goesOn: async (count) => await load.goesOn(count) };
 }

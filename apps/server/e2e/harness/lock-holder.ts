@@ -11,12 +11,13 @@ const client = await FlotillaClient.connect({ endpoints: endpoints.split(','), t
 const lock = await client.lock(name, { ttlMs: Number(ttlMs) });
 console.log(`held ${lock.token}`);
 while (care !== 'careful' || !lock.signal.aborted) {
-  const { status } = await fetch(database, { method: 'POST', body: `${process.pid} ${lock.token}` });
+  // No connection is kept alive: the database would close it while this process is paused.
+  const headers = { connection: 'close' };
+  const { status } = await fetch(database, { method: 'POST', headers, body: `${process.pid} ${lock.token}` });
   if (status !== 200) {
     console.log('refused');
     process.exit(1);
   }
-  await new Promise((resolve) => setTimeout(resolve, 20));
 }
 console.log('lost');
 process.exit(0);

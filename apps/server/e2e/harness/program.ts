@@ -2,7 +2,7 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { mkdir, mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { ExitCode } from '../../src/errors/exit-code.js';
+import { expect } from 'vitest';
 import { hasEnded, willEnd } from './leftovers.js';
 import { commandLine, type CommandLine, runtimeOfCommands } from './runtimes.js';
 
@@ -13,6 +13,12 @@ export interface Ran {
   readonly stdout: string;
   readonly stderr: string;
 }
+
+/**
+ * Matches the standard error of a command that speaks to a cluster and has no complaint. A command that takes longer
+ * than a second says what it waits for, and a busy machine can make any command take that long.
+ */
+export const NO_COMPLAINT: unknown = expect.stringMatching(/^(flotilla: still trying: .*\n)*$/);
 
 /** Where and how a program is started. */
 export interface RunOptions {
@@ -83,9 +89,7 @@ export async function run(
   const timer = setTimeout(() => running.child.kill('SIGKILL'), deadlineMs);
   const ran = await running.ended;
   clearTimeout(timer);
-  if (ran.code === ExitCode.unavailable || ran.code === ExitCode.outcomeUnknown) return ran;
-  // Whether a command had to wait for its answer depends on the machine.
-  return { ...ran, stderr: ran.stderr.replaceAll(/^flotilla: still trying: .*\n/gm, '') };
+  return ran;
 }
 
 /** A folder of its own below the system's temporary one; removed by `Symbol.asyncDispose`. */

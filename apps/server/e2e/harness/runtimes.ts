@@ -18,6 +18,12 @@ const chosen: readonly RuntimeName[] = (process.env['FLOTILLA_E2E_RUNTIMES'] ?? 
   throw new Error(`FLOTILLA_E2E_RUNTIMES: "${name}" is neither node nor deno`);
 });
 
+/** Each runtime of this run once. A test of what differs between runtimes runs for each. */
+export const runtimesInUse: readonly RuntimeName[] = [...new Set(chosen)];
+
+/** Whether this is the full run, which takes the time for long variants. */
+export const isFullRun: boolean = process.env['FLOTILLA_FULL'] === '1';
+
 /** The runtime of the server at `place`, from 0. */
 export function runtimeOfServer(place: number): RuntimeName {
   return chosen[place % chosen.length] ?? 'node';

@@ -1,6 +1,7 @@
 import { mkdir, rm, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import type { ServerStatus } from '../../src/serve/host-status.js';
+import { type Answer, answersOk, get } from './http.js';
 import { freePorts } from './ports.js';
 import { type Ran, type Running, start } from './program.js';
 import { commandLine, program, type RuntimeName, runtimeOfServer, serverPermissions } from './runtimes.js';
@@ -11,7 +12,7 @@ import { until } from './until.js';
 export type Settings = Readonly<Record<string, unknown>>;
 
 /** One server that a test starts, kills and wipes. */
-export class TestServer {
+export class TestServer implements AsyncDisposable {
   readonly name: string;
   readonly folder: string;
   readonly listen: string;
@@ -95,6 +96,10 @@ export class TestServer {
     return await this.running.end('SIGKILL');
   }
 
+  async [Symbol.asyncDispose](): Promise<void> {
+    if (this.isRunning) await this.kill();
+  }
+
   /** In good order. */
   async stop(): Promise<Ran> {
     return await this.running.end('SIGTERM');
@@ -105,17 +110,12 @@ export class TestServer {
   }
 
   /** The answer of one of its HTTP paths. */
-  async get(path: string): Promise<{ readonly status: number; readonly type: string; readonly text: string }> {
-    const response = await fetch(`${this.http}${path}`, { signal: AbortSignal.timeout(5_000) });
-    return {
-      status: response.status,
-      type: response.headers.get('content-type') ?? '',
-      text: await response.text(),
-    };
+  async get(path: string): Promise<Answer> {
+    return await get(`${this.http}${path}`);
   }
 
   async ready(deadlineMs = 60_000): Promise<void> {
-    await this.#until('is ready', async () => (await this.get('/readyz')).status === 200, deadlineMs);
+    await this.#until('is ready', async () => await answersOk(`${this.http}/readyz`), deadlineMs);
   }
 
   async logs(text: string): Promise<void> {
@@ -220,13 +220,11 @@ export class Servers implements AsyncDisposable {
     return await statusesAt(this.list.map((server) => server.http));
   }
 
-  /** The server with this node id. */
-  async byId(id: number): Promise<TestServer> {
-    for (const server of this.list) {
-      const status = await server.status().catch(() => undefined);
-      if (status?.id === id) return server;
-    }
-    throw new Error(`no server has the id ${id}`);
+  /** The server at a place, from 1. */
+  at(place: number): TestServer {
+    const server = this.list[place - 1];
+    if (server === undefined) throw new Error(`there is no server ${place}`);
+    return server;
   }
 
   /** The server that leads a group. Waits for the end of an election. */
@@ -242,18 +240,31 @@ export class Servers implements AsyncDisposable {
     return await until(
       `every data group has ${voters} voters`,
       async () => {
-        const dead = this.#endedByItself();
-        if (dead !== undefined) throw new Error(`${dead.name} ended:\n${dead.running.stderr.slice(-4_000)}`);
+        this.#checkAlive();
         const statuses = await this.statuses();
         return statuses.length === this.up.length && isSettled(statuses, this.groups, voters) && statuses;
       },
       deadlineMs,
-      () => this.#endedByItself() !== undefined,
     );
   }
 
-  #endedByItself(): TestServer | undefined {
-    return this.list.find((server) => server.endedByItself);
+  /** Throws with the log of a server that ended by itself. */
+  #checkAlive(): void {
+    const dead = this.list.find((server) => server.endedByItself);
+    if (dead === undefined) return;
+    const { child, stderr } = dead.running;
+    throw new Error(`${dead.name} ended with ${child.signalCode ?? child.exitCode}:\n${stderr.slice(-4_000)}`);
+  }
+
+  /** Waits until every running server is connected to all the others. */
+  async linked(): Promise<void> {
+    await until('all servers are linked', async () => {
+      this.#checkAlive();
+      const statuses = await this.statuses();
+      const isLinked = ({ peers }: ServerStatus): boolean =>
+        peers.filter(({ connected }) => connected).length >= statuses.length - 1;
+      return statuses.length === this.up.length && statuses.every(isLinked);
+    });
   }
 
   /** Waits until every replica has applied all that is committed. */

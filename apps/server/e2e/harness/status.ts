@@ -1,15 +1,19 @@
 import type { ServerStatus } from '../../src/serve/host-status.js';
+import { get, getIfUp } from './http.js';
 
-/** The `/status` of a server; rejects while it does not answer. */
+/** The `/status` of a server that must have one. */
 export async function statusAt(http: string): Promise<ServerStatus> {
-  const response = await fetch(`${http}/status`, { signal: AbortSignal.timeout(2_000) });
-  return (await response.json()) as ServerStatus;
+  const { status, text } = await get(`${http}/status`);
+  if (status !== 200) throw new Error(`${http}/status answers ${status}: ${text}`);
+  return JSON.parse(text) as ServerStatus;
 }
 
-/** The statuses of those servers that answer, in their order. */
+/** The statuses of servers, in their order, without those that are down or still open their data. */
 export async function statusesAt(https: readonly string[]): Promise<ServerStatus[]> {
-  const all = await Promise.all(https.map((http) => statusAt(http).catch(() => undefined)));
-  return all.filter((status) => status !== undefined);
+  const answers = await Promise.all(https.map(async (http) => await getIfUp(`${http}/status`)));
+  return answers.flatMap((answer) =>
+    answer === undefined || answer.status === 503 ? [] : [JSON.parse(answer.text) as ServerStatus],
+  );
 }
 
 /** A group as its leader sees it; undefined while no answering server leads it. */

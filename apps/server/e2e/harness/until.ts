@@ -1,10 +1,13 @@
-/** Between two looks, in ms. */
-const LOOK_MS = 20;
+import { setTimeout } from 'node:timers/promises';
+
+/** The pause between two checks grows from the first to the longest, because each check costs the servers time. */
+const FIRST_PAUSE_MS = 10;
+const LONGEST_PAUSE_MS = 200;
 
 /**
- * Asks until the answer is there, and returns it.
+ * Waits for a condition, and returns its value. An error of `ask` is not retried: it fails the wait at once.
  *
- * @throws with `what` and the last failure once `deadlineMs` have passed, or `hopeless` says that it will never be
+ * @throws with `what` once `deadlineMs` have passed, or `hopeless` says that the condition will never hold
  */
 export async function until<T>(
   what: string,
@@ -13,20 +16,12 @@ export async function until<T>(
   hopeless: () => boolean = () => false,
 ): Promise<T> {
   const end = performance.now() + deadlineMs;
-  let last: unknown;
-  for (;;) {
-    const isLast = hopeless() || performance.now() > end;
-    try {
-      const answer = await ask();
-      if (answer !== undefined && answer !== false) return answer;
-      last = undefined;
-    } catch (error) {
-      last = error;
-    }
-    if (isLast) {
-      const why = last instanceof Error ? `; last: ${last.message}` : '';
-      throw new Error(`not within ${deadlineMs} ms: ${what}${why}`, { cause: last });
-    }
-    await new Promise((wake) => setTimeout(wake, LOOK_MS));
+  for (let pauseMs = FIRST_PAUSE_MS; ; pauseMs = Math.min(pauseMs * 1.5, LONGEST_PAUSE_MS)) {
+    const [isHopeless, isLate] = [hopeless(), performance.now() > end];
+    const answer = await ask();
+    if (answer !== undefined && answer !== false) return answer;
+    if (isHopeless) throw new Error(`can no longer happen: ${what}`);
+    if (isLate) throw new Error(`not within ${deadlineMs} ms: ${what}`);
+    await setTimeout(pauseMs);
   }
 }

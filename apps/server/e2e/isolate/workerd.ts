@@ -3,6 +3,7 @@ import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { build } from 'esbuild';
+import { answersOk } from '../harness/http.js';
 import { freePorts } from '../harness/ports.js';
 import { Running } from '../harness/program.js';
 import { until } from '../harness/until.js';
@@ -69,7 +70,7 @@ export class Workerd implements AsyncDisposable {
     const url = `http://127.0.0.1:${port}`;
     await until(
       'workerd answers',
-      async () => (await fetch(url)).ok,
+      async () => await answersOk(url),
       30_000,
       () => !running.isRunning,
     ).catch((error: unknown) => {

@@ -4,13 +4,10 @@ import { dirname, join } from 'node:path';
 import { build } from 'esbuild';
 import { repository } from './runtimes.js';
 
-/** The commit of the first release: its nodes, data and clients must go on working beside those of this one. */
-const FIRST_RELEASE = '09885b8';
-
-/** Whether this clone's history reaches back to the first release. A shallow clone's does not. */
-export function hasFirstRelease(): boolean {
+/** Whether this clone's history has a commit. A shallow clone lacks those of earlier releases. */
+export function hasCommit(commit: string): boolean {
   try {
-    execFileSync('git', ['cat-file', '-e', `${FIRST_RELEASE}^{commit}`], { cwd: repository, stdio: 'ignore' });
+    execFileSync('git', ['cat-file', '-e', `${commit}^{commit}`], { cwd: repository, stdio: 'ignore' });
     return true;
   } catch {
     return false;
@@ -18,12 +15,12 @@ export function hasFirstRelease(): boolean {
 }
 
 /**
- * Builds the `flotilla` program of the first release in `folder` and returns its path. It runs with the dependencies
+ * Builds the `flotilla` program of an earlier release in `folder` and returns its path. It runs with the dependencies
  * installed here.
  */
-export async function buildFirstRelease(folder: string): Promise<string> {
+export async function buildRelease(commit: string, folder: string): Promise<string> {
   mkdirSync(join(folder, 'node_modules', '@flotilla'), { recursive: true });
-  const sources = execFileSync('git', ['archive', FIRST_RELEASE, 'packages', 'apps/server', 'tsconfig.base.json'], {
+  const sources = execFileSync('git', ['archive', commit, 'packages', 'apps/server', 'tsconfig.base.json'], {
     cwd: repository,
     maxBuffer: 2 ** 30,
   });

@@ -1,0 +1,30 @@
+/** The answer to an HTTP request. */
+export interface Answer {
+  readonly status: number;
+  readonly type: string;
+  readonly text: string;
+}
+
+/** Nothing listens on the port, or the process ended during the request. */
+const DOWN = new Set(['ECONNREFUSED', 'ECONNRESET', 'UND_ERR_SOCKET']);
+
+/** A GET request on a new connection: one that is kept alive may lead to a process that was killed meanwhile. */
+export async function get(url: string): Promise<Answer> {
+  const response = await fetch(url, { headers: { connection: 'close' }, signal: AbortSignal.timeout(30_000) });
+  return { status: response.status, type: response.headers.get('content-type') ?? '', text: await response.text() };
+}
+
+/** Like `get`, but undefined while the server is down. Any other failure rejects. */
+export async function getIfUp(url: string): Promise<Answer | undefined> {
+  try {
+    return await get(url);
+  } catch (error) {
+    if (DOWN.has(((error as Error).cause as NodeJS.ErrnoException | undefined)?.code ?? '')) return undefined;
+    throw error;
+  }
+}
+
+/** Whether the server is up and answers 200. */
+export async function answersOk(url: string): Promise<boolean> {
+  return (await getIfUp(url))?.status === 200;
+}

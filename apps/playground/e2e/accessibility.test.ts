@@ -1,5 +1,5 @@
 import type { Page } from 'playwright';
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest';
 import type { Player } from '../src/player/player.js';
 import { chromiumPath } from './chromium-path.js';
 import { OpenBrowser } from './open-browser.js';
@@ -76,12 +76,19 @@ describe.skipIf(chromiumPath() === undefined)('everybody can use the page', () =
 
   beforeAll(async () => {
     browser = await OpenBrowser.launch();
+  });
+
+  beforeEach(async () => {
     // A crashed server, a cut link, and entries that are not committed.
     page = await browser.open('#scenario=cut-off&at=415', { reducedMotion: 'reduce' });
     await page.waitForFunction(() => !flotilla.player.isWaiting);
     await page.getByTestId('node-n2').click();
     await page.getByTestId('choice').getByRole('button', { name: 'Crash it' }).click();
     await page.locator('[data-testid=node-n2].crashed').waitFor();
+  });
+
+  afterEach(async () => {
+    await page?.context().close();
   });
 
   afterAll(async () => {
@@ -95,12 +102,11 @@ describe.skipIf(chromiumPath() === undefined)('everybody can use the page', () =
 
   test.each([1280, 768, 390])('nothing overflows at %i px', async (width) => {
     await page.setViewportSize({ width, height: 800 });
-    const beyond = (): Promise<number> => page.evaluate(() => document.documentElement.scrollWidth - innerWidth);
-    await expect.poll(beyond).toBe(0);
+    const fits = (): boolean => document.documentElement.scrollWidth === innerWidth;
+    await page.waitForFunction(fits);
     await page.getByRole('button', { name: 'Live cluster' }).click();
     await page.locator('.ring .node').first().waitFor();
-    await expect.poll(beyond).toBe(0);
-    await page.getByRole('button', { name: 'Slow motion' }).click();
+    await page.waitForFunction(fits);
   });
 
   test('whatever can be clicked has a name, and can be reached by keyboard', async () => {

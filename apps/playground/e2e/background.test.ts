@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest';
 import { connect, type TestClient } from '../../server/e2e/harness/client.js';
 import { temporaryFolder } from '../../server/e2e/harness/program.js';
 import { Servers } from '../../server/e2e/harness/servers.js';
@@ -9,6 +9,17 @@ import { type PageServer, servePages } from './page-server.js';
 import { PlainChromium, type Tab } from './plain-chromium.js';
 
 const executablePath = chromiumPath();
+
+/** Waits until a tab is hidden and four of its short timers have run one after another. Returns their time in ms. */
+async function throttledTimers(tab: Tab): Promise<number> {
+  await until('the tab is hidden', () => tab.evaluate<boolean>(`document.visibilityState === 'hidden'`));
+  return await tab.evaluate<number>(`new Promise((told) => {
+    let times = 0;
+    const started = performance.now();
+    const again = () => (++times === 4 ? told(performance.now() - started) : setTimeout(again, 10));
+    setTimeout(again, 10);
+  })`);
+}
 
 describe.skipIf(executablePath === undefined)('pages in the background', () => {
   let folder: Awaited<ReturnType<typeof temporaryFolder>>;
@@ -30,8 +41,13 @@ describe.skipIf(executablePath === undefined)('pages in the background', () => {
     const query = new URLSearchParams({ servers: servers.endpoints.join(','), groups: '1,2' });
     member = await browser.open(`${pages.url}examples/member/?${query}`);
     await until('the node of the page serves', () =>
-      member.evaluate<boolean>(`flotilla?.view?.lifecycle.phase === 'ready'`),
+      member.evaluate<boolean>(`globalThis.flotilla?.view?.lifecycle.phase === 'ready'`),
     );
+  });
+
+  beforeEach(async () => {
+    await member.show();
+    await until('the member is connected to all servers', async () => (await connectedTo()) === 3);
   });
 
   afterAll(async () => {
@@ -59,15 +75,8 @@ describe.skipIf(executablePath === undefined)('pages in the background', () => {
 
   test('a member in a hidden tab stays connected and follows, although timers of the page come once a second', async () => {
     const lost = await losses();
-    const other = await browser.open('about:blank');
-    await until('the tab is hidden', () => member.evaluate<boolean>(`document.visibilityState === 'hidden'`));
-    const slowed = `new Promise((told) => {
-      let times = 0;
-      const started = performance.now();
-      const again = () => (++times === 4 ? told(performance.now() - started) : setTimeout(again, 10));
-      setTimeout(again, 10);
-    })`;
-    expect(await member.evaluate<number>(slowed)).toBeGreaterThan(2_000);
+    await using _ = await browser.open('about:blank');
+    expect(await throttledTimers(member)).toBeGreaterThan(2_000);
     for (let at = 0; at < 5; at++) {
       await outside.client.put(`hidden/${at}`, 'yes');
       await hasInCopy(`hidden/${at}`);
@@ -75,12 +84,11 @@ describe.skipIf(executablePath === undefined)('pages in the background', () => {
     expect(await member.evaluate<string>('document.visibilityState')).toBe('hidden');
     expect([await connectedTo(), await losses()]).toEqual([3, lost]);
     await member.show();
-    await other.evaluate('close()').catch(() => undefined);
   });
 
   test('a member that is frozen is given up once, and is back at once when it is woken', async () => {
     const lost = await losses();
-    const behind = await browser.open('about:blank');
+    await using _ = await browser.open('about:blank');
     await member.freeze();
     await until('all servers gave it up', async () => (await connectedTo()) === 0);
     await outside.client.put('while-frozen', 'yes');
@@ -90,17 +98,13 @@ describe.skipIf(executablePath === undefined)('pages in the background', () => {
     await until('it is connected again', async () => (await connectedTo()) === 3, 5_000);
     await hasInCopy('while-frozen');
     expect(await losses()).toBe(lost + 3);
-    await behind.evaluate('close()').catch(() => undefined);
   });
 
   test('a whole cluster in a page is hidden, frozen and woken: nobody is taken for dead, all leaders stay', async () => {
-    const tab = await browser.open(`${pages.url}#live`);
-    const behind = async (ms: number): Promise<void> => {
-      await new Promise((resolve) => setTimeout(resolve, ms));
-    };
+    await using tab = await browser.open(`${pages.url}#live`);
     // Group, role and term of every replica, three for each node.
     const replicas = (): Promise<string[]> =>
-      tab.evaluate(`[...(flotilla.live?.record.stateAt(flotilla.live.now()).nodes.values() ?? [])].flatMap(({ replicas }) =>
+      tab.evaluate(`[...(globalThis.flotilla?.live?.record.stateAt(flotilla.live.now()).nodes.values() ?? [])].flatMap(({ replicas }) =>
         [...replicas].sort(([a], [b]) => a - b).map(([group, { role, term }]) => [group, role, term].join(' ')))`);
     // What one node shows may be older than what another does.
     const before = await until('every node leads a group, and all three show the same of each', async () => {
@@ -110,13 +114,15 @@ describe.skipIf(executablePath === undefined)('pages in the background', () => {
       const isSpread = [0, 3, 6].every((first) => shown.slice(first, first + 3).some((row) => row.includes('leader')));
       return shown.length === 9 && terms.size === 3 && leaders.length === 3 && isSpread && shown;
     });
-    await browser.open('about:blank');
-    await until('the tab is hidden', () => tab.evaluate<boolean>(`document.visibilityState === 'hidden'`));
-    await behind(3_000);
+    await using _ = await browser.open('about:blank');
+    await throttledTimers(tab);
+    // The frozen member shows how long to stay frozen: long enough for servers to take a silent node for dead.
     await tab.freeze();
-    await behind(3_000);
+    await member.freeze();
+    await until('all servers gave the member up', async () => (await connectedTo()) === 0);
+    await member.thaw();
     await tab.thaw();
-    await behind(2_000);
+    await throttledTimers(tab);
     await tab.show();
     await tab.evaluate(`document.querySelector('form').requestSubmit()`);
     await until('a key is written', () => tab.evaluate<boolean>(`document.querySelector('.calls .answered') !== null`));

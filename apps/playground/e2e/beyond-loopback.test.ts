@@ -2,7 +2,7 @@ import { mkdtemp, readFile, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type BrowserContext, chromium, type Page } from 'playwright';
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { connect, type TestClient } from '../../server/e2e/harness/client.js';
 import { freePorts } from '../../server/e2e/harness/ports.js';
 import { run, temporaryFolder } from '../../server/e2e/harness/program.js';
@@ -10,13 +10,13 @@ import { Servers } from '../../server/e2e/harness/servers.js';
 import { until } from '../../server/e2e/harness/until.js';
 import type { Member } from '../examples/member/member.js';
 import { chromiumPath } from './chromium-path.js';
+import { DEADLINE_MS } from './open-browser.js';
 import { type PageServer, servePages } from './page-server.js';
 
 declare const flotilla: Member;
 
 const executablePath = chromiumPath();
 
-// Each test goes on with what the one before it left.
 describe.skipIf(executablePath === undefined)('pages that prove themselves to servers with certificates', () => {
   let folder: Awaited<ReturnType<typeof temporaryFolder>>;
   let profile: string;
@@ -51,6 +51,8 @@ describe.skipIf(executablePath === undefined)('pages that prove themselves to se
   const open = async (name: string, addresses: readonly string[]): Promise<Page> => {
     const query = new URLSearchParams({ name, servers: addresses.join(','), groups: '1', hashes: hashes.join(',') });
     const page = await context.newPage();
+    page.setDefaultTimeout(DEADLINE_MS);
+    onTestFinished(async () => await page.close());
     await page.goto(`${pages.url}examples/member/?${query}`);
     return page;
   };
@@ -68,8 +70,10 @@ describe.skipIf(executablePath === undefined)('pages that prove themselves to se
   };
 
   const shows = async (page: Page, text: string | RegExp): Promise<void> => {
-    await page.getByTestId('phase').filter({ hasText: text }).waitFor({ timeout: 60_000 });
+    await page.getByTestId('phase').filter({ hasText: text }).waitFor();
   };
+
+  const memberCount = async (): Promise<number> => (await outside.client.admin.members.list()).length;
 
   const clientError = (page: Page): Promise<string> =>
     page.evaluate(async () => {
@@ -85,15 +89,16 @@ describe.skipIf(executablePath === undefined)('pages that prove themselves to se
     pages = await servePages();
     folder = await temporaryFolder();
     profile = await mkdtemp(join(tmpdir(), 'flotilla-proven-'));
-    await certify('ca', 'ca');
-    await certify('ca', 'other-ca');
+    await Promise.all([certify('ca', 'ca'), certify('ca', 'other-ca')]);
     const numbers = [1, 2, 3];
     const hosts = ['--browser', '--host', '127.0.0.1', 'localhost'];
-    for (const number of numbers) await certify('node', `server-${number}`, '--ca', at('ca'), ...hosts);
-    await certify('node', 'page', '--ca', at('ca'), '--name', 'page');
-    await certify('node', 'far-page', '--ca', at('ca'), '--name', 'far page');
-    await certify('node', 'foreign', '--ca', at('other-ca'), '--name', 'foreign');
-    await certify('client', 'person', '--ca', at('ca'));
+    await Promise.all([
+      ...numbers.map((number) => certify('node', `server-${number}`, '--ca', at('ca'), ...hosts)),
+      certify('node', 'page', '--ca', at('ca'), '--name', 'page'),
+      certify('node', 'far-page', '--ca', at('ca'), '--name', 'far page'),
+      certify('node', 'foreign', '--ca', at('other-ca'), '--name', 'foreign'),
+      certify('client', 'person', '--ca', at('ca')),
+    ]);
     hashes = await Promise.all(numbers.map((number) => hashOf(`server-${number}`)));
     servers = await Servers.start(join(folder.path, 'cluster'), {
       groups: 2,
@@ -136,6 +141,7 @@ describe.skipIf(executablePath === undefined)('pages that prove themselves to se
   });
 
   test('who proves nothing is not served, by WebSocket or by WebTransport, and is told why', async () => {
+    const before = await memberCount();
     for (const [name, addresses] of [
       ['nobody', webSocket],
       ['nobody-far', webTransport],
@@ -145,7 +151,7 @@ describe.skipIf(executablePath === undefined)('pages that prove themselves to se
       expect(await clientError(page)).toContain('no certificate is configured');
       await page.close();
     }
-    expect(await outside.client.admin.members.list()).toHaveLength(3);
+    expect(await memberCount()).toBe(before);
   });
 
   test('by wss: with a certificate of the cluster a page is a member, and its key is on record', async () => {
@@ -157,9 +163,11 @@ describe.skipIf(executablePath === undefined)('pages that prove themselves to se
     expect((await outside.client.get('greeting'))?.text()).toBe('hello');
     const { stdout } = await run(['members', 'list', '--json', ...person()]);
     expect(stdout).toContain(await pinOf('page'));
+    const node = await page.evaluate(() => flotilla.view?.nodeId);
+    expect(node).toBeGreaterThan(3);
     await page.reload();
     await shows(page, 'ready');
-    expect(await page.evaluate(() => flotilla.view?.nodeId)).toBe(4);
+    expect(await page.evaluate(() => flotilla.view?.nodeId)).toBe(node);
   });
 
   const person = (): string[] => [
@@ -197,10 +205,10 @@ describe.skipIf(executablePath === undefined)('pages that prove themselves to se
     );
     await servers.list[0]?.start();
     await servers.list[0]?.ready();
-    await page.close();
   });
 
   test('a certificate of another authority, and one of a client, make nobody a member', async () => {
+    const before = await memberCount();
     const foreign = await open('foreign', webSocket);
     await give(foreign, 'foreign');
     await shows(foreign, 'untrusted authority');
@@ -209,6 +217,6 @@ describe.skipIf(executablePath === undefined)('pages that prove themselves to se
     await give(client, 'person');
     await shows(client, "its certificate is not a node's");
     expect(await clientError(client)).toBe('connected');
-    expect(await outside.client.admin.members.list()).toHaveLength(5);
+    expect(await memberCount()).toBe(before);
   });
 });

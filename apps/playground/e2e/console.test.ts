@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import type { Page } from 'playwright';
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
 import { connect } from '../../server/e2e/harness/client.js';
 import { temporaryFolder } from '../../server/e2e/harness/program.js';
 import { Servers } from '../../server/e2e/harness/servers.js';
@@ -15,7 +15,6 @@ describe.skipIf(chromiumPath() === undefined)('the console of a server', () => {
   let folder: Awaited<ReturnType<typeof temporaryFolder>>;
   let servers: Servers;
   let browser: OpenBrowser;
-  let page: Page;
 
   beforeAll(async () => {
     folder = await temporaryFolder();
@@ -25,9 +24,6 @@ describe.skipIf(chromiumPath() === undefined)('the console of a server', () => {
       return new Set(groups.flatMap(({ group, leader }) => (group > 0 && leader > 0 ? [leader] : []))).size === GROUPS;
     });
     browser = await OpenBrowser.launch();
-    page = await browser.open();
-    const status = await servers.list[0]?.status();
-    await page.goto(`${status?.http}/console`);
   });
 
   afterAll(async () => {
@@ -36,7 +32,14 @@ describe.skipIf(chromiumPath() === undefined)('the console of a server', () => {
     await folder?.[Symbol.asyncDispose]();
   });
 
+  afterEach(() => {
+    expect(browser.mistakes.splice(0)).toEqual([]);
+  });
+
+  const open = async (of: Servers): Promise<Page> => await browser.openAt(`${of.at(1).http}/console`);
+
   test('says of each group what the server says', async () => {
+    await using page = await open(servers);
     await page.getByTestId('standing').getByText('All groups have a leader.').waitFor();
     const status = await servers.list[0]?.status();
     expect(status?.groups).toHaveLength(GROUPS + 1);
@@ -52,6 +55,7 @@ describe.skipIf(chromiumPath() === undefined)('the console of a server', () => {
   });
 
   test('shows requests with their latency', async () => {
+    await using page = await open(servers);
     await using outside = await connect(servers.endpoints);
     const requests = page.getByRole('region', { name: 'Requests' }).first();
     let writes = 0;
@@ -62,32 +66,38 @@ describe.skipIf(chromiumPath() === undefined)('the console of a server', () => {
   });
 
   test('shows the group that a split made', async () => {
-    await using outside = await connect(servers.endpoints);
-    for (const server of servers.list)
-      await until('splits are allowed', async () => (await server.status()).clusterLevel !== 1);
+    await using own = await Servers.start(join(folder.path, 'split'), { count: 1, groups: GROUPS });
+    await using page = await open(own);
+    await using outside = await connect(own.endpoints);
+    await until('splits are allowed', async () => (await own.at(1).status()).clusterLevel !== 1);
     const { child } = await outside.client.admin.split(1);
     await page.getByTestId(`group-${child}`).getByRole('cell', { name: '171', exact: true }).waitFor();
     await page.getByRole('region', { name: 'Moves' }).waitFor();
   });
 
   test.each([768, 390])('nothing overflows at %i px', async (width) => {
+    await using page = await open(servers);
+    await page.getByTestId('group-1').waitFor();
     await page.setViewportSize({ width, height: 800 });
     await page.waitForFunction(() => document.documentElement.scrollWidth === innerWidth);
   });
 
   test('says when a server is gone', async () => {
-    const [, , third] = servers.list;
-    const name = (await third?.status())?.name ?? '';
-    await third?.kill();
-    await page.getByTestId('standing').getByText(`Not connected: ${name}.`).waitFor();
+    await using own = await Servers.start(join(folder.path, 'gone'), { groups: 1 });
+    await using page = await open(own);
+    await own.at(3).kill();
+    await page
+      .getByTestId('standing')
+      .getByText(`Not connected: ${own.at(3).name}.`)
+      .waitFor();
   });
 
   test('only reads', async () => {
+    await using page = await open(servers);
     const methods = new Set<string>();
     page.on('request', (request) => methods.add(request.method()));
     await page.reload();
     await page.getByTestId('group-1').waitFor();
     expect([...methods]).toEqual(['GET']);
-    expect(browser.mistakes).toEqual([]);
   });
 });

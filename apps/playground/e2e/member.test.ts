@@ -2,13 +2,14 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type BrowserContext, chromium, type Page } from 'playwright';
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest';
 import { connect, type TestClient } from '../../server/e2e/harness/client.js';
-import { run, temporaryFolder } from '../../server/e2e/harness/program.js';
+import { NO_COMPLAINT, run, temporaryFolder } from '../../server/e2e/harness/program.js';
 import { Servers } from '../../server/e2e/harness/servers.js';
 import { until } from '../../server/e2e/harness/until.js';
 import type { Member } from '../examples/member/member.js';
 import { chromiumPath } from './chromium-path.js';
+import { DEADLINE_MS } from './open-browser.js';
 import { type PageServer, servePages } from './page-server.js';
 
 declare const flotilla: Member;
@@ -16,7 +17,6 @@ declare const flotilla: Member;
 const executablePath = chromiumPath();
 const GROUPS = 2;
 
-// Each test goes on with the cluster and the page that the one before it left.
 describe.skipIf(executablePath === undefined)('a page as a member of a cluster of servers', () => {
   let folder: Awaited<ReturnType<typeof temporaryFolder>>;
   let profile: string;
@@ -34,6 +34,7 @@ describe.skipIf(executablePath === undefined)('a page as a member of a cluster o
 
   const open = async (url: string): Promise<Page> => {
     const opened = await context.newPage();
+    opened.setDefaultTimeout(DEADLINE_MS);
     opened.on('pageerror', (error) => mistakes.push(error.message));
     await opened.goto(url);
     await opened.getByTestId('phase').waitFor();
@@ -42,7 +43,7 @@ describe.skipIf(executablePath === undefined)('a page as a member of a cluster o
 
   /** The node of the page serves; its id. */
   const ready = async (of: Page = page): Promise<number> => {
-    await of.getByTestId('phase').filter({ hasText: 'ready' }).waitFor({ timeout: 60_000 });
+    await of.getByTestId('phase').filter({ hasText: 'ready' }).waitFor();
     return await of.evaluate(() => flotilla.view?.nodeId ?? 0);
   };
 
@@ -67,6 +68,10 @@ describe.skipIf(executablePath === undefined)('a page as a member of a cluster o
     });
   };
 
+  const connectedToAll = async (): Promise<void> => {
+    await page.waitForFunction(() => flotilla.view?.peers.filter(({ connected }) => connected).length === 3);
+  };
+
   const stateOf = async (node: number): Promise<string | undefined> =>
     (await outside.client.admin.members.list()).find(({ id }) => id === node)?.state;
 
@@ -85,6 +90,16 @@ describe.skipIf(executablePath === undefined)('a page as a member of a cluster o
       viewport: { width: 1000, height: 900 },
     });
     page = await open(address());
+  });
+
+  beforeEach(async () => {
+    await page.bringToFront();
+    await ready();
+    await connectedToAll();
+  });
+
+  afterEach(() => {
+    expect(mistakes.splice(0), 'errors of the page').toEqual([]);
   });
 
   afterAll(async () => {
@@ -107,7 +122,7 @@ describe.skipIf(executablePath === undefined)('a page as a member of a cluster o
       for (const group of status.groups) expect(group.voters).toEqual([1, 2, 3]);
     }
     const status = await run(['status', '--endpoints', servers.endpoints.join(',')]);
-    expect(status).toMatchObject({ code: 0, stderr: '' });
+    expect(status).toMatchObject({ code: 0, stderr: NO_COMPLAINT });
     expect(status.stdout).toContain('3 of 3 nodes reachable');
     const members = await run(['members', 'list', '--endpoints', servers.endpoints.join(',')]);
     expect(members.stdout).toMatch(/4 +page +learner, +- +0-2\n +never votes/);
@@ -181,9 +196,7 @@ describe.skipIf(executablePath === undefined)('a page as a member of a cluster o
     await hasInCopy('over/299', '299');
     await first?.start();
     await settled();
-    await until('the page is connected with all', () =>
-      page.evaluate(() => flotilla.view?.peers.every(({ connected }) => connected) === true),
-    );
+    await connectedToAll();
   });
 
   test('reloaded, it is the same node, and has what was written meanwhile: by a snapshot, where the log is gone', async () => {
@@ -208,12 +221,13 @@ describe.skipIf(executablePath === undefined)('a page as a member of a cluster o
   });
 
   test('with all servers gone the copy still answers; linearizable reads do not', async () => {
-    await page.evaluate(async () => await (await flotilla.cluster()).get('while-away'));
+    await page.evaluate(async () => await (await flotilla.cluster()).put('before-all', 'yes'));
+    await hasInCopy('before-all', 'yes');
     await Promise.all(servers.list.map(async (server) => await server.kill()));
-    await hasInCopy('while-away', 'yes');
+    await hasInCopy('before-all', 'yes');
     const refused = await page.evaluate(async () => {
       const client = await flotilla.cluster();
-      return await client.get('while-away', { timeoutMs: 1_000 }).then(
+      return await client.get('before-all', { timeoutMs: 1_000 }).then(
         () => 'answered',
         (error: Error & { code?: string }) => error.code,
       );
@@ -226,23 +240,25 @@ describe.skipIf(executablePath === undefined)('a page as a member of a cluster o
   });
 
   test('with its database gone it joins as another node; taken out, it is told so', async () => {
-    const before = await ready();
-    await page.getByRole('button', { name: 'Forget everything' }).click();
-    await until('it is another node', async () => {
-      const now = await page.evaluate(() => flotilla.view?.nodeId ?? 0).catch(() => 0);
-      return now > before;
-    });
-    const now = await ready();
-    await hasInCopy('after-all', 'back');
-    await outside.client.admin.members.remove(before);
-    await until('the old one is out', async () => (await stateOf(before)) === 'decommissioned');
-    await outside.client.admin.members.remove(now);
-    await page.getByTestId('phase').filter({ hasText: 'taken out of the cluster' }).waitFor();
-    await page.getByRole('button', { name: 'Forget everything' }).click();
-    await until('it is another node', async () => {
-      const again = await page.evaluate(() => flotilla.view?.nodeId ?? 0).catch(() => 0);
-      return again > now;
-    });
+    await outside.client.put('remembered', 'by the cluster');
+    await using forgetful = await open(address({ name: 'forgetful' }));
+    const forget = async (): Promise<number> => {
+      const reloaded = forgetful.waitForEvent('load');
+      await forgetful.getByRole('button', { name: 'Forget everything' }).click();
+      await reloaded;
+      return await ready(forgetful);
+    };
+    const first = await ready(forgetful);
+    const second = await forget();
+    expect(second).toBeGreaterThan(first);
+    await hasInCopy('remembered', 'by the cluster', forgetful);
+    await outside.client.admin.members.remove(first);
+    await until('the old one is out', async () => (await stateOf(first)) === 'decommissioned');
+    await outside.client.admin.members.remove(second);
+    await forgetful.getByTestId('phase').filter({ hasText: 'taken out of the cluster' }).waitFor();
+    const third = await forget();
+    expect(third).toBeGreaterThan(second);
+    await outside.client.admin.members.remove(third);
   });
 
   test('a page of another origin gets nowhere, and is told what to look at', async () => {
@@ -263,9 +279,5 @@ describe.skipIf(executablePath === undefined)('a page as a member of a cluster o
     expect(error).toContain('allowedOrigins');
     expect(error).toContain(new URL(elsewhere).origin);
     await stranger.close();
-  });
-
-  test('nothing was thrown on the way', () => {
-    expect(mistakes).toEqual([]);
   });
 });

@@ -26,6 +26,11 @@ export class OpenBrowser implements AsyncDisposable {
 
   /** Opens the page in a profile of its own. */
   async open(address = '', options: BrowserContextOptions = {}): Promise<Page> {
+    return await this.openAt(this.url + address, options);
+  }
+
+  /** Opens any address in a profile of its own. */
+  async openAt(url: string, options: BrowserContextOptions = {}): Promise<Page> {
     const context = await this.#browser.newContext({ viewport: { width: 1280, height: 900 }, ...options });
     const page = await context.newPage();
     page.setDefaultTimeout(DEADLINE_MS);
@@ -33,7 +38,7 @@ export class OpenBrowser implements AsyncDisposable {
     page.on('console', (message) => {
       if (message.type() === 'error') this.mistakes.push(message.text());
     });
-    await page.goto(this.url + address);
+    await page.goto(url);
     return page;
   }
 

@@ -66,10 +66,12 @@ export class PlainChromium implements AsyncDisposable {
 
   /** Opens a tab in front of all others. */
   async open(url: string): Promise<Tab> {
-    const { targetId } = await this.send<{ targetId: string }>('Target.createTarget', { url });
+    const { targetId } = await this.send<{ targetId: string }>('Target.createTarget', { url: 'about:blank' });
     const { sessionId } = await this.send<{ sessionId: string }>('Target.attachToTarget', { targetId, flatten: true });
     const tab = new Tab(this, targetId, sessionId);
     await tab.show();
+    // Answered once the new document has replaced the blank one, so that no expression is cut off by that.
+    await this.send('Page.navigate', { url }, sessionId);
     return tab;
   }
 
@@ -83,7 +85,7 @@ export class PlainChromium implements AsyncDisposable {
 }
 
 /** A tab of it. */
-export class Tab {
+export class Tab implements AsyncDisposable {
   readonly #browser: PlainChromium;
   readonly #target: string;
   readonly #session: string;
@@ -106,6 +108,10 @@ export class Tab {
 
   async thaw(): Promise<void> {
     await this.#browser.send('Page.setWebLifecycleState', { state: 'active' }, this.#session);
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.#browser.send('Target.closeTarget', { targetId: this.#target });
   }
 
   /** What an expression comes to in the page, promises awaited; throws what it throws. */

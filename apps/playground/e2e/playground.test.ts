@@ -2,11 +2,12 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type BrowserContext, chromium, type Page } from 'playwright';
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest';
 import type { LiveCluster } from '../src/live/live-cluster.js';
 import { chromiumPath } from './chromium-path.js';
 import { DEADLINE_MS } from './open-browser.js';
 import { type PageServer, servePages } from './page-server.js';
+import { step } from '../../server/e2e/harness/step.js';
 
 declare const flotilla: { readonly live: LiveCluster };
 
@@ -60,11 +61,24 @@ async function leader(page: Page): Promise<string> {
   return (await page.locator('.ring .node.leader .name').first().textContent()) ?? '';
 }
 
+/** Until then a server is still joining, and what is sent to it is lost. */
+async function hasThreeVoters(page: Page): Promise<void> {
+  await page.waitForFunction(() => {
+    const { record } = flotilla.live;
+    const groups = [...record.stateAt(flotilla.live.now()).members.values()];
+    return groups.length === 3 && groups.every(({ voters }) => voters.length === 3);
+  });
+}
+
 describe.skipIf(chromiumPath() === undefined)('a live cluster in a page', () => {
   let page: Page;
 
   beforeAll(async () => {
     pages = await servePages();
+  });
+
+  // The cluster lives in the profile, so each test has its own.
+  beforeEach(async () => {
     profile = await mkdtemp(join(tmpdir(), 'flotilla-playground-'));
     context = await chromium.launchPersistentContext(profile, {
       executablePath: chromiumPath() ?? '',
@@ -72,26 +86,22 @@ describe.skipIf(chromiumPath() === undefined)('a live cluster in a page', () => 
       viewport: { width: 1280, height: 1000 },
     });
     page = await open();
-  });
-
-  afterAll(async () => {
-    await context?.close();
-    pages?.[Symbol.dispose]();
-    if (profile !== undefined) await rm(profile, { recursive: true, force: true });
-  });
-
-  test('three servers found a cluster, and a key is written', async () => {
     await stands(page, EVERYTHING);
     await put(page, 'greeting', 'hello');
+    await hasThreeVoters(page);
   });
 
-  test('while all is well, no message is shown as lost', async () => {
-    // What is sent to a server that has not joined yet is lost indeed.
-    await page.waitForFunction(() => {
-      const { record } = flotilla.live;
-      const groups = [...record.stateAt(flotilla.live.now()).members.values()];
-      return groups.length === 3 && groups.every(({ voters }) => voters.length === 3);
-    });
+  afterEach(async () => {
+    await context?.close();
+    await rm(profile, { recursive: true, force: true });
+    expect(mistakes.splice(0), 'errors of the page').toEqual([]);
+  });
+
+  afterAll(() => {
+    pages?.[Symbol.dispose]();
+  });
+
+  test('three servers found a cluster and store keys; while all is well, no message is shown as lost', async () => {
     const fromMs = await page.evaluate(() => flotilla.live.now());
     // Longer than a message may take before it counts as lost.
     for (const value of ['1', '2', '3']) await put(page, 'counted', value);
@@ -102,41 +112,51 @@ describe.skipIf(chromiumPath() === undefined)('a live cluster in a page', () => 
     expect(lost).toEqual([]);
   });
 
-  test('the leader crashes: another is elected, and it comes back', async () => {
-    const killed = await leader(page);
-    await act(page, killed, 'Crash it');
-    await stands(page, `${killed} is down, and not missed.`);
-    expect(await leader(page)).not.toBe(killed);
-    await put(page, 'after-crash', 'written by two');
-    await act(page, killed, 'Start it');
-    await stands(page, 'All servers are up');
-  });
+  test('a visitor breaks the cluster in every way, and it keeps its keys', async () => {
+    await step('the leader crashes: another is elected, and it comes back', async () => {
+      const killed = await leader(page);
+      await act(page, killed, 'Crash it');
+      await stands(page, `${killed} is down, and not missed.`);
+      expect(await leader(page)).not.toBe(killed);
+      await put(page, 'after-crash', 'written by two');
+      await act(page, killed, 'Start it');
+      await stands(page, 'All servers are up');
+    });
 
-  test('two servers are down: the page says that nothing can be written, and what helps', async () => {
-    await act(page, 'n1', 'Crash it');
-    await act(page, 'n2', 'Crash it');
-    await stands(page, 'Nothing can be written');
-    await stands(page, 'Start n1 or n2');
-    await act(page, 'n1', 'Start it');
-    await act(page, 'n2', 'Start it');
-    await stands(page, EVERYTHING);
-  });
+    await step('two servers are down: the page says that nothing can be written, and what helps', async () => {
+      await act(page, 'n1', 'Crash it');
+      await act(page, 'n2', 'Crash it');
+      await stands(page, 'Nothing can be written');
+      await stands(page, 'Start n1 or n2');
+      await act(page, 'n1', 'Start it');
+      await act(page, 'n2', 'Start it');
+      await stands(page, EVERYTHING);
+    });
 
-  test('a link is cut and mended: the majority goes on', async () => {
-    await link(page, 'n1', 'n2', 'Cut it');
-    await link(page, 'n1', 'n3', 'Cut it');
-    await put(page, 'during-cut', 'written without n1');
-    await link(page, 'n1', 'n2', 'Mend it');
-    await link(page, 'n1', 'n3', 'Mend it');
-    await stands(page, EVERYTHING);
-  });
+    await step('a link is cut and mended: the majority goes on', async () => {
+      await link(page, 'n1', 'n2', 'Cut it');
+      await link(page, 'n1', 'n3', 'Cut it');
+      await put(page, 'during-cut', 'written without n1');
+      await link(page, 'n1', 'n2', 'Mend it');
+      await link(page, 'n1', 'n3', 'Mend it');
+      await stands(page, EVERYTHING);
+    });
 
-  test('a server that was crashed and then wiped is replaced', async () => {
-    await act(page, 'n3', 'Crash it');
-    await act(page, 'n3', 'Wipe its disk');
-    await page.waitForFunction(() => localStorage.getItem('flotilla-playground-0-lost') === '');
-    await stands(page, 'All servers are up');
-    await put(page, 'after-wipe', 'three again');
+    await step('a server that was crashed and then wiped is replaced', async () => {
+      await act(page, 'n3', 'Crash it');
+      await act(page, 'n3', 'Wipe its disk');
+      await page.waitForFunction(() => localStorage.getItem('flotilla-playground-0-lost') === '');
+      await stands(page, 'All servers are up');
+      await put(page, 'after-wipe', 'three again');
+    });
+
+    await step('the page is reloaded: everything is there', async () => {
+      await page.reload();
+      await stands(page, EVERYTHING);
+      for (const pair of ['greeting = hello', 'after-crash = written by two', 'after-wipe = three again']) {
+        await stored(page, pair);
+      }
+    });
   });
 
   test('a second tab has a cluster of its own, and wipes only that', async () => {
@@ -152,17 +172,5 @@ describe.skipIf(chromiumPath() === undefined)('a live cluster in a page', () => 
     await page.bringToFront();
     await stored(page, 'greeting = hello');
     await put(page, 'still', 'here');
-  });
-
-  test('the page is reloaded: everything is there', async () => {
-    await page.reload();
-    await stands(page, EVERYTHING);
-    for (const pair of ['greeting = hello', 'after-crash = written by two', 'after-wipe = three again']) {
-      await stored(page, pair);
-    }
-  });
-
-  test('nothing was thrown on the way', () => {
-    expect(mistakes).toEqual([]);
   });
 });

@@ -1,5 +1,5 @@
 import type { Page } from 'playwright';
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
 import type { Player } from '../src/player/player.js';
 import { SCENARIO_TITLES } from '../src/scenarios/scenario-titles.js';
 import { chromiumPath } from './chromium-path.js';
@@ -74,6 +74,10 @@ describe.skipIf(chromiumPath() === undefined)('simulated servers in a page', () 
 
   beforeAll(async () => {
     browser = await OpenBrowser.launch();
+  });
+
+  afterEach(() => {
+    expect(browser.mistakes.splice(0), 'errors of the page').toEqual([]);
   });
 
   afterAll(async () => {
@@ -166,9 +170,5 @@ describe.skipIf(chromiumPath() === undefined)('simulated servers in a page', () 
     await page.getByTestId('step').waitFor();
     expect(await toldByPage(page)).toHaveLength(3);
     await page.context().close();
-  });
-
-  test('nothing was thrown on the way', () => {
-    expect(browser.mistakes).toEqual([]);
   });
 });

@@ -17,6 +17,7 @@ import { RunJudge } from './run/run-judge.js';
 import { digestStates } from './run/digest-states.js';
 import { Story, type StoryLine } from './story/story.js';
 import type { Violation } from './violation.js';
+import { requireVerdicts } from './workload/require-verdicts.js';
 import type { Subject, Workload } from './workload/workload.js';
 import { SimulatedCluster } from './world/simulated-cluster.js';
 
@@ -43,7 +44,7 @@ export interface SimulationResult {
   readonly virtualMs: number;
   /** Operations that clients began. */
   readonly operations: number;
-  /** Histories for which the checker came to no verdict within its budget. */
+  /** Histories that the checker could not decide within its budget of steps. Any is a violation, `undecided`. */
   readonly undecided: number;
   /** How often each kind of fault took effect. */
   readonly counts: ReadonlyMap<string, number>;
@@ -287,6 +288,7 @@ export class Simulation {
     const stops = [...this.#cluster.nodes.values()].map((node) => node.stop());
     await this.#driver.settle('an orderly stop of all nodes', Promise.all(stops), OUTCOME);
     this.#driver.check();
+    requireVerdicts(this.#workload);
   }
 
   #unrest(): string | undefined {

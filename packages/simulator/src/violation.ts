@@ -2,7 +2,8 @@
 export interface Violation {
   /**
    * The name of an invariant, or one of these. `crash`: code threw. `stuck`: the virtual world stalled or looped, or
-   * the healed cluster did not settle. `liveness`: a part that could serve did not.
+   * the healed cluster did not settle. `liveness`: a part that could serve did not. `undecided`: the
+   * checker could not decide a history.
    */
   readonly invariant: string;
   readonly message: string;

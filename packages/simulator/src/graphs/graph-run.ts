@@ -6,6 +6,7 @@ import { RunJudge } from '../run/run-judge.js';
 import { Story, type StoryLine } from '../story/story.js';
 import type { Violation } from '../violation.js';
 import { kvSubject } from '../workload/kv-subject.js';
+import { requireVerdicts } from '../workload/require-verdicts.js';
 import type { Workload } from '../workload/workload.js';
 import { SimulatedCluster } from '../world/simulated-cluster.js';
 import { dutyOf, type GraphDuty, type LinkGraph } from './link-graph.js';
@@ -253,6 +254,7 @@ export class GraphRun {
     await this.#driver.settle('checks of what clients saw', (async () => this.#workload.check())(), REST);
     await this.#driver.settle('the end of all clients', this.#workload.close(), REST);
     this.#judge.check();
+    requireVerdicts(this.#workload);
   }
 
   #unrest(): string | undefined {

@@ -19,36 +19,10 @@ export function violationText(result: SimulationResult, flags: string): string {
   return `${storyText(result)}\nreplay: npm run simulate -- ${replayArguments(result)}${flags}\n`;
 }
 
-/** The date, commit and command of a summary. */
-export interface Making {
-  readonly date: string;
-  readonly commit: string;
-  readonly command: string;
-}
-
-/** The summary as a Markdown table. */
-export function markdownTable(result: SimulateResult, { date, commit, command }: Making): string {
-  const faults = [...result.counts.values()].reduce((sum, count) => sum + count, 0);
-  const cells = [
-    date,
-    `\`${command}\``,
-    commit,
-    result.seeds,
-    hours(result),
-    result.operations,
-    faults,
-    result.violations.length,
-    result.undecided,
-  ];
-  return [
-    '| Date | Command | Commit | Seeds | Simulated hours | Operations | Faults | Violations | Undecided histories |',
-    '| --- | --- | --- | ---: | ---: | ---: | ---: | ---: | ---: |',
-    `| ${cells.join(' | ')} |`,
-    '',
-    '| Fault | Times |',
-    '| --- | ---: |',
-    ...byCount(result.counts).map(([kind, count]) => `| ${kind} | ${count} |`),
-  ].join('\n');
+/** How often each kind of fault took effect, as a Markdown table. */
+export function faultTable({ counts }: SimulateResult): string {
+  const rows = byCount(counts).map(([kind, count]) => `| ${kind} | ${count} |`);
+  return ['| Fault | Times |', '| --- | ---: |', ...rows].join('\n');
 }
 
 function hours({ virtualMs }: SimulateResult): string {

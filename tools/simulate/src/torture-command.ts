@@ -1,10 +1,10 @@
-import { spawnSync } from 'node:child_process';
+import { randomInt } from 'node:crypto';
 import { availableParallelism } from 'node:os';
 import { type SeedRange, SimulationTally } from '@flotilla/simulator';
 import { systemRuntime } from '@flotilla/runtime/system';
-import { Command } from 'commander';
+import { Command, Option } from 'commander';
 import { positiveNumber, seedRange, wholeNumber } from './arguments.js';
-import { markdownTable, row, violationText } from './report.js';
+import { faultTable, row, violationText } from './report.js';
 import { flagsText, overridesOf, type PlanFlags, withPlanFlags } from './simulate-command.js';
 import { TorturePool } from './torture-pool.js';
 import { missedFaults } from './verdict.js';
@@ -12,10 +12,12 @@ import { missedFaults } from './verdict.js';
 const MS_PER_HOUR = 3_600_000;
 const MS_PER_MINUTE = 60_000;
 const PROGRESS_MS = 30_000;
-const DATE_LENGTH = '2026-01-01'.length;
+/** New seeds start between these two, far above the ranges that people and CI choose. */
+const NEW_SEEDS = [1_000_000, 2_000_000_000] as const;
 
 interface TortureFlags extends PlanFlags {
   readonly seeds: SeedRange;
+  readonly newSeeds?: number;
   readonly hours?: number;
   readonly simulatedHours?: number;
   readonly cpuMinutes?: number;
@@ -28,6 +30,11 @@ export function tortureCommand(): Command {
   const command = new Command('torture')
     .description('simulate many seeds on all cores')
     .option('--seeds <range>', 'run a range of seeds', seedRange, { from: 1, to: 10_000 })
+    .addOption(
+      new Option('--new-seeds <count>', 'run this many seeds from a random start, which is printed')
+        .argParser(wholeNumber)
+        .conflicts('seeds'),
+    )
     .option('--hours <hours>', 'start no more runs after this many hours', positiveNumber)
     .option('--simulated-hours <hours>', 'start no more runs after this many simulated hours', positiveNumber)
     .option('--cpu-minutes <minutes>', 'start no more runs after this much CPU time in total', positiveNumber)
@@ -38,11 +45,13 @@ export function tortureCommand(): Command {
 
 async function runTorture(flags: TortureFlags, command: Command): Promise<void> {
   if (flags.workers < 1) command.error('error: --workers must be at least 1');
+  if (flags.newSeeds === 0) command.error('error: --new-seeds must be at least 1');
+  const seeds = flags.newSeeds === undefined ? flags.seeds : drawSeeds(flags.newSeeds, flags);
   const endMs = systemRuntime.now() + (flags.hours ?? Infinity) * MS_PER_HOUR;
   const cpuMsMax = (flags.cpuMinutes ?? Infinity) * MS_PER_MINUTE;
   const virtualMsMax = (flags.simulatedHours ?? Infinity) * MS_PER_HOUR;
   const tally = new SimulationTally();
-  let next = flags.seeds.from;
+  let next = seeds.from;
   let cpuMsUsed = 0;
   let saidMs = systemRuntime.now();
   const pool = new TorturePool({
@@ -51,7 +60,7 @@ async function runTorture(flags: TortureFlags, command: Command): Promise<void> 
     minimiseRuns: flags.minimiseRuns,
     nextSeed: () => {
       const isTimeOver = systemRuntime.now() >= endMs || cpuMsUsed >= cpuMsMax;
-      const isOver = isTimeOver || tally.result().virtualMs >= virtualMsMax || next > flags.seeds.to;
+      const isOver = isTimeOver || tally.result().virtualMs >= virtualMsMax || next > seeds.to;
       return isOver ? undefined : next++;
     },
     onRun: (run, cpuMs) => {
@@ -67,21 +76,14 @@ async function runTorture(flags: TortureFlags, command: Command): Promise<void> 
   const result = tally.result();
   const missed = missedFaults(result, flags.faults);
   for (const kind of missed) process.stdout.write(`fault ${kind} was planned but never took effect\n`);
-  const commit = presentCommit();
-  const date = new Date(systemRuntime.wallClock()).toISOString().slice(0, DATE_LENGTH);
-  process.stdout.write(`${markdownTable(result, { date, commit, command: commandText(flags) })}\n\n${row(result)}\n`);
+  process.stdout.write(`${faultTable(result)}\n\n${row(result)}\n`);
   process.exitCode = result.violations.length === 0 && missed.length === 0 ? 0 : 1;
 }
 
-/** Short hash of the current commit; empty outside a git repository. */
-function presentCommit(): string {
-  const { stdout, status } = spawnSync('git', ['rev-parse', '--short', 'HEAD'], { encoding: 'utf8' });
-  return status === 0 ? stdout.trim() : '';
-}
-
-function commandText(flags: TortureFlags): string {
-  const hours = flags.hours === undefined ? '' : ` --hours ${flags.hours}`;
-  const simulated = flags.simulatedHours === undefined ? '' : ` --simulated-hours ${flags.simulatedHours}`;
-  const cpu = flags.cpuMinutes === undefined ? '' : ` --cpu-minutes ${flags.cpuMinutes}`;
-  return `npm run torture -- --seeds ${flags.seeds.from}..${flags.seeds.to}${hours}${simulated}${cpu}${flagsText(flags)}`;
+/** Chooses a random range of seeds, and prints the command that repeats it. */
+function drawSeeds(count: number, flags: PlanFlags): SeedRange {
+  const from = randomInt(...NEW_SEEDS);
+  const to = from + count - 1;
+  process.stdout.write(`repeat: npm run torture -- --seeds ${from}..${to}${flagsText(flags)}\n`);
+  return { from, to };
 }

@@ -1,10 +1,6 @@
 import { type ChildProcess, fork } from 'node:child_process';
 import { FAULTS, drawPlan, type PlanOverrides, type SimulationResult } from '@flotilla/simulator';
-import { systemRuntime } from '@flotilla/runtime/system';
 import type { TortureAnswer, TortureTask } from './torture-worker.js';
-
-/** A run that takes longer than this, in ms, is stuck in an infinite loop. */
-const RUN_MS_MAX = 1_200_000;
 
 /** Options for `TorturePool`. */
 export interface TorturePoolOptions {
@@ -39,7 +35,6 @@ export class TorturePool {
       const outcome = await askWorker(child, { seed, overrides, minimiseRuns });
       if (typeof outcome !== 'string') onRun(outcome.run, outcome.cpuMs);
       else {
-        child.kill('SIGKILL');
         child = undefined;
         onRun(lostRun(seed, overrides, outcome), 0);
       }
@@ -56,14 +51,13 @@ function startWorker(): ChildProcess {
 function askWorker(child: ChildProcess, task: TortureTask): Promise<TortureAnswer | string> {
   return new Promise((resolve) => {
     const end = (outcome: TortureAnswer | string): void => {
-      timer.cancel();
       child.off('message', onMessage);
       child.off('exit', onExit);
       resolve(outcome);
     };
     const onMessage = (answer: TortureAnswer): void => end(answer);
-    const onExit = (code: number | null): void => end(`the process of the run exited with code ${code}`);
-    const timer = systemRuntime.setTimer(RUN_MS_MAX, () => end(`the run took longer than ${RUN_MS_MAX} ms`));
+    const onExit = (code: number | null, signal: string | null): void =>
+      end(`the process of the run ended with ${signal ?? `exit code ${code}`}`);
     child.on('message', onMessage);
     child.on('exit', onExit);
     child.send(task);

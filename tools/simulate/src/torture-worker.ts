@@ -1,6 +1,7 @@
 import { type PlanOverrides, simulate, type SimulationResult } from '@flotilla/simulator';
 import { Command } from 'commander';
 import { onUnhandledRejection } from './unhandled.js';
+import { startWatchdog } from './watchdog.js';
 
 /** One run for a worker. */
 export interface TortureTask {
@@ -18,19 +19,27 @@ export interface TortureAnswer {
 }
 
 const US_PER_MS = 1_000;
+/** A seed takes seconds. One that uses this much processor time is in an endless loop (ms). */
+const RUN_CPU_MS_MAX = 1_200_000;
 
 /** `worker`: makes runs for the parent process, one at a time. Not meant for people. */
 export function workerCommand(): Command {
   return new Command('worker').action(async () => {
+    const resetWatchdog = startWatchdog(RUN_CPU_MS_MAX);
     await new Promise<void>((resolve) => {
       process.on('disconnect', resolve);
-      process.on('message', (task: TortureTask) => void runTask(task));
+      process.on('message', (task: TortureTask) => {
+        resetWatchdog();
+        void runTask(task);
+      });
     });
   });
 }
 
 async function runTask({ seed, overrides, minimiseRuns }: TortureTask): Promise<void> {
   const before = process.cpuUsage();
+  // A run that waits for nothing uses no processor time. Without the channel, it ends the process instead of hanging.
+  process.channel?.unref();
   await simulate({
     ...overrides,
     minimiseRuns,
@@ -41,4 +50,5 @@ async function runTask({ seed, overrides, minimiseRuns }: TortureTask): Promise<
       process.send?.({ run, cpuMs: (user + system) / US_PER_MS } satisfies TortureAnswer);
     },
   });
+  process.channel?.ref();
 }

@@ -69,6 +69,8 @@ describe('simulate', () => {
     [['--faults', 'meteor'], 'there is no fault meteor'],
     [['--sed', '1'], '--seed'],
     [['torture', '--workers', '0'], 'at least 1'],
+    [['torture', '--new-seeds', '0'], 'at least 1'],
+    [['torture', '--new-seeds', '1', '--seeds', '1..2'], 'cannot be used with'],
   ])('wrong usage is refused in words: %j', (args, words) => {
     const { code, errors } = run(...args);
     expect(code).toBe(2);
@@ -80,10 +82,17 @@ describe('torture', () => {
   test('shares seeds among processes, and sums them up in a table and the same row', () => {
     const { code, lines } = run('torture', '--seeds', '1..4', '--workers', '2', '--faults-ms', '2000');
     expect(code).toBe(0);
-    expect(lines[0]).toMatch(/^\| Date \| Command \| Commit \| Seeds \| Simulated hours \|/);
-    expect(lines[2]).toMatch(
-      /^\| \d{4}-\d\d-\d\d \| `npm run torture -- --seeds 1\.\.4 --faults-ms 2000` \| [0-9a-f]* \| 4 \|/,
-    );
+    expect(lines[0]).toBe('| Fault | Times |');
     expect(lines.at(-1)).toMatch(/^seeds 4 \| .+ \| violations 0$/);
+  });
+
+  test('new seeds begin with the command that repeats them', () => {
+    // The seeds are random, so the runs have no faults, and the test does not depend on their verdict.
+    const flags = ['--nodes', '1', '--faults', 'none', '--faults-ms', '0'];
+    const { lines } = run('torture', '--new-seeds', '2', '--workers', '1', ...flags);
+    const [, from = '', to = '', rest] =
+      /^repeat: npm run torture -- --seeds (\d+)\.\.(\d+) (.*)$/.exec(lines[0] ?? '') ?? [];
+    expect([Number(to) - Number(from), rest]).toEqual([1, flags.join(' ')]);
+    expect(run('torture', '--seeds', `${from}..${to}`, '--workers', '1', ...flags).lines).toEqual(lines.slice(1));
   });
 });

@@ -21,7 +21,7 @@ export interface PlantedBug {
   readonly effect: string;
   /** The invariants that should find it; any other may do so too. */
   readonly expected: readonly string[];
-  /** Kinds of fault that trigger it. Random runs with only these follow those with all kinds. */
+  /** Kinds of fault that trigger it. Random runs with only these precede those with all kinds. */
   readonly faults?: readonly string[];
   /** A scenario that shows it, for bugs that random runs rarely find. */
   readonly scenario?: string;

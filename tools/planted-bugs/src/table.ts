@@ -5,6 +5,8 @@ import type { PlantedBug } from './planted-bug.js';
 export interface BugResult {
   readonly bug: PlantedBug;
   readonly result: HuntResult;
+  /** What the bug names but did not find it, such as `scenario figure-8`. */
+  readonly stale: readonly string[];
 }
 
 const COLUMNS = [
@@ -19,15 +21,31 @@ export function tableHead(): string {
   return row(COLUMNS.map(({ title }) => title));
 }
 
-export function tableRow({ bug, result }: BugResult): string {
-  const found = result.kind === 'found' ? foundBy(result) : 'MISSED';
-  return row([bug.name, bug.area, found, String(result.seeds), result.seconds.toFixed(1)]);
+/** The row of a bug, and below it what went wrong. */
+export function tableRow({ bug, result, stale }: BugResult): string {
+  const found = result.kind === 'found' ? foundBy(result) : result.kind === 'clean' ? 'MISSED' : 'NO VERDICT';
+  return [
+    row([bug.name, bug.area, found, String(result.seeds), result.seconds.toFixed(1)]),
+    ...stale.map((hint) => `    STALE: not found by its ${hint}`),
+    ...(result.kind === 'stopped' ? [`    ${result.message}`] : []),
+  ].join('\n');
 }
 
 /** The summary. */
 export function tableEnd(results: readonly BugResult[]): string {
-  const found = results.filter(({ result }) => result.kind === 'found').length;
-  return `${found} found, ${results.length - found} missed`;
+  const count = (kind: HuntResult['kind']): number => results.filter(({ result }) => result.kind === kind).length;
+  const stale = results.filter((result) => result.stale.length > 0).length;
+  return [
+    `${count('found')} found`,
+    `${count('clean')} missed`,
+    ...(count('stopped') === 0 ? [] : [`${count('stopped')} without a verdict`]),
+    ...(stale === 0 ? [] : [`${stale} stale`]),
+  ].join(', ');
+}
+
+/** Whether the bug was found, and by what it names. */
+export function passes({ result, stale }: BugResult): boolean {
+  return result.kind === 'found' && stale.length === 0;
 }
 
 function foundBy({ part, by }: HuntResult & { readonly kind: 'found' }): string {

@@ -4,8 +4,8 @@ export interface SuiteTask {
   readonly fromSeed: number;
   /** Maximum number of random runs; 0 for none. */
   readonly seeds: number;
-  /** No random run starts after this much processor time (ms). */
-  readonly budgetMs: number;
+  /** No random run starts after this much processor time (ms). Default: no limit. */
+  readonly budgetMs?: number;
   /** Kinds of fault to use, all at once. If empty, each run chooses some at random. */
   readonly focus: readonly string[];
   /** Names of scenarios to run after the random runs. */

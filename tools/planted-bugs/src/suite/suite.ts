@@ -47,7 +47,7 @@ function shapeOf(seed: number): PlanOverrides {
 
 async function randomRuns(): Promise<boolean> {
   for (let seed = task.fromSeed; seed < task.fromSeed + task.seeds; seed++) {
-    if (cpuMs() > task.budgetMs) break;
+    if (cpuMs() > (task.budgetMs ?? Infinity)) break;
     seeds++;
     report({ kind: 'begun', part, seed, seeds });
     let violation: Violation | undefined;

@@ -1,28 +1,44 @@
 import { ONE_GROUP, type Scenario } from './scenario.js';
-import { leaderOf, statusOf, until } from './steps.js';
+import { replacementIn, statusOf, until } from './steps.js';
 
-/** In an idle group no timers run. Its leader loses power without a word and must be replaced. */
+/** Shorter than the pause of the leader balancer after a node has returned (virtual ms). */
+const RESTART_MS = 400;
+const RESTARTS_MAX = 20;
+
+/**
+ * In an idle group no timers run. Its leader loses power silently and must be replaced. Two other things would wake the
+ * followers too, and are prevented: requests of clients, and the leader balancer.
+ */
 export const idleLeaderDies: Scenario = {
   name: 'idle-leader-dies',
   source: 'CockroachDB: quiesced replicas whose leader died',
   seed: 1,
   plan: {
-    nodes: 3,
-    faultsMs: 60_000,
-    config: {
-      ...ONE_GROUP,
-      leaseReads: false,
-    },
+    nodes: 4,
+    faultsMs: 35_000,
+    config: { ...ONE_GROUP, replicationFactor: 3, leaseReads: false },
     workload: { clients: 1, pauseMs: 8_000, keys: 1, valueBytes: 16 },
   },
   async play(cluster, wait) {
-    const leader = await leaderOf(cluster, wait, 1);
-    if (leader === undefined) return 'group 1 has no leader';
-    const others = [...cluster.nodes.values()].filter(({ name }) => name !== leader.name);
-    const isAsleep = (): boolean => others.every((node) => statusOf(node, 1)?.quiescent === true);
-    await until(wait, 20_000, isAsleep);
+    const { names, network } = cluster;
+    // Afterwards the machines reach each other, but no client reaches them.
+    for (const name of names) network.isolate(name);
+    for (const from of names) for (const to of names) if (from !== to) network.heal(from, to);
+    const machines = await replacementIn(cluster, wait, 1);
+    if (machines === undefined) return 'group 1 does not have three voters and a spare machine';
+    const { leader, leaving, staying, coming: spare } = machines;
+    const followers = [leaving, staying];
+    const isAsleep = (): boolean => followers.every((node) => statusOf(node, 1)?.quiescent === true);
+    if (!(await until(wait, 20_000, isAsleep))) return 'group 1 does not fall asleep';
     leader.powerCut('all');
-    const isReplaced = await until(wait, 15_000, () => others.some((node) => statusOf(node, 1)?.role === 'leader'));
-    return isReplaced ? undefined : `${leader.name} died while group 1 was idle, and after 15 s there is no new leader`;
+    const isReplaced = (): boolean => followers.some((node) => statusOf(node, 1)?.role === 'leader');
+    // The balancer pauses as long as a machine keeps restarting.
+    for (let restarts = 0; restarts < RESTARTS_MAX && !isReplaced(); restarts++) {
+      spare.kill();
+      await spare.start();
+      await wait(RESTART_MS);
+    }
+    network.restore();
+    return isReplaced() ? undefined : `${leader.name} died while group 1 was idle, and there is no new leader`;
   },
 };

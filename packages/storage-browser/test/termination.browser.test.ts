@@ -48,7 +48,7 @@ describe('a worker that is terminated at any moment', () => {
       const name = `terminated-${kind}-${runtime.random()}`;
       let last = 0;
       for (let life = 0; life < 12; life++) {
-        last = await appendAndTerminate({ name, kind, does: 'append' }, 1 + Math.floor(runtime.random() * 90));
+        last = await appendAndTerminate({ name, kind, does: 'append' }, 1 + ((life * 37) % 90));
         await unlocked(name);
         const found = await readBack({ name, kind, does: 'read' });
         expect(found).toMatchObject({ whole: true });

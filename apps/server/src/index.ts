@@ -1,2 +1,3 @@
 export { type EmbeddedServer, serve, type ServeOptions } from './serve/embedded-server.js';
-export { type TransportSettings, transportsOf } from './serve/transports.js';
+export type { TransportSettings } from './serve/transport-settings.js';
+export { transportsOf } from './serve/transports.js';

@@ -1,5 +1,5 @@
-import { createServer as createHttpServer, type IncomingMessage, type Server } from 'node:http';
-import { createServer as createHttpsServer, type Server as SecureServer } from 'node:https';
+import type { IncomingMessage, Server } from 'node:http';
+import type { Server as SecureServer } from 'node:https';
 import type { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import type { TLSSocket } from 'node:tls';
@@ -84,6 +84,9 @@ export class WebSocketListener implements Listener {
     });
     const maxHeaderSize = options.checked.allowedOrigins.size > 0 ? PAGE_HEADER_BYTES_MAX : HEADER_BYTES_MAX;
     const http = { maxHeaderSize, noDelay: true, requestTimeout: limits.handshakeTimeoutMs };
+    // Importing node:http makes Node load its whole `fetch`, which would cost every client 50 ms at its start.
+    const { createServer: createHttpServer } = process.getBuiltinModule('node:http');
+    const { createServer: createHttpsServer } = process.getBuiltinModule('node:https');
     // Certificates are checked below, where both sides can learn the reason of a refusal. Rejecting here would reset
     // the connection.
     this.#server =

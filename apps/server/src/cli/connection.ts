@@ -4,7 +4,8 @@ import { systemRuntime } from '@flotilla/runtime/system';
 import { type Command, Option } from 'commander';
 import { CleanupStack } from '../cleanup-stack.js';
 import { readPemFile } from '../files/read-text.js';
-import { requireCertificates, transportsOf } from '../serve/transports.js';
+import { requireCertificates } from '../serve/address-kinds.js';
+import { webSocketOf } from '../serve/web-socket.js';
 import { endpointsOf } from './endpoints.js';
 import { impatiently, noticeOf, PATIENCE_MS } from './patience.js';
 import { wholeNumber } from './whole-number.js';
@@ -98,7 +99,10 @@ async function withTransports<T>(options: ConnectionOptions, work: (how: AdminOp
   const tls = await readTls(options);
   requireCertificates('endpoints', endpoints, tls);
   await using stack = new CleanupStack();
-  const transports = transportsOf({ tls, allowPlain: options.allowPlain === true });
+  const settings = { tls, allowPlain: options.allowPlain === true };
+  // QUIC needs certificates, so it is not even loaded without them.
+  const transports =
+    tls === undefined ? [webSocketOf(settings)] : (await import('../serve/transports.js')).transportsOf(settings);
   for (const transport of transports) stack.use(transport);
   return await work({ endpoints, transports, runtime: systemRuntime, requestTimeoutMs: options.timeoutMs });
 }

@@ -1,28 +1,8 @@
 import { Command, CommanderError } from 'commander';
-import { backupCommand } from '../commands/backup.js';
-import { benchCommand } from '../commands/bench.js';
-import { certCommand } from '../commands/cert.js';
-import { completionCommand } from '../commands/completion.js';
-import { devCommand } from '../commands/dev.js';
-import { electCommand } from '../commands/elect.js';
-import { groupsCommand } from '../commands/groups.js';
-import { healthCommand } from '../commands/health.js';
-import { kvCommand } from '../commands/kv.js';
-import { leaseCommand } from '../commands/lease.js';
-import { lockCommand } from '../commands/lock.js';
-import { membersCommand } from '../commands/members.js';
-import { migrateCommand } from '../commands/migrate.js';
-import { rebalanceCommand } from '../commands/rebalance.js';
-import { recoverCommand } from '../commands/recover.js';
-import { restoreCommand } from '../commands/restore.js';
-import { serveCommand } from '../commands/serve.js';
-import { splitCommand } from '../commands/split.js';
-import { statusCommand } from '../commands/status.js';
-import { topCommand } from '../commands/top.js';
-import { transferCommand } from '../commands/transfer.js';
 import { ExitCode } from '../errors/exit-code.js';
 import { endWithTheReader } from '../output/closed-pipes.js';
 import { VERSION } from '../serve/version.js';
+import { commandsFor } from './commands.js';
 import { reportError } from './report-error.js';
 
 /** Runs the flotilla command with its arguments; resolves with the exit code. */
@@ -34,30 +14,7 @@ export async function runProgram(args: readonly string[]): Promise<ExitCode> {
       'after',
       '\nExit codes: 0 ok, 1 failure, 2 usage, 3 not found, 4 unavailable, 5 outcome unknown, 6 refused, 7 storage.',
     );
-  const commands = [
-    serveCommand(),
-    devCommand(),
-    kvCommand(),
-    lockCommand(),
-    electCommand(),
-    leaseCommand(),
-    statusCommand(),
-    topCommand(),
-    healthCommand(),
-    groupsCommand(),
-    membersCommand(),
-    transferCommand(),
-    rebalanceCommand(),
-    splitCommand(),
-    migrateCommand(),
-    benchCommand(),
-    certCommand(),
-    backupCommand(),
-    restoreCommand(),
-    recoverCommand(),
-    completionCommand(program),
-  ];
-  for (const command of commands) program.addCommand(command);
+  for (const command of await commandsFor(args[0], program)) program.addCommand(command);
   strict(program);
   // The commands set it; nothing else does.
   process.exitCode = ExitCode.ok;

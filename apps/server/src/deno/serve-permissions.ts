@@ -1,6 +1,6 @@
 import { existsSync } from 'node:fs';
 import { dirname } from 'node:path';
-import { isQuicAddress } from '../serve/transports.js';
+import { isQuicAddress } from '../serve/address-kinds.js';
 import type { ServeConfig } from '../serve/node-config.js';
 import type { Deno, DenoPermission } from './deno.js';
 import { notPermitted } from './not-permitted.js';

@@ -1,8 +1,6 @@
-import { rename, writeFile } from 'node:fs/promises';
 import { homedir } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
 import { FlotillaError } from '@flotilla/errors';
-import { makeFolders } from '@flotilla/storage-node';
 import { readTextFile } from '../files/read-text.js';
 
 /** One server of a local cluster. */
@@ -32,7 +30,8 @@ export interface ClusterFile {
   readonly supervisor?: number;
 }
 
-const FILE = 'local-cluster.json';
+/** Name of the file in the folder of a local cluster. */
+export const CLUSTER_FILE = 'local-cluster.json';
 
 /** The folder of a local cluster when none is named: `.flotilla` below the working folder. */
 export function defaultFolder(cwd: string): string {
@@ -41,7 +40,7 @@ export function defaultFolder(cwd: string): string {
 
 /** Reads the file of the cluster in `folder`; undefined when there is none. @throws InvalidConfig when it is damaged */
 export async function readClusterFile(folder: string): Promise<ClusterFile | undefined> {
-  const path = join(folder, FILE);
+  const path = join(folder, CLUSTER_FILE);
   let text: string;
   try {
     text = await readTextFile(path);
@@ -52,7 +51,7 @@ export async function readClusterFile(folder: string): Promise<ClusterFile | und
   const damaged = (cause?: unknown): FlotillaError =>
     new FlotillaError('InvalidConfig', {
       message: `${path} is damaged; it only holds addresses: remove it, and the next start creates it again`,
-      details: { key: FILE, reason: 'damaged' },
+      details: { key: CLUSTER_FILE, reason: 'damaged' },
       cause,
     });
   let parsed: ClusterFile;
@@ -78,13 +77,6 @@ function isCount(value: unknown): boolean {
   return typeof value === 'number' && Number.isSafeInteger(value) && value > 0;
 }
 
-/** Writes the file, and remembers the folder as the cluster that was started last. */
-export async function writeClusterFile(folder: string, file: ClusterFile): Promise<void> {
-  await writeWhole(join(folder, FILE), `${JSON.stringify(file, null, 2)}\n`);
-  // Only a convenience for commands typed in another folder: a read-only home must not stop a start.
-  await writeWhole(lastFile(), `${JSON.stringify({ folder: resolve(folder) })}\n`).catch(() => undefined);
-}
-
 /**
  * The local cluster that commands speak to when no endpoint is named: of this folder or one above, else the one started
  * last.
@@ -96,7 +88,7 @@ export async function findLocalCluster(cwd: string): Promise<ClusterFile | undef
     if (dirname(folder) === folder) break;
   }
   try {
-    const { folder } = JSON.parse(await readTextFile(lastFile())) as { folder?: unknown };
+    const { folder } = JSON.parse(await readTextFile(lastClusterFile())) as { folder?: unknown };
     return typeof folder === 'string' ? await readClusterFile(folder) : undefined;
   } catch {
     // No memory of a last cluster, or an unreadable one: then there is none.
@@ -104,16 +96,11 @@ export async function findLocalCluster(cwd: string): Promise<ClusterFile | undef
   }
 }
 
-function lastFile(): string {
+/** The file that names the folder of the cluster started last. */
+export function lastClusterFile(): string {
   return join(
     process.env['XDG_STATE_HOME'] ?? join(homedir(), '.local', 'state'),
     'flotilla',
     'last-local-cluster.json',
   );
-}
-
-async function writeWhole(path: string, text: string): Promise<void> {
-  await makeFolders(dirname(path));
-  await writeFile(`${path}.new`, text);
-  await rename(`${path}.new`, path);
 }

@@ -3,10 +3,11 @@ import { join, resolve } from 'node:path';
 import { FlotillaError } from '@flotilla/errors';
 import { makeFolders } from '@flotilla/storage-node';
 import type { ServerStatus } from '../serve/host-status.js';
-import { type ClusterFile, type LocalNode, readClusterFile, writeClusterFile } from './cluster-file.js';
+import { type ClusterFile, type LocalNode, readClusterFile } from './cluster-file.js';
 import { endReason } from './end-reason.js';
 import { freePort, isPortFree } from './ports.js';
 import { adoptServer, isAlive, type ServerProcess, startServer } from './server-process.js';
+import { writeClusterFile } from './write-cluster-file.js';
 
 export interface LocalClusterOptions {
   /** All data stays below it. */

@@ -5,7 +5,7 @@ import { requireServePermissions } from '../deno/serve-permissions.js';
 import { parseHttpAddress } from '../http/http-address.js';
 import { checkListenAddresses } from './listen-addresses.js';
 import type { ServeConfig } from './node-config.js';
-import { requireCertificates } from './transports.js';
+import { requireCertificates } from './address-kinds.js';
 
 /**
  * Validates the settings without any I/O.

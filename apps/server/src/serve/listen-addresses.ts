@@ -2,7 +2,7 @@ import { FlotillaError } from '@flotilla/errors';
 import { isLoopbackAddress } from '@flotilla/transport';
 import { parseAddress } from '@flotilla/transport/multiplex';
 import type { ServeConfig } from './node-config.js';
-import { requireCertificates } from './transports.js';
+import { requireCertificates } from './address-kinds.js';
 
 const SCHEMES: ReadonlySet<string> = new Set(['ws:', 'wss:', 'quic:', 'wt:']);
 

@@ -1,5 +1,6 @@
 import { hostMemory } from './host-memory.js';
 import { hostTurn } from './host-turn.js';
+import { type Host, requireSupportedNode } from './node-version.js';
 import { promptTimers } from './prompt-timers.js';
 import { checkedDelay, type Runtime, type Timer } from './runtime.js';
 
@@ -11,6 +12,9 @@ declare const performance: {
 declare const crypto: { getRandomValues(bytes: Uint8Array): Uint8Array };
 declare function setTimeout(callback: () => void, delayMs: number): unknown;
 declare function clearTimeout(handle: unknown): void;
+
+// Every program that uses real time or a real network loads this module.
+requireSupportedNode(globalThis as Host);
 
 /** The longest delay that hosts support, in ms. A longer one would fire at once. */
 const HOST_DELAY_MS_MAX = 0x7fff_ffff;

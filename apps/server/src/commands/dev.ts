@@ -1,9 +1,11 @@
 import { join, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { Command } from 'commander';
+import { endpointsOf } from '../cli/endpoints.js';
 import { wholeNumber } from '../cli/whole-number.js';
 import { denoHere } from '../deno/deno.js';
 import { defaultFolder } from '../dev/cluster-file.js';
+import { firstSteps } from '../dev/first-steps.js';
 import { fetchStatus, LocalServers } from '../dev/local-cluster.js';
 import { replaceLost } from '../dev/replace-lost.js';
 import { ExitCode } from '../errors/exit-code.js';
@@ -48,6 +50,7 @@ async function dev(options: DevOptions): Promise<ExitCode> {
   const servers = await LocalServers.start({
     ...options,
     folder,
+    // In both packages, the built form of this module lies in a folder beside `bin`.
     program: fileURLToPath(new URL('../bin/flotilla.js', import.meta.url)),
     say,
   });
@@ -62,6 +65,10 @@ async function dev(options: DevOptions): Promise<ExitCode> {
     const endpoints = servers.processes.map(({ node }) => node.listen);
     if (await replaceLost(endpoints, say)) states = await ready();
     printReady(states, servers, say);
+    // A command that cannot tell which cluster it would find is given the address.
+    const found = await endpointsOf(undefined, process.env, process.cwd()).catch(() => []);
+    const nodes = servers.processes.map(({ node }) => node);
+    say(firstSteps(typed(), nodes, found));
   } catch (error) {
     await servers.stop();
     if (interrupted.signal.aborted) {
@@ -185,16 +192,4 @@ function printReady(states: readonly ServerStatus[], servers: LocalServers, say:
       ]),
     ),
   );
-  say('The cluster is ready. Try, in another terminal:');
-  const flotilla = typed();
-  for (const line of [
-    `${flotilla} kv put greeting hello`,
-    `${flotilla} kv get greeting`,
-    `${flotilla} status`,
-    `kill -9 ${servers.processes[0]?.pid ?? ''}    # one of three may die`,
-    `${flotilla} groups`,
-  ]) {
-    say(`  ${line}`);
-  }
-  say('Ctrl-C stops the cluster; the data is kept.');
 }

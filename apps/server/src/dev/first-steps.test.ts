@@ -1,0 +1,19 @@
+import { expect, test } from 'vitest';
+import { firstSteps } from './first-steps.js';
+
+const nodes = [
+  { listen: 'ws://127.0.0.1:7301', http: 'http://127.0.0.1:7302' },
+  { listen: 'ws://127.0.0.1:7102', http: 'http://127.0.0.1:7202' },
+];
+
+test('a ready cluster offers two commands and its console', () => {
+  const text = firstSteps('npx flotilla', nodes, ['ws://127.0.0.1:7301', 'ws://127.0.0.1:7102']);
+  expect(text).toContain('  npx flotilla kv put greeting hello\n  npx flotilla kv get greeting\n');
+  expect(text).toContain('http://127.0.0.1:7302/console');
+});
+
+test.each([[[]], [['ws://127.0.0.1:7101']]])('the commands name the cluster if they would find %j', (found) => {
+  expect(firstSteps('npx flotilla', nodes, found)).toContain(
+    'kv get greeting --endpoints ws://127.0.0.1:7301,ws://127.0.0.1:7102\n',
+  );
+});

@@ -1,7 +1,9 @@
+import { resolve } from 'node:path';
 import { RaftNode, type RaftNodeOptions, type StateMachine } from '@flotilla/cluster';
 import { check, checkOptions, FLAG, PATH, record } from '@flotilla/errors';
 import { systemRuntime } from '@flotilla/runtime/system';
 import { transportsOf } from '@flotilla/server';
+import { denoHere, requireServePermissions } from '@flotilla/server/internal';
 import { openNodeStorage } from '@flotilla/storage-node';
 import { type Credentials, readCredentials } from './credentials.js';
 
@@ -38,13 +40,15 @@ export async function replicate(options: ReplicateOptions): Promise<RaftNode> {
   record('members', options.members);
   record('machine', options.machine);
   const { members, folder, machine, tls, allowPlain = false, ...rest } = options;
+  const addresses: ReadonlyMap<number, string> =
+    members instanceof Map ? members : new Map(Object.entries(members).map(([id, url]) => [Number(id), url]));
+  requirePermissions(addresses, folder);
   const credentials = tls === undefined ? undefined : await readCredentials(tls);
   const storage = await openNodeStorage({ folder, runtime: rest.runtime ?? systemRuntime });
   try {
     const node = new RaftNode({
       ...rest,
-      members:
-        members instanceof Map ? members : new Map(Object.entries(members).map(([id, url]) => [Number(id), url])),
+      members: addresses,
       storage,
       transports: transportsOf({ tls: credentials, allowPlain }),
       stateMachine: machine,
@@ -55,4 +59,13 @@ export async function replicate(options: ReplicateOptions): Promise<RaftNode> {
     await storage.close();
     throw error;
   }
+}
+
+/** A member that Deno does not allow to dial the others would wait for a leader forever. */
+function requirePermissions(members: ReadonlyMap<number, string>, folder: string): void {
+  const deno = denoHere();
+  if (deno === undefined) return;
+  // The node reports invalid addresses.
+  const listen = [...members.values()].filter((address) => URL.canParse(address));
+  requireServePermissions({ node: { listen }, http: '', dataFolder: resolve(folder) }, deno);
 }

@@ -10,13 +10,6 @@ try {
   // Named by a literal: so Deno knows the program before it starts, and needs no permission to read it.
   await import('../dist/main.js');
 } catch (error) {
-  if (error.name === 'NotCapable') {
-    process.stderr.write(
-      `flotilla: Deno was started without a permission that this needs: ${error.message}\n` +
-        'A server takes --allow-env=FLOTILLA_* --ignore-env; docs/deno.md has the whole command.\n',
-    );
-    process.exit(2);
-  }
   if (error.code !== 'ERR_MODULE_NOT_FOUND' || !error.url?.endsWith('/dist/main.js')) throw error;
   process.stderr.write('flotilla is not built here: run "npm start" (or "npm run build") in the repository first.\n');
   process.exit(1);

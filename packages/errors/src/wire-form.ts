@@ -91,7 +91,8 @@ export function decodeError(bytes: Uint8Array): FlotillaError {
 
 /**
  * Converts any thrown value to a FlotillaError: a FlotillaError stays as it is, `AbortError` becomes `Aborted`,
- * `TimeoutError` becomes `Timeout`, and anything else becomes `Internal` with the value as cause.
+ * `TimeoutError` becomes `Timeout`, Deno's `NotCapable` becomes `InvalidConfig` with the key `permissions`, and
+ * anything else becomes `Internal` with the value as cause.
  */
 export function toFlotillaError(error: unknown): FlotillaError {
   if (isFlotillaError(error) && isErrorCode(error.code)) return error;
@@ -102,6 +103,14 @@ export function toFlotillaError(error: unknown): FlotillaError {
     return new FlotillaError('Timeout', {
       message: error.message,
       details: { operation: 'unknown', ms: 0 },
+      cause: error,
+    });
+  }
+  if (error instanceof Error && error.name === 'NotCapable') {
+    const reason = `Deno was started without a permission that this needs: ${error.message}`;
+    return new FlotillaError('InvalidConfig', {
+      message: reason,
+      details: { key: 'permissions', reason },
       cause: error,
     });
   }

@@ -1,4 +1,4 @@
-import { FlotillaError } from '@flotilla/errors';
+import { FlotillaError, toFlotillaError } from '@flotilla/errors';
 
 /** The `code` of a runtime error, such as ENOENT; undefined if it has none. */
 export function codeOf(error: unknown): string | undefined {
@@ -8,6 +8,8 @@ export function codeOf(error: unknown): string | undefined {
 /** Converts a file system error to an error of the port. */
 export function storageError(operation: string, path: string, error: unknown): FlotillaError {
   if (error instanceof FlotillaError) return error;
+  // A permission that Deno lacks is not a fault of the disk.
+  if (error instanceof Error && error.name === 'NotCapable') return toFlotillaError(error);
   const code = codeOf(error);
   if (code === 'ENOSPC' || code === 'EDQUOT') {
     return new FlotillaError('StorageFull', {

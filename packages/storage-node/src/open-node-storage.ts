@@ -29,7 +29,7 @@ export interface OpenNodeStorageOptions {
  * time.
  *
  * @throws StorageLocked with the folder and, if known, the pid of its owner; StorageCorrupt, IncompatibleVersion,
- * StorageFailed
+ * StorageFailed; InvalidConfig if Deno lacks a permission
  */
 export async function openNodeStorage(options: OpenNodeStorageOptions): Promise<NodeStorage> {
   check('folder', record('options', options)['folder'], TEXT);
@@ -45,10 +45,22 @@ export async function openNodeStorage(options: OpenNodeStorageOptions): Promise<
 }
 
 async function durabilityOf(folder: string): Promise<Durability> {
-  if (process.platform !== 'linux') return 'power';
+  if (process.platform !== 'linux' || !mayCallStatfs()) return 'power';
   try {
     return MEMORY_FILE_SYSTEMS.has((await statfs(folder)).type) ? 'process' : 'power';
   } catch (error) {
     throw storageError('statfs', folder, error);
   }
+}
+
+interface DenoGlobal {
+  readonly permissions: {
+    querySync(permission: { readonly name: 'sys'; readonly kind: 'statfs' }): { readonly state: string };
+  };
+}
+
+/** The kind of file system is only reported, which does not justify a further permission on Deno. */
+function mayCallStatfs(): boolean {
+  const { Deno: deno } = globalThis as { readonly Deno?: DenoGlobal };
+  return deno === undefined || deno.permissions.querySync({ name: 'sys', kind: 'statfs' }).state === 'granted';
 }

@@ -1,4 +1,4 @@
-import { FlotillaError } from '@flotilla/errors';
+import { FlotillaError, toFlotillaError } from '@flotilla/errors';
 import { isQuicError, type QuicError } from '@flotilla/quic-transport-ponyfill';
 import { asError, invalidConfig, malformedFrame } from '@flotilla/transport/multiplex';
 
@@ -12,6 +12,8 @@ export function sessionError(url: string, error: unknown): Error {
  * missing QUIC implementation: the node may be reachable through other transports, so this must not end a join.
  */
 export function dialError(url: string, error: unknown): Error {
+  const cause = isQuicError(error, 'ConnectFailed') ? error.cause : error;
+  if (cause instanceof Error && cause.name === 'NotCapable') return toFlotillaError(cause);
   if (isQuicError(error, 'NativeLibraryMissing', 'Unsupported')) {
     return unreachable(url, `cannot be dialled here: ${error.message}`, error);
   }

@@ -1,4 +1,4 @@
-import { FlotillaError } from '@flotilla/errors';
+import { FlotillaError, toFlotillaError } from '@flotilla/errors';
 import { isLoopbackAddress, type Connection } from '@flotilla/transport';
 import {
   abortError,
@@ -99,6 +99,7 @@ function opened(url: string): WebSocketLike {
   try {
     return new WebSocket(url, [SUBPROTOCOL]);
   } catch (error) {
+    if (asError(error).name === 'NotCapable') throw toFlotillaError(error);
     // HTTPS pages, and pages with a security policy, may not open every socket (SecurityError).
     throw invalidConfig('address', `the browser does not let this page dial ${url}: ${asError(error).message}`, error);
   }

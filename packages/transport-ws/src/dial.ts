@@ -1,7 +1,7 @@
 import type { IncomingMessage } from 'node:http';
 import type { LookupFunction, Socket } from 'node:net';
 import type { TLSSocket } from 'node:tls';
-import { FlotillaError } from '@flotilla/errors';
+import { FlotillaError, toFlotillaError } from '@flotilla/errors';
 import { isLoopbackAddress, type RemoteIdentity } from '@flotilla/transport';
 import { abortError, invalidConfig, type MessageSocket } from '@flotilla/transport/multiplex';
 import type { Runtime } from '@flotilla/runtime';
@@ -136,6 +136,9 @@ const CERTIFICATE_ERROR =
   /^(CERT_|UNABLE_TO_|DEPTH_ZERO_|SELF_SIGNED_|ERR_TLS_CERT_|INVALID_CA|INVALID_PURPOSE|HOSTNAME_MISMATCH)|ALERT_(CERTIFICATE|BAD_CERTIFICATE|UNKNOWN_CA|UNSUPPORTED_CERTIFICATE|ACCESS_DENIED)/;
 
 function connectError(url: string, error: NodeJS.ErrnoException): Error {
+  const causes: readonly Error[] = error instanceof AggregateError ? error.errors : [error];
+  const forbidden = causes.find(({ name }) => name === 'NotCapable');
+  if (forbidden !== undefined) return toFlotillaError(forbidden);
   const { code = '' } = error;
   if (CERTIFICATE_ERROR.test(code)) {
     return new FlotillaError('Unauthorized', {

@@ -21,6 +21,7 @@ import {
 } from '@flotilla/transport/multiplex';
 import { WebSocketServer } from 'ws';
 import { type WebSocketAddress, withPort } from './address.js';
+import { requireNetPermission } from './deno-permissions.js';
 import { hasLastDescriptor } from './descriptors.js';
 import { type CheckedOptions, type ResolvedAddress, SUBPROTOCOL } from './options.js';
 import { PendingSockets } from './pending-sockets.js';
@@ -112,6 +113,7 @@ export class WebSocketListener implements Listener {
     bind: ResolvedAddress,
     options: ListenerOptions,
   ): Promise<WebSocketListener> {
+    requireNetPermission(bind.address, address.port);
     const listener = new WebSocketListener(address, options);
     await listener.#bind(bind);
     return listener;

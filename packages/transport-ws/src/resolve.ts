@@ -2,6 +2,7 @@ import { lookup } from 'node:dns/promises';
 import { FlotillaError } from '@flotilla/errors';
 import { isLoopbackAddress } from '@flotilla/transport';
 import type { WebSocketAddress } from './address.js';
+import { requireNetPermission } from './deno-permissions.js';
 import type { CheckedOptions, ResolvedAddress } from './options.js';
 import { requirePlainAllowed } from './plain-policy.js';
 
@@ -10,16 +11,18 @@ import { requirePlainAllowed } from './plain-policy.js';
  * addresses; do not resolve again.
  *
  * @throws {FlotillaError} Unreachable if the name does not exist; InvalidConfig for an unencrypted address on another
- * machine
+ * machine, or a missing permission of Deno
  */
 export async function resolveHost(
   address: WebSocketAddress,
   options: CheckedOptions,
 ): Promise<readonly [ResolvedAddress, ...ResolvedAddress[]]> {
   const { host } = address.parsed;
+  const isName = address.parsed.kind === 'name';
+  // Deno allows looking a name up only with permission for all its ports.
+  if (isName && options.resolve === undefined) requireNetPermission(host);
   let resolved: readonly ResolvedAddress[];
   try {
-    const isName = address.parsed.kind === 'name';
     resolved = await (isName && options.resolve !== undefined ? options.resolve(host) : lookup(host, { all: true }));
   } catch (error) {
     throw unresolved(address.url, host, error);
@@ -34,13 +37,8 @@ export async function resolveHost(
 }
 
 function unresolved(url: string, host: string, cause: unknown): FlotillaError<'Unreachable'> {
-  // Deno allows looking a name up only with permission for all its ports.
-  const isForbidden = cause instanceof Error && 'code' in cause && cause.code === 'EPERM';
-  const why = isForbidden
-    ? `cannot be looked up without a permission: run Deno with --allow-net=${host}, without a port`
-    : 'cannot be resolved';
   return new FlotillaError('Unreachable', {
-    message: `${url}: ${host} ${why}`,
+    message: `${url}: ${host} cannot be resolved`,
     details: { address: url },
     cause,
   });

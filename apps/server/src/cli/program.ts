@@ -39,7 +39,8 @@ function strict(command: Command): void {
     .exitOverride((error) => {
       throw withDashHint(command, error);
     })
-    .configureOutput({ outputError: () => undefined })
+    // The help has no colours. Commander would read variables to decide, for which Deno needs a permission.
+    .configureOutput({ outputError: () => undefined, getOutHasColors: () => false, getErrHasColors: () => false })
     .showSuggestionAfterError(true)
     .allowExcessArguments(false);
   for (const child of command.commands) strict(child);

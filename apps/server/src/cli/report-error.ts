@@ -1,4 +1,4 @@
-import { isFlotillaError } from '@flotilla/errors';
+import { isFlotillaError, toFlotillaError } from '@flotilla/errors';
 import { CommanderError } from 'commander';
 import { isNotCapable } from '../deno/deno.js';
 import { ExitCode, exitCodeOf } from '../errors/exit-code.js';
@@ -42,10 +42,7 @@ function reportOf(error: unknown): ErrorReport {
     return refusal('InvalidArgument', reason, { argument: 'command line', reason }, ExitCode.usage);
   }
   if (error instanceof NotFound) return refusal('NotFound', error.message, {}, ExitCode.notFound);
-  if (isNotCapable(error)) {
-    const reason = `Deno was started without a permission that this needs: ${error.message}`;
-    return refusal('InvalidConfig', reason, { key: 'permissions', reason }, ExitCode.usage);
-  }
+  if (isNotCapable(error)) return reportOf(toFlotillaError(error));
   const reason = error instanceof Error ? error.message : String(error);
   return { code: 'Internal', message: reason, details: { reason }, outcome: 'unknown', exitCode: ExitCode.failure };
 }

@@ -2,6 +2,7 @@ import type { FlotillaAdmin, NodeReport } from '@flotilla/client';
 import { FlotillaError, toFlotillaError } from '@flotilla/errors';
 import { Command } from 'commander';
 import { addConnectionOptions, type ConnectionOptions, withAdmin } from '../cli/connection.js';
+import { isMissingPermission } from '../deno/not-permitted.js';
 import { findLocalCluster } from '../dev/cluster-file.js';
 import { ExitCode } from '../errors/exit-code.js';
 import { parseHttpAddress } from '../http/http-address.js';
@@ -61,6 +62,7 @@ async function healthAt(admin: FlotillaAdmin, server: string, timeoutMs: number)
     const problem = problemOf(await admin.nodeStatus(server, { timeoutMs }));
     return { server, healthy: problem === undefined, detail: problem ?? 'ready, and all its groups have a leader' };
   } catch (error) {
+    if (isMissingPermission(error)) throw error;
     return { server, healthy: false, detail: toFlotillaError(error).message };
   }
 }
@@ -83,6 +85,7 @@ async function healthOverHttp(address: string, timeoutMs: number): Promise<Serve
     const failed = checks.filter((check) => !check.startsWith('[+]')).map((check) => check.replace(/^\[-\] /, ''));
     return { server: address, healthy: response.ok, detail: response.ok ? 'ready' : failed.join('; ') };
   } catch (cause) {
+    if (isMissingPermission(cause)) throw cause;
     const { message } = new FlotillaError('Unreachable', {
       message: `${address} does not answer: ${reasonOf(cause)}`,
       details: { address },

@@ -1,9 +1,19 @@
 import { existsSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { isQuicAddress } from '../serve/address-kinds.js';
-import type { ServeConfig } from '../serve/node-config.js';
 import type { Deno, DenoPermission } from './deno.js';
 import { notPermitted } from './not-permitted.js';
+
+/** What a server uses. */
+export interface Resources {
+  readonly node: { readonly listen: readonly string[]; readonly seeds?: readonly string[] | undefined };
+  /** Empty if it has no HTTP address. */
+  readonly http: string;
+  readonly dataFolder: string;
+  readonly dataMount?: string | undefined;
+  /** Paths of the certificate files. */
+  readonly tls?: { readonly ca: string; readonly cert: string; readonly key: string } | undefined;
+}
 
 /**
  * Checks all of Deno's permissions up front, so that a running server neither fails nor prompts. `--allow-net` must
@@ -12,7 +22,7 @@ import { notPermitted } from './not-permitted.js';
  * @throws {FlotillaError} InvalidConfig, with the missing flags
  */
 export function requireServePermissions(
-  config: Pick<ServeConfig, 'node' | 'http' | 'dataFolder' | 'dataMount' | 'tls'>,
+  config: Resources,
   deno: Pick<Deno, 'permission' | 'hasQuic'>,
   exists: (path: string) => boolean = existsSync,
 ): void {
@@ -25,20 +35,14 @@ export function requireServePermissions(
 }
 
 /** Whether the server listens on QUIC, or needs it to reach its peers. */
-function usesQuic({ node: { listen, seeds = [] } }: Pick<ServeConfig, 'node'>): boolean {
+function usesQuic({ node: { listen, seeds = [] } }: Pick<Resources, 'node'>): boolean {
   return listen.some(isQuicAddress) || (seeds.length > 0 && seeds.every(isQuicAddress));
 }
 
 /** What Deno's own QUIC binds to dial. */
 const QUIC_DIALS_FROM: DenoPermission = { name: 'net', host: '0.0.0.0:0' };
 
-function neededBy({
-  node,
-  http,
-  dataFolder,
-  dataMount,
-  tls,
-}: Pick<ServeConfig, 'node' | 'http' | 'dataFolder' | 'dataMount' | 'tls'>): DenoPermission[] {
+function neededBy({ node, http, dataFolder, dataMount, tls }: Resources): DenoPermission[] {
   const files = tls === undefined ? [] : [tls.ca, tls.cert, tls.key];
   // A mount point is told from a folder by comparing it with the one above it.
   const mount = dataMount === undefined ? [] : [dataMount, dirname(dataMount)];
@@ -47,7 +51,8 @@ function neededBy({
     ...(usesQuic({ node }) ? [QUIC_DIALS_FROM] : []),
     ...[dataFolder, ...mount, ...files].map((path) => ({ name: 'read', path }) as const),
     { name: 'write', path: dataFolder },
-    { name: 'sys', kind: 'statfs' },
+    // The metrics report the free space.
+    ...(http === '' ? [] : [{ name: 'sys', kind: 'statfs' } as const]),
   ];
 }
 

@@ -1,6 +1,7 @@
 import { homedir } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
 import { FlotillaError } from '@flotilla/errors';
+import { isNotCapable } from '../deno/deno.js';
 import { readTextFile } from '../files/read-text.js';
 
 /** One server of a local cluster. */
@@ -90,7 +91,8 @@ export async function findLocalCluster(cwd: string): Promise<ClusterFile | undef
   try {
     const { folder } = JSON.parse(await readTextFile(lastClusterFile())) as { folder?: unknown };
     return typeof folder === 'string' ? await readClusterFile(folder) : undefined;
-  } catch {
+  } catch (error) {
+    if (isNotCapable(error)) throw error;
     // No memory of a last cluster, or an unreadable one: then there is none.
     return undefined;
   }

@@ -14,6 +14,9 @@ export async function resolveHost(hostname: string): Promise<string> {
     const { address } = await lookup(hostname, { order: 'ipv4first' });
     return address;
   } catch (cause) {
-    throw new QuicError('ConnectFailed', `cannot resolve ${hostname}`, { cause });
+    // Deno allows looking a name up only with permission for all its ports.
+    const isForbidden = cause instanceof Error && 'code' in cause && cause.code === 'EPERM';
+    const advice = isForbidden ? `: run Deno with --allow-net=${hostname}, without a port` : '';
+    throw new QuicError('ConnectFailed', `cannot resolve ${hostname}${advice}`, { cause });
   }
 }

@@ -14,8 +14,6 @@ interface Asked {
   readonly value: string | null;
 }
 
-/** Looked at by `ws`, and hidden from it. */
-const HIDDEN = ['WS_NO_BUFFER_UTIL'];
 const KEYS = 400;
 
 describe('a server on Deno needs the published permissions, and no more', () => {
@@ -145,7 +143,7 @@ describe('a server on Deno needs the published permissions, and no more', () => 
         write: (value) => value === data || value.startsWith(`${data}/`),
         sys: (value) => value === 'statfs',
         // The listing shows what is allowed alone.
-        env: (value) => value === 'null' || value.startsWith('FLOTILLA_') || HIDDEN.includes(value),
+        env: (value) => value === 'null' || value.startsWith('FLOTILLA_'),
       };
       const beyond = asked.filter(({ permission, value }) => within[permission]?.(String(value)) !== true);
       expect(beyond).toEqual([]);
@@ -186,7 +184,7 @@ describe('a server on Deno needs the published permissions, and no more', () => 
   );
 
   test('without a word on variables it says so at once', async () => {
-    for (const permissions of [['--allow-net'], ['--allow-net', '--allow-env=WS_NO_BUFFER_UTIL']]) {
+    for (const permissions of [['--allow-net'], ['--allow-net', '--allow-env=HOME']]) {
       const ran = await run(['serve'], { on: commandLine('deno', permissions) });
       expect(ran).toMatchObject({ code: 2, stdout: '' });
       expect(ran.stderr).toContain('--allow-env=FLOTILLA_*');

@@ -35,3 +35,14 @@ test.each(['SessionClosed', 'IdleTimeout', 'ConnectionLost'] as const)(
     expect(sessionError(url, error)).toMatchObject({ code: 'ConnectionClosed' });
   },
 );
+
+test('a permission that Deno lacks is named, and is not an unreachable node', () => {
+  const cause = Object.assign(new Error('run again with the --allow-net flag'), { name: 'NotCapable' });
+  for (const error of [cause, new QuicError('ConnectFailed', cause.message, { cause })]) {
+    expect(dialError(url, error)).toMatchObject({
+      code: 'InvalidConfig',
+      details: { key: 'permissions' },
+      message: expect.stringContaining('--allow-net'),
+    });
+  }
+});

@@ -74,7 +74,8 @@ const deno = unitTests('deno', {
         'packages/quic-transport-ponyfill/test/*.test.ts',
         ...DIFFERS_BY_RUNTIME,
       ],
-  exclude: ['packages/storage-browser/**'],
+  // Recovery from lost packets is the job of QUIC itself. The ponyfill's slow tests cover that of Deno.
+  exclude: ['packages/storage-browser/**', ...(isFull ? [] : ['**/lossy-conformance.*'])],
 });
 
 const chromium = (executablePath: string): Project =>

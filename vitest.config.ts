@@ -103,7 +103,7 @@ const SMOKE = 'apps/server/e2e/smoke.test.ts';
 const smoke = processTests({ name: 'smoke', include: [SMOKE], testTimeout: 120_000 });
 
 /** These tests wait about half of their time, so there are more workers than cores. */
-const E2E: ProjectOptions = { testTimeout: 240_000, maxWorkers: 3, sequence: { groupOrder: 1 } };
+const E2E: ProjectOptions = { testTimeout: 240_000, hookTimeout: 240_000, maxWorkers: 3, sequence: { groupOrder: 1 } };
 
 const e2e = processTests({
   ...E2E,
@@ -121,7 +121,7 @@ const e2eOn = (runtime: 'node' | 'deno'): Project =>
   processTests({
     ...E2E,
     name: `e2e-${runtime}`,
-    include: [runtime === 'node' ? 'apps/{server,playground}/e2e/**/*.test.ts' : 'apps/server/e2e/**/*.test.ts'],
+    include: ['apps/server/e2e/**/*.test.ts'],
     exclude: [SMOKE, OWN_RUNTIMES],
     env: { FLOTILLA_E2E_RUNTIMES: runtime },
   });

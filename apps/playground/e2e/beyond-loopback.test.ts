@@ -102,6 +102,8 @@ describe.skipIf(executablePath === undefined)('pages that prove themselves to se
     hashes = await Promise.all(numbers.map((number) => hashOf(`server-${number}`)));
     servers = await Servers.start(join(folder.path, 'cluster'), {
       groups: 2,
+      // The harness does not give a server on Deno the permissions for WebTransport.
+      runtimes: () => 'node',
       settings: { allowedOrigins: [new URL(pages.url).origin], tlsCa: join(at('ca'), 'ca.pem') },
       perServer: (place) => ({
         tlsCert: join(at(`server-${place}`), 'cert.pem'),

@@ -86,9 +86,9 @@ describe.skipIf(chromiumPath() === undefined)('a live cluster in a page', () => 
       viewport: { width: 1280, height: 1000 },
     });
     page = await open();
+    await hasThreeVoters(page);
     await stands(page, EVERYTHING);
     await put(page, 'greeting', 'hello');
-    await hasThreeVoters(page);
   });
 
   afterEach(async () => {

@@ -86,8 +86,8 @@ describe.skipIf(chromiumPath() === undefined)('a live cluster in a page', () => 
       viewport: { width: 1280, height: 1000 },
     });
     page = await open();
-    await hasThreeVoters(page);
     await stands(page, EVERYTHING);
+    await hasThreeVoters(page);
     await put(page, 'greeting', 'hello');
   });
 

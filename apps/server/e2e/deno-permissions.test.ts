@@ -2,10 +2,12 @@ import { mkdir, readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { connect, pipelined } from './harness/client.js';
+import { answersOk } from './harness/http.js';
 import { freePorts } from './harness/ports.js';
 import { type Running, run, start, temporaryFolder } from './harness/program.js';
 import { commandLine, serverPermissions } from './harness/runtimes.js';
-import { statusAt } from './harness/status.js';
+import { statusesAt } from './harness/status.js';
+import { step } from './harness/step.js';
 import { until } from './harness/until.js';
 
 /** A question of the program to Deno, as `DENO_AUDIT_PERMISSIONS` writes it down; granted or not. */
@@ -14,6 +16,7 @@ interface Asked {
   readonly value: string | null;
 }
 
+const GROUPS = 2;
 const KEYS = 400;
 
 describe('a server on Deno needs the published permissions, and no more', () => {
@@ -59,7 +62,7 @@ describe('a server on Deno needs the published permissions, and no more', () => 
             `--listen=${listen}`,
             `--http=${http}`,
             `--seeds=${seeds.join(',')}`,
-            '--num-groups=2',
+            `--num-groups=${GROUPS}`,
             '--compaction-entries=50',
           ],
         };
@@ -84,12 +87,14 @@ describe('a server on Deno needs the published permissions, and no more', () => 
     running.set(one, started);
     return started;
   };
-  const votersOf = async (one: Member): Promise<number[]> =>
-    (await statusAt(one.http)).groups.map((group) => group.voters.length);
+  const allHaveVoters = async (count: number): Promise<boolean> => {
+    const [status] = await statusesAt([member(0).http]);
+    return status?.groups.length === GROUPS + 1 && status.groups.every(({ voters }) => voters.length === count);
+  };
   const haveVoters = async (count: number): Promise<void> => {
     await until(
       `all groups have ${count} voters`,
-      async () => (await votersOf(member(0))).every((voters) => voters === count),
+      async () => await allHaveVoters(count),
       60_000,
       () => [...running.values()].some((one) => !one.isRunning),
     ).catch((error: unknown) => {
@@ -97,64 +102,67 @@ describe('a server on Deno needs the published permissions, and no more', () => 
     });
   };
 
-  test('it founds, joins, writes, compacts, sends a snapshot, stops and starts again', async () => {
-    serve(member(0));
-    serve(member(1));
-    await haveVoters(2);
-    {
-      await using connected = await connect([member(0).listen]);
-      await pipelined(KEYS, 64, async (place) => {
-        await connected.client.put(`key/${place}`, String(place));
-      });
-    }
-    const snapshots = await until('snapshots are on the disk', async () => {
-      const names = await readdir(join(member(0).data, 'snapshots'));
-      return names.some((name) => name.endsWith('.snapshot')) && names;
-    });
-    expect(snapshots.length).toBeGreaterThan(0);
-    serve(member(2));
-    await haveVoters(3);
-    await until('the third got its keys as a snapshot', () =>
-      [...running.values()].some((one) => one.stderr.includes('snapshot.sent')),
-    );
-    const ended = await running.get(member(0))?.end('SIGTERM');
-    expect(ended).toMatchObject({ code: 0 });
-    serve(member(0));
-    await until('it serves again', async () => (await fetch(`${member(0).http}/readyz`)).status === 200);
-    await using connected = await connect(members.map((one) => one.listen));
-    expect(await connected.client.range({ prefix: 'key/' }, { countOnly: true })).toMatchObject({ count: KEYS });
-    // What else a server is asked while it runs.
-    for (const path of ['/livez', '/readyz?verbose', '/metrics', '/status']) {
-      const response = await fetch(`${member(0).http}${path}`);
-      expect(response.status, await response.text()).toBe(200);
-    }
-  });
-
-  test('in all of that it asked for nothing that it was not given', async () => {
-    for (const one of members) await running.get(one)?.end('SIGTERM');
-    for (const { audit, data, net } of members) {
-      const asked = (await readFile(audit, 'utf8'))
-        .trimEnd()
-        .split('\n')
-        .map((line) => JSON.parse(line) as Asked);
-      const within: Readonly<Record<string, (value: string) => boolean>> = {
-        net: (value) => net.includes(value),
-        read: (value) => value === data || value.startsWith(`${data}/`),
-        write: (value) => value === data || value.startsWith(`${data}/`),
-        sys: (value) => value === 'statfs',
-        // The listing shows what is allowed alone.
-        env: (value) => value === 'null' || value.startsWith('FLOTILLA_'),
-      };
-      const beyond = asked.filter(({ permission, value }) => within[permission]?.(String(value)) !== true);
-      expect(beyond).toEqual([]);
-      for (const permission of Object.keys(within)) {
-        expect(
-          asked.some((question) => question.permission === permission),
-          `${permission} is needed`,
-        ).toBe(true);
+  test('a cluster does all its work with them, and asks for nothing else', async () => {
+    await step('it founds, joins, writes, compacts, sends a snapshot, stops and starts again', async () => {
+      serve(member(0));
+      serve(member(1));
+      // The second server is a learner until there is a third.
+      await haveVoters(1);
+      {
+        await using connected = await connect([member(0).listen]);
+        await pipelined(KEYS, 64, async (place) => {
+          await connected.client.put(`key/${place}`, String(place));
+        });
       }
-    }
-    for (const { stderr } of running.values()) expect(stderr).not.toMatch(/NotCapable|Requires \w+ access/);
+      const snapshots = await until('snapshots are on the disk', async () => {
+        const names = await readdir(member(0).data, { recursive: true });
+        return names.some((name) => name.endsWith('.snapshot')) && names;
+      });
+      expect(snapshots.length).toBeGreaterThan(0);
+      serve(member(2));
+      await haveVoters(3);
+      await until('the third got its keys as a snapshot', () =>
+        [...running.values()].some((one) => one.stderr.includes('snapshot.sent')),
+      );
+      const ended = await running.get(member(0))?.end('SIGTERM');
+      expect(ended).toMatchObject({ code: 0 });
+      serve(member(0));
+      await until('it serves again', async () => await answersOk(`${member(0).http}/readyz`));
+      await using connected = await connect(members.map((one) => one.listen));
+      expect(await connected.client.range({ prefix: 'key/' }, { countOnly: true })).toMatchObject({ count: KEYS });
+      // What else a server is asked while it runs.
+      for (const path of ['/livez', '/readyz?verbose', '/metrics', '/status']) {
+        const response = await fetch(`${member(0).http}${path}`);
+        expect(response.status, await response.text()).toBe(200);
+      }
+    });
+
+    await step('in all of that it asked for nothing that it was not given', async () => {
+      for (const one of members) await running.get(one)?.end('SIGTERM');
+      for (const { audit, data, net } of members) {
+        const asked = (await readFile(audit, 'utf8'))
+          .trimEnd()
+          .split('\n')
+          .map((line) => JSON.parse(line) as Asked);
+        const within: Readonly<Record<string, (value: string) => boolean>> = {
+          net: (value) => net.includes(value),
+          read: (value) => value === data || value.startsWith(`${data}/`),
+          write: (value) => value === data || value.startsWith(`${data}/`),
+          sys: (value) => value === 'statfs',
+          // The listing shows what is allowed alone.
+          env: (value) => value === 'null' || value.startsWith('FLOTILLA_'),
+        };
+        const beyond = asked.filter(({ permission, value }) => within[permission]?.(String(value)) !== true);
+        expect(beyond).toEqual([]);
+        for (const permission of Object.keys(within)) {
+          expect(
+            asked.some((question) => question.permission === permission),
+            `${permission} is needed`,
+          ).toBe(true);
+        }
+      }
+      for (const { stderr } of running.values()) expect(stderr).not.toMatch(/NotCapable|Requires \w+ access/);
+    });
   });
 
   test.each(['net', 'read', 'write', 'sys'])(

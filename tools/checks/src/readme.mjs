@@ -29,7 +29,7 @@ export function withTarball(script, tarball) {
   return script.replace('npm pack "$clone"', `cp '${tarball}' .`);
 }
 
-/** Starts `npm start` or `flotilla dev` on free ports. Resolves to { address, consoleUrl, stop } when it is ready. */
+/** Starts `npm start` or `flotilla dev` on free ports. Once ready, resolves to { said, address, consoleUrl, stop }. */
 export async function startCluster(block, options) {
   const [first] = await freePorts(6);
   const command = block.replace(/#.*/, '').trim().replace('npm start', 'npm start --');
@@ -37,6 +37,7 @@ export async function startCluster(block, options) {
   const cluster = start('bash', ['-c', `${command} ${ports}`], command.startsWith('npx') ? offline(options) : options);
   const said = await cluster.says(/Ctrl-C stops/);
   return {
+    said,
     address: /ws:\/\/127\.0\.0\.1:\d+/.exec(said)[0],
     consoleUrl: /http:\S+\/console/.exec(said)?.[0],
     stop: () => cluster.stop('SIGINT'),

@@ -37,6 +37,7 @@ describe(`the README on Node ${oldest}`, () => {
   test('flotilla dev starts a cluster for its commands, its console and client.mjs', async () => {
     const place = { cwd: project, env };
     const cluster = await startCluster(readme.dev, place);
+    expect(cluster.said).toContain('  npx flotilla kv get greeting\n');
     await expectGreeting(readme.tryInProject, place);
     expect(await (await fetch(cluster.consoleUrl)).text()).toMatch(/<!doctype html>/i);
     expect(await type(client.onNode, await saved(client, cluster.address))).toBe(client.output);

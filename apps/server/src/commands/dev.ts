@@ -8,10 +8,13 @@ import { defaultFolder } from '../dev/cluster-file.js';
 import { firstSteps } from '../dev/first-steps.js';
 import { fetchStatus, LocalServers } from '../dev/local-cluster.js';
 import { replaceLost } from '../dev/replace-lost.js';
+import { quoted, typedCommand } from '../dev/typed-command.js';
 import { ExitCode } from '../errors/exit-code.js';
 import type { ServerStatus } from '../serve/host-status.js';
 import { progressBar } from '../output/progress.js';
 import { table } from '../output/table.js';
+
+const PROGRAM = fileURLToPath(new URL('../bin/flotilla.js', import.meta.url));
 
 interface DevOptions {
   readonly folder?: string;
@@ -51,7 +54,7 @@ async function dev(options: DevOptions): Promise<ExitCode> {
     ...options,
     folder,
     // In both packages, the built form of this module lies in a folder beside `bin`.
-    program: fileURLToPath(new URL('../bin/flotilla.js', import.meta.url)),
+    program: PROGRAM,
     say,
   });
   const deadline = AbortSignal.timeout(options.timeoutS * 1_000);
@@ -142,16 +145,8 @@ function aborted(signal: AbortSignal): Promise<'interrupted'> {
   });
 }
 
-/** The command as the user has to type it. A package fetched only for this run must be called by its package name. */
 function typed(): string {
-  const place = fileURLToPath(import.meta.url);
-  const name = /[\\/]@flotilla[\\/]server[\\/]/.test(place) ? '@flotilla/server' : 'flotilla';
-  if (denoHere() !== undefined && /[\\/](node_modules|npm)[\\/]/.test(place)) return `deno run -A npm:${name}`;
-  return /[\\/]_npx[\\/]/.test(place) ? `npx ${name}` : 'npx flotilla';
-}
-
-function quoted(path: string): string {
-  return /^[\w./:\\-]+$/.test(path) ? path : `'${path}'`;
+  return typedCommand({ program: PROGRAM, cwd: process.cwd(), isDeno: denoHere() !== undefined });
 }
 
 function printReady(states: readonly ServerStatus[], servers: LocalServers, say: (line: string) => void): void {

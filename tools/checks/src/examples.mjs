@@ -4,7 +4,7 @@
  * All fenced code blocks: { language, attributes, code, line, output }. `output` is the next block, if that is a text
  * block marked `output`.
  */
-export function codeBlocks(text) {
+function codeBlocks(text) {
   const blocks = [];
   const lines = text.split('\n');
   for (let number = 0; number < lines.length; number++) {

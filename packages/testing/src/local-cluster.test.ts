@@ -26,6 +26,15 @@ describe('LocalCluster', () => {
     expect(moments[0]).toBe(moments[1]);
   });
 
+  test.each([1, 2, 3])('locks work although a node crashes right after the start (seed %i)', async (seed) => {
+    const world = new VirtualWorld({ seed });
+    const cluster = await world.settle(LocalCluster.start({ runtime: world.createRuntime() }));
+    await world.settle(cluster.crash('n1'));
+    const lock = await world.settle(cluster.client.lock('report', { timeoutMs: 30_000 }));
+    expect(lock.signal.aborted).toBe(false);
+    await world.settle(cluster.stop());
+  });
+
   test('a crashed node comes back with its data and catches up', async () => {
     const world = new VirtualWorld({ seed: 3 });
     const cluster = await world.settle(

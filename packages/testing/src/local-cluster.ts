@@ -1,6 +1,6 @@
 import { utf8Encode } from '@flotilla/bytes';
 import { FlotillaClient } from '@flotilla/client';
-import type { ClusterEvent, ClusterNode, ClusterNodeConfig } from '@flotilla/cluster';
+import { CLUSTER_LEVEL, type ClusterEvent, type ClusterNode, type ClusterNodeConfig } from '@flotilla/cluster';
 import { badArgument, checkOptionNames, checkOptions, FlotillaError, FUNCTION, isBytes } from '@flotilla/errors';
 import { groupOfVshard, vshardOfKey } from '@flotilla/routing';
 import { delay, type Runtime } from '@flotilla/runtime';
@@ -59,13 +59,19 @@ export class LocalCluster implements AsyncDisposable {
   }
 
   /**
-   * Starts the nodes and a client. Resolves when all nodes are ready and every group has all its voters and a leader.
+   * Starts the nodes and a client. Resolves when all nodes are ready, every group has all its voters and a leader, and
+   * all features of the cluster level can be used.
    */
   static async start(options: LocalClusterOptions = {}): Promise<LocalCluster> {
     const cluster = new LocalCluster(options);
     try {
       for (const node of cluster.#nodes.values()) await node.start();
       await cluster.settled();
+      // The level cannot rise while a member is down, so an early crash would leave the cluster without locks.
+      const level = options.config?.maxClusterLevel ?? CLUSTER_LEVEL;
+      await cluster.until('raising the cluster level', () =>
+        cluster.#up().every(({ node }) => node.status().clusterLevel >= level),
+      );
       for (const name of cluster.#nodes.keys()) cluster.#members.add(name);
       cluster.#client = await cluster.connect();
       return cluster;

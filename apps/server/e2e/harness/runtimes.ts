@@ -33,7 +33,7 @@ export function runtimeOfServer(place: number): RuntimeName {
 export const runtimeOfCommands: RuntimeName = runtimeOfServer(0);
 
 /** Deno itself and not what npm links, which may be a script that starts it: signals are meant for the server. */
-export function denoProgram(): string {
+function denoProgram(): string {
   const name = process.platform === 'win32' ? 'deno.exe' : 'deno';
   const path = `${repository}node_modules/deno/${name}`;
   if (!existsSync(path)) throw new Error(`${path} is missing: "npm ci" installs Deno`);

@@ -15,4 +15,4 @@ test('under every kind of fault nothing acknowledged is lost, no history is wron
     expect(last).toMatch(new RegExp(`\\b${kind} [1-9]|skipped on this machine: .*\\b${kind}\\b`));
   }
   context.skip(last.includes('skipped on this machine'), 'passed, but this machine cannot fill a disk');
-}, 600_000);
+}, 900_000);

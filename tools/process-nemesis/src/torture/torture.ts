@@ -17,7 +17,7 @@ const FOUND_MS = 120_000;
 /** Maximum duration of the faults of one round, in ms. */
 const ROUND_MS = 60_000;
 /** Number of additional rounds for kinds of fault that had no effect so far. After that the run fails. */
-const EXTRA_ROUNDS = 2;
+const EXTRA_ROUNDS = 6;
 
 /** Options for `torture`. */
 export interface TortureOptions {

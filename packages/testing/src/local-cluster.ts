@@ -70,7 +70,7 @@ export class LocalCluster implements AsyncDisposable {
       // The level cannot rise while a member is down, so an early crash would leave the cluster without locks.
       const level = options.config?.maxClusterLevel ?? CLUSTER_LEVEL;
       await cluster.until('raising the cluster level', () =>
-        cluster.#up().every(({ node }) => node.status().clusterLevel >= level),
+        cluster.#up().every(({ node }) => (node.status().clusterLevel ?? 0) >= level),
       );
       for (const name of cluster.#nodes.keys()) cluster.#members.add(name);
       cluster.#client = await cluster.connect();

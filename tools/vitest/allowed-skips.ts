@@ -8,4 +8,10 @@ export interface AllowedSkip {
 }
 
 /** Any other skipped test fails CI: a check must not pass because its tool or its data is missing. */
-export const ALLOWED_SKIPS: readonly AllowedSkip[] = [];
+export const ALLOWED_SKIPS: readonly AllowedSkip[] = [
+  {
+    file: 'packages/storage-node/src/full-disk.slow.test.ts',
+    title: 'btrfs',
+    reason: 'The kernel may lack btrfs or loop devices, and CI cannot install those.',
+  },
+];

@@ -263,19 +263,13 @@ describe.skipIf(executablePath === undefined)('a page as a member of a cluster o
 
   test('a page of another origin gets nowhere, and is told what to look at', async () => {
     const elsewhere = pages.url.replace('localhost', '127.0.0.1');
+    // After some failed dials, Chromium delays all dials of a page by seconds. So the page's node must not dial first.
+    await using _ = await context.route(`${elsewhere}**/member-worker*`, (route) =>
+      route.fulfill({ contentType: 'text/javascript', body: '' }),
+    );
     const stranger = await open(address({ name: 'stranger' }).replace(pages.url, elsewhere));
-    const error = await until('it is told', async () => {
-      const told = await stranger.evaluate(async () => {
-        try {
-          await flotilla.cluster();
-          return 'connected';
-        } catch (thrown) {
-          return String(thrown);
-        }
-      });
-      // Chromium lets a page wait for seconds before it dials again what failed; then that is all that is known.
-      return told.includes('Timeout') && !told.includes('allowedOrigins') ? undefined : told;
-    });
+    const error = await stranger.evaluate(() => flotilla.cluster().then(() => 'connected', String));
+    expect(await stranger.getByTestId('phase').textContent()).toBe('starting');
     expect(error).toContain('allowedOrigins');
     expect(error).toContain(new URL(elsewhere).origin);
     await stranger.close();

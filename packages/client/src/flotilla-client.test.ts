@@ -1,6 +1,6 @@
 import { FlotillaError } from '@flotilla/errors';
 import type { Transport } from '@flotilla/transport';
-import { describe, expect, test } from 'vitest';
+import { describe, expect, test, vi } from 'vitest';
 import { FakeCluster, notLeader } from './testdata/fake-cluster.js';
 
 const unknownOutcome = (group: number): FlotillaError =>
@@ -36,6 +36,22 @@ describe('a client', () => {
     expect(error).toMatchObject({ code: 'Unreachable', outcome: 'definite' });
     expect(error.message).toContain('mem://gone:1');
     expect(cluster.world.now() - start).toBe(3_000);
+  });
+
+  test('reports why an endpoint refused, although later dials time out', async () => {
+    const cluster = await FakeCluster.start();
+    const [transport] = cluster.clientParts().transports;
+    const refusal = new FlotillaError('Unreachable', {
+      message: 'the origin is not allowed',
+      details: { address: 'a' },
+    });
+    const dial = vi
+      .spyOn(transport!, 'dial')
+      .mockRejectedValueOnce(refusal)
+      .mockReturnValue(new Promise(() => undefined));
+    const options = { endpoints: ['mem://n1:1'], transports: [transport!], connectTimeoutMs: 10_000 };
+    expect((await cluster.failure(cluster.connecting(options))).message).toContain('the origin is not allowed');
+    expect(dial.mock.calls.length).toBeGreaterThan(1);
   });
 
   test('gives up at once where every endpoint refuses for good', async () => {

@@ -86,7 +86,10 @@ class Rounds {
       if (!signal.aborted) view.learn(map);
       this.#errors.delete(endpoint);
     } catch (error) {
-      this.#errors.set(endpoint, toFlotillaError(error));
+      const failure = toFlotillaError(error);
+      // Browsers delay further dials after failed ones, so a timeout must not hide the reason of an earlier failure.
+      const hidesReason = failure.code === 'Timeout' && this.#errors.get(endpoint)?.code === 'Unreachable';
+      if (!hidesReason) this.#errors.set(endpoint, failure);
       throw error;
     }
   }

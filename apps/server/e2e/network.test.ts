@@ -1,8 +1,8 @@
-import { randomBytes } from 'node:crypto';
 import { connect as connectSocket } from 'node:net';
 import { join } from 'node:path';
 import { FlotillaError } from '@flotilla/errors';
 import { systemRuntime } from '@flotilla/runtime/system';
+import { Prng } from '@flotilla/runtime/virtual';
 import type { Connection, Handshake } from '@flotilla/transport';
 import { webSocketTransport } from '@flotilla/transport-ws';
 import { decodeRefusal, encodeHello, encodeRefusal, WIRE_VERSIONS } from '@flotilla/wire';
@@ -12,6 +12,9 @@ import { loadEachTest } from './harness/counters.js';
 import { run, temporaryFolder } from './harness/program.js';
 import { Servers } from './harness/servers.js';
 import { until } from './harness/until.js';
+
+/** Random bytes, which are the same in every run. */
+const noise = (length: number): Uint8Array => new Prng(length).bytes(length);
 
 describe('bad input from the network, under load', () => {
   let folder: Awaited<ReturnType<typeof temporaryFolder>>;
@@ -66,7 +69,7 @@ describe('bad input from the network, under load', () => {
     });
 
   test('bytes that are no WebSocket: the socket is closed', async () => {
-    await sendRaw(randomBytes(4_096));
+    await sendRaw(noise(4_096));
     await sendRaw(new TextEncoder().encode('GET / HTTP/1.1\r\nHost: x\r\n\r\n'));
     await sendRaw(new TextEncoder().encode(`GET / HTTP/1.1\r\nX: ${'x'.repeat(100_000)}\r\n\r\n`));
     await expectUnharmed();
@@ -76,10 +79,10 @@ describe('bad input from the network, under load', () => {
     await sendMessages([], 'other.1');
     await sendMessages([]);
     for (let round = 0; round < 20; round++) {
-      await sendMessages([new Uint8Array(randomBytes(1 + round * 97))], 'flotilla.1');
+      await sendMessages([noise(1 + round * 97)], 'flotilla.1');
     }
     // The right first word, and then nothing that makes sense.
-    const greeting = new Uint8Array([1, ...new TextEncoder().encode('FLOT'), ...randomBytes(200)]);
+    const greeting = new Uint8Array([1, ...new TextEncoder().encode('FLOT'), ...noise(200)]);
     await sendMessages([greeting], 'flotilla.1');
     await expectUnharmed();
   });
@@ -134,11 +137,11 @@ describe('bad input from the network, under load', () => {
         });
       });
       if (round % 2 === 0) {
-        connection.sendFrame(randomBytes(1 + round * 31));
-        connection.sendFrame(randomBytes(1 + round * 31));
+        connection.sendFrame(noise(1 + round * 31));
+        connection.sendFrame(noise(2 + round * 31));
         await closed;
       } else {
-        const answer = await connection.request(randomBytes(1 + round * 31)).catch((error: unknown) => error);
+        const answer = await connection.request(noise(3 + round * 31)).catch((error: unknown) => error);
         expect(answer).toSatisfy((value) => value instanceof FlotillaError || value instanceof Uint8Array);
       }
     }

@@ -14,7 +14,7 @@ import { Servers } from './harness/servers.js';
 import { until } from './harness/until.js';
 
 /** Random bytes, which are the same in every run. */
-const noise = (length: number): Uint8Array => new Prng(length).bytes(length);
+const noise = (length: number) => Uint8Array.from(new Prng(length).bytes(length));
 
 describe('bad input from the network, under load', () => {
   let folder: Awaited<ReturnType<typeof temporaryFolder>>;

@@ -34,7 +34,7 @@ describe('the cluster level', () => {
     const begun = world.virtual.now();
     for (const node of nodes) await node.start({ seeds });
     await world.allReady(...nodes);
-    await world.until(() => levels(world).join() === '2,2,2');
+    await world.until(() => levels(world).join() === '3,3,3');
     expect(world.virtual.now() - begun).toBeLessThan(5_000);
   });
 
@@ -46,10 +46,10 @@ describe('the cluster level', () => {
       expect(node.node.status().levelHeldBackBy).toContain(node.node.nodeId);
       await restarted(world, node, { seeds });
     }
-    await world.until(() => levels(world).join() === '2,2,2');
+    await world.until(() => levels(world).join() === '3,3,3');
     for (const { node } of nodes) {
-      expect(node.mayUse(2)).toBe(true);
-      expect(node.mayUse(3)).toBe(false);
+      expect(node.mayUse(3)).toBe(true);
+      expect(node.mayUse(4)).toBe(false);
       expect(node.status().levelHeldBackBy).toEqual([]);
     }
   });
@@ -75,17 +75,17 @@ describe('the cluster level', () => {
     expect(levels(world)).toEqual([1, 1]);
     expect(world.running[0]?.node.status().levelHeldBackBy).toEqual([3]);
     await c?.start();
-    await world.until(() => levels(world).join() === '2,2,2');
+    await world.until(() => levels(world).join() === '3,3,3');
   });
 
   test('a raised cluster refuses nodes of an earlier release: one that joins, one that was a member, and says why', async () => {
     const world = new ClusterWorld();
     const [a, b] = (await world.startCluster('a', 'b', 'c')) as [ClusterWorldNode, ClusterWorldNode];
-    await world.until(() => levels(world).join() === '2,2,2', 120_000);
+    await world.until(() => levels(world).join() === '3,3,3', 120_000);
     const d = world.node('d');
     await d.start({ seeds: [a.address], ...EARLIER });
     await world.until(() => d.node.lifecycle.phase === 'failed');
-    expect(d.node.lifecycle).toMatchObject({ reason: expect.stringContaining('the cluster is at level 2') });
+    expect(d.node.lifecycle).toMatchObject({ reason: expect.stringContaining('the cluster is at level 3') });
     expect(a.node.topology().nodes.size).toBe(3);
     await b.stop();
     await b.start({ seeds: [a.address], ...EARLIER });
@@ -96,7 +96,7 @@ describe('the cluster level', () => {
   test('a node without a replica of group 0 learns the level too', async () => {
     const world = new ClusterWorld({ config: { numGroups: 1 } });
     const nodes = await world.startCluster('a', 'b', 'c', 'd', 'e', 'f');
-    await world.until(() => nodes.every(({ node }) => node.mayUse(2)), 180_000);
+    await world.until(() => nodes.every(({ node }) => node.mayUse(3)), 180_000);
     expect(nodes.some(({ node }) => node.groupStatuses().every(({ group }) => group !== 0))).toBe(true);
   });
 });
@@ -107,7 +107,7 @@ test('a new cluster reaches its level although one seed never comes', async () =
   const seeds = [...nodes, world.node('c')].map(({ address }) => address);
   for (const node of nodes) await node.start({ seeds });
   await world.virtual.advance(60_000);
-  expect(nodes.map(({ node }) => [node.epoch, node.mayUse(2)])).toEqual([
+  expect(nodes.map(({ node }) => [node.epoch, node.mayUse(3)])).toEqual([
     [1, true],
     [1, true],
   ]);

@@ -2,10 +2,10 @@ import type { ClusterTopology } from '@flotilla/routing';
 
 /**
  * The cluster level of this build. Raise it by one when a release needs log entries, formats or requests that the
- * previous release cannot read, and ask `mayUse` before such a thing is written. Levels: 1, the first release; 2, the
- * level itself in the state of group 0.
+ * previous release cannot read, and ask `mayUse` before such a thing is written. Levels: 1 is release 0.1.0,
+ * 2 is 0.2.0, and 3 is 0.3.0.
  */
-export const CLUSTER_LEVEL = 2;
+export const CLUSTER_LEVEL = 3;
 
 /** What the members of a cluster understand. */
 export interface LevelOutlook {

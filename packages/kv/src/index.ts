@@ -4,6 +4,7 @@ export { KvGroups } from './state-machine/kv-groups.js';
 export { KvStateMachine, type KvStateListener, type StoreGuard } from './state-machine/kv-state-machine.js';
 export { executeCommand } from './store/command-execution.js';
 export { KvStore, type KvStoreMemory, type KvStoreStats, SKIPPED_REVISIONS } from './store/kv-store.js';
+export { revisionAfterLoss, revisionFloor } from './store/revision-floor.js';
 export type { ForkedContents, Pin, StoreContents } from './store/store-contents.js';
 export { encodeSnapshot, SNAPSHOT_VERSION, SnapshotDecoder } from './store/snapshot-codec.js';
 export {

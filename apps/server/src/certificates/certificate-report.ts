@@ -1,3 +1,4 @@
+import { printable } from '../output/printable.js';
 import type { CertificateFacts } from './certificate-facts.js';
 
 /** The output of `flotilla cert --json`. Times are ISO 8601. Hashes are hex, except `sha256Base64`. */
@@ -26,7 +27,7 @@ export function certificateText(facts: CertificateFacts, nowMs: number): string 
     ['SPKI pin', facts.spkiPin],
     ['SHA-256', facts.sha256],
   ];
-  return lines.map(([name, value]) => `${name.padEnd(12)}${value}\n`).join('');
+  return lines.map(([name, value]) => `${name.padEnd(12)}${printable(value)}\n`).join('');
 }
 
 function standing(facts: CertificateFacts, nowMs: number): string {

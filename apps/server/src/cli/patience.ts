@@ -1,4 +1,5 @@
 import type { FlotillaError } from '@flotilla/errors';
+import { printable } from '../output/printable.js';
 
 /** After this long a person wants to know what a command waits for, in ms. */
 export const PATIENCE_MS = 1_200;
@@ -30,5 +31,5 @@ export async function impatiently<T>(
 
 /** What a command waits for, in a line. */
 export function noticeOf(reason: FlotillaError): string {
-  return `flotilla: still trying: ${reason.message}\n`;
+  return `flotilla: still trying: ${printable(reason.message)}\n`;
 }

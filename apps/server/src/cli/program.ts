@@ -51,7 +51,7 @@ function withDashHint(command: Command, error: CommanderError): CommanderError {
   if (error.code !== 'commander.unknownOption' || command.registeredArguments.length === 0) return error;
   const usage = command.registeredArguments.map((argument) => argument.name().toUpperCase()).join(' ');
   const hint = `An argument that begins with a dash goes after -- like this: flotilla ${pathOf(command)} [options] -- ${usage}`;
-  return new CommanderError(error.exitCode, error.code, `${error.message}\n${hint}`);
+  return new CommanderError(error.exitCode, error.code, `${error.message}\n  ${hint}`);
 }
 
 /** Its words behind "flotilla". */

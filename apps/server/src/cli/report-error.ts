@@ -3,6 +3,7 @@ import { CommanderError } from 'commander';
 import { isNotCapable } from '../deno/deno.js';
 import { ExitCode, exitCodeOf } from '../errors/exit-code.js';
 import { NotFound } from '../errors/not-found.js';
+import { printable, printableJson } from '../output/printable.js';
 
 /** An error as `--json` prints it on standard error, in one line; docs/errors.md describes it. */
 interface ErrorReport {
@@ -23,13 +24,18 @@ export function reportError(error: unknown, write: (text: string) => void, form:
   if (error instanceof CommanderError && error.code === 'commander.help') return ExitCode.usage;
   const report = reportOf(error);
   if (form === 'json') {
-    write(`${JSON.stringify(report)}\n`);
+    write(`${printableJson(report)}\n`);
     return report.exitCode;
   }
-  write(`flotilla: ${isExpected(error) ? report.message : stackOf(error)}\n`);
+  write(`flotilla: ${printableMessage(isExpected(error) ? report.message : stackOf(error))}\n`);
   if (report.outcome === 'unknown') write('It may or may not have been applied.\n');
   if (error instanceof CommanderError) write('(see --help)\n');
   return report.exitCode;
+}
+
+/** Keeps a line break only before an indented line, so that quoted text cannot pass for a message of its own. */
+function printableMessage(message: string): string {
+  return message.split('\n  ').map(printable).join('\n  ');
 }
 
 function reportOf(error: unknown): ErrorReport {
@@ -38,7 +44,7 @@ function reportOf(error: unknown): ErrorReport {
     return { code, message, details, outcome, exitCode: exitCodeOf(error) };
   }
   if (error instanceof CommanderError) {
-    const reason = error.message.replace(/^error: /, '');
+    const reason = error.message.replace(/^error: /, '').replace('\n(Did you mean', ' (Did you mean');
     return refusal('InvalidArgument', reason, { argument: 'command line', reason }, ExitCode.usage);
   }
   if (error instanceof NotFound) return refusal('NotFound', error.message, {}, ExitCode.notFound);

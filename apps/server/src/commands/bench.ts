@@ -8,7 +8,7 @@ import { type BenchResult, measureRequests, type RequestLoad } from '../bench/me
 import { addConnectionOptions, type ConnectionOptions, interruption, withClient } from '../cli/connection.js';
 import { wholeNumber } from '../cli/whole-number.js';
 import { ExitCode } from '../errors/exit-code.js';
-import { json, line } from '../output/print.js';
+import { json } from '../output/print.js';
 import { progressBar } from '../output/progress.js';
 
 const OPERATIONS = ['put', 'get'] as const;
@@ -51,7 +51,9 @@ async function bench(client: FlotillaClient, options: BenchOptions): Promise<voi
       if (!signal.aborted) results[operation] = await measure(operation, requests[operation], options, signal);
     }
     if (options.json === true) json({ clients, keys, valueBytes, ...results });
-    else for (const [operation, result] of Object.entries(results)) line(benchText(operation, result));
+    else
+      for (const [operation, result] of Object.entries(results))
+        process.stdout.write(`${benchText(operation, result)}\n`);
     if (signal.aborted) process.exitCode = ExitCode.interrupted;
   } finally {
     await client.delete({ prefix });

@@ -11,6 +11,7 @@ import { replaceLost } from '../dev/replace-lost.js';
 import { quoted, typedCommand } from '../dev/typed-command.js';
 import { ExitCode } from '../errors/exit-code.js';
 import type { ServerStatus } from '../serve/host-status.js';
+import { errorLine, line } from '../output/print.js';
 import { progressBar } from '../output/progress.js';
 import { table } from '../output/table.js';
 
@@ -43,19 +44,18 @@ export function devCommand(): Command {
 }
 
 async function dev(options: DevOptions): Promise<ExitCode> {
-  const say = (line: string): void => void process.stdout.write(`${line}\n`);
   const folder = resolve(options.folder ?? defaultFolder(process.cwd()));
   const interrupted = new AbortController();
   for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) {
     process.on(signal, () => interrupted.abort(new Error(`interrupted by ${signal}`)));
   }
-  say(`Flotilla: starting a local cluster of ${options.nodes} servers; data in ${folder}`);
+  line(`Flotilla: starting a local cluster of ${options.nodes} servers; data in ${folder}`);
   const servers = await LocalServers.start({
     ...options,
     folder,
     // In both packages, the built form of this module lies in a folder beside `bin`.
     program: PROGRAM,
-    say,
+    say: line,
   });
   const deadline = AbortSignal.timeout(options.timeoutS * 1_000);
   try {
@@ -66,49 +66,50 @@ async function dev(options: DevOptions): Promise<ExitCode> {
     };
     let states = await ready();
     const endpoints = servers.processes.map(({ node }) => node.listen);
-    if (await replaceLost(endpoints, say)) states = await ready();
-    printReady(states, servers, say);
+    if (await replaceLost(endpoints, line)) states = await ready();
+    printReady(states, servers);
     // A command that cannot tell which cluster it would find is given the address.
     const found = await endpointsOf(undefined, process.env, process.cwd()).catch(() => []);
     const nodes = servers.processes.map(({ node }) => node);
-    say(firstSteps(typed(), nodes, found));
+    for (const step of firstSteps(typed(), nodes, found).split('\n')) line(step);
   } catch (error) {
     await servers.stop();
     if (interrupted.signal.aborted) {
-      say('stopped before the cluster was ready');
+      line('stopped before the cluster was ready');
       return ExitCode.interrupted;
     }
     const reason = deadline.aborted
       ? `the cluster was not ready within ${options.timeoutS} s; the logs are ${join(folder, 'node-*', 'server.log')}`
       : (error as Error).message;
-    process.stderr.write(`flotilla dev: ${reason}\n`);
+    for (const text of `flotilla dev: ${reason}`.split(/\n(?= {2})/)) errorLine(text);
     return ExitCode.unavailable;
   }
-  const allGone = watch(servers, interrupted.signal, say);
+  const allGone = watch(servers, interrupted.signal);
   const end = await Promise.race([allGone, aborted(interrupted.signal)]);
   if (end === 'all gone') {
-    process.stderr.write('flotilla dev: all servers are gone; their data is kept, start again with the same command\n');
+    errorLine('flotilla dev: all servers are gone; their data is kept, start again with the same command');
     return ExitCode.unavailable;
   }
-  say('stopping …');
+  line('stopping …');
   const killed = await servers.stop();
-  say(
+  line(
     killed.length === 0 ? 'stopped; the data is kept' : `stopped; had to kill ${killed.join(', ')}; the data is kept`,
   );
   return killed.length === 0 ? ExitCode.ok : ExitCode.failure;
 }
 
 /** Reports servers that die; resolves when none is left. */
-async function watch(servers: LocalServers, stopping: AbortSignal, say: (line: string) => void): Promise<'all gone'> {
+async function watch(servers: LocalServers, stopping: AbortSignal): Promise<'all gone'> {
   await Promise.all(
     servers.processes.map(async (server) => {
       const { code, signal } = await server.ended;
       if (stopping.aborted) return;
-      say(
-        `\n${server.node.name} (pid ${server.pid}) ${endText(code, signal)}; the others go on. Its log: ${join(server.node.folder, 'server.log')}`,
+      line('');
+      line(
+        `${server.node.name} (pid ${server.pid}) ${endText(code, signal)}; the others go on. Its log: ${join(server.node.folder, 'server.log')}`,
       );
-      say(`Start it again with:  ${typed()} serve --config ${quoted(server.node.config)}`);
-      await whileRestarted(server.node, stopping, say);
+      line(`Start it again with:  ${typed()} serve --config ${quoted(server.node.config)}`);
+      await whileRestarted(server.node, stopping);
     }),
   );
   return 'all gone';
@@ -124,15 +125,14 @@ function endText(code: number | null, signal: string | null): string {
 async function whileRestarted(
   node: { readonly name: string; readonly http: string },
   stopping: AbortSignal,
-  say: (line: string) => void,
 ): Promise<void> {
   const others = 60_000;
   const until = Date.now() + others;
   let seen = false;
   while (!stopping.aborted && (seen || Date.now() < until)) {
     const up = (await fetchStatus(node)) !== undefined;
-    if (up && !seen) say(`${node.name} is back`);
-    if (!up && seen) say(`${node.name} is gone again`);
+    if (up && !seen) line(`${node.name} is back`);
+    if (!up && seen) line(`${node.name} is gone again`);
     seen = up;
     await new Promise((wake) => setTimeout(wake, 1_000));
   }
@@ -149,10 +149,10 @@ function typed(): string {
   return typedCommand({ program: PROGRAM, cwd: process.cwd(), isDeno: denoHere() !== undefined });
 }
 
-function printReady(states: readonly ServerStatus[], servers: LocalServers, say: (line: string) => void): void {
+function printReady(states: readonly ServerStatus[], servers: LocalServers): void {
   const nameOf = new Map(states.map((state) => [state.id, state.name]));
-  say('');
-  say(
+  line('');
+  process.stdout.write(
     table(
       ['SERVER', 'ID', 'PID', 'PEERS AND CLIENTS', 'HTTP'],
       servers.processes.map((server) => {
@@ -161,6 +161,7 @@ function printReady(states: readonly ServerStatus[], servers: LocalServers, say:
       }),
     ),
   );
+  line('');
   const groups = new Map<number, { leader: string; term: number; voters: string; vshards: number }>();
   for (const state of states) {
     for (const group of state.groups) {
@@ -175,7 +176,7 @@ function printReady(states: readonly ServerStatus[], servers: LocalServers, say:
     }
   }
   const rows = [...groups].sort(([one], [other]) => one - other);
-  say(
+  process.stdout.write(
     table(
       ['GROUP', 'LEADER', 'TERM', 'VSHARDS', 'VOTERS'],
       rows.map(([group, { leader, term, vshards, voters }]) => [
@@ -187,4 +188,5 @@ function printReady(states: readonly ServerStatus[], servers: LocalServers, say:
       ]),
     ),
   );
+  line('');
 }

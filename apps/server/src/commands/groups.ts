@@ -1,7 +1,6 @@
 import type { GroupSummary } from '@flotilla/client';
 import { Command } from 'commander';
 import { addConnectionOptions, type ConnectionOptions, withClient } from '../cli/connection.js';
-import { toned } from '../output/colour.js';
 import { json } from '../output/print.js';
 import { table } from '../output/table.js';
 import { nodeNames } from './known-nodes.js';
@@ -31,7 +30,7 @@ function groupTable(groups: readonly GroupSummary[], names: ReadonlyMap<number, 
       });
       return [
         group.group,
-        group.leader === undefined ? toned('none', 'bad') : leaderText(group.leader, names),
+        group.leader === undefined ? { text: 'none', tone: 'bad' } : { text: leaderText(group.leader, names) },
         group.term,
         commit,
         group.vshardCount,

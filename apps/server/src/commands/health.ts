@@ -7,7 +7,8 @@ import { findLocalCluster } from '../dev/cluster-file.js';
 import { ExitCode } from '../errors/exit-code.js';
 import { parseHttpAddress } from '../http/http-address.js';
 import { toned } from '../output/colour.js';
-import { json, line } from '../output/print.js';
+import { json } from '../output/print.js';
+import { printable } from '../output/printable.js';
 
 interface HealthOptions extends ConnectionOptions {
   readonly http?: string;
@@ -40,7 +41,9 @@ export function healthCommand(): Command {
       if (options.json === true) json({ healthy, servers: found });
       else {
         for (const one of found) {
-          line(`${one.server}  ${one.healthy ? toned('healthy', 'good') : toned('unhealthy', 'bad')}: ${one.detail}`);
+          process.stdout.write(
+            `${printable(one.server)}  ${one.healthy ? toned('healthy', 'good') : toned('unhealthy', 'bad')}: ${printable(one.detail)}\n`,
+          );
         }
       }
       if (!healthy) process.exitCode = ExitCode.unavailable;

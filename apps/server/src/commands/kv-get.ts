@@ -2,7 +2,7 @@ import { Command } from 'commander';
 import { withClient } from '../cli/connection.js';
 import { wholeNumber } from '../cli/whole-number.js';
 import { NotFound } from '../errors/not-found.js';
-import { textOf } from '../output/bytes-text.js';
+import { linesOf, textOf } from '../output/bytes-text.js';
 import { pairJson } from '../output/pair.js';
 import { json } from '../output/print.js';
 import { bytesArgument } from './kv-arguments.js';
@@ -13,12 +13,12 @@ interface GetOptions extends KvReadOptions {
   readonly raw?: boolean;
 }
 
-/** `flotilla kv get KEY`: prints the value and a newline. */
+/** `flotilla kv get KEY`: prints the value and a newline. Only a terminal gets control characters escaped. */
 export function kvGetCommand(): Command {
   return addKvReadOptions(new Command('get').argument('<key>'))
     .description('read a key')
     .option('--revision <revision>', 'as of this revision of its group', wholeNumber(1, Number.MAX_SAFE_INTEGER))
-    .option('--raw', 'the bytes of the value and no newline after them')
+    .option('--raw', 'the bytes of the value, also on a terminal, and no newline after them')
     .action(async (key: string, options: GetOptions) => {
       const { keyspace, consistency, revision, raw = false } = options;
       const name = bytesArgument(key, options);
@@ -30,7 +30,7 @@ export function kvGetCommand(): Command {
       }
       if (options.json === true) json(pairJson(pair));
       else {
-        process.stdout.write(pair.value);
+        process.stdout.write(process.stdout.isTTY && !raw ? linesOf(pair.value) : pair.value);
         if (!raw) process.stdout.write('\n');
       }
     });

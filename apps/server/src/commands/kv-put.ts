@@ -30,10 +30,10 @@ export function kvPutCommand(): Command {
         return await client.put(name, bytes, { keyspace: options.keyspace, prevKv: options.prevKv ?? false });
       });
       if (options.json === true) json({ group, revision, ...prevJson(prevKv) });
-      else
-        line(
-          `OK (revision ${revision} of group ${group})${prevKv === undefined ? '' : `\nbefore: ${textOf(prevKv.value)}`}`,
-        );
+      else {
+        line(`OK (revision ${revision} of group ${group})`);
+        if (prevKv !== undefined) line(`before: ${textOf(prevKv.value)}`);
+      }
     });
 }
 

@@ -45,7 +45,7 @@ export function kvTxnCommand(): Command {
       if (options.json === true) json({ succeeded, group, revision, results: results.map(resultJson) });
       else {
         line(`${succeeded ? 'then' : 'else'} (revision ${revision} of group ${group})`);
-        for (const one of results) line(`  ${resultText(one)}`);
+        for (const text of results.flatMap(resultLines)) line(`  ${text}`);
       }
     });
 }
@@ -63,17 +63,17 @@ function resultJson(result: TxnOpResult): Readonly<Record<string, unknown>> {
   }
 }
 
-function resultText(result: TxnOpResult): string {
+function resultLines(result: TxnOpResult): readonly string[] {
   switch (result.kind) {
     case 'put':
-      return 'put';
+      return ['put'];
     case 'range':
       return result.kvs.length === 0
-        ? 'get: does not exist'
-        : result.kvs.map((pair) => `get: ${textOf(pair.key)} = ${textOf(pair.value)}`).join('\n  ');
+        ? ['get: does not exist']
+        : result.kvs.map((pair) => `get: ${textOf(pair.key)} = ${textOf(pair.value)}`);
     case 'delete':
-      return `del: ${result.deleted} deleted`;
+      return [`del: ${result.deleted} deleted`];
     case 'txn':
-      return `txn: ${result.succeeded ? 'then' : 'else'}`;
+      return [`txn: ${result.succeeded ? 'then' : 'else'}`];
   }
 }

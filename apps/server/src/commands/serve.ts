@@ -54,9 +54,7 @@ async function serve(options: Record<string, string | boolean | undefined>): Pro
   const config = serveConfig(loaded.values, loaded.sources);
   if (options['printConfig'] === true) {
     for (const { name } of SERVE_SETTINGS) {
-      process.stdout.write(
-        `${name} = ${JSON.stringify(loaded.values.get(name) ?? null)}  (${loaded.sources.get(name) ?? 'not set'})\n`,
-      );
+      line(`${name} = ${JSON.stringify(loaded.values.get(name) ?? null)}  (${loaded.sources.get(name) ?? 'not set'})`);
     }
   }
   if (options['checkConfig'] === true) {

@@ -3,10 +3,9 @@ import { Command } from 'commander';
 import { addConnectionOptions, type ConnectionOptions, statusesOf } from '../cli/connection.js';
 import { ExitCode } from '../errors/exit-code.js';
 import { textOf } from '../output/bytes-text.js';
-import { toned } from '../output/colour.js';
 import { numberRanges } from '../output/number-ranges.js';
 import { json, line } from '../output/print.js';
-import { table } from '../output/table.js';
+import { type Cell, table } from '../output/table.js';
 import type { MemoryStatus } from '../serve/data-memory.js';
 import { levelRemark } from './level-remark.js';
 import { nodeNames, votersWithoutAddress, withoutRemoved } from './known-nodes.js';
@@ -67,7 +66,7 @@ function nodeTable(
   groups: readonly GroupSummary[],
   names: ReadonlyMap<number, string>,
 ): string {
-  const rows = nodes.map((node) => {
+  const rows = nodes.map((node): Cell[] => {
     if (!node.reachable) {
       const name = names.get(node.id) ?? '-';
       return [
@@ -75,7 +74,7 @@ function nodeTable(
         shown(name),
         node.endpoint || '-',
         '-',
-        toned('unreachable', 'bad'),
+        { text: 'unreachable', tone: 'bad' },
         '-',
         '-',
       ];
@@ -89,7 +88,7 @@ function nodeTable(
       shown(report.name === '' ? '-' : report.name),
       report.addresses[0] ?? endpoint,
       typeof report['pid'] === 'number' ? report['pid'] : '-',
-      toned(report.lifecycle, report.lifecycle === 'ready' ? 'good' : 'bad'),
+      { text: report.lifecycle, tone: report.lifecycle === 'ready' ? 'good' : 'bad' },
       `${led}/${held}`,
       lag,
     ];

@@ -4,7 +4,7 @@ import { systemRuntime } from '@flotilla/runtime/system';
 import { Command } from 'commander';
 import { addConnectionOptions, type ConnectionOptions, interruption, withClient } from '../cli/connection.js';
 import { wholeNumber } from '../cli/whole-number.js';
-import { json, line, readerKeepsUp } from '../output/print.js';
+import { json, readerKeepsUp } from '../output/print.js';
 import { Screen } from '../top/screen.js';
 import { type TopFigures, topFigures } from '../top/top-figures.js';
 import { takeSample } from '../top/top-sample.js';
@@ -38,7 +38,7 @@ async function print(client: FlotillaClient, options: TopOptions): Promise<void>
   let printed = 0;
   for await (const figures of measure(client, options.intervalMs, interruption())) {
     if (options.json === true) json({ at: new Date().toISOString(), ...figures });
-    else line(`${printed === 0 ? '' : '\n'}${topLines(figures).join('\n')}`);
+    else process.stdout.write(`${printed === 0 ? '' : '\n'}${topLines(figures).join('\n')}\n`);
     if (++printed === (options.count ?? 1)) return;
     await readerKeepsUp();
   }

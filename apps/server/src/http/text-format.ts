@@ -1,4 +1,5 @@
 import type { MetricFamily, MetricSample } from '@flotilla/cluster';
+import { printable } from '../output/printable.js';
 
 /** Media type of the text. */
 export const TEXT_FORMAT_TYPE = 'text/plain; version=0.0.4; charset=utf-8';
@@ -15,8 +16,12 @@ function sampleText(name: string, { labels, value, part }: MetricSample): string
   return `${series}${pairs.length === 0 ? '' : `{${pairs.join(',')}}`} ${numberText(value)}\n`;
 }
 
+/** The format has an escape for line feeds only. Other control characters become text. */
 function escaped(text: string): string {
-  return text.replaceAll('\\', '\\\\').replaceAll('"', '\\"').replaceAll('\n', '\\n');
+  return text
+    .split('\n')
+    .map((line) => printable(line).replaceAll('\\', '\\\\').replaceAll('"', '\\"'))
+    .join('\\n');
 }
 
 function numberText(value: number): string {

@@ -1,3 +1,5 @@
+import { printable, printableJson } from '../output/printable.js';
+
 /** How much is logged. */
 export const LOG_LEVELS = ['debug', 'info', 'warn', 'error'] as const;
 export type LogLevel = (typeof LOG_LEVELS)[number];
@@ -29,7 +31,7 @@ export function createLogger(options: LoggerOptions): Logger {
     const time = new Date(options.wallClock()).toISOString();
     options.write(
       options.format === 'json'
-        ? `${JSON.stringify({ time, level, event, ...plain(fields) })}\n`
+        ? `${printableJson({ time, level, event, ...plain(fields) })}\n`
         : `${time} ${level.padEnd(5)} ${event}${text(fields)}\n`,
     );
   };
@@ -43,11 +45,12 @@ export function createLogger(options: LoggerOptions): Logger {
 
 function text(fields: LogFields): string {
   return Object.entries(plain(fields))
-    .map(
-      ([key, value]) =>
-        ` ${key}=${typeof value === 'string' && /^[^\s"=]+$/.test(value) ? value : JSON.stringify(value)}`,
-    )
+    .map(([key, value]) => ` ${key}=${isWord(value) ? value : printableJson(value)}`)
     .join('');
+}
+
+function isWord(value: unknown): value is string {
+  return typeof value === 'string' && /^[^\s"=]+$/.test(value) && printable(value) === value;
 }
 
 /** Converts a value for JSON: errors to code and message, bytes to hex. */

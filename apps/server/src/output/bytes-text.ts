@@ -1,7 +1,6 @@
-const strict = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
+import { printable, printableJson } from './printable.js';
 
-/** Control characters, among them the ends of lines, and marks that turn the direction of writing. */
-const INVISIBLE = /[\u0000-\u001F\u007F-\u009F\u2028-\u202E\u2066-\u2069\uFEFF]/g;
+const strict = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
 
 /**
  * Encodes bytes reversibly as one line. Plain UTF-8 stays as it is. Text with control characters, or that resembles
@@ -10,15 +9,13 @@ const INVISIBLE = /[\u0000-\u001F\u007F-\u009F\u2028-\u202E\u2066-\u2069\uFEFF]/
 export function textOf(bytes: Uint8Array): string {
   const text = asUtf8(bytes);
   if (text === undefined) return `base64:${Buffer.from(bytes).toString('base64')}`;
-  return text.search(INVISIBLE) === -1 && !/^(?:"|base64:)/.test(text) ? text : quoted(text);
+  return printable(text) === text && !/^(?:"|base64:)/.test(text) ? text : printableJson(text);
 }
 
-/** Text as a JSON string without characters that a terminal obeys. */
-function quoted(text: string): string {
-  return JSON.stringify(text).replaceAll(
-    INVISIBLE,
-    (character) => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`,
-  );
+/** A value for a terminal: as `textOf`, but text keeps its line breaks and tabs. */
+export function linesOf(bytes: Uint8Array): string {
+  const text = asUtf8(bytes);
+  return text?.split(/\r?\n|\t/).every((part) => printable(part) === part) === true ? text : textOf(bytes);
 }
 
 /** A field for JSON: `name` where the bytes are UTF-8, else `nameBase64`. */

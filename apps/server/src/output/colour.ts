@@ -1,4 +1,5 @@
 import { denoHere } from '../deno/deno.js';
+import { printable } from './printable.js';
 
 /** What a colour says. */
 export type Tone = 'good' | 'bad' | 'heading';
@@ -9,11 +10,11 @@ export type Tone = 'good' | 'bad' | 'heading';
  */
 const STYLES = { good: [32, 39], bad: [31, 39], heading: [1, 22] } as const;
 
-/** Colours text if the stream is a terminal and colours are not disabled (https://no-color.org). */
-export function toned(text: string, tone: Tone, stream: NodeJS.WriteStream = process.stdout): string {
-  if (text === '' || !stream.isTTY || isPlain()) return text;
+/** Escapes text, and colours it if standard output is a terminal and colours are not disabled (https://no-color.org). */
+export function toned(text: string, tone: Tone): string {
+  if (text === '' || !process.stdout.isTTY || isPlain()) return printable(text);
   const [on, off] = STYLES[tone];
-  return `\u001B[${on}m${text}\u001B[${off}m`;
+  return `\u001B[${on}m${printable(text)}\u001B[${off}m`;
 }
 
 function isPlain(): boolean {

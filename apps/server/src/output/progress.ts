@@ -1,4 +1,5 @@
 import { Presets, SingleBar } from 'cli-progress';
+import { printable } from './printable.js';
 
 const LOOK_MS = 250;
 
@@ -15,7 +16,7 @@ export function progressBar(title: string): Progress {
   const bar = new SingleBar(
     // The terminal's modes stay as they are: Ctrl-C may end the process at any moment.
     {
-      format: `${title} {bar} {value}/{total}`,
+      format: `${printable(title)} {bar} {value}/{total}`,
       stream: process.stderr,
       clearOnComplete: true,
       hideCursor: false,

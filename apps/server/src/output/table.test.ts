@@ -10,13 +10,21 @@ test('columns are aligned, numbers to the right', () => {
 });
 
 test('a table that is wider than a terminal goes on in further lines, and loses nothing', () => {
-  const address = `wss://${'node-'.repeat(10)}.example:7101`;
   const reason = 'failed because the disk has no room left and nobody noticed it in time';
-  const text = table(['ID', 'ADDRESS', 'LIFECYCLE'], [[1, address, reason]]);
+  const text = table(['ID', 'ADDRESS', 'LIFECYCLE'], [[1, 'wss://node-1.example:7101', reason]]);
   expect(widest(text)).toBeLessThanOrEqual(80);
-  const cells = text.split('\n').slice(1);
-  expect(cells.join('').replaceAll(/\s/g, '')).toHaveLength(`1${address}${reason}`.replaceAll(' ', '').length);
-  expect(cells[0]).toMatch(/^ 1 {2}wss:\S+ +failed because/);
+  expect(text.trim().split(/\s+/).slice(5).join(' ')).toBe(reason);
+});
+
+test('addresses and names stay whole, also if the table cannot fit', () => {
+  const [address, name] = [`wss://${'node-'.repeat(20)}.example:7101`, 'the server in the cellar'];
+  expect(table(['NAME', 'ADDRESS'], [[{ text: name }, address]])).toContain(`${name}  ${address}\n`);
+});
+
+test('cells cannot control the terminal or add a row', () => {
+  const evil = 'x\u001B[2J\nforged';
+  const [, row, end] = table(['A', 'B', 'C'], [[evil, { text: evil }, { text: evil, tone: 'bad' }]]).split('\n');
+  expect([row?.split('x\\u001b[2J\\nforged').length, end]).toEqual([4, '']);
 });
 
 test('an address stays whole while other cells can break at spaces', () => {
@@ -24,8 +32,8 @@ test('an address stays whole while other cells can break at spaces', () => {
   expect(table(['ADDRESS', 'STATE'], [[address, 'a learner that never gets a vote']])).toContain(address);
 });
 
-test('any text fits 80 columns', () => {
-  const cell = fc.string({ unit: fc.constantFrom('a', 'b', ' ', '-'), maxLength: 120 });
+test('any text of short words fits 80 columns', () => {
+  const cell = fc.string({ unit: fc.constantFrom('a ', 'bb-b ', ' '), maxLength: 60 });
   fc.assert(
     fc.property(fc.array(fc.tuple(cell, cell, cell), { minLength: 1, maxLength: 4 }), (rows) => {
       expect(widest(table(['ONE', 'TWO', 'THREE'], rows))).toBeLessThanOrEqual(80);

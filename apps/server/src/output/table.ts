@@ -1,6 +1,6 @@
-import { stripVTControlCharacters } from 'node:util';
 import CliTable from 'cli-table3';
-import { toned } from './colour.js';
+import { type Tone, toned } from './colour.js';
+import { printable } from './printable.js';
 
 /** The width of a terminal that does not report it. */
 const COLUMNS = 80;
@@ -13,18 +13,23 @@ const NO_FRAME = Object.fromEntries(
   FRAME.flatMap((part) => [part, `${part}-left`, `${part}-mid`, `${part}-right`]).map((name) => [name, '']),
 );
 
-/** Formats a table with a header and no frame. Numbers are right-aligned. Long cells wrap to fit the terminal. */
-export function table(head: readonly string[], rows: readonly (readonly (string | number)[])[]): string {
+/** A string may wrap at its spaces. The text of an object, such as a name, stays on one line. */
+export type Cell = string | number | { readonly text: string; readonly tone?: Tone };
+
+/**
+ * Formats a table with a header and no frame. Numbers are right-aligned, and control characters are escaped. Long cells
+ * wrap to fit the terminal, but a word is never broken, so that an address can be copied.
+ */
+export function table(head: readonly string[], rows: readonly (readonly Cell[])[]): string {
   const numeric = head.map((_, column) => rows.length > 0 && rows.every((row) => typeof row[column] === 'number'));
-  const texts = rows.map((row) => row.map(String));
-  const widths = fitted([head, ...texts], Math.max(COLUMNS, process.stdout.columns ?? 0));
+  const widths = fitted([head.map((text) => ({ text })), ...rows], Math.max(COLUMNS, process.stdout.columns ?? 0));
   const output = new CliTable({
     head: head.map((title) => toned(title, 'heading')),
     chars: { ...NO_FRAME, middle: GAP },
     colAligns: numeric.map((isNumber) => (isNumber ? 'right' : 'left')),
     style: { head: [], border: [], 'padding-left': 0, 'padding-right': 0 },
   });
-  for (const row of texts) output.push(row.map((cell, column) => wrapped(cell, widths[column] ?? COLUMNS)));
+  for (const row of rows) output.push(row.map((cell, column) => cellText(cell, widths[column] ?? COLUMNS)));
   return `${output
     .toString()
     .split('\n')
@@ -33,14 +38,11 @@ export function table(head: readonly string[], rows: readonly (readonly (string 
 }
 
 /** The width of each column: what its cells need, less where all together are wider than the terminal. */
-function fitted(rows: readonly (readonly string[])[], columns: number): readonly number[] {
-  const widths = (rows[0] ?? []).map((_, column) => Math.max(...rows.map((row) => widthOf(row[column] ?? ''))));
-  const titles = (rows[0] ?? []).map((title) => Math.max(NARROWEST, title.length));
-  const words = titles.map((least, column) => Math.max(least, ...rows.map((row) => longestWord(row[column] ?? ''))));
-  let excess = widths.reduce((sum, width) => sum + width + GAP.length, -GAP.length) - columns;
-  // Words stay whole if that is possible at all, so that an address can be copied.
-  const spare = widths.reduce((sum, width, column) => sum + Math.max(0, width - (words[column] ?? width)), 0);
-  const least = spare >= excess ? words : titles;
+function fitted(rows: readonly (readonly Cell[])[], terminal: number): readonly number[] {
+  const columns = (rows[0] ?? []).map((_, column) => rows.map((row) => wordsOf(row[column] ?? '')));
+  const widths = columns.map((cells) => longest(cells.map((words) => words.join(' '))));
+  const least = columns.map((cells) => Math.max(NARROWEST, longest(cells.flat())));
+  let excess = widths.reduce((sum, width) => sum + width + GAP.length, -GAP.length) - terminal;
   while (excess > 0) {
     const room = widths.map((width, column) => width - (least[column] ?? width));
     const widest = room.indexOf(Math.max(...room));
@@ -51,27 +53,26 @@ function fitted(rows: readonly (readonly string[])[], columns: number): readonly
   return widths;
 }
 
-/** Breaks lines at spaces, and within words that are too long for any. What is broken has no colour. */
-function wrapped(cell: string, width: number): string {
-  if (widthOf(cell) <= width) return cell;
+function cellText(cell: Cell, width: number): string {
+  if (typeof cell === 'object' && cell.tone !== undefined) return toned(cell.text, cell.tone);
+  const [first = '', ...words] = wordsOf(cell);
   const lines: string[] = [];
-  let line = '';
-  for (const word of stripVTControlCharacters(cell)
-    .split(' ')
-    .flatMap((each) => each.match(new RegExp(`.{1,${width}}`, 'gu')) ?? [''])) {
-    if (line !== '' && line.length + 1 + word.length > width) {
+  let line = first;
+  for (const word of words) {
+    if (longest([`${line} ${word}`]) <= width) line += ` ${word}`;
+    else {
       lines.push(line);
-      line = '';
+      line = word;
     }
-    line = line === '' ? word : `${line} ${word}`;
   }
   return [...lines, line].join('\n');
 }
 
-function widthOf(text: string): number {
-  return [...stripVTControlCharacters(text)].length;
+/** The parts of a cell between which a line may break. */
+function wordsOf(cell: Cell): readonly string[] {
+  return typeof cell === 'object' ? [printable(cell.text)] : printable(String(cell)).split(' ');
 }
 
-function longestWord(text: string): number {
-  return text.split(' ').reduce((longest, word) => Math.max(longest, widthOf(word)), 0);
+function longest(texts: readonly string[]): number {
+  return texts.reduce((most, text) => Math.max(most, [...text].length), 0);
 }

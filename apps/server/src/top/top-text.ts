@@ -1,7 +1,6 @@
 import { byteSize } from '../output/byte-size.js';
-import { textOf } from '../output/bytes-text.js';
 import { toned } from '../output/colour.js';
-import { table } from '../output/table.js';
+import { type Cell, table } from '../output/table.js';
 import type { Load, TopFigures, TopGroup, TopNode } from './top-figures.js';
 
 const LOAD_TITLES = ['WRITES/S', 'READS/S', 'KEYS', 'SIZE'];
@@ -43,25 +42,24 @@ function summary({ nodes, groups, moves, splits }: TopFigures): string {
   ].join(', ');
 }
 
-function nodeRow(node: TopNode): (string | number)[] {
+function nodeRow(node: TopNode): Cell[] {
   const { id, name, state, leads, holds, busy } = node;
   return [
     id === 0 ? '?' : id,
-    // A name may hold what a terminal obeys.
-    textOf(new TextEncoder().encode(name)),
-    toned(state, state === 'ready' ? 'good' : 'bad'),
+    { text: name },
+    { text: state, tone: state === 'ready' ? 'good' : 'bad' },
     `${leads}/${holds}`,
     busy === null ? '-' : `${Math.round(100 * busy)}%`,
     ...(state === 'unreachable' ? LOAD_TITLES.map(() => '-') : loadCells(node)),
   ];
 }
 
-function groupRow(row: TopGroup): (string | number)[] {
+function groupRow(row: TopGroup): Cell[] {
   const { group, leader, voters, vshardCount, lag } = row;
-  return [group, leader ?? toned('none', 'bad'), voters.join(' '), vshardCount, lag, ...loadCells(row)];
+  return [group, leader ?? { text: 'none', tone: 'bad' }, voters.join(' '), vshardCount, lag, ...loadCells(row)];
 }
 
-function loadCells({ writesPerSecond, readsPerSecond, keys, bytes }: Load): (string | number)[] {
+function loadCells({ writesPerSecond, readsPerSecond, keys, bytes }: Load): Cell[] {
   return [writesPerSecond, readsPerSecond, keys, byteSize(bytes)];
 }
 

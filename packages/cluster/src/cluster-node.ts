@@ -1,4 +1,4 @@
-import { check, FlotillaError, FUNCTION, LIST, record, WHOLE } from '@flotilla/errors';
+import { check, checkOptions, FLAG, FlotillaError, FUNCTION, LIST, record, SIGNAL, WHOLE } from '@flotilla/errors';
 import {
   canonicalAddress,
   type ClusterTopology,
@@ -32,7 +32,12 @@ import { MetricsRegistry } from './observability/metrics-registry.js';
 import { nodeStatusOf } from './observability/node-report.js';
 import type { NodeStatus, ReadinessCheck } from './observability/node-status.js';
 import { readinessChecks } from './observability/readiness.js';
-import type { MigrationResult, SplitOptions, SplitResult } from './rebalancer/manual-moves.js';
+import type {
+  MigrationResult,
+  ReplicationFactorOptions,
+  SplitOptions,
+  SplitResult,
+} from './rebalancer/manual-moves.js';
 import type { SweepOptions } from './rebalancer/rebalancer-loop.js';
 import type { SweepReport } from './rebalancer/sweep-report.js';
 import type { StateMachine } from './state-machine.js';
@@ -393,6 +398,16 @@ export class ClusterNode implements AsyncDisposable {
   /** Gives a vShard a group of its own, and moves one of its replicas to a node. Rejects as `split` does. */
   async migrate(vshard: number, node: number, wait: WaitOptions = {}): Promise<MigrationResult> {
     return this.#life.requireMember().control.migrate(vshard, node, wait);
+  }
+
+  /**
+   * Sets the number of voters of each data group, from 1 to 9. The groups follow one replica at a time. Rejects with
+   * InvalidArgument if there are fewer servers, with QuorumLost or UnsafeMembershipChange if a group could not follow,
+   * and with IncompatibleVersion below cluster level 3.
+   */
+  async setReplicationFactor(factor: number, options: ReplicationFactorOptions = {}): Promise<void> {
+    checkOptions(options, { signal: SIGNAL, wait: FLAG });
+    return this.#life.requireMember().control.moves.setReplicationFactor(factor, options);
   }
 
   /**

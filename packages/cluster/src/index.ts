@@ -63,7 +63,12 @@ export type { PendingSplit } from './metadata/metadata-state.js';
 export { decodeSplitCommand, type SplitCommand } from './session/split-command.js';
 export type { ElectionGate } from './rebalancer/election-gate.js';
 export type { LoadProvider } from './rebalancer/load-provider.js';
-export type { MigrationResult, SplitOptions, SplitResult } from './rebalancer/manual-moves.js';
+export type {
+  MigrationResult,
+  ReplicationFactorOptions,
+  SplitOptions,
+  SplitResult,
+} from './rebalancer/manual-moves.js';
 export type { MoveDispatcher } from './rebalancer/move-dispatcher.js';
 export type { GroupTotals, NodeLoad } from './rebalancer/node-load.js';
 export {

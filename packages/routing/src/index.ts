@@ -42,6 +42,7 @@ export {
 } from './placement/membership-plan.js';
 export { type LoadPiece, type PieceMove, planLoadExchange } from './placement/load-exchange.js';
 export { type ReplicaMove, targetsAfter } from './placement/replica-board.js';
+export { planReplicaCount } from './placement/replica-count-plan.js';
 export { planReplicaLoad, type ReplicaLoadPlanInput } from './placement/replica-load-plan.js';
 export {
   type MoveReason,

@@ -19,6 +19,7 @@ const LOADERS: ReadonlyMap<string, Loader> = new Map<string, Loader>([
   ['rebalance', async () => (await import('../commands/rebalance.js')).rebalanceCommand()],
   ['split', async () => (await import('../commands/split.js')).splitCommand()],
   ['migrate', async () => (await import('../commands/migrate.js')).migrateCommand()],
+  ['replication-factor', async () => (await import('../commands/replication-factor.js')).replicationFactorCommand()],
   ['bench', async () => (await import('../commands/bench.js')).benchCommand()],
   ['cert', async () => (await import('../commands/cert.js')).certCommand()],
   ['backup', async () => (await import('../commands/backup.js')).backupCommand()],

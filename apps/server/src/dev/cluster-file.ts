@@ -20,7 +20,7 @@ export interface ClusterFile {
   readonly version: 1;
   /** Data groups, fixed when the cluster was founded. */
   readonly groups: number;
-  /** Voters of each data group, fixed when the cluster was founded. */
+  /** Voters of each data group when the cluster was founded. */
   readonly replicationFactor: number;
   readonly nodes: readonly LocalNode[];
   /**

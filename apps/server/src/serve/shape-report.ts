@@ -2,10 +2,12 @@ import type { ClusterNode } from '@flotilla/cluster';
 import type { Logger } from '../log/logger.js';
 import type { ServeConfig } from './node-config.js';
 
-/**
- * Warns once the node is ready if it was given another shape than its cluster has: number of groups and voters are
- * fixed when it is founded.
- */
+const NOTES = {
+  numGroups: 'fixed when the cluster was founded',
+  replicationFactor: 'only used to found a cluster; "flotilla replication-factor COUNT" changes it',
+} as const;
+
+/** Warns once the node is ready if a setting that only founds a cluster differs from what its cluster has. */
 export function reportShape(
   { node: config, given }: Pick<ServeConfig, 'node' | 'given'>,
   node: Pick<ClusterNode, 'whenReady' | 'status' | 'routing'>,
@@ -20,7 +22,7 @@ export function reportShape(
         setting,
         given: config[setting],
         cluster: cluster[setting],
-        note: 'fixed when the cluster was founded',
+        note: NOTES[setting],
       });
     }
   };

@@ -63,6 +63,11 @@ export interface AdminClient {
   split(group: number, options?: CallOptions & { readonly vshards?: readonly number[] }): Promise<SplitReport>;
   /** Gives a vShard a group of its own, and moves one of its replicas to a node; resolves when it is there. */
   migrate(vshard: number, node: number, options?: CallOptions): Promise<MigrationReport>;
+  /**
+   * Sets the number of voters of each data group, from 1 to 9 and at most the number of servers. The groups follow one
+   * replica at a time; with `wait`, the call resolves when all have.
+   */
+  setReplicationFactor(factor: number, options?: CallOptions & { readonly wait?: boolean }): Promise<void>;
   /** Sizes and revisions of the stores of the node at one endpoint. */
   stores(endpoint: string, options?: CallOptions): Promise<readonly StoreReport[]>;
 }

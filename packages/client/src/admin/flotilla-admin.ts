@@ -224,6 +224,12 @@ export class FlotillaAdmin implements AdminClient, AsyncDisposable {
     return this.#change('migrating a vShard', { op: 'migrate', vshard, node }, options, migrationReport);
   }
 
+  async setReplicationFactor(factor: number, options: CallOptions & { readonly wait?: boolean } = {}): Promise<void> {
+    const { wait = false, ...call } = record('options', options) as typeof options;
+    check('wait', wait, FLAG);
+    await this.#change('changing the replication factor', { op: 'setReplicationFactor', factor, wait }, call, nothing);
+  }
+
   /** Closes the connections. Do not call this on `client.admin`: close the client instead. */
   close(): Promise<void> {
     return this.#parts.links.close(clientClosed('asking', 'unknown'));
@@ -395,9 +401,11 @@ function nothing(): void {
   return undefined;
 }
 
+const NOT_IDS: ReadonlySet<string> = new Set(['op', 'dryRun', 'wait']);
+
 function checkIds(request: AdminRequest): void {
   for (const [name, value] of Object.entries(request)) {
-    if (name !== 'op' && name !== 'dryRun' && !Array.isArray(value)) check(name, value, WHOLE);
+    if (!NOT_IDS.has(name) && !Array.isArray(value)) check(name, value, WHOLE);
   }
 }
 

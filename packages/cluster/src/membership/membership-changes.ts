@@ -37,7 +37,8 @@ export async function changeMembership(
   if (present === (change === 'add-learner')) return answerOf(status.appliedIndex, conf);
   if (change === 'remove' && conf.voters.includes(node)) checkReplaced(group, node, conf, targets.get(group)?.voters);
   if (change === 'remove' && node === host.nodeId) {
-    await handOver(host, group, conf, options);
+    // Two voters that both leave would hand the leadership back and forth.
+    await handOver(host, group, targets.get(group)?.voters ?? conf.voters, options);
     throw notReady(`node ${node} handed the leadership of group ${group} over before it leaves`);
   }
   if (change === 'remove' && !status.quiescent) checkQuorumLeft(host, group, conf, node);
@@ -56,9 +57,14 @@ function checkReplaced(group: number, node: number, { voters }: ConfState, targe
   if (missing !== undefined) throw notReady(`node ${missing} must vote in group ${group} before node ${node} leaves`);
 }
 
-async function handOver(host: GroupHost, group: number, conf: ConfState, options: WaitOptions): Promise<void> {
+async function handOver(
+  host: GroupHost,
+  group: number,
+  staying: readonly number[],
+  options: WaitOptions,
+): Promise<void> {
   const progress = host.progress(group);
-  const others = conf.voters.filter((voter) => voter !== host.nodeId);
+  const others = staying.filter((voter) => voter !== host.nodeId);
   const matchOf = (voter: number): number => {
     const peer = progress?.get(voter);
     return peer?.recentlyActive === true ? peer.match : -1;

@@ -36,8 +36,10 @@ export function placementSteps(state: MetadataState, group: number): readonly Pl
     }
   }
   if (target.voters.every((voter) => actual.voters.includes(voter))) {
-    const out = actual.voters.find((voter) => !target.voters.includes(voter) && mayLeave(state, group, voter));
-    if (out !== undefined) steps.push({ kind: 'remove', group, node: out });
+    // All are tried in turn: the group may need a live voter for its quorum until a dead one is out.
+    for (const node of actual.voters) {
+      if (!target.voters.includes(node) && mayLeave(state, group, node)) steps.push({ kind: 'remove', group, node });
+    }
   }
   return steps;
 }

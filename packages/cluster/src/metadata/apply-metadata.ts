@@ -50,6 +50,11 @@ function applied(state: MetadataState, entry: MetadataEntry, place: EntryPlace):
     case 'placement':
       mustBeFounded(state);
       return { state: placed(state, entry), result: APPLIED };
+    case 'replication-factor': {
+      mustBeFounded(state);
+      const next = placed(state, { ...entry, kind: 'placement', kept: 0 });
+      return { state: { ...next, replicationFactor: entry.replicationFactor }, result: APPLIED };
+    }
     case 'split-begin':
     case 'split-route':
     case 'split-end':

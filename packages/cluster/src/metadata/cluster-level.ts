@@ -1,3 +1,4 @@
+import { FlotillaError } from '@flotilla/errors';
 import type { ClusterTopology } from '@flotilla/routing';
 
 /**
@@ -36,4 +37,15 @@ export function levelOutlook(
     heldBackBy.push(id);
   }
   return { level, heldBackBy };
+}
+
+/** @throws {FlotillaError} IncompatibleVersion if the cluster is below the level that `operation` needs */
+export function checkLevel({ level }: { readonly level: number }, needed: number, operation: string): void {
+  if (level >= needed) return;
+  throw new FlotillaError('IncompatibleVersion', {
+    message:
+      `${operation} needs cluster level ${needed}, and the cluster is at level ${level}. Nothing was changed; upgrade ` +
+      'all nodes first (flotilla status names those that are missing)',
+    details: { ours: `cluster level ${needed}`, theirs: `cluster level ${level}` },
+  });
 }

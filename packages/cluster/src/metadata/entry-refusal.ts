@@ -6,6 +6,8 @@ import type { ClusterChange, MetadataEntry } from './metadata-entry.js';
 /** Ids are given by counting up from the highest one, so a new node must leave room above it. */
 export const NODE_ID_MAX: number = 2 ** 52;
 
+const REPLICATION_FACTOR_MAX = 9;
+
 /**
  * Why a command must not enter the log of group 0; undefined: it may. Old logs may hold what is refused here, and
  * `applyMetadata` applies it.
@@ -16,6 +18,8 @@ export function entryRefusal(entry: MetadataEntry): FlotillaError | undefined {
       return entry.changes.map(refusalOfChange).find((refusal) => refusal !== undefined);
     case 'level':
       return entry.level > CLUSTER_LEVEL ? laterLevel(entry.level) : undefined;
+    case 'replication-factor':
+      return factorRefusal(entry.replicationFactor);
     case 'departure':
     case 'placement':
     case 'split-begin':
@@ -28,6 +32,13 @@ export function entryRefusal(entry: MetadataEntry): FlotillaError | undefined {
     default:
       return refusalOfChange(entry);
   }
+}
+
+/** Why a number is not a replication factor; undefined: it is one. */
+export function factorRefusal(factor: number): FlotillaError | undefined {
+  if (Number.isInteger(factor) && factor >= 1 && factor <= REPLICATION_FACTOR_MAX) return undefined;
+  const reason = `the replication factor must be an integer from 1 to ${REPLICATION_FACTOR_MAX}, got ${String(factor)}`;
+  return badRequest('replicationFactor', reason);
 }
 
 function refusalOfChange(entry: ClusterChange): FlotillaError | undefined {

@@ -79,6 +79,13 @@ const entry: fc.Arbitrary<MetadataEntry> = fc.oneof(
     targets: fc.array(fc.record({ group: fc.nat(), voters: ids, learners: ids }), { maxLength: 4 }),
     kept: id,
   }),
+  fc.record({
+    kind: fc.constant('replication-factor' as const),
+    replicationFactor: fc.nat(),
+    topologyVersion: index,
+    routingVersion: index,
+    targets: fc.array(fc.record({ group: fc.nat(), voters: ids, learners: ids }), { maxLength: 4 }),
+  }),
   fc.record({ kind: fc.constant('user' as const), command: fc.uint8Array({ maxLength: 50 }) }),
   fc.record({ kind: fc.constant('batch' as const), changes: fc.array(change, { maxLength: 5 }) }),
   hex(16).map((clusterId) => ({
@@ -126,7 +133,7 @@ describe('commands of group 0', () => {
 
   test('a command of a later version is not taken for an old one', () => {
     const bytes = encodeMetadataEntry({ kind: 'epoch-bump', node: 1 });
-    bytes[0] = 3;
+    bytes[0] = 4;
     expect(() => decodeMetadataEntry(bytes)).toThrow(/IncompatibleVersion/);
   });
 
@@ -141,6 +148,13 @@ describe('commands of group 0', () => {
     expect(encodeMetadataEntry({ kind: 'departure', node: 1, topologyVersion: 1, targets: [] })[0]).toBe(2);
     const seen = { topologyVersion: 1, routingVersion: 1 };
     expect(encodeMetadataEntry({ kind: 'placement', ...seen, targets: [], kept: 0 })[0]).toBe(2);
+  });
+
+  test('the bytes of a replication factor are stable', () => {
+    const targets = [{ group: 1, voters: [2, 4], learners: [] }];
+    const seen = { topologyVersion: 6, routingVersion: 7 };
+    const bytes = encodeMetadataEntry({ kind: 'replication-factor', replicationFactor: 2, ...seen, targets });
+    expect([...bytes]).toEqual([3, 13, 2, 6, 7, 1, 1, 2, 2, 4, 0]);
   });
 
   test('a batch holds changes only: neither batches nor commands for the applier', () => {

@@ -98,15 +98,21 @@ export type MetadataEntry =
       /** A draining node that stays after all; 0: none. */
       readonly kept: number;
     }
+  /** Sets the replication factor, with the targets that were planned for it as for `placement`. Needs cluster level 3. */
+  | {
+      readonly kind: 'replication-factor';
+      readonly replicationFactor: number;
+      readonly topologyVersion: number;
+      readonly routingVersion: number;
+      readonly targets: readonly GroupTarget[];
+    }
   /** All of these or, where one is refused, none. */
   | { readonly kind: 'batch'; readonly changes: readonly ClusterChange[] }
   /** Opaque bytes for the applier of its own. */
   | { readonly kind: 'user'; readonly command: Uint8Array };
 
-/** The format that every release reads. */
-const FIRST_VERSION = 1;
-/** The format of entries that need cluster level 2. Earlier releases say by it that they are too old. */
-const VERSION = 2;
+/** An entry's format version is the cluster level that it needs. Earlier releases see by it that they are too old. */
+const VERSION = 3;
 
 /** Numbers of the kinds in the log: stable, and never used again. */
 const Kind = {
@@ -122,6 +128,7 @@ const Kind = {
   SplitBegin: 10,
   SplitRoute: 11,
   SplitEnd: 12,
+  ReplicationFactor: 13,
 } as const;
 const Topology = { Admit: 1, Activate: 2, Reserve: 3, Drain: 4, Decommission: 5, Pin: 6 } as const;
 const Routing = { MoveVshard: 1 } as const;
@@ -174,6 +181,13 @@ export function encodeMetadataEntry(entry: MetadataEntry): Uint8Array {
       writeTargets(writer, entry.targets);
       writer.varint(entry.kept);
       break;
+    case 'replication-factor':
+      writer.u8(Kind.ReplicationFactor);
+      writer.varint(entry.replicationFactor);
+      writer.varint(entry.topologyVersion);
+      writer.varint(entry.routingVersion);
+      writeTargets(writer, entry.targets);
+      break;
     case 'split-begin':
       writer.u8(Kind.SplitBegin);
       writer.varint(entry.parent);
@@ -209,7 +223,7 @@ export function decodeMetadataEntry(bytes: Uint8Array): MetadataEntry {
   try {
     const reader = new ByteReader(bytes);
     const version = reader.u8();
-    if (version !== FIRST_VERSION && version !== VERSION) throw laterVersion('a command', version, VERSION);
+    if (version < 1 || version > VERSION) throw laterVersion('a command', version, VERSION);
     const entry = readEntry(reader);
     if (versionOf(entry) !== version) reader.fail(`${entry.kind} in format version ${version}`);
     reader.end();
@@ -222,7 +236,8 @@ export function decodeMetadataEntry(bytes: Uint8Array): MetadataEntry {
 }
 
 function versionOf({ kind }: MetadataEntry): number {
-  return kind === 'departure' || kind === 'placement' || kind.startsWith('split-') ? VERSION : FIRST_VERSION;
+  if (kind === 'replication-factor') return 3;
+  return kind === 'departure' || kind === 'placement' || kind.startsWith('split-') ? 2 : 1;
 }
 
 function readEntry(reader: ByteReader): MetadataEntry {
@@ -261,6 +276,14 @@ function readEntry(reader: ByteReader): MetadataEntry {
       const targets = readTargets(reader);
       return { kind: 'placement', topologyVersion, routingVersion, targets, kept: reader.varint() };
     }
+    case Kind.ReplicationFactor:
+      return {
+        kind: 'replication-factor',
+        replicationFactor: reader.varint(),
+        topologyVersion: reader.varint(),
+        routingVersion: reader.varint(),
+        targets: readTargets(reader),
+      };
     default:
       return levelOr(readChange(reader, kind));
   }

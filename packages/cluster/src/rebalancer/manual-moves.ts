@@ -10,7 +10,9 @@ import {
   vshardsOfGroup,
 } from '@flotilla/routing';
 import type { MetadataAuthority } from '../membership/metadata-group.js';
+import { checkLevel } from '../metadata/cluster-level.js';
 import { type ClusterView, sameKnowledge } from '../metadata/cluster-view.js';
+import type { MetadataEntry } from '../metadata/metadata-entry.js';
 import type { MetadataState } from '../metadata/metadata-state.js';
 import { checkSplit, isAtRest, targetOf } from '../metadata/split-changes.js';
 import type { LeaderFinder } from '../metadata/through-leader.js';
@@ -22,6 +24,7 @@ import type { LoadProvider } from './load-provider.js';
 import { placementEntry } from './move-dispatcher.js';
 import { type NodeLoad, totalsOn } from './node-load.js';
 import { checkRebalanceLevel } from './rebalancer-loop.js';
+import { isReplicated, REPLICATION_FACTOR_LEVEL, replicationFactorEntry } from './replication-factor.js';
 
 /** Options for `split`. */
 export interface SplitOptions extends WaitOptions {
@@ -42,6 +45,12 @@ export interface MigrationResult {
   readonly voters: readonly number[];
 }
 
+/** Options for `setReplicationFactor`. */
+export interface ReplicationFactorOptions extends WaitOptions {
+  /** Resolve only when every group has its new number of voters (default false). */
+  readonly wait?: boolean;
+}
+
 /** Options for `ManualMoves`. */
 export interface ManualMovesOptions {
   readonly view: ClusterView;
@@ -52,7 +61,10 @@ export interface ManualMovesOptions {
   readonly stopping: AbortSignal;
 }
 
-/** Splits and migrations that an operator asks for, on any node. Group 0 refuses what was decided on a stale view. */
+/**
+ * Splits, migrations and changes of the replication factor that an operator asks for, on any node. Group 0 refuses what
+ * was decided on a stale view.
+ */
 export class ManualMoves {
   readonly #options: ManualMovesOptions;
 
@@ -111,13 +123,39 @@ export class ManualMoves {
     wait: WaitOptions,
   ): Promise<void> {
     const from = this.#leavingVoter(state, loads, group, to);
+    await this.#propose(placementEntry([{ group, from, to }], state), state, wait);
+  }
+
+  async setReplicationFactor(
+    factor: number,
+    { wait: waits = false, ...wait }: ReplicationFactorOptions,
+  ): Promise<void> {
+    const { view, loads } = this.#options;
+    checkLevel(view.state, REPLICATION_FACTOR_LEVEL, 'a change of the replication factor');
+    for (let isSet = false; !isSet;) {
+      const found = await loads.read();
+      isSet = await this.#propose(replicationFactorEntry(view.state, found, factor), view.state, wait);
+    }
+    if (!waits) return;
+    await this.#until(wait, (now) => now.replicationFactor !== factor || isReplicated(now));
+    const now = view.state.replicationFactor;
+    if (now === factor) return;
+    const message = `the replication factor was set to ${factor}, and then changed to ${now} by another request`;
+    throw new FlotillaError('Aborted', { message, details: {}, outcome: 'definite' });
+  }
+
+  /** Commits what was planned from `state`, and waits until this node knows more. False: the plan was stale. */
+  async #propose(entry: MetadataEntry, state: MetadataState, wait: WaitOptions): Promise<boolean> {
+    let isApplied = true;
     try {
-      await this.#options.metadata.propose(placementEntry([{ group, from, to }], state), wait);
+      await this.#options.metadata.propose(entry, wait);
     } catch (error) {
       const isStale = isFlotillaError(error, 'InvalidArgument') && error.details.argument.endsWith('Version');
       if (!isStale) throw error;
+      isApplied = false;
     }
     await this.#until(wait, (now) => !sameKnowledge(now, state));
+    return isApplied;
   }
 
   /** The voter that makes room: one that is away, else one in the same failure domain, else the fullest follower. */

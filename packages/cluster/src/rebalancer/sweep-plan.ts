@@ -1,4 +1,11 @@
-import { isOnItsWay, METADATA_GROUP, type PlannedMove, planReplicaLoad, planReplicaMoves } from '@flotilla/routing';
+import {
+  isOnItsWay,
+  METADATA_GROUP,
+  type PlannedMove,
+  planReplicaLoad,
+  planReplicaMoves,
+  type ReplicaPlanInput,
+} from '@flotilla/routing';
 import type { MetadataState } from '../metadata/metadata-state.js';
 import type { GroupRates } from './load-rates.js';
 import type { NodeLoad } from './node-load.js';
@@ -37,20 +44,9 @@ const CPU_MAX = 0.8;
  * the most. Equal findings give equal plans.
  */
 export function planSweep(findings: SweepFindings): SweepPlan {
-  const { state, loads, rates, leaders, dead, cooling } = findings;
+  const { state, loads, rates, cooling } = findings;
   const busy = loads.filter(({ cpu }) => cpu > CPU_MAX).map(({ node }) => node);
-  const input = {
-    topology: state.topology,
-    targets: state.targets,
-    table: state.routing,
-    replicationFactor: state.replicationFactor,
-    reachable: new Set(loads.map(({ node }) => node)),
-    dead,
-    domains: new Map(loads.flatMap(({ node, labels }) => (labels.length === 0 ? [] : [[node, labels.join(',')]]))),
-    leaders,
-    sizes: sizesOf(loads),
-    movingMax: busy.length > 0 ? 1 : MOVING_GROUPS_MAX,
-  };
+  const input = replicaPlanInput(findings, busy.length > 0 ? 1 : MOVING_GROUPS_MAX);
   const moves = planReplicaMoves(input);
   const remark =
     busy.length === 0
@@ -62,6 +58,25 @@ export function planSweep(findings: SweepFindings): SweepPlan {
   if (byLoad.length > 0) return { moves: byLoad, remark };
   const isMoving = [...state.targets.values()].some((target) => isOnItsWay(input, target));
   return { moves: [], remark: isMoving ? 'the groups that move now have to arrive first' : 'placement is even' };
+}
+
+/** What a plan of replicas reads. */
+export function replicaPlanInput(
+  { state, loads, leaders, dead }: Omit<SweepFindings, 'rates' | 'cooling'>,
+  movingMax: number,
+): ReplicaPlanInput {
+  return {
+    topology: state.topology,
+    targets: state.targets,
+    table: state.routing,
+    replicationFactor: state.replicationFactor,
+    reachable: new Set(loads.map(({ node }) => node)),
+    dead,
+    domains: new Map(loads.flatMap(({ node, labels }) => (labels.length === 0 ? [] : [[node, labels.join(',')]]))),
+    leaders,
+    sizes: sizesOf(loads),
+    movingMax,
+  };
 }
 
 function sizesOf(loads: readonly NodeLoad[]): Map<number, number> {

@@ -68,6 +68,7 @@ function decidingGroup(request: AdminRequest): number | undefined {
     case 'rebalanceLog':
     case 'split':
     case 'migrate':
+    case 'setReplicationFactor':
       return METADATA_GROUP;
     case 'transfer':
       return request.group;
@@ -107,6 +108,8 @@ function serveAdmin(services: LaneServices, request: AdminRequest, signal: Abort
       return node.split?.(request.group, { vshards: request.vshards, signal }) ?? unsupported(request);
     case 'migrate':
       return node.migrate?.(request.vshard, request.node, { signal }) ?? unsupported(request);
+    case 'setReplicationFactor':
+      return node.setReplicationFactor?.(request.factor, { wait: request.wait, signal }) ?? unsupported(request);
     case 'stores':
       return storeReports(services);
   }

@@ -51,6 +51,8 @@ export type AdminRequest =
    * Gives a vShard its own group with a replica on a node; answered with a {@link MigrationReport} when it is there.
    */
   | { readonly op: 'migrate'; readonly vshard: number; readonly node: number }
+  /** Sets the replication factor; answered when it is set, or with `wait` when all groups have followed. */
+  | { readonly op: 'setReplicationFactor'; readonly factor: number; readonly wait: boolean }
   /** Size and revisions of the key-value store of each group that the asked node holds. */
   | { readonly op: 'stores' };
 
@@ -215,6 +217,8 @@ function checkedAdminRequest(value: unknown): AdminRequest {
     }
     case 'migrate':
       return { op, vshard: id(fields, 'vshard'), node: id(fields, 'node') };
+    case 'setReplicationFactor':
+      return { op, factor: id(fields, 'factor'), wait: fields['wait'] === true };
     case 'transfer':
       return { op, group: id(fields, 'group'), to: id(fields, 'to') };
     default:

@@ -206,6 +206,7 @@ describe('the request lane', () => {
     { op: 'membersKeep', node: 2 },
     { op: 'rebalance', dryRun: true },
     { op: 'rebalanceLog' },
+    { op: 'setReplicationFactor', factor: 5, wait: true },
     { op: 'membersPin', node: 2, add: ['ab'.repeat(32)], remove: [] },
     { op: 'transfer', group: 3, to: 2 },
     { op: 'stores' },

@@ -58,6 +58,15 @@ export class ReplicaBoard {
     this.#enter(to, group);
   }
 
+  /** The group has one replica fewer. */
+  remove(group: number, node: number): void {
+    this.#voters.set(
+      group,
+      this.votersOf(group).filter((voter) => voter !== node),
+    );
+    this.#groups.get(node)?.delete(group);
+  }
+
   #enter(node: number, group: number): void {
     if (group === METADATA_GROUP) return;
     const groups = this.#groups.get(node);

@@ -1,0 +1,78 @@
+import type { FlotillaClient } from '@flotilla/client';
+import { Command } from 'commander';
+import {
+  addConnectionOptions,
+  type ConnectionOptions,
+  givenTimeout,
+  interruption,
+  withClient,
+} from '../cli/connection.js';
+import { wholeNumber } from '../cli/whole-number.js';
+import { ExitCode } from '../errors/exit-code.js';
+import { movesOf, newestReport } from '../moves/moves.js';
+import { confirmed } from '../output/confirm.js';
+import { json, line } from '../output/print.js';
+import { withProgress } from '../output/progress.js';
+
+interface FactorOptions extends ConnectionOptions {
+  readonly wait?: true;
+  readonly yes?: true;
+}
+
+/** `flotilla replication-factor [COUNT]`. */
+export function replicationFactorCommand(): Command {
+  return addConnectionOptions(
+    new Command('replication-factor').argument('[count]', 'voters of each data group, 1 to 9', wholeNumber(1, 9)),
+  )
+    .description('show or change how many replicas each data group has')
+    .option('--wait', 'wait until every group has that many, with a progress bar')
+    .option('--yes', 'do not ask before lowering it to 1')
+    .action(async (count: number | undefined, options: FactorOptions, command: Command) => {
+      await withClient(options, async (client) => {
+        const { replicationFactor: previous } = await factorOf(client);
+        const factor = count ?? previous;
+        if (factor !== previous && !(await isWanted(factor, options))) {
+          process.stderr.write('flotilla: nothing was changed. Add --yes to go on.\n');
+          process.exitCode = ExitCode.refused;
+          return;
+        }
+        const wait = options.wait === true;
+        if (count !== undefined || wait) {
+          const work = client.admin.setReplicationFactor(factor, {
+            wait,
+            signal: interruption(),
+            ...givenTimeout(command),
+          });
+          await withProgress('moving replicas', work, async () => movesOf(await client.admin.statuses()).length);
+        }
+        const { movingGroups } = await factorOf(client);
+        if (options.json === true) json({ replicationFactor: factor, previous, movingGroups });
+        else line(factorText(factor, previous, movingGroups));
+      });
+    });
+}
+
+async function factorOf({ admin }: FlotillaClient): Promise<{ replicationFactor: number; movingGroups: number }> {
+  const answers = await admin.statuses();
+  const report = newestReport(answers) ?? answers.find((answer) => answer.reachable)?.report;
+  if (report === undefined) throw answers.find((answer) => !answer.reachable)?.error;
+  return { replicationFactor: report.replicationFactor, movingGroups: report.moves?.length ?? 0 };
+}
+
+/** Warns about a factor that is rarely meant. A single copy needs a confirmation. */
+async function isWanted(factor: number, { yes }: FactorOptions): Promise<boolean> {
+  const warn = (text: string): void => void process.stderr.write(`flotilla: warning: ${text}\n`);
+  if (factor % 2 === 0) {
+    warn(`${factor} replicas survive no more failures than ${factor - 1}: a majority is ${factor / 2 + 1} of them`);
+  }
+  if (factor > 1) return true;
+  warn('with one replica, a server that is down stops its groups, and a lost disk loses their data');
+  return yes === true || (await confirmed('Delete all other replicas?')) === true;
+}
+
+function factorText(factor: number, previous: number, movingGroups: number): string {
+  const text = `the replication factor is ${factor}${factor === previous ? '' : ` (it was ${previous})`}`;
+  if (movingGroups === 0) return text;
+  const groups = movingGroups === 1 ? '1 group is' : `${movingGroups} groups are`;
+  return `${text}; ${groups} still moving. "flotilla replication-factor --wait" waits for that`;
+}

@@ -86,6 +86,8 @@ describe('locks', () => {
       cluster.named(name).crash();
       await cluster.world.advance(3 * TTL_MS);
       expect(lock.signal.aborted).toBe(false);
+      expect(lock.remainingMs).toBeGreaterThan(TTL_MS / 2);
+      expect(lock.remainingMs).toBeLessThanOrEqual(TTL_MS * 0.9);
       await cluster.settle(cluster.named(name).start());
       await cluster.settled();
     }
@@ -107,6 +109,7 @@ describe('locks', () => {
     runtime.resume();
     await cluster.world.runUntil(() => seen !== undefined);
     expect(seen).toBe(true);
+    expect(lock.remainingMs).toBe(0);
     expect(() => lock.signal.throwIfAborted()).toThrow('LeaseExpired');
   });
 

@@ -88,6 +88,12 @@ export class HeldLease implements Lease {
     });
   }
 
+  /** How long the lease is relied on without another keep-alive, in ms. A loss does not reset it. */
+  get remainingMs(): number {
+    const { now, wall } = momentOf(this.#owner.runtime);
+    return Math.max(0, this.ttlMs * RELIED_ON - Math.max(now - this.#confirmed.now, wall - this.#confirmed.wall));
+  }
+
   get isReleased(): boolean {
     return this.#released !== undefined;
   }

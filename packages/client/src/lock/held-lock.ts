@@ -25,6 +25,10 @@ export class HeldLock implements Lock {
     return this.#place.lease.signal;
   }
 
+  get remainingMs(): number {
+    return this.signal.aborted || this.#place.lease.isReleased ? 0 : this.#place.lease.remainingMs;
+  }
+
   release(): Promise<void> {
     return this.#place.lease.release();
   }

@@ -30,6 +30,8 @@ export interface Lock extends AsyncDisposable {
    * of the loss before it continues.
    */
   readonly signal: AbortSignal;
+  /** Time until `signal` aborts unless another keep-alive succeeds, in ms. 0 once the lock is lost or released. */
+  readonly remainingMs: number;
   /**
    * Passes the lock to the next waiter. Never rejects: a lock that cannot be released now is free after its time to
    * live.

@@ -15,6 +15,12 @@ export const SERVE_SETTINGS: readonly Setting[] = [
     description: 'address for health, metrics and status',
   },
   {
+    name: 'allowedHosts',
+    kind: 'list',
+    default: [],
+    description: 'host names that HTTP requests may use besides addresses and localhost; *: any',
+  },
+  {
     name: 'dataFolder',
     kind: 'string',
     default: './flotilla-data',

@@ -17,7 +17,6 @@ export async function sendConsole(response: ServerResponse, isHead: boolean): Pr
     'content-type': 'text/html; charset=utf-8',
     'cache-control': 'no-store',
     'content-security-policy': POLICY,
-    'x-content-type-options': 'nosniff',
   });
   response.end(isHead ? undefined : CONSOLE_PAGE);
 }

@@ -4,7 +4,9 @@ import { FlotillaError } from '@flotilla/errors';
 import type { MetricFamily, ReadinessCheck } from '@flotilla/cluster';
 import { hasLastDescriptor } from '@flotilla/transport-ws';
 import { sendConsole } from '../console/send-console.js';
+import { printable, printableJson } from '../output/printable.js';
 import type { ServerStatus } from '../serve/host-status.js';
+import { isAllowedHost } from './host-check.js';
 import { parseHttpAddress } from './http-address.js';
 import { PrometheusText } from './prometheus.js';
 
@@ -26,19 +28,36 @@ export interface HttpEndpoint {
 }
 
 const LOOPBACK = new Set(['127.0.0.1', 'localhost', '::1', '[::1]']);
+const PLAIN = 'text/plain; charset=utf-8';
 
 /**
- * Listens on an `http:` URL.
+ * Listens on an `http:` URL. On loopback, and anywhere if there are `allowedHosts`, it refuses foreign host names.
  *
  * @throws {FlotillaError} InvalidConfig for an invalid address, AddressInUse if the port is taken
  */
-export async function startHttp(address: string, source: HttpSource): Promise<HttpEndpoint> {
+export async function startHttp(
+  address: string,
+  allowedHosts: readonly string[],
+  source: HttpSource,
+): Promise<HttpEndpoint> {
   const url = parseHttpAddress(address);
   const text = new PrometheusText();
+  const allowed = [...allowedHosts, url.hostname];
+  let checksHosts = true;
   const server = createServer({ connectionsCheckingInterval: 1_000 }, (request, response) => {
+    response.setHeader('x-content-type-options', 'nosniff');
+    const foreign = checksHosts ? hostsOf(request).find((host) => !isAllowedHost(host, allowed)) : undefined;
+    if (foreign !== undefined) {
+      response.writeHead(403, { 'content-type': PLAIN });
+      response.end(
+        `the host "${printable(foreign)}" is not allowed: use an address or localhost, or add the name to ` +
+          'the setting allowedHosts (--allowed-hosts)\n',
+      );
+      return;
+    }
     answer(request, response, source, text).catch((error: unknown) => {
-      if (!response.headersSent) response.writeHead(500, { 'content-type': 'text/plain; charset=utf-8' });
-      response.end(`internal error: ${(error as Error).message}\n`);
+      if (!response.headersSent) response.writeHead(500, { 'content-type': PLAIN });
+      response.end(`internal error: ${printable((error as Error).message)}\n`);
     });
   });
   // These requests are small, so slow clients are disconnected.
@@ -50,7 +69,8 @@ export async function startHttp(address: string, source: HttpSource): Promise<Ht
   });
   const host = url.hostname.replace(/^\[|\]$/g, '');
   await listen(server, Number(url.port === '' ? 80 : url.port), host, address);
-  const { port } = server.address() as AddressInfo;
+  const { port, address: bound } = server.address() as AddressInfo;
+  checksHosts = allowedHosts.length > 0 || /^(?:::1$|(?:::ffff:)?127\.)/.test(bound);
   return {
     address: `http://${url.hostname}:${port}`,
     close: async () => {
@@ -64,6 +84,12 @@ export async function startHttp(address: string, source: HttpSource): Promise<Ht
 /** Whether an `http:` URL stays on this machine. */
 export function isLoopbackUrl(address: string): boolean {
   return URL.canParse(address) && LOOPBACK.has(new URL(address).hostname);
+}
+
+/** The hosts that a request names: in its header, which probes may omit, and in an absolute target. */
+function hostsOf({ headers, url = '' }: IncomingMessage): readonly string[] {
+  const [, inTarget = ''] = /^[a-z]+:\/\/([^/?#]*)/i.exec(url) ?? [];
+  return [headers.host ?? '', inTarget].filter((host) => host !== '');
 }
 
 function listen(server: Server, port: number, host: string, address: string): Promise<void> {
@@ -93,34 +119,33 @@ async function answer(
   source: HttpSource,
   text: PrometheusText,
 ): Promise<void> {
-  const url = new URL(request.url ?? '/', 'http://localhost');
+  const url = URL.parse(request.url ?? '/', 'http://localhost');
   const send = (status: number, type: string, body: string): void => {
     response.writeHead(status, { 'content-type': type, 'cache-control': 'no-store' });
     response.end(request.method === 'HEAD' ? undefined : body);
   };
-  const plain = 'text/plain; charset=utf-8';
   if (request.method !== 'GET' && request.method !== 'HEAD') {
     response.setHeader('allow', 'GET, HEAD');
-    send(405, plain, 'only GET and HEAD\n');
+    send(405, PLAIN, 'only GET and HEAD\n');
     return;
   }
-  switch (url.pathname) {
+  switch (url?.pathname) {
     case '/livez': {
       const problem = source.livenessProblem();
-      send(problem === undefined ? 200 : 503, plain, problem === undefined ? 'ok\n' : `${problem}\n`);
+      send(problem === undefined ? 200 : 503, PLAIN, problem === undefined ? 'ok\n' : `${printable(problem)}\n`);
       return;
     }
     case '/readyz': {
       const checks = source.readiness();
       const ready = checks.every((check) => check.ok);
       const isVerbose = url.searchParams.has('verbose');
-      send(ready ? 200 : 503, plain, isVerbose ? verbose(checks, ready) : ready ? 'ok\n' : notReady(checks));
+      send(ready ? 200 : 503, PLAIN, isVerbose ? verbose(checks, ready) : ready ? 'ok\n' : notReady(checks));
       return;
     }
     case '/status': {
       const status = source.status();
-      if (status === undefined) send(503, plain, notReady(source.readiness()));
-      else send(200, 'application/json', `${JSON.stringify(status)}\n`);
+      if (status === undefined) send(503, PLAIN, notReady(source.readiness()));
+      else send(200, 'application/json', `${printableJson(status)}\n`);
       return;
     }
     case '/metrics':
@@ -129,19 +154,19 @@ async function answer(
     case '/console':
       return sendConsole(response, request.method === 'HEAD');
     default:
-      send(404, plain, 'not found; there are /livez, /readyz?verbose, /metrics, /status and /console\n');
+      send(404, PLAIN, 'not found; there are /livez, /readyz?verbose, /metrics, /status and /console\n');
   }
 }
 
 function notReady(checks: readonly ReadinessCheck[]): string {
   const failed = checks.filter((check) => !check.ok);
-  return `not ready: ${failed.map(({ name, detail }) => `${name}: ${detail}`).join('; ')}\n`;
+  return `not ready: ${failed.map(({ name, detail }) => `${name}: ${printable(detail)}`).join('; ')}\n`;
 }
 
 function verbose(checks: readonly ReadinessCheck[], ready: boolean): string {
   const lines = checks.map(
     ({ ok, warning, name, detail }) =>
-      `${ok ? (warning === true ? '[!]' : '[+]') : '[-]'} ${name} ${ok ? (warning === true ? 'warning' : 'ok') : 'failed'}: ${detail}\n`,
+      `${ok ? (warning === true ? '[!]' : '[+]') : '[-]'} ${name} ${ok ? (warning === true ? 'warning' : 'ok') : 'failed'}: ${printable(detail)}\n`,
   );
   return `${lines.join('')}${ready ? 'ready' : 'not ready'}\n`;
 }

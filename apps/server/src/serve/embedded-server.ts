@@ -97,6 +97,7 @@ function embeddedConfig(options: ServeOptions): ServeConfig {
   return {
     node: { ...node, listen: addresses, seeds: seeds ?? addresses },
     http: '',
+    allowedHosts: [],
     dataFolder: resolve(folder),
     dataMount: undefined,
     // The event loop belongs to the program around the server.

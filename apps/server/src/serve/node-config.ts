@@ -2,6 +2,7 @@ import { relative, resolve } from 'node:path';
 import { FlotillaError } from '@flotilla/errors';
 import type { ClusterNodeConfig } from '@flotilla/cluster';
 import type { IdentityFiles } from '../certificates/server-identity.js';
+import { parseAllowedHosts } from '../http/host-check.js';
 import { LOG_LEVELS, type LogLevel } from '../log/logger.js';
 import type { SettingSource } from '../config/load-settings.js';
 import { nodeConfig } from '../config/node-settings.js';
@@ -12,6 +13,8 @@ export interface ServeConfig {
   readonly node: ClusterNodeConfig;
   /** Address of health checks and metrics; empty for a server inside another program, which has none. */
   readonly http: string;
+  /** Host names that HTTP requests may use besides addresses and localhost. */
+  readonly allowedHosts: readonly string[];
   /** Absolute. */
   readonly dataFolder: string;
   /** A mount point that must be there before the data folder is touched. Absolute. */
@@ -66,6 +69,7 @@ export function serveConfig(
   return {
     node: { ...node, listen: [...node.listen, ...listenPages] },
     http: text('http') ?? '',
+    allowedHosts: parseAllowedHosts(list('allowedHosts') ?? []),
     dataFolder,
     dataMount: mountOf(dataFolder, text('dataMount')),
     blockingWrites: flag('blockingWrites') ?? false,

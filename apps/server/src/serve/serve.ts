@@ -89,7 +89,7 @@ export async function startServer(
   const http = await whenPossible(async () => {
     const host = httpUrl.hostname.replaceAll(/^\[|\]$/g, '');
     await checkAddress({ key: 'http', address: config.http, host, port: Number(httpUrl.port) });
-    return await startHttp(config.http, {
+    return await startHttp(config.http, config.allowedHosts, {
       livenessProblem: () => (state.open === undefined ? undefined : livenessProblem(state.open.node)),
       readiness: () => (state.open === undefined ? [starting(state.waitingFor)] : readiness(state.open)),
       status: () => (state.open === undefined ? undefined : { ...state.open.node.status(), ...hostStatus(state.open) }),

@@ -1,4 +1,5 @@
 import type { ClusterNode } from '@flotilla/cluster';
+import { METADATA_GROUP, parentOf } from '@flotilla/routing';
 import type { Logger } from '../log/logger.js';
 import type { ServeConfig } from './node-config.js';
 
@@ -14,8 +15,11 @@ export function reportShape(
   logger: Pick<Logger, 'warn'>,
 ): void {
   const report = (): void => {
-    // Group 0 is not a data group.
-    const cluster = { numGroups: node.routing().groups.size - 1, replicationFactor: node.status().replicationFactor };
+    const routing = node.routing();
+    const founded = [...routing.groups.keys()].filter(
+      (group) => group !== METADATA_GROUP && parentOf(routing, group) === undefined,
+    );
+    const cluster = { numGroups: founded.length, replicationFactor: node.status().replicationFactor };
     for (const setting of ['numGroups', 'replicationFactor'] as const) {
       if (!given.has(setting) || config[setting] === cluster[setting]) continue;
       logger.warn('setting.ignored', {

@@ -118,7 +118,8 @@ export function integers(
 }
 
 const LABELS_MAX = 8;
-const LABEL = /^[\w.-]{1,60}=[\w.-]{1,60}$/;
+/** As in Kubernetes, a name may have a prefix. A whole label fits the 256 bytes that nodes read of one. */
+const LABEL = /^(?:[\w.-]{1,120}\/)?[\w.-]{1,63}=[\w.-]{1,63}$/;
 
 /** At most 8 labels, such as `zone=a`. They are sorted and deduplicated, so that equal sets compare equal. */
 export function labels(description: string): ConfigSetting<readonly string[]> {

@@ -8,6 +8,7 @@ export {
   sortedAddresses,
 } from './address/address.js';
 export { type DeparturePlanInput, planDeparture } from './placement/departure-plan.js';
+export { type DomainRisk, domainRisks } from './placement/failure-domains.js';
 export { hasQuorum, isOnItsWay, isSettled } from './placement/group-progress.js';
 export type { GroupTarget } from './placement/group-target.js';
 export {

@@ -6,6 +6,8 @@ import { enterCluster } from '../connection/client-handshake.js';
 import type { NodeLink } from '../connection/node-link.js';
 import type { NodeLinks } from '../connection/node-links.js';
 
+/** How long other replicas are preferred to one that failed a read, in ms. */
+const AVOID_MS = 5_000;
 /** Minimum time between two map requests, in ms. */
 const REFRESH_INTERVAL_MS = 20;
 /** Nodes that are asked for their map at once. */
@@ -46,6 +48,8 @@ export class ClusterView {
   readonly #leaders = new Map<number, GroupLeaderHint>();
   /** Rotates through the replicas of a group whose leader is unknown. */
   readonly #rotation = new Map<number, number>();
+  /** By node, on the runtime's clock. */
+  readonly #avoidedUntil = new Map<number, number>();
   #map: ClusterMap | undefined;
   #refreshing = false;
   #refreshNotBefore = -Infinity;
@@ -139,23 +143,32 @@ export class ClusterView {
   }
 
   /**
-   * The link to the next replica of a group that can be reached, learners only where `learners`; open links go first.
-   * Undefined: none can.
+   * The link to the next replica of a group that can be reached, learners only where `learners`. Open links go first,
+   * and nodes that are avoided go last. Undefined: none can.
    */
   replicaLink(group: number, learners: boolean): NodeLink | undefined {
     const placement = this.#map?.routing.groups.get(group);
     if (placement === undefined) return undefined;
     const nodes = learners ? [...placement.voters, ...placement.learners] : placement.voters;
     const start = this.#rotation.get(group) ?? Math.floor(this.#options.runtime.random() * nodes.length);
-    let found: { readonly link: NodeLink; readonly at: number } | undefined;
-    for (let step = 0; step < nodes.length && found?.link.isOpen !== true; step++) {
+    const now = this.#options.runtime.now();
+    let found: { readonly link: NodeLink; readonly at: number; readonly rank: number } | undefined;
+    for (let step = 0; step < nodes.length && found?.rank !== 0; step++) {
       const at = (start + step) % nodes.length;
       const node = nodes[at] as number;
       const link = this.#options.links.ofNode(node, this.node(node));
-      if (link !== undefined && (found === undefined || link.isOpen)) found = { link, at };
+      if (link === undefined) continue;
+      const avoidedMs = (this.#avoidedUntil.get(node) ?? now) - now;
+      const rank = avoidedMs > 0 ? 1 + avoidedMs : Number(!link.isOpen);
+      if (found === undefined || rank < found.rank) found = { link, at, rank };
     }
     if (found !== undefined) this.#rotation.set(group, (found.at + 1) % nodes.length);
     return found?.link;
+  }
+
+  /** A node failed a read that any replica may serve. It may be cut off from the others and still answer this client. */
+  avoid(node: number): void {
+    this.#avoidedUntil.set(node, this.#options.runtime.now() + AVOID_MS);
   }
 
   /**

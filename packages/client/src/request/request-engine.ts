@@ -34,6 +34,12 @@ const EMPTY = new Uint8Array(0);
 /** Until a link that is not open yet is left for another, in ms. */
 const DIAL_ATTEMPT_MS = 1_000;
 
+/**
+ * The share of `attemptTimeoutMs` that a follower read gets. A follower that is cut off from its leader keeps such a read
+ * until it notices, and any other replica can serve it.
+ */
+const FOLLOWER_SHARE = 0.25;
+
 /** Options for the engine. */
 export interface RequestEngineOptions {
   readonly view: ClusterView;
@@ -157,7 +163,8 @@ export class RequestEngine implements RequestOwner {
     request.attempts++;
     request.link = link;
     const doublings = Math.min(request.attempts - 1, ATTEMPT_DOUBLINGS_MAX);
-    const { attemptTimeoutMs } = this.#settings;
+    const attemptTimeoutMs =
+      this.#settings.attemptTimeoutMs * (request.consistency === 'follower' ? FOLLOWER_SHARE : 1);
     const patienceMs = link.isOpen ? attemptTimeoutMs : Math.min(attemptTimeoutMs, DIAL_ATTEMPT_MS);
     request.attemptDeadline = this.#runtime.now() + patienceMs * 2 ** doublings;
     this.#deadlines.by(request.attemptDeadline);
@@ -312,6 +319,7 @@ export class RequestEngine implements RequestOwner {
     const { group, asked } = request;
     const kind = failureKind(error);
     if (kind === 'busy') return false;
+    if (request.consistency !== 'linearizable') this.#view.avoid(asked);
     if (isNotLeader(error) && error.details.group === group) {
       const { leader, address } = error.details;
       if (leader !== undefined && leader !== asked) {

@@ -179,3 +179,8 @@ declare var WritableStream: {
 };
 
 declare function queueMicrotask(callback: () => void): void;
+
+interface Console {
+  warn(...data: unknown[]): void;
+}
+declare var console: Console;

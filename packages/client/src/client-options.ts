@@ -1,4 +1,4 @@
-import { FlotillaError } from '@flotilla/errors';
+import { checkUnknownOptions, FlotillaError } from '@flotilla/errors';
 import type { Runtime } from '@flotilla/runtime';
 import type { Transport } from '@flotilla/transport';
 import { DURATION, FLAG, oneOf, POSITIVE, type Rule, type Rules, shown, SIGNAL } from './data/arguments.js';
@@ -77,6 +77,7 @@ export function clientSettings(options: ClientOptions): ClientSettings {
     const value = options[name as keyof ClientOptions];
     if (value !== undefined) required(name, value, rule);
   }
+  checkUnknownOptions(options, { call: 'connect', names: CLIENT_OPTION_NAMES, refused: REFUSED });
   const limits = { ...DEFAULT_CLIENT_LIMITS, ...options.limits };
   for (const [key, value] of Object.entries(limits)) {
     if (!Object.hasOwn(DEFAULT_CLIENT_LIMITS, key)) throw invalid(`limits.${key}`, 'is not a known limit');
@@ -117,6 +118,9 @@ const OPTIONAL_RULES: Rules = {
   limits: OBJECT,
   signal: SIGNAL,
 };
+
+/** A client has no default keyspace or prefix, and its transports do the encryption. */
+const REFUSED = /^(keyspace|namespace|(key)?prefix|db|database|readonly|tls|ssl|credentials)$/;
 
 function required(key: string, value: unknown, { must, holds }: Rule): void {
   if (!holds(value)) throw invalid(key, `must ${must}, got ${shown(value)}`);

@@ -26,20 +26,19 @@ import { NodeLinks } from './connection/node-links.js';
 import { readCompact, readDelete, readGet, readPut, readTxn, type GroupDelete } from './data/answers.js';
 import { Caller, type Destination } from './data/call.js';
 import { txnOperationOf } from './data/commands.js';
-import {
-  badArgument,
-  type BytesLike,
-  bytesOf,
-  CALL_RULES,
-  check,
-  checkOptions,
-  KEY_CALL_RULES,
-  POSITIVE,
-  record,
-} from './data/arguments.js';
+import { badArgument, type BytesLike, bytesOf, check, checkOptions, POSITIVE, record } from './data/arguments.js';
 import { type ClusterLayout, exportGroup, type ExportOptions, type GroupPage } from './data/group-export.js';
 import { type KeySelector, rangeOf } from './data/key-selector.js';
-import { COMPACT_RULES, DELETE_RULES, GET_RULES, PUT_RULES } from './data/option-rules.js';
+import {
+  checkCall,
+  COMPACT_RULES,
+  COMPACT_TARGET_RULES,
+  DELETE_RULES,
+  EXPORT_RULES,
+  GET_RULES,
+  PUT_RULES,
+  TXN_RULES,
+} from './data/option-rules.js';
 import { KeyValuePair } from './data/key-value-pair.js';
 import { RangeReader } from './data/range-reader.js';
 import type {
@@ -162,7 +161,7 @@ export class FlotillaClient implements KeyValueClient {
 
   put(key: BytesLike, value: BytesLike, options?: PutOptions): Promise<PutResult> {
     return rejecting(() => {
-      checkOptions(options, PUT_RULES);
+      checkCall(options, PUT_RULES);
       const keyBytes = bytesOf(key, 'key');
       const keyspace = options?.keyspace ?? 0;
       const operation = putOperation(keyBytes, bytesOf(value, 'value'), options);
@@ -173,7 +172,7 @@ export class FlotillaClient implements KeyValueClient {
 
   get(key: BytesLike, options?: GetOptions): Promise<KeyValuePair | undefined> {
     return rejecting(() => {
-      checkOptions(options, GET_RULES);
+      checkCall(options, GET_RULES);
       const keyBytes = bytesOf(key, 'key');
       const keyspace = options?.keyspace ?? 0;
       const range = { key: keyBytes, end: undefined };
@@ -197,7 +196,7 @@ export class FlotillaClient implements KeyValueClient {
   }
 
   async delete(selector: KeySelector, options?: DeleteOptions): Promise<DeleteResult> {
-    checkOptions(options, DELETE_RULES);
+    checkCall(options, DELETE_RULES);
     const range = rangeOf(selector);
     const keyspace = options?.keyspace ?? 0;
     const command: Command = { keyspace, operation: deleteRangeOperation(range, options) };
@@ -230,9 +229,9 @@ export class FlotillaClient implements KeyValueClient {
 
   #txn(spec: TxnSpec, options: KeyCallOptions | undefined): Promise<TxnResult> {
     return rejecting(() => {
-      checkOptions(options, KEY_CALL_RULES);
+      checkCall(options, TXN_RULES);
       const keyspace = options?.keyspace ?? 0;
-      const command: Command = { keyspace, operation: txnOperationOf(spec) };
+      const command: Command = { keyspace, operation: txnOperationOf(spec, keyspace) };
       const pinned = groupOfKeyspace(keyspace);
       const vshard = vshardOfCommand(command);
       if (pinned === undefined && vshard === undefined) throw badArgument('txn', 'have an operation', spec);
@@ -242,7 +241,7 @@ export class FlotillaClient implements KeyValueClient {
   }
 
   async compact(target: CompactTarget, options?: CallOptions): Promise<readonly WriteResult[]> {
-    checkOptions(options, CALL_RULES);
+    checkCall(options, COMPACT_RULES);
     const parts = compactions(target).map(({ group, revision }) => {
       const command: Command = { keyspace: 0, operation: { kind: 'compact', revision } };
       return this.#caller.write<WriteResult>('compact', command, groupWide(group), options, readCompact);
@@ -258,6 +257,7 @@ export class FlotillaClient implements KeyValueClient {
 
   /** Reads the whole content of a data group at one revision, of all keyspaces, page by page. See `exportGroup`. */
   exportGroup(group: number, options?: ExportOptions): AsyncGenerator<GroupPage, void, undefined> {
+    checkCall(options, EXPORT_RULES);
     const { view, runtime, settings } = this.#parts;
     const waitsFor = (reason: FlotillaError | undefined): void => {
       this.#exportWaitsFor = reason;
@@ -356,7 +356,7 @@ function keyDestination(keyspace: number, key: Uint8Array): Destination {
 
 function compactions(target: CompactTarget): readonly { readonly group: number; readonly revision: number }[] {
   record('target', target);
-  checkOptions(target, COMPACT_RULES);
+  checkOptions(target, COMPACT_TARGET_RULES);
   if ('cursor' in target) {
     const { key, end } = rangeOf(target.selector);
     return decodeCursor(target.cursor, cursorScope(target.keyspace ?? 0, key, end)).positions;

@@ -10,4 +10,5 @@ export {
   type Outcome,
 } from './flotilla-error.js';
 export { assertNever, invariant, InvariantViolation, maybe } from './invariant.js';
+export { checkUnknownOptions, type KnownOptions } from './unknown-options.js';
 export { decodeError, encodeError, ENCODED_ERROR_BYTES_MAX, toFlotillaError } from './wire-form.js';

@@ -1,3 +1,4 @@
+import { checkUnknownOptions } from '@flotilla/errors';
 import { systemRuntime } from '@flotilla/runtime/system';
 import { get } from 'idb-keyval';
 import type { Runtime } from '@flotilla/runtime';
@@ -53,6 +54,8 @@ const AGE_MS_DEFAULT = 60_000;
  * @throws StorageLocked, StorageCorrupt, IncompatibleVersion, StorageFull, StorageFailed
  */
 export async function openBrowserStorage(options: OpenBrowserStorageOptions): Promise<NodeStorage> {
+  const refused = /^(kind|opfs|readonly|encrypt.*)$/;
+  checkUnknownOptions(options, { call: 'openBrowserStorage', names: ['name', 'runtime', 'log'], refused });
   const { name, runtime = systemRuntime } = options;
   const database = await StrictDatabase.open(name, runtime);
   try {

@@ -1,6 +1,6 @@
 import { statfs } from 'node:fs/promises';
 import { resolve } from 'node:path';
-import { check, record, TEXT } from '@flotilla/errors';
+import { check, checkUnknownOptions, record, TEXT } from '@flotilla/errors';
 import type { Runtime } from '@flotilla/runtime';
 import { systemRuntime } from '@flotilla/runtime/system';
 import { type Durability, type NodeStorage, openStorage } from '@flotilla/storage';
@@ -33,6 +33,8 @@ export interface OpenNodeStorageOptions {
  */
 export async function openNodeStorage(options: OpenNodeStorageOptions): Promise<NodeStorage> {
   check('folder', record('options', options)['folder'], TEXT);
+  const names: (keyof OpenNodeStorageOptions)[] = ['folder', 'runtime', 'segmentBytes', 'dataSync', 'blockingWrites'];
+  checkUnknownOptions(options, { call: 'openNodeStorage', names, refused: /^(readonly|encrypt.*)$/ });
   const folder = resolve(options.folder);
   await nodeFiles(folder).makeFolder('.');
   const files = nodeFiles(folder, {

@@ -1,3 +1,4 @@
+import { checkUnknownOptions } from '@flotilla/errors';
 import type { BackendChoice } from '@flotilla/quic-transport-ponyfill';
 import type { Runtime } from '@flotilla/runtime';
 import type { PeerProof, ProofVerifier, TransportEvent, TransportLimits, TransportMetrics } from '@flotilla/transport';
@@ -88,8 +89,22 @@ export interface CheckedOptions {
   readonly idleTimeoutMs: number;
 }
 
+const OPTION_NAMES: readonly (keyof QuicTransportOptions)[] = [
+  'runtime',
+  'limits',
+  'keepAlive',
+  'tls',
+  'allowedOrigins',
+  'serverCertificateHashes',
+  'proofs',
+  'proof',
+  'backend',
+  'observe',
+];
+
 /** @throws {FlotillaError} InvalidConfig */
 export function checkedOptions(options: QuicTransportOptions): CheckedOptions {
+  checkUnknownOptions(options, { call: 'a QUIC transport', names: OPTION_NAMES, refused: /^(ssl|ca|cert|key)$/ });
   const { serverCertificateHashes: hashes } = options;
   const multiplex = multiplexOptions(options, KEEP_ALIVE_DEFAULT);
   const { keepAlive } = multiplex;

@@ -1,3 +1,4 @@
+import { checkUnknownOptions } from '@flotilla/errors';
 import type { Runtime } from '@flotilla/runtime';
 import type { PeerProof, ProofVerifier, TransportEvent, TransportLimits, TransportMetrics } from '@flotilla/transport';
 import {
@@ -82,6 +83,20 @@ export interface WebSocketTransportOptions {
 /** The subprotocol that both sides must use. Its number is the version of how messages are sent over WebSockets. */
 export const SUBPROTOCOL = 'flotilla.1';
 
+const OPTION_NAMES: readonly (keyof WebSocketTransportOptions)[] = [
+  'runtime',
+  'limits',
+  'keepAlive',
+  'tls',
+  'plainOffLoopback',
+  'allowedOrigins',
+  'challenging',
+  'proofs',
+  'proof',
+  'resolve',
+  'observe',
+  'warn',
+];
 const KEEP_ALIVE_DEFAULT: KeepAlive = { intervalMs: 5_000, missedMax: 3 };
 const INSECURE = 'i-know-this-is-insecure';
 
@@ -98,6 +113,7 @@ export interface CheckedOptions {
 
 /** @throws {FlotillaError} InvalidConfig */
 export function checkedOptions(options: WebSocketTransportOptions): CheckedOptions {
+  checkUnknownOptions(options, { call: 'a WebSocket transport', names: OPTION_NAMES, refused: /^(ssl|ca|cert|key)$/ });
   const { plainOffLoopback } = options;
   if (plainOffLoopback !== undefined && plainOffLoopback !== INSECURE) {
     throw invalidConfig('plainOffLoopback', "must be 'i-know-this-is-insecure' or omitted");

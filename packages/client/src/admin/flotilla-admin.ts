@@ -18,7 +18,8 @@ import { type ClientOptions, clientSettings } from '../client-options.js';
 import { backoffMs, RETRY_BACKOFF, skipLateRetry } from '../connection/backoff.js';
 import type { NodeLink } from '../connection/node-link.js';
 import { NodeLinks } from '../connection/node-links.js';
-import { CALL_RULES, check, checkOptions, FLAG, LIST, record, TEXT, WHOLE } from '../data/arguments.js';
+import { CALL_RULES, check, FLAG, LIST, record, TEXT, WHOLE } from '../data/arguments.js';
+import { callRules, checkCall, DRY_RUN } from '../data/option-rules.js';
 import type { CallOptions } from '../data/requests.js';
 import { failureKind } from '../request/retry-rules.js';
 import type { AdminClient, MembersAdmin, NodeAnswer } from './admin-face.js';
@@ -117,6 +118,7 @@ export class FlotillaAdmin implements AdminClient, AsyncDisposable {
     list: async (options) => this.#list(options),
     add: async (request, options) => {
       const { nodeId } = record('request', request ?? {}) as { readonly nodeId?: number };
+      checkCall(request, callRules('adding a member', { nodeId: WHOLE }, DRY_RUN, 'id|node|voter|learner'));
       const body: AdminRequest = nodeId === undefined ? { op: 'membersAdd' } : { op: 'membersAdd', nodeId };
       return this.#change<AddedMemberReport>('adding a member', body, options, addedMember);
     },
@@ -130,8 +132,7 @@ export class FlotillaAdmin implements AdminClient, AsyncDisposable {
     },
     pin: async (node, change, options) => {
       const { add = [], remove = [] } = record('change', change) as Parameters<MembersAdmin['pin']>[1];
-      check('add', add, LIST);
-      check('remove', remove, LIST);
+      checkCall(change, callRules('changing keys on record', { add: LIST, remove: LIST }, '.*'));
       const timeoutMs = options?.timeoutMs ?? this.#parts.requestTimeoutMs;
       const body: AdminRequest = { op: 'membersPin', node, add, remove };
       return this.#change('changing keys on record', body, { ...options, timeoutMs }, nothing);
@@ -245,7 +246,7 @@ export class FlotillaAdmin implements AdminClient, AsyncDisposable {
     options: CallOptions | undefined,
     read: (from: string, value: unknown) => T,
   ): Question<T> {
-    checkOptions(options, CALL_RULES);
+    checkCall(options, callRules(name, CALL_RULES));
     const timeoutMs = options?.timeoutMs ?? this.#parts.requestTimeoutMs;
     return { name, request, harmless: true, repeatable: true, timeoutMs, signal: options?.signal, read };
   }
@@ -258,7 +259,7 @@ export class FlotillaAdmin implements AdminClient, AsyncDisposable {
     leaving?: number,
   ): Promise<T> {
     checkIds(request);
-    checkOptions(options, CALL_RULES);
+    checkCall(options, callRules(name, CALL_RULES, DRY_RUN, 'vshards?|keys?|at|groups?|nodes?|to|from'));
     const timeoutMs = options?.timeoutMs ?? MEMBERS_TIMEOUT_MS;
     const repeatable = request.op !== 'membersAdd' && request.op !== 'split';
     const { signal } = options ?? {};

@@ -1,4 +1,4 @@
-import { FlotillaError } from '@flotilla/errors';
+import { checkUnknownOptions, FlotillaError } from '@flotilla/errors';
 import {
   type Compare,
   type CompareRelation,
@@ -12,9 +12,17 @@ import {
   type TxnOperation,
 } from '@flotilla/kv/protocol';
 import { rangeOf } from './key-selector.js';
-import { badArgument, type BytesLike, bytesOf, check, checkOptions, oneOf, record, WHOLE } from './arguments.js';
-import { DELETE_RULES, PUT_RULES, TXN_RANGE_RULES, TXN_RULES } from './option-rules.js';
-import type { CompareSpec, RangeOptions, Relation, TxnOpSpec, TxnSpec } from './requests.js';
+import { badArgument, type BytesLike, bytesOf, check, oneOf, record, WHOLE } from './arguments.js';
+import {
+  checkCall,
+  COMPARE_FIELDS,
+  OPERATION_FIELDS,
+  TXN_DELETE_RULES,
+  TXN_PARTS,
+  TXN_PUT_RULES,
+  TXN_RANGE_RULES,
+} from './option-rules.js';
+import type { CompareSpec, KeyCallOptions, RangeOptions, Relation, TxnOpSpec, TxnSpec } from './requests.js';
 
 const RELATIONS: { readonly [R in Relation]: CompareRelation } = {
   '=': 'equal',
@@ -46,33 +54,42 @@ export function rangeOperationOf(
   });
 }
 
-/** The operation of a transaction. @throws {FlotillaError} InvalidArgument, LimitExceeded */
-export function txnOperationOf(spec: TxnSpec, depthLeft: number = TXN_OPERATIONS_MAX): TxnOperation {
+/**
+ * The operation of a transaction.
+ *
+ * @param keyspace Undefined: it is not known yet
+ * @throws {FlotillaError} InvalidArgument, LimitExceeded
+ */
+export function txnOperationOf(spec: TxnSpec, keyspace?: number, depthLeft: number = TXN_OPERATIONS_MAX): TxnOperation {
   if (depthLeft === 0) throw tooDeep();
   record('txn', spec);
-  checkOptions(spec, TXN_RULES);
+  checkCall(spec, TXN_PARTS);
   return {
     kind: 'txn',
     compares: (spec.compares ?? []).map(compareOf),
-    success: (spec.success ?? []).map((member) => memberOf(member, depthLeft)),
-    failure: (spec.failure ?? []).map((member) => memberOf(member, depthLeft)),
+    success: (spec.success ?? []).map((member) => memberOf(member, keyspace, depthLeft)),
+    failure: (spec.failure ?? []).map((member) => memberOf(member, keyspace, depthLeft)),
   };
 }
 
-function memberOf(spec: TxnOpSpec, depthLeft: number): Operation {
-  record('operation', spec);
+function memberOf(spec: TxnOpSpec, keyspace: number | undefined, depthLeft: number): Operation {
+  checkUnknownOptions(record('operation', spec), OPERATION_FIELDS);
+  const own = (spec as { readonly options?: KeyCallOptions }).options?.keyspace;
+  if (own !== undefined && keyspace !== undefined && own !== keyspace) {
+    throw badArgument('keyspace', `be that of the transaction (${keyspace}), which txn or commit takes`, own);
+  }
   switch (spec.kind) {
     case 'put':
-      checkOptions(spec.options, PUT_RULES);
+      checkCall(spec.options, TXN_PUT_RULES);
       return putOperation(bytesOf(spec.key, 'key'), bytesOf(spec.value, 'value'), spec.options);
     case 'range':
-      checkOptions(spec.options, TXN_RANGE_RULES);
+      checkCall(spec.options, TXN_RANGE_RULES);
       return rangeOperationOf(rangeOf(spec.selector), spec.options ?? {});
     case 'delete':
-      checkOptions(spec.options, DELETE_RULES);
+      checkCall(spec.options, TXN_DELETE_RULES);
       return deleteRangeOperation(rangeOf(spec.selector), spec.options);
     case 'txn':
-      return txnOperationOf(spec.txn, depthLeft - 1);
+      return txnOperationOf(spec.txn, keyspace, depthLeft - 1);
     default:
       throw badArgument('operation', 'be a put, range, delete or txn', (spec as { readonly kind?: unknown }).kind);
   }
@@ -80,7 +97,7 @@ function memberOf(spec: TxnOpSpec, depthLeft: number): Operation {
 
 /** @throws {FlotillaError} InvalidArgument */
 export function compareOf(spec: CompareSpec): Compare {
-  record('compare', spec);
+  checkUnknownOptions(record('compare', spec), COMPARE_FIELDS);
   const { key, end, target, relation, operand } = spec;
   check('target', target, TARGET);
   check('relation', relation, RELATION);

@@ -1,5 +1,8 @@
+import { checkUnknownOptions } from '@flotilla/errors';
 import { ALL_KEYS, type KeyRange, prefixRange, RANGE_END_OPEN } from '@flotilla/kv/protocol';
 import { badArgument, type BytesLike, bytesOf, isBytes, record } from './arguments.js';
+import { KeyValuePair } from './key-value-pair.js';
+import { SELECTORS } from './option-rules.js';
 
 /** Selects one key, the range `[key, end)`, a prefix (empty for all keys), or all keys starting at a key. */
 export type KeySelector =
@@ -12,6 +15,9 @@ export type KeySelector =
 export function rangeOf(selector: KeySelector): KeyRange {
   if (typeof selector === 'string' || isBytes(selector)) return { key: bytesOf(selector, 'key'), end: undefined };
   const given = record('selector', selector) as Partial<Record<'key' | 'end' | 'prefix' | 'from', BytesLike>>;
+  const form = (['prefix', 'from', 'key'] as const).find((name) => given[name] !== undefined);
+  // A pair that was read selects its key.
+  if (form !== undefined && !(selector instanceof KeyValuePair)) checkUnknownOptions(given, SELECTORS[form]);
   if (given.prefix !== undefined) return prefixRange(bytesOf(given.prefix, 'prefix'));
   if (given.from !== undefined) {
     const key = bytesOf(given.from, 'from');

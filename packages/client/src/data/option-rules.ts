@@ -1,60 +1,152 @@
-import { FLAG, KEY_CALL_RULES, KEYSPACE, LIST, oneOf, POSITIVE, type Rules, TEXT, WHOLE } from './arguments.js';
+import { checkUnknownOptions, type KnownOptions } from '@flotilla/errors';
+import {
+  CALL_RULES,
+  checkOptions,
+  FLAG,
+  KEY_CALL_RULES,
+  KEYSPACE,
+  LIST,
+  oneOf,
+  POSITIVE,
+  type Rules,
+  TEXT,
+  WHOLE,
+} from './arguments.js';
+
+/** The options of one call: their rules, and the unknown ones that it refuses. */
+export interface CallRules extends KnownOptions {
+  readonly rules: Rules;
+}
+
+/** Checks the values and the names of a call's options. @throws {FlotillaError} InvalidArgument */
+export function checkCall(options: unknown, call: CallRules): void {
+  checkOptions(options, call.rules);
+  checkUnknownOptions(options, call);
+}
+
+/** @param refused Patterns of whole names */
+export function callRules(call: string, rules: Rules, ...refused: readonly string[]): CallRules {
+  return { call, rules, names: Object.keys(rules), refused: new RegExp(`^(${refused.join('|')})$`) };
+}
+
+// What etcd, Redis, Deno KV, Consul and LevelDB call the options that change a result.
+const PLACE = 'keyspace.*|namespace|db|database|bucket|table';
+const EXPIRY = '.*ttl.*|.*expir.*|[ep]x(at)?|maxage|lifetime|lease.*|.*lease';
+export const DRY_RUN = 'dry.*|preview|plan.*|simulate';
+const CONDITION =
+  'if.*|only.*|unless.*|when|where|[nx]x|cas|compar.*|check.*|condition.*|expect.*|.*exists?|prev(value|index)|' +
+  'version.*|(mod|create)?rev(ision)?|etag|overwrite|replace|upsert|create(only)?|append|merge|lock|token|fenc.*';
+const BOUNDS =
+  '(with|is)?prefix|recurs.*|(range)?(start|end)(key|at)?|from(key)?|to|until|after.*|before|[gl]te?|inclusive|exclusive';
+const PAGE = 'limit|max|count|(count|keys|values)only|offset|skip|filter.*|match|pattern|(min|max).*revision';
+const ORDER = 'reverse.*|desc(end.*)?|order.*|sort.*|direction';
+const HISTORY = '(start|from|at)?rev(ision)?|since|asof|cursor';
 
 const CONSISTENCY = oneOf('linearizable', 'follower', 'stale');
 const SORT_ORDER = oneOf('none', 'ascend', 'descend');
 
-/** Rules for the options of `put`. */
-export const PUT_RULES: Rules = { ...KEY_CALL_RULES, prevKv: FLAG, ignoreValue: FLAG, lease: WHOLE };
-
-/** Rules for the options of `get`. */
-export const GET_RULES: Rules = { ...KEY_CALL_RULES, consistency: CONSISTENCY, revision: WHOLE, keysOnly: FLAG };
-
-/** Rules for the options of `delete`. */
-export const DELETE_RULES: Rules = { ...KEY_CALL_RULES, prevKv: FLAG };
-
-/** Rules for the options of `range`. */
-export const RANGE_RULES: Rules = {
-  ...GET_RULES,
+const PUT: Rules = { keyspace: KEYSPACE, prevKv: FLAG, ignoreValue: FLAG, lease: WHOLE };
+const PUT_REFUSES = [PLACE, CONDITION, DRY_RUN, EXPIRY];
+const DELETE: Rules = { keyspace: KEYSPACE, prevKv: FLAG };
+const DELETE_REFUSES = [PLACE, CONDITION, DRY_RUN, BOUNDS, PAGE];
+const RANGE: Rules = {
+  keyspace: KEYSPACE,
+  revision: WHOLE,
+  keysOnly: FLAG,
   limit: POSITIVE,
   sortTarget: oneOf('key', 'version', 'create', 'mod', 'value'),
   sortOrder: SORT_ORDER,
   countOnly: FLAG,
-  cursor: TEXT,
   minModRevision: WHOLE,
   maxModRevision: WHOLE,
   minCreateRevision: WHOLE,
   maxCreateRevision: WHOLE,
 };
+const RANGE_REFUSES = [PLACE, BOUNDS, PAGE, ORDER, HISTORY];
+const READ: Rules = { ...KEY_CALL_RULES, consistency: CONSISTENCY, keysOnly: FLAG };
 
-/** Rules for the options of a range in a transaction; a limit of 0 means none. */
-export const TXN_RANGE_RULES: Rules = { ...RANGE_RULES, limit: WHOLE };
-
-/** Rules for the options of `scan`. */
-export const SCAN_RULES: Rules = {
-  ...KEY_CALL_RULES,
-  consistency: CONSISTENCY,
-  keysOnly: FLAG,
-  sortOrder: SORT_ORDER,
-  cursor: TEXT,
-  bufferedPairsMax: POSITIVE,
-};
-
-/** Rules for the options of `watch`. */
-export const WATCH_RULES: Rules = {
-  ...KEY_CALL_RULES,
-  startRevision: WHOLE,
-  cursor: TEXT,
-  prevKv: FLAG,
-  progress: FLAG,
-  onConnection: { must: 'be a function', holds: (value) => typeof value === 'function' },
-  filters: {
-    must: "be an array of 'put' and 'delete'",
-    holds: (value) => Array.isArray(value) && value.every((kind) => kind === 'put' || kind === 'delete'),
+export const PUT_RULES: CallRules = callRules('put', { ...CALL_RULES, ...PUT }, ...PUT_REFUSES);
+export const GET_RULES: CallRules = callRules('get', { ...READ, revision: WHOLE }, PLACE, BOUNDS, HISTORY, 'default.*');
+export const DELETE_RULES: CallRules = callRules('delete', { ...CALL_RULES, ...DELETE }, ...DELETE_REFUSES);
+export const RANGE_RULES: CallRules = callRules('range', { ...READ, ...RANGE, cursor: TEXT }, ...RANGE_REFUSES);
+export const SCAN_RULES: CallRules = callRules(
+  'scan',
+  { ...READ, sortTarget: oneOf('key'), sortOrder: SORT_ORDER, cursor: TEXT, bufferedPairsMax: POSITIVE },
+  ...RANGE_REFUSES,
+);
+export const WATCH_RULES: CallRules = callRules(
+  'watch',
+  {
+    ...KEY_CALL_RULES,
+    startRevision: WHOLE,
+    cursor: TEXT,
+    prevKv: FLAG,
+    progress: FLAG,
+    onConnection: { must: 'be a function', holds: (value) => typeof value === 'function' },
+    filters: {
+      must: "be an array of 'put' and 'delete'",
+      holds: (value) => Array.isArray(value) && value.every((kind) => kind === 'put' || kind === 'delete'),
+    },
   },
+  PLACE,
+  BOUNDS,
+  HISTORY,
+  'no(put|delete)|only.*|events?|types?|match|pattern|.*initial.*|once|limit',
+);
+
+export const TXN_RULES: CallRules = callRules('txn', KEY_CALL_RULES, ...PUT_REFUSES);
+/** The parts of a transaction. */
+export const TXN_PARTS: CallRules = callRules(
+  'a transaction',
+  { compares: LIST, success: LIST, failure: LIST },
+  ...PUT_REFUSES,
+  'then|do|else|otherwise|ops?|operations?|mutations?|requests?|writes?|(on)?(succe|fail).*|cmps?|puts?|deletes?|gets?',
+);
+export const TXN_PUT_RULES: CallRules = callRules('a put in a transaction', PUT, ...PUT_REFUSES);
+export const TXN_DELETE_RULES: CallRules = callRules('a delete in a transaction', DELETE, ...DELETE_REFUSES);
+/** A limit of 0 means none. */
+export const TXN_RANGE_RULES: CallRules = callRules(
+  'a get in a transaction',
+  { ...RANGE, limit: WHOLE },
+  ...RANGE_REFUSES,
+);
+
+const fields = (call: string, names: readonly string[], ...refused: readonly string[]): KnownOptions => ({
+  ...callRules(call, {}, ...refused),
+  names,
+});
+
+/** The fields of an operation that is written out. Its options belong into `options`. */
+export const OPERATION_FIELDS: KnownOptions = fields(
+  'an operation',
+  ['kind', 'key', 'value', 'selector', 'txn', 'options'],
+  ...PUT_REFUSES,
+  ...RANGE_REFUSES,
+  'prevkv|ignorevalue|opts',
+);
+export const COMPARE_FIELDS: KnownOptions = fields(
+  'a condition',
+  ['key', 'end', 'target', 'relation', 'operand'],
+  PLACE,
+  BOUNDS,
+  'not|negate',
+);
+
+const selector = (...names: readonly string[]): KnownOptions =>
+  fields(`the selector { ${names.join(', ')} }`, names, ...RANGE_REFUSES, 'keys?');
+
+/** The forms of a selector. Each refuses the fields of the others, or a delete would take more than was meant. */
+export const SELECTORS: Readonly<Record<'prefix' | 'from' | 'key', KnownOptions>> = {
+  prefix: selector('prefix'),
+  from: selector('from'),
+  key: selector('key', 'end'),
 };
 
-/** Rules for the fields of a compaction's target. */
-export const COMPACT_RULES: Rules = { group: WHOLE, revision: POSITIVE, keyspace: KEYSPACE, cursor: TEXT };
-
-/** Rules for the fields of a transaction. */
-export const TXN_RULES: Rules = { compares: LIST, success: LIST, failure: LIST };
+export const COMPACT_RULES: CallRules = callRules('compact', CALL_RULES, PLACE, DRY_RUN, 'group');
+/** The fields of a compaction's target. */
+export const COMPACT_TARGET_RULES: Rules = { group: WHOLE, revision: POSITIVE, keyspace: KEYSPACE, cursor: TEXT };
+export const EXPORT_RULES: CallRules = callRules(
+  'exportGroup',
+  { ...CALL_RULES, consistency: oneOf('linearizable', 'stale') },
+  ...RANGE_REFUSES,
+);

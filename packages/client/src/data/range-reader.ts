@@ -14,13 +14,13 @@ import {
 import { unexpectedResponse } from '../client-errors.js';
 import type { ClusterView } from '../cluster-view/cluster-view.js';
 import { type GroupRange, readRange } from './answers.js';
-import { badArgument, checkOptions } from './arguments.js';
+import { badArgument } from './arguments.js';
 import type { Caller, Destination } from './call.js';
 import { rangeOperationOf } from './commands.js';
 import { mergeRanges, pairOrder } from './group-merge.js';
 import { KeyValuePair } from './key-value-pair.js';
 import { type KeySelector, rangeOf } from './key-selector.js';
-import { RANGE_RULES, SCAN_RULES } from './option-rules.js';
+import { checkCall, RANGE_RULES, SCAN_RULES } from './option-rules.js';
 import type { RangeOptions, ScanOptions } from './requests.js';
 import type { RangeResult } from './results.js';
 import { acrossSplits, positionOf, type Spread, spreadOf } from './spread.js';
@@ -47,7 +47,7 @@ export class RangeReader {
   }
 
   async page(selector: KeySelector, options: RangeOptions): Promise<RangeResult> {
-    checkOptions(options, RANGE_RULES);
+    checkCall(options, RANGE_RULES);
     const limit = options.limit ?? PAGE_LIMIT_DEFAULT;
     const keyspace = options.keyspace ?? 0;
     const whole = rangeOf(selector);
@@ -114,7 +114,7 @@ export class RangeReader {
    * @throws {FlotillaError} InvalidArgument, CursorInvalid
    */
   scan(selector: KeySelector, options: ScanOptions): AsyncGenerator<KeyValuePair, void, undefined> {
-    checkOptions(options, SCAN_RULES);
+    checkCall(options, SCAN_RULES);
     const whole = rangeOf(selector);
     checkRange(whole);
     const start = pageStart(whole, options.keyspace ?? 0, options.cursor, options.sortOrder === 'descend');

@@ -3,11 +3,11 @@ import { checkRange, cursorScope, decodeCursor, encodeCursor, type WatchEvent } 
 import type { Runtime } from '@flotilla/runtime';
 import { aborted, clientClosed } from '../client-errors.js';
 import type { ClusterView } from '../cluster-view/cluster-view.js';
-import { badArgument, checkOptions } from '../data/arguments.js';
+import { badArgument } from '../data/arguments.js';
 import type { Destination } from '../data/call.js';
 import { type KeySelector, rangeOf } from '../data/key-selector.js';
 import { KeyValuePair, pairOf } from '../data/key-value-pair.js';
-import { WATCH_RULES } from '../data/option-rules.js';
+import { checkCall, WATCH_RULES } from '../data/option-rules.js';
 import { positionOf, spreadOf } from '../data/spread.js';
 import { GroupWatch, type GroupWatchOwner } from './group-watch.js';
 import type { ConnectedWatch, WatchBatch, WatchedEvent, WatchOptions } from './watch-face.js';
@@ -64,7 +64,7 @@ export class KeyWatch implements ConnectedWatch {
   /** Begins at once. @throws {FlotillaError} InvalidArgument, CursorInvalid, Aborted */
   constructor(options: KeyWatchOptions, selector: KeySelector, given: WatchOptions) {
     const { view, runtime } = options;
-    checkOptions(given, WATCH_RULES);
+    checkCall(given, WATCH_RULES);
     const keyspace = given.keyspace ?? 0;
     const range = rangeOf(selector);
     checkRange(range);

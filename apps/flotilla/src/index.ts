@@ -23,6 +23,7 @@ export {
   FlotillaAdmin,
   FlotillaClient,
   KeyValuePair,
+  type Contender,
   type Leader,
   type Leadership,
   type Lease,

@@ -10,7 +10,6 @@ import {
   FLAG,
   KEY_CALL_RULES,
   type Rules,
-  TEXT,
 } from './data/arguments.js';
 import { type KeySelector, rangeOf } from './data/key-selector.js';
 import type { CallOptions, KeyCallOptions } from './data/requests.js';
@@ -18,8 +17,18 @@ import { momentOf } from './lease/held-lease.js';
 import { KeptLeases } from './lease/kept-leases.js';
 import { LeaseCalls, type LeaseCallsOptions } from './lease/lease-calls.js';
 import type { Lease, LeaseInfo, LeaseOptions, Leases } from './lease/lease-face.js';
+import { readContenders } from './lock/contenders.js';
 import { HeldLock, HeldOffice } from './lock/held-lock.js';
-import type { ElectOptions, Leader, Leadership, Lock, LockOptions, TryLockOptions } from './lock/lock-face.js';
+import type {
+  Contender,
+  ContendersOptions,
+  ElectOptions,
+  Leader,
+  Leadership,
+  Lock,
+  LockOptions,
+  TryLockOptions,
+} from './lock/lock-face.js';
 import { LockKeys, type QueueKind } from './lock/lock-keys.js';
 import { LockQueue, type LockRequest } from './lock/lock-queue.js';
 import { observeLeader } from './lock/observed-leader.js';
@@ -39,6 +48,7 @@ const RULES: Rules = {
   },
   shared: FLAG,
 };
+const CONTENDERS_RULES: Rules = { ...KEY_CALL_RULES, election: FLAG };
 const OPTION_NAMES = [...Object.keys(RULES), 'key', 'value'];
 
 /** Locks, elections and registrations. All of it is built on leases. */
@@ -105,25 +115,36 @@ export class Coordination implements Leases {
 
   // Locks and elections
 
-  async lock(name: string, options: LockOptions = {}): Promise<Lock> {
+  async lock(name: BytesLike, options: LockOptions = {}): Promise<Lock> {
     const request = requestOf('lock', name, options);
-    return new HeldLock(name, await this.#queue.wait(request, options.timeoutMs ?? Infinity, options.signal));
+    return new HeldLock(
+      request.keys.name,
+      await this.#queue.wait(request, options.timeoutMs ?? Infinity, options.signal),
+    );
   }
 
-  async tryLock(name: string, options: TryLockOptions = {}): Promise<Lock | undefined> {
-    const place = await this.#queue.tryOnce(requestOf('lock', name, options), options);
-    return place === undefined ? undefined : new HeldLock(name, place);
+  async tryLock(name: BytesLike, options: TryLockOptions = {}): Promise<Lock | undefined> {
+    const request = requestOf('lock', name, options);
+    const place = await this.#queue.tryOnce(request, options);
+    return place === undefined ? undefined : new HeldLock(request.keys.name, place);
   }
 
-  async elect(name: string, options: ElectOptions = {}): Promise<Leadership> {
+  async elect(name: BytesLike, options: ElectOptions = {}): Promise<Leadership> {
     const request = requestOf('elect', name, options);
     const place = await this.#queue.wait(request, options.timeoutMs ?? Infinity, options.signal);
-    return new HeldOffice(name, place, this.#client, request.keyspace);
+    return new HeldOffice(request.keys.name, place, this.#client, request.keyspace);
   }
 
-  observe(name: string, options: KeyCallOptions = {}): AsyncGenerator<Leader | undefined, void, undefined> {
+  observe(name: BytesLike, options: KeyCallOptions = {}): AsyncGenerator<Leader | undefined, void, undefined> {
     const { keys, keyspace } = requestOf('elect', name, options);
     return observeLeader(this.#client, keys, keyspace, options);
+  }
+
+  async contenders(name: BytesLike, options: ContendersOptions = {}): Promise<readonly Contender[]> {
+    checkOptionNames(options, Object.keys(CONTENDERS_RULES));
+    checkOptions(options, CONTENDERS_RULES);
+    const { election, ...rules } = options;
+    return readContenders(this.#client, new LockKeys(election === true ? 'elect' : 'lock', name), rules);
   }
 
   // Presence
@@ -150,9 +171,7 @@ export class Coordination implements Leases {
   }
 }
 
-function requestOf(kind: QueueKind, name: string, options: LockOptions): LockRequest {
-  check('name', name, TEXT);
-  if (name === '') throw badArgument('name', 'not be empty', name);
+function requestOf(kind: QueueKind, name: BytesLike, options: LockOptions): LockRequest {
   checkLeaseOptions(options);
   const { keyspace = 0, shared = false, ttlMs = TTL_MS_DEFAULT, value = '' } = options;
   return { keys: new LockKeys(kind, name), keyspace, shared, ttlMs, value: bytesOf(value, 'value') };

@@ -56,7 +56,16 @@ import type { DeleteResult, PutResult, RangeResult, TxnResult, WriteResult } fro
 import { acrossSplits, spreadOf } from './data/spread.js';
 import { TxnBuilder } from './data/txn-builder.js';
 import type { Lease, LeaseOptions, Leases } from './lease/lease-face.js';
-import type { ElectOptions, Leader, Leadership, Lock, LockOptions, TryLockOptions } from './lock/lock-face.js';
+import type {
+  Contender,
+  ContendersOptions,
+  ElectOptions,
+  Leader,
+  Leadership,
+  Lock,
+  LockOptions,
+  TryLockOptions,
+} from './lock/lock-face.js';
 import type { LiveView, Registration, RegisterOptions } from './presence/presence-face.js';
 import { RequestEngine } from './request/request-engine.js';
 import { KeyWatch } from './watch/key-watch.js';
@@ -291,23 +300,28 @@ export class FlotillaClient implements KeyValueClient {
    *
    * Rejects with Timeout after `timeoutMs`, with Aborted, or as `put` does.
    */
-  lock(name: string, options?: LockOptions): Promise<Lock> {
+  lock(name: BytesLike, options?: LockOptions): Promise<Lock> {
     return this.#coordination.lock(name, options);
   }
 
   /** Takes a lock if it is free now; else resolves to undefined. */
-  tryLock(name: string, options?: TryLockOptions): Promise<Lock | undefined> {
+  tryLock(name: BytesLike, options?: TryLockOptions): Promise<Lock | undefined> {
     return this.#coordination.tryLock(name, options);
   }
 
   /** Stands for an office and resolves when this client has won it. Rejects as `lock` does. */
-  elect(name: string, options?: ElectOptions): Promise<Leadership> {
+  elect(name: BytesLike, options?: ElectOptions): Promise<Leadership> {
     return this.#coordination.elect(name, options);
   }
 
   /** Gives the leader of an election, and each that follows; undefined while there is none. */
-  observe(name: string, options?: KeyCallOptions): AsyncIterable<Leader | undefined> {
+  observe(name: BytesLike, options?: KeyCallOptions): AsyncIterable<Leader | undefined> {
     return this.#coordination.observe(name, options);
+  }
+
+  /** Reads who holds a lock or leads an election, and who waits, in order of arrival. */
+  contenders(name: BytesLike, options?: ContendersOptions): Promise<readonly Contender[]> {
+    return this.#coordination.contenders(name, options);
   }
 
   /** Writes a key that exists as long as this client is alive and connected, such as the address of a service. */

@@ -33,7 +33,16 @@ export type {
 export type { DeleteResult, PutResult, RangeResult, TxnOpResult, TxnResult, WriteResult } from './data/results.js';
 export { compare, exists, missing, op, TxnBuilder } from './data/txn-builder.js';
 export type { Lease, LeaseInfo, LeaseOptions, Leases } from './lease/lease-face.js';
-export type { ElectOptions, Leader, Leadership, Lock, LockOptions, TryLockOptions } from './lock/lock-face.js';
+export type {
+  Contender,
+  ContendersOptions,
+  ElectOptions,
+  Leader,
+  Leadership,
+  Lock,
+  LockOptions,
+  TryLockOptions,
+} from './lock/lock-face.js';
 export type { LiveView, Registration, RegisterOptions } from './presence/presence-face.js';
 export type { ConnectedWatch, Watch, WatchBatch, WatchedEvent, WatchOptions } from './watch/watch-face.js';
 export type {

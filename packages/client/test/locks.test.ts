@@ -148,6 +148,26 @@ describe('locks', () => {
     await cluster.settle(next);
   });
 
+  test('tell who holds them and who waits, in order of arrival', async () => {
+    const cluster = await start(14);
+    const client = await cluster.connect();
+    const first = await cluster.settle(client.lock('job', { shared: true, value: 'a' }));
+    for (const [value, shared] of Object.entries({ b: true, c: false, d: true })) {
+      client.lock('job', { shared, value }).catch(() => undefined);
+      await cluster.world.advance(100);
+    }
+    const office = await cluster.settle(client.elect('job', { value: 'e' }));
+    expect(await cluster.settle(client.contenders('job'))).toMatchObject([
+      { value: 'a', shared: true, holds: true, token: first.token, lease: first.lease },
+      { value: 'b', shared: true, holds: true },
+      { value: 'c', shared: false, holds: false },
+      { value: 'd', shared: true, holds: false },
+    ]);
+    expect(await cluster.settle(client.contenders('job', { election: true }))).toEqual([
+      { value: 'e', shared: false, holds: true, token: office.token, lease: office.lease },
+    ]);
+  });
+
   test('refuse a misspelt option', async () => {
     const client = await (await start(13)).connect();
     await expect(client.lock('job', { ttl: 5_000 } as never)).rejects.toThrow(/ttlMs.*got "ttl"/);

@@ -44,3 +44,15 @@ export function pairOf(kv: KeyValue | undefined): KeyValuePair | undefined {
 export function detachedPair(kv: KeyValue): KeyValuePair {
   return new KeyValuePair({ ...kv, key: kv.key.slice(), value: kv.value.slice() });
 }
+
+/**
+ * Bytes as text. If they are not UTF-8, each byte above 127 becomes the lone surrogate U+DC00 + byte. No valid text has
+ * those, so different bytes always give different strings.
+ */
+export function losslessText(bytes: Uint8Array): string {
+  try {
+    return utf8Decode(bytes);
+  } catch {
+    return Array.from(bytes, (byte) => String.fromCharCode(byte < 0x80 ? byte : 0xdc00 + byte)).join('');
+  }
+}

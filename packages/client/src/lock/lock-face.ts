@@ -41,10 +41,28 @@ export interface Lock extends AsyncDisposable {
 
 /** The leader of an election. */
 export interface Leader {
-  /** What the leader said of itself. */
+  /** What the leader said of itself, as text. If that is not UTF-8, use `bytes`. */
   readonly value: string;
+  /** The value as it is stored. Not enumerable. */
+  readonly bytes: Uint8Array;
   /** Higher than that of all leaders before. */
   readonly token: number;
+}
+
+/** A holder of a lock, a leader, or one who waits. A waiter's `token` is the one that it will hold the lock with. */
+export interface Contender extends Leader {
+  /** Revoking this lease takes the lock from a holder, and sends a waiter to the end of the queue. */
+  readonly lease: number;
+  /** It asked for a shared lock. */
+  readonly shared: boolean;
+  /** It holds the lock, or leads. Otherwise it waits. */
+  readonly holds: boolean;
+}
+
+/** Options for `contenders`. */
+export interface ContendersOptions extends KeyCallOptions {
+  /** Reads the election of this name instead of the lock (default false). */
+  readonly election?: boolean;
 }
 
 /** Options for `elect`. `timeoutMs` is how long to wait for the office; by default there is no bound. */

@@ -1,34 +1,66 @@
 import { utf8Encode } from '@flotilla/bytes';
-import { type KeyRange, prefixRange, type RangeOperation, rangeOperation } from '@flotilla/kv/protocol';
+import {
+  KEY_BYTES_MAX,
+  type KeyRange,
+  limitExceeded,
+  prefixRange,
+  type RangeOperation,
+  rangeOperation,
+} from '@flotilla/kv/protocol';
+import { badArgument, type BytesLike, bytesOf } from '../data/arguments.js';
+import { losslessText } from '../data/key-value-pair.js';
 
 /** Locks and elections have separate names. */
 export type QueueKind = 'lock' | 'elect';
+
+/** Leaves room for `{elect/`, `}/w/` and a lease id of 16 digits. */
+const NAME_BYTES_MAX = KEY_BYTES_MAX - 27;
+/** A closing brace would end the hash tag, and the name. Both characters are percent-encoded. */
+const ESCAPES: Readonly<Record<number, readonly number[]>> = { 0x25: [0x25, 0x32, 0x35], 0x7d: [0x25, 0x37, 0x44] };
+const READER = 0x72;
 
 /**
  * The keys of a queue: one per holder or waiter, each with its own lease, ordered by create revision. They share a hash
  * tag, so that one vShard orders them. Writers and readers have separate ranges, since readers only wait for writers.
  */
 export class LockKeys {
-  readonly #prefix: string;
+  readonly name: string;
+  /** The prefix of all queues of this kind. */
+  readonly kindPrefix: Uint8Array;
+  /** The prefix of this queue. */
+  readonly prefix: Uint8Array;
 
-  constructor(kind: QueueKind, name: string) {
-    // A closing brace would end the hash tag, and the name.
-    this.#prefix = `{${kind}/${name.replace(/[%}]/g, encodeURIComponent)}}/`;
+  /** @throws {FlotillaError} InvalidArgument, LimitExceeded */
+  constructor(kind: QueueKind, name: BytesLike) {
+    const bytes = bytesOf(name, 'name');
+    if (bytes.length === 0) throw badArgument('name', 'not be empty', name);
+    const escaped = bytes.length > NAME_BYTES_MAX ? bytes : [...bytes].flatMap((byte) => ESCAPES[byte] ?? byte);
+    if (escaped.length > NAME_BYTES_MAX) {
+      throw limitExceeded('bytes in the name of a lock or election', NAME_BYTES_MAX, escaped.length);
+    }
+    this.name = losslessText(bytes);
+    this.kindPrefix = utf8Encode(`{${kind}/`);
+    this.prefix = Uint8Array.of(...this.kindPrefix, ...escaped, ...utf8Encode('}/'));
   }
 
   /** The key that belongs to a lease. */
   own(shared: boolean, lease: number): Uint8Array {
-    return utf8Encode(`${this.#prefix}${shared ? 'r' : 'w'}/${lease}`);
+    return Uint8Array.of(...this.prefix, ...utf8Encode(`${shared ? 'r' : 'w'}/${lease}`));
+  }
+
+  /** Whether a key of this queue asks for a shared lock. */
+  isShared(key: Uint8Array): boolean {
+    return key[this.prefix.length] === READER;
   }
 
   /** All who hold the lock exclusively or wait for that. */
   get writers(): KeyRange {
-    return prefixRange(utf8Encode(`${this.#prefix}w/`));
+    return prefixRange(Uint8Array.of(...this.prefix, ...utf8Encode('w/')));
   }
 
   /** The keys that block a later request. */
   before(shared: boolean): KeyRange {
-    return shared ? this.writers : prefixRange(utf8Encode(this.#prefix));
+    return shared ? this.writers : prefixRange(this.prefix);
   }
 
   /** Reads the end of the queue, newest key first. @param maxCreateRevision Ignores later arrivals; 0: none. */

@@ -3,6 +3,7 @@ import { isFlotillaError } from '@flotilla/errors';
 import type { KeyValueClient } from '../client-face.js';
 import type { KeyValuePair } from '../data/key-value-pair.js';
 import type { CallOptions } from '../data/requests.js';
+import { leaderOf } from './contenders.js';
 import type { Leader } from './lock-face.js';
 import type { LockKeys } from './lock-keys.js';
 
@@ -25,7 +26,7 @@ export async function* observeLeader(
     const [first] = kvs;
     if (isFirst || !isSame(told, first)) {
       told = first;
-      yield first === undefined ? undefined : { value: first.text(), token: first.createRevision };
+      yield first === undefined ? undefined : leaderOf(first);
     }
     const startRevision = (revisions[0]?.revision ?? 0) + 1;
     try {

@@ -1,6 +1,6 @@
-import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { check, FlotillaError, record, TEXT } from '@flotilla/errors';
+import { parsePath, readPemFile } from '@flotilla/server/internal';
 
 /** Certificates in PEM: contents of files, not their names. */
 export interface Credentials {
@@ -23,9 +23,10 @@ export async function readCredentials(given: string | Credentials): Promise<Cred
     for (const name of ['ca', 'cert', 'key']) check(`tls.${name}`, parts[name], TEXT);
     return given;
   }
+  const folder = parsePath(given, 'tls');
   const read = async (name: string): Promise<string> => {
-    const path = join(given, name);
-    return await readFile(path, 'utf8').catch((cause: unknown) => {
+    const path = join(folder, name);
+    return await readPemFile(path).catch((cause: unknown) => {
       const reason = `cannot read ${path}: ${(cause as Error).message}`;
       throw new FlotillaError('InvalidConfig', { message: `tls: ${reason}`, details: { key: 'tls', reason }, cause });
     });

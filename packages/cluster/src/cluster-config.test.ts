@@ -50,6 +50,7 @@ describe('configuration', () => {
     [{ seeds: ['nonsense'] }, 'seeds'],
     [{ listen: ['nonsense'] }, 'listen'],
     [{ nodeName: '' }, 'nodeName'],
+    [{ label: ['zone=a', 'rack=1', 'zone=b'] }, 'label'],
     [{ voter: false, forceBootstrap: true }, 'forceBootstrap'],
     [{ existingCluster: true, forceBootstrap: true }, 'existingCluster'],
     [{ learnerGroups: [1] }, 'learnerGroups'],

@@ -121,13 +121,15 @@ const LABELS_MAX = 8;
 /** As in Kubernetes, a name may have a prefix. A whole label fits the 256 bytes that nodes read of one. */
 const LABEL = /^(?:[\w.-]{1,120}\/)?[\w.-]{1,63}=[\w.-]{1,63}$/;
 
-/** At most 8 labels, such as `zone=a`. They are sorted and deduplicated, so that equal sets compare equal. */
+/** At most 8 labels, such as `zone=a`, with one value each. Sorted and deduplicated, so that equal sets compare equal. */
 export function labels(description: string): ConfigSetting<readonly string[]> {
   const check = (key: string, value: unknown): readonly string[] => {
     const given = listOf(key, value);
     if (given.length > LABELS_MAX)
       return refuseOption(key, `must be at most ${LABELS_MAX} labels, got ${given.length}`);
-    return [...new Set(given.map((label) => labelOf(key, label)))].toSorted();
+    const sorted = [...new Set(given.map((label) => labelOf(key, label)))].toSorted();
+    const at = sorted.findIndex((label, place) => label.split('=')[0] === sorted[place + 1]?.split('=')[0]);
+    return at === -1 ? sorted : refuseOption(key, `a label has one value, got ${sorted[at]} and ${sorted[at + 1]}`);
   };
   return { kind: 'labels', description, default: [], check };
 }

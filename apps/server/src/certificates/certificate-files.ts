@@ -1,4 +1,4 @@
-import { link, open, readFile, rename, rm } from 'node:fs/promises';
+import { link, open, rename, rm } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import { FlotillaError } from '@flotilla/errors';
 import { makeFolders } from '@flotilla/storage-node';
@@ -27,7 +27,7 @@ const MODE = { secret: 0o600, public: 0o644 } as const;
 export async function writeFiles(files: readonly CertificateFile[], overwrite: 'overwrite' | 'keep'): Promise<void> {
   const wanted: CertificateFile[] = [];
   for (const file of files) {
-    const present = await readFile(file.path, 'utf8').catch((error: NodeJS.ErrnoException) => {
+    const present = await readPemFile(file.path).catch((error: NodeJS.ErrnoException) => {
       if (error.code === 'ENOENT') return undefined;
       throw failed(`${file.path} cannot be read`, error);
     });

@@ -10,6 +10,11 @@ export interface CertificateHost {
 const HOST_CHARACTERS_MAX = 253;
 const LABEL = /^[a-z0-9_](?:[a-z0-9_-]{0,61}[a-z0-9_])?$/;
 
+/** Parses the values of `--host`, each of which may be a list with commas. */
+export function certificateHosts(texts: readonly string[]): CertificateHost[] {
+  return [...new Set(texts.flatMap((text) => text.split(',')))].map(certificateHost);
+}
+
 /**
  * Parses an IP address (IPv6 with or without brackets) or a host name, which may start with `*.`. Names are converted
  * to lower case and punycode.

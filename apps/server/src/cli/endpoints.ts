@@ -1,4 +1,5 @@
 import { FlotillaError } from '@flotilla/errors';
+import { splitList } from '../config/setting.js';
 import { findLocalCluster } from '../dev/cluster-file.js';
 
 /**
@@ -18,10 +19,7 @@ export async function endpointsOf(
     if (local !== undefined) return local.nodes.map((node) => node.listen);
     throw invalid('no cluster found: start one with "flotilla dev" (or "npm start"), or name one with --endpoints');
   }
-  const endpoints = text
-    .split(',')
-    .map((part) => part.trim())
-    .filter((part) => part !== '');
+  const endpoints = splitList(text);
   if (endpoints.length === 0)
     throw invalid('--endpoints is empty; it takes addresses such as ws://127.0.0.1:7101, with commas between them');
   for (const endpoint of endpoints) {

@@ -1,8 +1,10 @@
 import { Command, CommanderError } from 'commander';
 import { ExitCode } from '../errors/exit-code.js';
+import { PATH_HOST, type PathHost } from '../files/parse-path.js';
 import { endWithTheReader } from '../output/closed-pipes.js';
 import { VERSION } from '../serve/version.js';
 import { commandsFor } from './commands.js';
+import { readValuesAlike } from './flag-values.js';
 import { reportError } from './report-error.js';
 
 /** Runs the flotilla command with its arguments; resolves with the exit code. */
@@ -15,12 +17,15 @@ export async function runProgram(args: readonly string[]): Promise<ExitCode> {
       '\nExit codes: 0 ok, 1 failure, 2 usage, 3 not found, 4 unavailable, 5 outcome unknown, 6 refused, 7 storage.',
     );
   for (const command of await commandsFor(args[0], program)) program.addCommand(command);
-  strict(program);
+  // With --json, a command that fails prints one JSON object on standard error and nothing else.
+  const heldWarnings: string[] = [];
+  strict(program, wantsJson(args) ? { ...PATH_HOST, warn: (message) => void heldWarnings.push(message) } : PATH_HOST);
   // The commands set it; nothing else does.
   process.exitCode = ExitCode.ok;
   endWithTheReader(args[0]);
   try {
     await program.parseAsync([...args], { from: 'user' });
+    for (const message of heldWarnings) PATH_HOST.warn(message);
     return process.exitCode as ExitCode;
   } catch (error) {
     return reportError(error, (text) => void process.stderr.write(text), wantsJson(args) ? 'json' : 'text');
@@ -34,7 +39,8 @@ function wantsJson(args: readonly string[]): boolean {
 }
 
 /** Wrong usage throws an error that names the nearest right word, instead of printing it and ending the process. */
-function strict(command: Command): void {
+function strict(command: Command, host: PathHost): void {
+  readValuesAlike(command, host);
   command
     .exitOverride((error) => {
       throw withDashHint(command, error);
@@ -43,7 +49,7 @@ function strict(command: Command): void {
     .configureOutput({ outputError: () => undefined, getOutHasColors: () => false, getErrHasColors: () => false })
     .showSuggestionAfterError(true)
     .allowExcessArguments(false);
-  for (const child of command.commands) strict(child);
+  for (const child of command.commands) strict(child, host);
 }
 
 /** A key or a value that begins with a dash is taken for an option. */

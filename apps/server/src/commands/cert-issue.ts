@@ -3,7 +3,7 @@ import { systemRuntime } from '@flotilla/runtime/system';
 import { Command } from 'commander';
 import { certificateFacts, readCertificates } from '../certificates/certificate-facts.js';
 import { AUTHORITY_FILES, type CertificateFile, LEAF_FILES, writeFiles } from '../certificates/certificate-files.js';
-import { certificateHost } from '../certificates/certificate-hosts.js';
+import { certificateHosts } from '../certificates/certificate-hosts.js';
 import { certificateJson, certificateText } from '../certificates/certificate-report.js';
 import type { LeafRequest } from '../certificates/issue.js';
 import { wholeNumber } from '../cli/whole-number.js';
@@ -60,7 +60,7 @@ export function certNodeCommand(): Command {
     .option('--name <text>', 'display name (default: the id, or the first host)')
     .option('--browser', 'limit the validity to 13 days, so that browsers accept it by its hash')
     .action(async ({ nodeId, host = [], browser = false, ...options }: NodeOptions) => {
-      const hosts = host.map(certificateHost);
+      const hosts = certificateHosts(host);
       const name = options.name ?? (nodeId === undefined ? hosts[0]?.value : `node ${nodeId}`) ?? 'node';
       const audience = browser ? 'browsers' : 'nodes';
       await issueLeaf(options, { role: 'node', name, nodeId, hosts, audience, days: options.days });

@@ -2,7 +2,7 @@ import { systemRuntime } from '@flotilla/runtime/system';
 import { Command } from 'commander';
 import { certificateFacts, readCertificates } from '../certificates/certificate-facts.js';
 import { readText, writeFiles } from '../certificates/certificate-files.js';
-import { certificateHost } from '../certificates/certificate-hosts.js';
+import { certificateHosts } from '../certificates/certificate-hosts.js';
 import { certificateJson, certificateText } from '../certificates/certificate-report.js';
 import { wholeNumber } from '../cli/whole-number.js';
 import { json, line } from '../output/print.js';
@@ -42,7 +42,7 @@ export function certRenewCommand(): Command {
       const { host, nodeId, days = daysOf(certificateFacts(former)) } = options;
       const changes = {
         days,
-        ...(host === undefined ? {} : { hosts: host.map(certificateHost) }),
+        ...(host === undefined ? {} : { hosts: certificateHosts(host) }),
         ...(nodeId === undefined ? {} : { nodeId }),
       };
       const renewed = await renewCertificate(authority, former.toString(), changes, now);

@@ -5,6 +5,7 @@ import { visibleEnvironment } from '../deno/environment.js';
 import { OTHER_VARIABLES, SERVE_SETTINGS } from '../config/serve-settings.js';
 import { flagOf, type Setting, variableOf } from '../config/setting.js';
 import { ExitCode } from '../errors/exit-code.js';
+import { parsePath } from '../files/parse-path.js';
 import { line } from '../output/print.js';
 import { judgeConfig } from '../serve/judge-config.js';
 import { serveConfig } from '../serve/node-config.js';
@@ -40,7 +41,8 @@ async function serve(options: Record<string, string | boolean | undefined>): Pro
   );
   const names = [...SERVE_SETTINGS.map((setting) => variableOf(setting.name)), ...OTHER_VARIABLES];
   const environment = visibleEnvironment(process.env, names, denoHere());
-  const file = (options['config'] as string | undefined) ?? environment['FLOTILLA_CONFIG'];
+  const named = environment['FLOTILLA_CONFIG'];
+  const file = (options['config'] as string | undefined) ?? (named && parsePath(named, 'FLOTILLA_CONFIG'));
   flags.delete('config');
   flags.delete('printConfig');
   flags.delete('checkConfig');

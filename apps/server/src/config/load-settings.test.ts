@@ -1,5 +1,5 @@
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { homedir, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { loadSettings, type SettingInputs } from './load-settings.js';
@@ -9,6 +9,7 @@ const settings: readonly Setting[] = [
   { name: 'electionTimeoutMs', kind: 'number', default: 500, description: '' },
   { name: 'listen', kind: 'list', default: ['ws://127.0.0.1:1'], description: '' },
   { name: 'preVote', kind: 'boolean', default: true, description: '' },
+  { name: 'dataFolder', kind: 'path', default: undefined, description: '' },
   { name: 'nodeName', kind: 'string', default: undefined, description: '' },
 ];
 const nothing: SettingInputs = {
@@ -80,7 +81,21 @@ describe('settings', () => {
     expect(values.get('listen')).toEqual(['ws://a:1', 'ws://b:2']);
   });
 
+  test('the file and the environment take units and ~', async () => {
+    const file = await fileWith('{"electionTimeoutMs": "2s", "dataFolder": "~/data"}');
+    const environment = { FLOTILLA_ELECTION_TIMEOUT_MS: '2s', FLOTILLA_DATA_FOLDER: '~/data' };
+    for (const given of [{ file }, { environment }]) {
+      const { values } = await loadSettings({ ...nothing, ...given });
+      expect(Object.fromEntries(values)).toMatchObject({
+        electionTimeoutMs: 2_000,
+        dataFolder: join(homedir(), 'data'),
+      });
+    }
+  });
+
   test.each([
+    ['a Windows path that is not JSON', { text: String.raw`{"dataFolder": "C:\Users"}` }, /backslash twice/],
+    ['a Windows path that is JSON', { text: String.raw`{"dataFolder": "data\new"}` }, /backslash twice/],
     ['an unknown key in the file', { text: '{"electionTimeout": 1}' }, /electionTimeout.*electionTimeoutMs/],
     ['an unknown variable', { environment: { FLOTILLA_PREVOTE: 'true' } }, /FLOTILLA_PREVOTE.*FLOTILLA_PRE_VOTE/],
     ['a file that is no JSON', { text: '{' }, /not valid JSON/],

@@ -1,8 +1,10 @@
 import { FlotillaError } from '@flotilla/errors';
 import { closest } from 'fastest-levenshtein';
+import { parsePath } from '../files/parse-path.js';
 import { readConfigFile } from './read-config-file.js';
 import { isServiceVariable } from './service-variables.js';
-import { flagOf, type Setting, type SettingValue, variableOf } from './setting.js';
+import { flagOf, type Setting, type SettingValue, splitList, variableOf } from './setting.js';
+import { parseNumber, unitOf } from './units.js';
 
 /** Where a value came from, in order of precedence. */
 export type SettingSource = 'flag' | 'environment' | 'file' | 'default';
@@ -17,7 +19,7 @@ export interface LoadedSettings {
 
 export interface SettingInputs {
   readonly settings: readonly Setting[];
-  /** By setting name; what the command line gave. */
+  /** By setting name; what the command line gave, with its paths parsed. */
   readonly flags: ReadonlyMap<string, string | boolean>;
   readonly environment: Readonly<Record<string, string | undefined>>;
   /** Path of a JSON file; undefined: none. */
@@ -35,7 +37,8 @@ export async function loadSettings(inputs: SettingInputs): Promise<LoadedSetting
   const values = new Map<string, SettingValue>();
   const sources = new Map<string, SettingSource>();
   const put = (setting: Setting, value: SettingValue, source: SettingSource): void => {
-    values.set(setting.name, value);
+    const isRawPath = setting.kind === 'path' && source !== 'flag';
+    values.set(setting.name, isRawPath ? parsePath(value as string, setting.name) : value);
     sources.set(setting.name, source);
   };
   for (const setting of inputs.settings) if (setting.default !== undefined) put(setting, setting.default, 'default');
@@ -90,31 +93,30 @@ function parse(setting: Setting, text: string | boolean, where: string): Setting
     case 'boolean':
       if (text === true || text === 'true' || text === '1') return true;
       if (text === false || text === 'false' || text === '0') return false;
-      throw invalid(setting.name, `${where} must be true or false, not "${text}"`);
+      throw invalid(setting.name, `${where} must be true or false, got ${JSON.stringify(text)}`);
     case 'number': {
-      const number = typeof text === 'string' && text.trim() !== '' ? Number(text) : Number.NaN;
-      if (!Number.isFinite(number)) throw invalid(setting.name, `${where} must be a number, not "${text}"`);
-      return number;
+      const unit = unitOf(setting.name);
+      const number = parseNumber(String(text), unit);
+      if (Number.isFinite(number)) return number;
+      const expected = unit === undefined ? 'a number' : `a number ${unit.expected}`;
+      throw invalid(setting.name, `${where} must be ${expected}, got ${JSON.stringify(text)}`);
     }
     case 'list':
-      return typeof text === 'string'
-        ? text
-            .split(',')
-            .map((part) => part.trim())
-            .filter((part) => part !== '')
-        : [];
+      return typeof text === 'string' ? splitList(text) : [];
+    case 'path':
     case 'string':
       if (typeof text !== 'string' || text === '') throw invalid(setting.name, `${where} must not be empty`);
       return text;
   }
 }
 
-/** Checks the JSON type of a value from the config file. */
+/** Checks the JSON type of a value from the config file. A number with a unit is a string. */
 function check(setting: Setting, value: unknown, where: string): SettingValue {
+  if (setting.kind === 'number' && typeof value === 'string') return parse(setting, value, where);
   const fits =
     setting.kind === 'list'
       ? Array.isArray(value) && value.every((part) => typeof part === 'string')
-      : typeof value === setting.kind && value !== '';
+      : typeof value === (setting.kind === 'path' ? 'string' : setting.kind) && value !== '';
   if (!fits)
     throw invalid(setting.name, `${where} must be a ${setting.kind}${setting.kind === 'list' ? ' of strings' : ''}`);
   return value as SettingValue;

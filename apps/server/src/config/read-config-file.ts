@@ -42,9 +42,11 @@ function parseJson(text: string, path: string): DocumentNode {
   } catch (cause) {
     const { message, line } = cause as Error & { readonly line?: number };
     const place = line === undefined ? '' : `line ${line}: `;
+    const hasBackslash = line !== undefined && text.split('\n')[line - 1]?.includes('\\') === true;
+    const hint = hasBackslash ? ' In a Windows path, write each backslash twice, or use /' : '';
     // The library ends its messages with line and column.
     throw invalid(
-      `the file ${path} is not valid JSON: ${place}${withSigns(message.replace(/ \(\d+:\d+\)$/, ''))}`,
+      `the file ${path} is not valid JSON: ${place}${withSigns(message.replace(/ \(\d+:\d+\)$/, ''))}${hint}`,
       cause,
     );
   }

@@ -22,13 +22,13 @@ export const SERVE_SETTINGS: readonly Setting[] = [
   },
   {
     name: 'dataFolder',
-    kind: 'string',
+    kind: 'path',
     default: './flotilla-data',
     description: 'data folder; each node needs its own',
   },
   {
     name: 'dataMount',
-    kind: 'string',
+    kind: 'path',
     default: undefined,
     description: 'mount point of the disk that holds the data folder: the server waits until it is mounted',
   },
@@ -45,9 +45,9 @@ export const SERVE_SETTINGS: readonly Setting[] = [
     description:
       'memory that the data of this node may take; above it only deletes are taken (default: by the memory of the process; 0: no quota)',
   },
-  { name: 'tlsCa', kind: 'string', default: undefined, description: 'file of the CA that signs all nodes (PEM)' },
-  { name: 'tlsCert', kind: 'string', default: undefined, description: 'file of this node’s certificate (PEM)' },
-  { name: 'tlsKey', kind: 'string', default: undefined, description: 'file of this node’s private key (PEM)' },
+  { name: 'tlsCa', kind: 'path', default: undefined, description: 'file of the CA that signs all nodes (PEM)' },
+  { name: 'tlsCert', kind: 'path', default: undefined, description: 'file of this node’s certificate (PEM)' },
+  { name: 'tlsKey', kind: 'path', default: undefined, description: 'file of this node’s private key (PEM)' },
   {
     name: 'tlsReloadMs',
     kind: 'number',

@@ -1,7 +1,8 @@
 /**
  * What a setting holds. `list` is written with commas on a command line and in the environment, as an array in a file.
+ * A `number` may have the unit that its name says (`unitOf`).
  */
-export type SettingKind = 'string' | 'number' | 'boolean' | 'list';
+export type SettingKind = 'string' | 'path' | 'number' | 'boolean' | 'list';
 
 /** One setting of `flotilla serve`, known under one name on the command line, in the environment and in the file. */
 export interface Setting {
@@ -14,6 +15,11 @@ export interface Setting {
 }
 
 export type SettingValue = string | number | boolean | readonly string[];
+
+/** The distinct items of a list with commas. */
+export function splitList(text: string): readonly string[] {
+  return [...new Set(text.split(',').map((item) => item.trim()))].filter((item) => item !== '');
+}
 
 /** The flag of a setting: `electionTimeoutMs` is `--election-timeout-ms`. */
 export function flagOf(name: string): string {

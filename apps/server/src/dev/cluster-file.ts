@@ -1,5 +1,6 @@
 import { homedir } from 'node:os';
-import { dirname, join, resolve } from 'node:path';
+import { dirname, isAbsolute, join, resolve } from 'node:path';
+import { MalformedText } from '@flotilla/bytes/text-file';
 import { FlotillaError } from '@flotilla/errors';
 import { isNotCapable } from '../deno/deno.js';
 import { readTextFile } from '../files/read-text.js';
@@ -42,19 +43,19 @@ export function defaultFolder(cwd: string): string {
 /** Reads the file of the cluster in `folder`; undefined when there is none. @throws InvalidConfig when it is damaged */
 export async function readClusterFile(folder: string): Promise<ClusterFile | undefined> {
   const path = join(folder, CLUSTER_FILE);
-  let text: string;
-  try {
-    text = await readTextFile(path);
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return undefined;
-    throw error;
-  }
   const damaged = (cause?: unknown): FlotillaError =>
     new FlotillaError('InvalidConfig', {
       message: `${path} is damaged; it only holds addresses: remove it, and the next start creates it again`,
       details: { key: CLUSTER_FILE, reason: 'damaged' },
       cause,
     });
+  let text: string;
+  try {
+    text = await readTextFile(path);
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return undefined;
+    throw error instanceof MalformedText ? damaged(error) : error;
+  }
   let parsed: ClusterFile;
   try {
     parsed = JSON.parse(text) as ClusterFile;
@@ -100,9 +101,7 @@ export async function findLocalCluster(cwd: string): Promise<ClusterFile | undef
 
 /** The file that names the folder of the cluster started last. */
 export function lastClusterFile(): string {
-  return join(
-    process.env['XDG_STATE_HOME'] ?? join(homedir(), '.local', 'state'),
-    'flotilla',
-    'last-local-cluster.json',
-  );
+  // The XDG specification says to ignore a path that is not absolute, such as one that starts with ~.
+  const state = process.env['XDG_STATE_HOME'] ?? '';
+  return join(isAbsolute(state) ? state : join(homedir(), '.local', 'state'), 'flotilla', 'last-local-cluster.json');
 }

@@ -1,15 +1,28 @@
-import { readFile } from 'node:fs/promises';
+import { createReadStream } from 'node:fs';
 import { decodeTextFile } from '@flotilla/bytes/text-file';
 
-/** Reads a text file, however an editor saved it. @throws what `readFile` throws, and MalformedText */
+const TEXT_BYTES_MAX = 16 * 1_048_576;
+
+/** Reads a text file, however an editor saved it. @throws what the file system throws, and MalformedText */
 export async function readTextFile(path: string): Promise<string> {
-  return decodeTextFile(await readFile(path));
+  return decodeTextFile(await readBytes(path));
 }
 
 /**
  * Reads a file in PEM: the text around certificates may be in any code page.
- * @throws what `readFile` throws, and MalformedText
+ * @throws what the file system throws, and MalformedText
  */
 export async function readPemFile(path: string): Promise<string> {
-  return decodeTextFile(await readFile(path), { malformed: 'replace' });
+  // A file that was joined from several has byte order marks inside, and may have UTF-16 from PowerShell's `>>` after
+  // UTF-8. A parser would skip those certificates.
+  return decodeTextFile(await readBytes(path), { malformed: 'replace' })
+    .replaceAll('\n\0\n', '\n')
+    .replaceAll(/[\0\uFEFF\uFFFD]/g, '');
+}
+
+/** Reads as a stream, because a pipe or a device has no size. */
+async function readBytes(path: string): Promise<Uint8Array> {
+  const bytes = Buffer.concat(await createReadStream(path, { end: TEXT_BYTES_MAX }).toArray());
+  if (bytes.length > TEXT_BYTES_MAX) throw new RangeError(`a text file may have at most ${TEXT_BYTES_MAX} bytes`);
+  return bytes;
 }

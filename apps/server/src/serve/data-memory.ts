@@ -1,5 +1,6 @@
 import type { ReadinessCheck } from '@flotilla/cluster';
 import type { KvGroups, QuotaState, QuotaUse } from '@flotilla/kv';
+import type { HostMemory } from '@flotilla/runtime';
 import type { Logger } from '../log/logger.js';
 
 /** How much memory the data of a server takes, as `/status` shows it. */
@@ -35,6 +36,14 @@ export function logQuota(groups: KvGroups, logger: Logger): void {
     const fields = { ...use, note: NOTE[state] };
     if (state === 'room') logger.info('quota.room', fields);
     else logger.warn(`quota.${state}`, fields);
+  });
+}
+
+/** Warns if nothing keeps values from filling the machine, because Deno hides the size of its memory. */
+export function logUnknownMemory(memory: HostMemory | undefined, logger: Logger): void {
+  if (memory?.totalBytes !== undefined) return;
+  logger.warn('quota.memory_unknown', {
+    note: 'no quota limits values; add --allow-sys=systemMemoryInfo to "deno run", or set --quota-bytes',
   });
 }
 

@@ -3,6 +3,7 @@ import type { ClusterNode, ClusterNodeConfig } from '@flotilla/cluster';
 import { check, checkOptions, FLAG, FUNCTION, LIST, oneOf, PATH, record, type Rules, WHOLE } from '@flotilla/errors';
 import { systemRuntime } from '@flotilla/runtime/system';
 import { CleanupStack } from '../cleanup-stack.js';
+import { parsePath } from '../files/parse-path.js';
 import { createLogger, LOG_LEVELS, type LogLevel } from '../log/logger.js';
 import { memoryStatus } from './data-memory.js';
 import { judgeNode } from './judge-config.js';
@@ -94,19 +95,20 @@ export async function serve(options: ServeOptions): Promise<EmbeddedServer> {
 function embeddedConfig(options: ServeOptions): ServeConfig {
   const { folder, listen, seeds, tls, allowPlain, allowedOrigins, quotaBytes, log: _log, logLevel, ...node } = options;
   const addresses = typeof listen === 'string' ? [listen] : listen;
+  const tlsFolder = tls === undefined ? undefined : parsePath(tls, 'tls');
   return {
     node: { ...node, listen: addresses, seeds: seeds ?? addresses },
     http: '',
     allowedHosts: [],
-    dataFolder: resolve(folder),
+    dataFolder: resolve(parsePath(folder, 'folder')),
     dataMount: undefined,
     // The event loop belongs to the program around the server.
     blockingWrites: false,
     given: new Set(),
     tls:
-      tls === undefined
+      tlsFolder === undefined
         ? undefined
-        : { ca: join(tls, 'ca.pem'), cert: join(tls, 'cert.pem'), key: join(tls, 'key.pem') },
+        : { ca: join(tlsFolder, 'ca.pem'), cert: join(tlsFolder, 'cert.pem'), key: join(tlsFolder, 'key.pem') },
     tlsReloadMs: TLS_RELOAD_MS,
     quotaBytes,
     allowPlain: allowPlain ?? false,

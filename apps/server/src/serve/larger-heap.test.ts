@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { nextHeapMiB } from './larger-heap.js';
+import { nextHeapMiB, withoutHeapLimits } from './larger-heap.js';
 
 const MIB = 1_048_576;
 const next = (heap: number, total: number | undefined): number | undefined =>
@@ -19,4 +19,10 @@ test('a heap that is too small is doubled as long as the machine has the memory,
   const tried: number[] = [];
   for (let heap: number | undefined = 64; heap !== undefined; heap = next(heap, 2_048)) tried.push(heap);
   expect(tried).toEqual([64, 128, 256, 512, 1_024, 1_228]);
+});
+
+test('a restart drops every limit that could override the larger heap, and keeps other flags', () => {
+  const limits = '--max_old_space_size=64 --max-old-space-size-percentage 2.5 "--max-heap-size=99"';
+  const others = '--require "./my  file.cjs" --max-semi-space-size=8';
+  expect(withoutHeapLimits(`${limits} ${others}`.split(' ')).join(' ')).toBe(others);
 });

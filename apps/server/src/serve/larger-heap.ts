@@ -13,6 +13,7 @@ const MIB = 1_048_576;
 const GROWTH = 2;
 /** Part of the container's or machine's memory that a heap may take at most. */
 const MEMORY_SHARE = 0.6;
+const HEAP_LIMIT_FLAG = /^"?--?max-(old-space|heap)-size/;
 
 /** The memory of the process, with the heap that it was given rather than the one that it has. */
 export function givenMemory(memory: HostMemory): HostMemory {
@@ -45,26 +46,33 @@ export async function startWithLargerHeap(
   flush: () => Promise<unknown>,
 ): Promise<FlotillaError<'QuotaExceeded'>> {
   const { heapLimitBytes, heapUsedBytes } = memory;
+  const limitMiB = Math.floor(heapLimitBytes / MIB);
   const next = nextHeapMiB(memory);
-  if (next !== undefined && replaceable.execve !== undefined && !isDeno) {
-    logger.warn('heap.too_small', {
-      limitMiB: Math.floor(heapLimitBytes / MIB),
-      nextMiB: next,
-      note: 'starting again with a larger one',
-    });
+  if (next !== undefined && replaceable.execve !== undefined && !isDeno && process.platform !== 'win32') {
+    logger.warn('heap.too_small', { limitMiB, nextMiB: next, note: 'starting again with a larger one' });
     await flush();
-    const flags = process.execArgv.filter((flag) => !/^--max[-_]old[-_]space[-_]size/.test(flag));
-    replaceable.execve(
-      process.execPath,
-      [process.execPath, ...flags, `--max-old-space-size=${next}`, ...process.argv.slice(1)],
-      { [GIVEN_HEAP_VARIABLE]: String(heapLimitBytes), ...process.env },
-    );
+    const { execPath, execArgv, argv, env } = process;
+    const flags = [...withoutHeapLimits(execArgv), `--max-old-space-size=${next}`];
+    const NODE_OPTIONS = withoutHeapLimits((env['NODE_OPTIONS'] ?? '').split(' ')).join(' ');
+    const environment = { [GIVEN_HEAP_VARIABLE]: String(heapLimitBytes), ...env, NODE_OPTIONS };
+    try {
+      replaceable.execve(execPath, [execPath, ...flags, ...argv.slice(1)], environment);
+    } catch (error) {
+      logger.warn('heap.restart_failed', { reason: (error as Error).message });
+    }
   }
-  const wanted = next ?? Math.ceil((GROWTH * heapLimitBytes) / MIB);
+  const flag = `--max-old-space-size=${next ?? Math.ceil((GROWTH * heapLimitBytes) / MIB)}`;
+  const setting = isDeno ? `deno run --v8-flags=${flag}` : `NODE_OPTIONS=${flag}`;
   return new FlotillaError('QuotaExceeded', {
     message:
-      `the data does not fit the heap of ${Math.floor(heapLimitBytes / MIB)} MiB. ` +
-      `Start the server with NODE_OPTIONS=--max-old-space-size=${wanted} (on a machine or container that has the memory), then delete what is not needed`,
+      `the data does not fit the heap of ${limitMiB} MiB. Start the server with ${setting} and no other heap limit ` +
+      '(on a machine or container that has the memory), then delete what is not needed',
     details: { quota: 'heap', used: heapUsedBytes, limit: heapLimitBytes },
   });
+}
+
+/** Drops the flags that could override a new `--max-old-space-size`. The value of a flag may be the next word. */
+export function withoutHeapLimits(words: readonly string[]): string[] {
+  const isLimit = (word = ''): boolean => HEAP_LIMIT_FLAG.test(word.replaceAll('_', '-'));
+  return words.filter((word, at) => !isLimit(word) && !(isLimit(words[at - 1]) && /^"?[\d.]+"?$/.test(word)));
 }

@@ -12,7 +12,7 @@ import { CleanupStack } from '../cleanup-stack.js';
 import { denoHere } from '../deno/deno.js';
 import type { Logger } from '../log/logger.js';
 import { logTransportEvent } from '../log/transport-events.js';
-import { logQuota } from './data-memory.js';
+import { logQuota, logUnknownMemory } from './data-memory.js';
 import { FolderWatch } from './folder-watch.js';
 import type { HostStatus } from './host-status.js';
 import { givenMemory } from './larger-heap.js';
@@ -107,6 +107,7 @@ export async function openNode(
     keeper = stack.use(keepIdentity(files, node, [...transports, ...(proofs === undefined ? [] : [proofs])], logger));
   }
   logQuota(groups, logger);
+  if (quotaBytes === undefined) logUnknownMemory(systemRuntime.memory?.(), logger);
   const kept = stack.move();
   const { snapshots } = storage;
   return {

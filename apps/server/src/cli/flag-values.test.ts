@@ -1,0 +1,51 @@
+import { join } from 'node:path';
+import { Command } from 'commander';
+import { expect, test } from 'vitest';
+import { readValuesAlike } from './flag-values.js';
+import { wholeNumber } from './whole-number.js';
+
+function read(line: string): { values: Record<string, unknown>; warnings: string[] } {
+  const command = new Command()
+    .exitOverride()
+    .configureOutput({ outputError: () => undefined })
+    .argument('[file]')
+    .option('--seeds <a,b,…>', '', 'default')
+    .option('--add <pin|file...>')
+    .option('--out <folder>')
+    .option('--prefix <key>')
+    .option('--ttl-ms <ms>', '', wholeNumber(1, 60_000));
+  const warnings: string[] = [];
+  const warn = (message: string): void => void warnings.push(message);
+  readValuesAlike(command, { isWindows: false, home: () => '/home/ada', exists: () => false, warn });
+  command.parse(line.split(' '), { from: 'user' });
+  return { values: { ...command.opts(), file: command.processedArgs[0] }, warnings };
+}
+
+test('a list flag that is given twice adds up, without its default', () => {
+  expect(read('--seeds a,b --add 1 2 --seeds=c --add 3')).toEqual({
+    values: { seeds: 'a,b,c', add: ['1', '2', '3'] },
+    warnings: [],
+  });
+});
+
+test('of another flag the last value counts, with a warning if the values differ', () => {
+  expect(read('--prefix a --prefix b --ttl-ms 5s --ttl-ms 5000')).toMatchObject({
+    values: { prefix: 'b', ttlMs: 5_000 },
+    warnings: ['--prefix takes one value, got "a" and "b"; using the last'],
+  });
+});
+
+test('~ is expanded in paths, and nowhere else', () => {
+  const path = join('/home/ada', 'x');
+  expect(read('~/x --out=~/x --prefix=~/x --add=~/x').values).toMatchObject({
+    file: path,
+    out: path,
+    add: [path],
+    prefix: '~/x',
+  });
+});
+
+test('a number with a unit keeps its bounds', () => {
+  expect(() => read('--ttl-ms 2m')).toThrow(/from 1 to 60000/);
+  expect(() => read('--ttl-ms 2GB')).toThrow(/a duration such as 5s/);
+});

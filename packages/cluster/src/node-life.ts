@@ -6,6 +6,8 @@ import { decodeHello, FrameKind, frameKind } from '@flotilla/wire';
 import { ClusterEntry, type Membership, memberCount } from './bootstrap/cluster-entry.js';
 import { FORWARD_JOIN, JOIN } from './bootstrap/join-request.js';
 import type { NodeCatalog, NodeRecord } from './bootstrap/node-catalog.js';
+import { RivalClusters } from './bootstrap/rival-clusters.js';
+import { helloAt } from './bootstrap/seed-survey.js';
 import type { CheckedClusterConfig } from './cluster-config.js';
 import { ClusterMember } from './cluster-member.js';
 import type { NodeParts } from './cluster-node-options.js';
@@ -66,8 +68,9 @@ export class NodeLife {
     this.incarnation = record.incarnation ?? toHex(runtime.randomBytes(INCARNATION_BYTES));
     this.hostEpoch = record.hostEpoch + 1;
     this.#nodeId = record.nodeId;
-    this.#clusterId = record.clusterId;
     this.view = new ClusterView(record.metadata);
+    // Clients follow the latest incarnation that they see, so a node must not show one that may never serve.
+    this.#clusterId = this.#mayHaveRivals ? undefined : record.clusterId;
     this.epoch = new ClusterEpoch({
       initial: Math.max(record.clusterEpoch, record.metadata.epoch),
       save: (epoch) => this.#saveEpoch(epoch),
@@ -135,8 +138,10 @@ export class NodeLife {
   async run(): Promise<void> {
     try {
       // What the disk says wins over flags and seeds.
-      if (this.#clusterId !== undefined) await this.#restart();
-      else await this.#enter(await this.#entry().enter());
+      const { clusterId } = this.#record;
+      if (clusterId === undefined) await this.#enter(await this.#entry().enter());
+      else if (this.#mayHaveRivals) await this.#restartUnrivalled(clusterId);
+      else await this.#restart();
     } catch (error) {
       if (this.#stopping === undefined) this.lifecycle.fail(toFlotillaError(error));
     } finally {
@@ -150,6 +155,37 @@ export class NodeLife {
       throw removedFromCluster(this.#nodeId);
     judgeLevel(this.config.maxClusterLevel, this.#nodeId, { clusterLevel: this.view.state.level });
     await this.#becomeMember(this.#record.groups);
+  }
+
+  /** Whether this node was restored or recovered, is still alone, and has seeds that may have been too. */
+  get #mayHaveRivals(): boolean {
+    const isAlone = this.view.state.topology.nodes.size === 1;
+    return this.#record.refounding !== undefined && isAlone && this.config.seeds.length > 0;
+  }
+
+  async #restartUnrivalled(clusterId: string): Promise<void> {
+    const { runtime } = this.#options;
+    const { signal } = this.#abort;
+    const own = [...this.#listening, ...this.#addresses];
+    const rivals = new RivalClusters({
+      runtime,
+      seeds: this.config.seeds.filter((seed) => !own.includes(seed)),
+      self: { clusterId, incarnation: this.incarnation, addresses: this.#addresses },
+      replaces: this.#record.refounding?.replaces,
+      hello: (address) => helloAt(address, { runtime, links: this.links, signal }),
+      signal,
+    });
+    await rivals.untilNone((reason) => {
+      this.lifecycle.to({ phase: 'bootstrapping', waitingFor: reason });
+      this.#tell({ name: 'founding.waiting', reason });
+    });
+    this.#clusterId = clusterId;
+    await this.#restart();
+    rivals
+      .watch(() => this.#mayHaveRivals)
+      .catch(async (error: unknown) => {
+        if (!signal.aborted) await this.#fail(toFlotillaError(error));
+      });
   }
 
   #entry(): ClusterEntry {

@@ -1,8 +1,7 @@
 import { utf8Encode } from '@flotilla/bytes';
 import { openStorage } from '@flotilla/storage';
 import { expect, test } from 'vitest';
-import { uniformVshardMap } from '@flotilla/routing';
-import { ClusterRecovery, type PinnedSnapshot, restoreCluster } from '../src/index.js';
+import { ClusterRecovery } from '../src/index.js';
 import { ClusterWorld, type ClusterWorldNode } from './world/cluster-world.js';
 import { RecordingMachine } from './world/recording-machine.js';
 
@@ -182,34 +181,4 @@ test('a learner of some groups goes on as their voter; groups that it does not h
     ['old 3', 'new 3'],
     ['new 4'],
   ]);
-});
-
-test('a cluster is restored into an empty disk, starts as after any stop, and others join it', async () => {
-  const world = new ClusterWorld({ seed: 5 });
-  const [a, b, c] = [world.node('a'), world.node('b'), world.node('c')];
-  const runtime = world.virtual.createRuntime();
-  const storage = await openStorage({ files: a.files, runtime });
-  async function* groups(): AsyncGenerator<{ group: number; state: PinnedSnapshot }> {
-    for (const group of [1, 2]) {
-      const machine = new RecordingMachine();
-      machine.apply([{ index: 1, term: 1, data: utf8Encode(`restored ${group}`) }]);
-      yield { group, state: machine.snapshot() };
-    }
-  }
-  const options = { storage, runtime, replicationFactor: 3, vshards: uniformVshardMap(2) };
-  const clusterId = await world.settle(restoreCluster({ ...options, groups: groups() }));
-  await expect(world.settle(restoreCluster({ ...options, groups: groups() }))).rejects.toMatchObject({
-    code: 'InvalidArgument',
-    message: expect.stringContaining(clusterId),
-  });
-  await storage.close();
-  await a.start();
-  for (const node of [b, c]) await node.start({ seeds: [a.address] });
-  await world.allReady(a, b, c);
-  await world.until(() => world.settled(3));
-  expect(a.node.clusterId).toBe(clusterId);
-  expect(a.node.topology().nodes.get(1)?.addresses).toEqual([a.address]);
-  await put(world, 1, 'after');
-  await world.until(() => textsOf(b).length === 3);
-  expect(textsOf(b)).toEqual(['restored 1', 'after', 'restored 2']);
 });

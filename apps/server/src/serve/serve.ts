@@ -105,8 +105,7 @@ export async function startServer(
   const open = stack.use(await whenPossible(() => openNode(config, logger, hostStatus), wait));
   state.open = open;
   const { node, keeper } = open;
-  if (node.clusterId === undefined)
-    await checkOwnSeeds(config.node.seeds ?? [], [...node.listening, ...node.addresses]);
+  if (node.nodeId === 0) await checkOwnSeeds(config.node.seeds ?? [], [...node.listening, ...node.addresses]);
   logger.info('server.started', {
     version: VERSION,
     pid: process.pid,

@@ -1,7 +1,7 @@
 import { FlotillaError } from '@flotilla/errors';
 import { METADATA_GROUP, type NodeInfo, sortedAddresses } from '@flotilla/routing';
-import { type Runtime, withDeadline } from '@flotilla/runtime';
-import { type Hello, WIRE_VERSIONS } from '@flotilla/wire';
+import type { Runtime } from '@flotilla/runtime';
+import { WIRE_VERSIONS } from '@flotilla/wire';
 import type { CheckedClusterConfig } from '../cluster-config.js';
 import type { Lifecycle } from '../lifecycle/lifecycle.js';
 import { unexpected } from '../liveness/link-errors.js';
@@ -17,7 +17,7 @@ import { join, noSeeds } from './join-client.js';
 import type { JoinEvent } from './join-event.js';
 import { FORWARD_JOIN, JOIN, type JoinAnswer } from './join-request.js';
 import { isOtherLoopbackName } from './own-seeds.js';
-import { type SeedFinding, type SeedFindings, surveySeeds } from './seed-survey.js';
+import { helloAt, type SeedFinding, type SeedFindings, surveySeeds } from './seed-survey.js';
 
 /** Options for a `ClusterEntry`. */
 export interface ClusterEntryOptions {
@@ -50,8 +50,6 @@ export interface Membership {
 
 /** Timeout of a join request (ms). It is longer than the server's wait for the groups. */
 const JOIN_ANSWER_TIMEOUT_MS = 8_000;
-/** A seed that says nothing for this long is silent (ms). */
-const SURVEY_TIMEOUT_MS = 1_000;
 /** The id of a founder that was given none. */
 export const FOUNDER_ID = 1;
 
@@ -95,27 +93,13 @@ export class ClusterEntry {
     const { config, incarnation, listening } = this.#options;
     const seeds = sortedAddresses(config.seeds);
     const others = seeds.filter((seed) => !this.#own.has(seed));
-    const answers = await surveySeeds(others, incarnation, (address) => this.#helloOf(address));
+    const answers = await surveySeeds(others, incarnation, (address) => helloAt(address, this.#options));
     const self: SeedFinding = { kind: 'self' };
     const isOwn = (seed: string): boolean =>
       this.#own.has(seed) || (answers.get(seed)?.kind === 'silent' && isOtherLoopbackName(seed, listening));
     const findings = new Map(seeds.map((seed) => [seed, isOwn(seed) ? self : (answers.get(seed) ?? self)]));
     for (const [seed, { kind }] of findings) if (kind === 'self') this.#own.add(seed);
     return findings;
-  }
-
-  #helloOf(address: string): Promise<Hello> {
-    const { runtime, links, signal } = this.#options;
-    const expired = (): Error =>
-      new FlotillaError('Timeout', {
-        message: `${address} does not say what it is`,
-        details: { operation: 'survey of the seeds', ms: SURVEY_TIMEOUT_MS },
-      });
-    return withDeadline(runtime, { ms: SURVEY_TIMEOUT_MS, signal, expired }, async (dialSignal) => {
-      const link = await links.dialForJoin(address, dialSignal);
-      link.close();
-      return link.hello;
-    });
   }
 
   #found(clusterId: string): Membership {

@@ -14,7 +14,8 @@ export async function finishStaged(
   record: NodeRecord,
 ): Promise<NodeRecord> {
   if (record.staged.length === 0) return record;
-  await publishStaged(snapshots, record.nodeId, record.staged);
+  const votersOf = (group: number): readonly number[] => record.metadata.routing.groups.get(group)?.voters ?? [];
+  await publishStaged(snapshots, votersOf, record.staged);
   await catalog.forgetStaged();
   return { ...record, staged: [] };
 }

@@ -11,6 +11,12 @@ import {
 } from '../metadata/metadata-state.js';
 import type { StagedSnapshot } from '../snapshot/staged-snapshot.js';
 
+/** How a restore or a recovery made a node's cluster. */
+interface Refounding {
+  /** The id of the cluster that it continues; undefined for a copy with an id of its own. */
+  readonly replaces: string | undefined;
+}
+
 /** All that a node must know before it opens any group. */
 export interface NodeRecord {
   /** 16 hexadecimal digits, minted when the data folder was formatted; undefined for a fresh folder. */
@@ -25,6 +31,8 @@ export interface NodeRecord {
   readonly metadata: MetadataState;
   /** Snapshots of an interrupted recovery. They must be published before any group opens. */
   readonly staged: readonly StagedSnapshot[];
+  /** Undefined unless the folder was restored or recovered. */
+  readonly refounding?: Refounding | undefined;
 }
 
 const INCARNATION = 'incarnation';
@@ -37,6 +45,8 @@ const GROUPS = 'groups';
 const OPENED_AT = 'opened-at';
 const METADATA = 'metadata';
 const STAGED = 'staged-snapshots';
+/** The 16 bytes of the cluster id that was replaced, or no bytes. */
+const REFOUNDING = 'refounding';
 
 const GROUPS_VERSION = 1;
 const GROUP_BYTES_MIN = 5;
@@ -81,6 +91,9 @@ export class NodeCatalog {
       }),
       metadata: metadata === undefined ? EMPTY_METADATA : decodeMetadata(metadata),
       staged: read<readonly StagedSnapshot[]>(STAGED, [], readStaged),
+      refounding: read<Refounding | undefined>(REFOUNDING, undefined, (reader) => ({
+        replaces: reader.remaining === 0 ? undefined : toHex(reader.raw(CLUSTER_ID_BYTES)),
+      })),
     };
   }
 
@@ -101,10 +114,12 @@ export class NodeCatalog {
     readonly metadata: MetadataState;
     /** See `NodeRecord.staged`. */
     readonly staged?: readonly StagedSnapshot[];
+    readonly refounding?: Refounding;
   }): Promise<void> {
-    const { staged } = record;
+    const { staged, refounding } = record;
     return this.#save([
       ...(staged === undefined ? [] : [[STAGED, writeStaged(staged)] as const]),
+      ...(refounding === undefined ? [] : [[REFOUNDING, fromHex(refounding.replaces ?? '')] as const]),
       [CLUSTER_ID, fromHex(record.clusterId)],
       [NODE_ID, number(record.nodeId)],
       [CLUSTER_EPOCH, number(record.clusterEpoch)],

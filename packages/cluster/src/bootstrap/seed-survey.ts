@@ -1,5 +1,7 @@
-import { type ErrorCode, type FlotillaError, toFlotillaError } from '@flotilla/errors';
+import { type ErrorCode, FlotillaError, toFlotillaError } from '@flotilla/errors';
+import { type Runtime, withDeadline } from '@flotilla/runtime';
 import type { Hello } from '@flotilla/wire';
+import type { PeerLinks } from '../liveness/peer-links.js';
 
 /** What one look at the address of a seed found there. */
 export type SeedFinding =
@@ -19,6 +21,8 @@ export type SeedFinding =
 /** What was found at each seed, in the order of the seeds. */
 export type SeedFindings = ReadonlyMap<string, SeedFinding>;
 
+/** A seed that says nothing for this long is silent (ms). */
+const SURVEY_TIMEOUT_MS = 1_000;
 const REFUSALS: ReadonlySet<ErrorCode> = new Set(['Unauthorized', 'IncompatibleVersion', 'WrongCluster']);
 
 /**
@@ -43,9 +47,27 @@ export async function surveySeeds(
   return new Map(await Promise.all(findings));
 }
 
+/** The hello of the node at an address. @throws Unreachable, Timeout, Aborted, or the node's refusal */
+export function helloAt(
+  address: string,
+  { runtime, links, signal }: { readonly runtime: Runtime; readonly links: PeerLinks; readonly signal: AbortSignal },
+): Promise<Hello> {
+  const expired = (): Error =>
+    new FlotillaError('Timeout', {
+      message: `${address} does not say what it is`,
+      details: { operation: 'survey of the seeds', ms: SURVEY_TIMEOUT_MS },
+    });
+  return withDeadline(runtime, { ms: SURVEY_TIMEOUT_MS, signal, expired }, async (dialSignal) => {
+    const link = await links.dialForJoin(address, dialSignal);
+    link.close();
+    return link.hello;
+  });
+}
+
 function findingOf({ clusterId, nodeId, incarnation }: Hello, own: string): SeedFinding {
   if (incarnation === own) return { kind: 'self' };
-  if (clusterId === undefined) return { kind: 'free', incarnation };
+  // A restored node has its own id, and hides that of its cluster until it serves.
+  if (clusterId === undefined) return nodeId === 0 ? { kind: 'free', incarnation } : { kind: 'founding' };
   // A member has an id. A founder shows the id of its cluster before it has one of its own.
   return { kind: nodeId === 0 ? 'founding' : 'member' };
 }

@@ -22,7 +22,7 @@ export async function openJoinLink(
   signal: AbortSignal,
   via: { readonly transports: PeerTransports; readonly hellos: PeerHellos },
 ): Promise<JoinLink> {
-  const handshake = via.hellos.dialling((hello, remote) => {
+  const handshake = via.hellos.probing((hello, remote) => {
     if (hello.role !== 'peer') throw unexpected(remote.address, 'is not a node of a cluster');
   });
   const connection: Connection = await via.transports.dial(address, signal, handshake);

@@ -50,6 +50,11 @@ export class PeerHellos {
     return this.#handshake(() => this.#own(), judge);
   }
 
+  /** For a dial that asks a node of any cluster what it is, or to be let in. */
+  probing(judge: (hello: Hello, remote: RemoteIdentity) => void): Handshake {
+    return this.#handshake(() => ({ ...this.#own(), clusterId: undefined }), judge);
+  }
+
   #handshake(own: () => Hello, judge: (hello: Hello, remote: RemoteIdentity) => void): Handshake {
     return {
       hello: () => encodeHello(own()),

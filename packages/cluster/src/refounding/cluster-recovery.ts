@@ -5,7 +5,7 @@ import { nextIncarnation } from '@flotilla/wire';
 import type { HeldGroup } from '../membership/group-host.js';
 import { metadataSnapshot, MetadataStateMachine } from '../metadata/metadata-state-machine.js';
 import type { MetadataState } from '../metadata/metadata-state.js';
-import { soleVoter, type StagedSnapshot, stageSnapshot } from '../snapshot/staged-snapshot.js';
+import { onlyVoters, type StagedSnapshot, stageSnapshot } from '../snapshot/staged-snapshot.js';
 import type { PinnedSnapshot, StateMachine } from '../state-machine.js';
 import { finishStaged } from '../bootstrap/finish-staged.js';
 import { RecoveredSplits } from './recovered-splits.js';
@@ -17,7 +17,8 @@ import { StoredReplica } from './stored-replica.js';
 /** Options for `ClusterRecovery`. */
 export interface ClusterRecoveryOptions {
   readonly storage: StoppedNode;
-  readonly runtime: Pick<Runtime, 'randomBytes'>;
+  /** Without `wallClock`, the new incarnation is only later than that of this storage. */
+  readonly runtime: Pick<Runtime, 'randomBytes'> & Partial<Pick<Runtime, 'wallClock'>>;
   /** As the node has it: a fresh state machine for a data group. */
   readonly stateMachine: (group: number) => StateMachine;
   /** As the node has it, where it has one. */
@@ -83,7 +84,7 @@ export class ClusterRecovery {
     return new ClusterRecovery(options, stored, await latestMetadata(options, stored, replicas), replicas);
   }
 
-  /** Whether this node is the whole cluster already: there is nothing to do. */
+  /** Whether this node is the whole cluster already. A recovery then only begins a new incarnation. */
   get isAlone(): boolean {
     const { node, others, groups } = this.report;
     const placements = [...this.#state.routing.groups.values()];
@@ -105,7 +106,8 @@ export class ClusterRecovery {
     if (lost.length > 0 && options.startLostGroupsEmpty !== true) throw groupsLost(this.report.node.id, lost);
     const { storage, runtime } = this.#options;
     const { catalog, record } = this.#stored;
-    const clusterId = nextIncarnation(this.report.clusterId, (length) => runtime.randomBytes(length));
+    const replaces = this.report.clusterId;
+    const clusterId = nextIncarnation(replaces, (length) => runtime.randomBytes(length), runtime.wallClock?.());
     const { routing, staged } = await this.#stageDataGroups(options);
     const indexes = new Map([...routing.groups.keys()].map((group) => [group, this.#markOf(group).index]));
     const index = indexes.get(METADATA_GROUP) ?? 0;
@@ -114,8 +116,16 @@ export class ClusterRecovery {
     staged.push(await this.#stage(METADATA_GROUP, metadataSnapshot(metadata, this.#applier)));
     const groups = [...indexes.keys()].map((group) => this.#held(group, metadata));
     const { nodeId, clusterEpoch } = record;
-    await catalog.saveMembership({ clusterId, nodeId, clusterEpoch, groups, metadata, staged });
-    await finishStaged(catalog, storage.snapshots, { ...record, staged });
+    await catalog.saveMembership({
+      clusterId,
+      nodeId,
+      clusterEpoch,
+      groups,
+      metadata,
+      staged,
+      refounding: { replaces },
+    });
+    await finishStaged(catalog, storage.snapshots, { ...record, metadata, staged });
     return clusterId;
   }
 
@@ -137,8 +147,8 @@ export class ClusterRecovery {
   }
 
   #stage(group: number, state: PinnedSnapshot): Promise<StagedSnapshot> {
-    const mark = { ...this.#markOf(group), confState: soleVoter(this.report.node.id) };
-    return stageSnapshot(this.#options.storage.snapshots, group, mark, state);
+    const mark = { ...this.#markOf(group), confState: onlyVoters([this.report.node.id]) };
+    return stageSnapshot([this.#options.storage.snapshots], group, mark, state);
   }
 
   async #replayed(group: number, splits: RecoveredSplits, options: RecoverOptions): Promise<PinnedSnapshot> {

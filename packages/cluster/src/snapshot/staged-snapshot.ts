@@ -1,6 +1,6 @@
 import { FlotillaError } from '@flotilla/errors';
 import type { ConfState } from '@flotilla/raft-core';
-import type { SnapshotMark, SnapshotStore } from '@flotilla/storage';
+import type { SnapshotMark, SnapshotStore, SnapshotWriter } from '@flotilla/storage';
 import type { PinnedSnapshot } from '../state-machine.js';
 
 /** A snapshot that is written and durable, and takes effect only when it is published. */
@@ -12,32 +12,35 @@ export interface StagedSnapshot {
   readonly size: number;
 }
 
-/** The configuration of a group with one voter. */
-export function soleVoter(node: number): ConfState {
-  return { voters: [node], learners: [], votersOutgoing: [], learnersNext: [], autoLeave: false };
+/** The configuration of a group with these voters and no other members. */
+export function onlyVoters(voters: readonly number[]): ConfState {
+  return { voters, learners: [], votersOutgoing: [], learnersNext: [], autoLeave: false };
 }
 
 /**
- * Writes a state as a partial snapshot. It has no effect, and a later start removes it, unless `publishStaged`
- * completes it.
+ * Writes a state as a partial snapshot into each store. It has no effect, and a later start removes it, unless
+ * `publishStaged` completes it.
  *
  * @throws StorageFull, StorageFailed: nothing of it stays
  */
 export async function stageSnapshot(
-  store: SnapshotStore,
+  stores: readonly SnapshotStore[],
   group: number,
   mark: SnapshotMark,
   state: PinnedSnapshot,
 ): Promise<StagedSnapshot> {
-  const writer = await store.create(group, mark);
+  const writers: SnapshotWriter[] = [];
   try {
-    for await (const piece of state.read()) await writer.write(piece);
-    const { index, term } = mark;
-    const staged = { group, index, term, size: writer.offset };
-    await writer.abort({ keep: true });
-    return staged;
+    for (const store of stores) writers.push(await store.create(group, mark));
+    let size = 0;
+    for await (const piece of state.read()) {
+      for (const writer of writers) await writer.write(piece);
+      size += piece.length;
+    }
+    for (const writer of writers) await writer.abort({ keep: true });
+    return { group, index: mark.index, term: mark.term, size };
   } catch (error) {
-    await writer.abort();
+    for (const writer of writers) await writer.abort();
     throw error;
   } finally {
     state.release();
@@ -45,20 +48,20 @@ export async function stageSnapshot(
 }
 
 /**
- * Completes staged snapshots of groups whose one voter is `node`. The start of the groups then finds each beyond its
- * log, and installs it. May be repeated after a crash at any place.
+ * Completes staged snapshots. The start of the groups then finds each beyond its log, and installs it.
+ * May be repeated after a crash at any place.
  *
  * @throws StorageCorrupt where one is not there any more, StorageFailed
  */
 export async function publishStaged(
   store: SnapshotStore,
-  node: number,
+  votersOf: (group: number) => readonly number[],
   staged: readonly StagedSnapshot[],
 ): Promise<void> {
   const complete = new Map((await store.list()).map(({ group, index }) => [group, index]));
   for (const { group, index, term, size } of staged) {
     if ((complete.get(group) ?? 0) >= index) continue;
-    const writer = await store.create(group, { index, term, confState: soleVoter(node) }, { resume: true });
+    const writer = await store.create(group, { index, term, confState: onlyVoters(votersOf(group)) }, { resume: true });
     if (writer.offset !== size) {
       const found = writer.offset;
       await writer.abort();

@@ -5,6 +5,7 @@ import { isLaterIncarnation, nextIncarnation } from '../index.js';
 
 const clusterId = fc.uint8Array({ minLength: 16, maxLength: 16 }).map(toHex);
 const random = fc.uint8Array({ minLength: 5, maxLength: 5 });
+const NOW = Date.UTC(2027, 0);
 
 describe('incarnations of a cluster', () => {
   test('the next one is later than all before it, and keeps the name', () => {
@@ -21,6 +22,35 @@ describe('incarnations of a cluster', () => {
         }
       }),
     );
+  });
+
+  test('with a clock, it is later than all before it, whichever of them it continues', () => {
+    const steps = fc.array(fc.tuple(fc.nat(), fc.integer({ min: 1, max: 2 ** 36 }), random), { minLength: 1 });
+    fc.assert(
+      fc.property(clusterId, fc.array(random, { maxLength: 3 }), steps, (first, withoutClock, withClock) => {
+        // The high bits are those of a random id: far from a stamp, and from the end of their quarter.
+        const ids = [`${first.slice(0, 17)}7${first.slice(18)}`];
+        for (const bytes of withoutClock) ids.push(nextIncarnation(ids.at(-1)!, () => bytes));
+        let now = NOW;
+        for (const [from, ms, bytes] of withClock) {
+          const next = nextIncarnation(ids[from % ids.length]!, () => bytes, (now += ms));
+          for (const id of ids) expect(isLaterIncarnation(next, id)).toBe(true);
+          ids.push(next);
+        }
+      }),
+    );
+  });
+
+  test('a clock that is behind gives a later one, and does not harm those after it', () => {
+    const next = (id: string, ms: number): string => nextIncarnation(id, (length) => new Uint8Array(length), ms);
+    const first = '0011223344556677'.repeat(2);
+    const stamped = next(first, NOW);
+    expect(stamped).toBe('00112233445566774001a2ce8bd40000');
+    for (const ms of [NOW, NOW - 86_400_000]) {
+      expect(isLaterIncarnation(next(stamped, ms), stamped)).toBe(true);
+      expect(isLaterIncarnation(next(first, NOW + 1), next(stamped, ms))).toBe(true);
+    }
+    expect(isLaterIncarnation(next(stamped, 0), stamped)).toBe(true);
   });
 
   test('a cluster is not later than itself, nor than a foreign one', () => {

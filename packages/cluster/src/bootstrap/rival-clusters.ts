@@ -1,0 +1,116 @@
+import { FlotillaError } from '@flotilla/errors';
+import { delay, type Runtime } from '@flotilla/runtime';
+import { type Hello, isLaterIncarnation } from '@flotilla/wire';
+
+/** Options for `RivalClusters`. */
+export interface RivalClustersOptions {
+  readonly runtime: Runtime;
+  readonly seeds: readonly string[];
+  /** How this node appears in its own hello. */
+  readonly self: Pick<Hello, 'incarnation' | 'addresses'> & { readonly clusterId: string };
+  /** The cluster that this one continues. Its remaining members exit when they meet this node. */
+  readonly replaces: string | undefined;
+  /** Dials an address and resolves to the hello of the node there. */
+  readonly hello: (address: string) => Promise<Hello>;
+  /** The node stops. */
+  readonly signal: AbortSignal;
+}
+
+/** What a survey found at a seed. */
+interface Finding {
+  readonly seed: string;
+  /** `waiting`: it was restored too, and does not serve yet. `harmless`: it is empty, a former member, or this node. */
+  readonly kind: 'serving' | 'waiting' | 'harmless' | 'silent';
+  readonly clusterId: string | undefined;
+}
+
+/** Pause between two surveys of the seeds (ms). */
+const SURVEY_INTERVAL_MS = 1_000;
+
+/**
+ * Keeps servers that were each restored or recovered from serving as separate clusters. Such a server asks its seeds
+ * until another node has joined it. It listens before it asks, so of two that start together at least one sees the
+ * other.
+ */
+export class RivalClusters {
+  readonly #options: RivalClustersOptions;
+
+  constructor(options: RivalClustersOptions) {
+    this.#options = options;
+  }
+
+  /**
+   * Resolves once no seed belongs to another cluster. A rival that falls silent still counts: it may only be restarting,
+   * with writes that this node lacks.
+   *
+   * @param waiting Called whenever the reason for waiting changes
+   * @throws Aborted
+   */
+  async untilNone(waiting: (reason: string) => void): Promise<void> {
+    const { runtime, signal } = this.#options;
+    let before: readonly Finding[] = [];
+    for (;;) {
+      const known = new Set(before.map(({ seed }) => seed));
+      const rivals = (await this.#survey()).filter(({ kind, seed }) =>
+        kind === 'silent' ? known.has(seed) : kind !== 'harmless',
+      );
+      if (rivals.length === 0) return;
+      if (advice(rivals) !== advice(before)) waiting(advice(rivals));
+      before = rivals;
+      await delay(runtime, SURVEY_INTERVAL_MS, signal);
+    }
+  }
+
+  /**
+   * Looks for rivals that could not be seen at the start, for as long as this node is alone. A rival must serve in two
+   * surveys in a row, because a stale member of an earlier incarnation exits by itself.
+   *
+   * @throws WrongCluster if there is one; Aborted
+   */
+  async watch(isAlone: () => boolean): Promise<void> {
+    const { runtime, self, signal } = this.#options;
+    let before: readonly Finding[] = [];
+    while (isAlone()) {
+      const known = new Set(before.map(({ seed }) => seed));
+      before = (await this.#survey()).filter(({ kind }) => kind === 'serving');
+      const rival = before.find(({ seed }) => known.has(seed));
+      if (rival !== undefined && isAlone()) {
+        const details = { ours: self.clusterId, theirs: rival.clusterId ?? '' };
+        throw new FlotillaError('WrongCluster', { message: advice(before), details });
+      }
+      await delay(runtime, SURVEY_INTERVAL_MS, signal);
+    }
+  }
+
+  async #survey(): Promise<Finding[]> {
+    const { seeds, hello, signal } = this.#options;
+    const asked = seeds.map(async (seed): Promise<Finding> => {
+      const answer = await hello(seed).catch(() => undefined);
+      return { seed, kind: answer === undefined ? 'silent' : this.#judge(answer), clusterId: answer?.clusterId };
+    });
+    const findings = await Promise.all(asked);
+    // An aborted dial proves nothing.
+    signal.throwIfAborted();
+    return findings;
+  }
+
+  #judge({ clusterId, nodeId, incarnation, addresses }: Hello): Finding['kind'] {
+    const { self, replaces } = this.#options;
+    // A copy of this node's folder has its incarnation, at other addresses.
+    if (incarnation === self.incarnation) {
+      if (addresses.join() === self.addresses.join()) return 'harmless';
+    } else if (clusterId === self.clusterId) return 'harmless';
+    if (clusterId === undefined) return nodeId === 0 ? 'harmless' : 'waiting';
+    const isFormer = replaces !== undefined && (clusterId === replaces || isLaterIncarnation(replaces, clusterId));
+    return isFormer ? 'harmless' : 'serving';
+  }
+}
+
+function advice(rivals: readonly Finding[]): string {
+  const seeds = rivals.map(({ seed }) => seed).join(', ');
+  return (
+    `this server was restored or recovered as a cluster of its own, and found another cluster at ${seeds}. ` +
+    'Only one server may keep such a data folder: the one that has served, if any. Start the others with empty data ' +
+    'folders, and they join it. If the other cluster is unrelated or gone, correct the seeds and restart this server'
+  );
+}

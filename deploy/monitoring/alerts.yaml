@@ -10,6 +10,13 @@ groups:
         annotations:
           summary: '{{ $labels.instance }} does not answer'
           description: The other servers go on as long as a majority of each group's voters is up. Start the server again, or replace it.
+      - alert: FlotillaAllServersDown
+        expr: max by (job) (up{job=~".*flotilla.*"}) == 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: 'No server of {{ $labels.job }} answers'
+          description: The other alerts cannot fire without metrics. Check the servers, and the way from Prometheus to them.
       - alert: FlotillaGroupWithoutLeader
         expr: max by (job, group) (flotilla_group_has_leader) == 0
         for: 1m
@@ -17,6 +24,13 @@ groups:
         annotations:
           summary: 'Group {{ $labels.group }} has no leader'
           description: Writes and linearizable reads of its keys wait until a majority of its voters is up. "flotilla status" names the servers that are missing.
+      - alert: FlotillaReplicasMissing
+        expr: max by (job, kind) (flotilla_cluster_problems{kind=~"voters_missing|too_few_replicas"}) > 0
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: 'Groups of {{ $labels.job }} have fewer working replicas than they should'
+          description: They survive fewer failures than the replication factor promises. "flotilla status" names them.
       - alert: FlotillaNodeNotReady
         expr: flotilla_node_lifecycle{phase="ready"} == 0
         for: 5m
@@ -104,6 +118,13 @@ groups:
         annotations:
           summary: 'The disk of {{ $labels.instance }} is full'
           description: The server goes on by itself as soon as there is room.
+      - alert: FlotillaStorageProblem
+        expr: flotilla_cluster_problems{kind="storage"} > 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: '{{ $labels.instance }} cannot store its data'
+          description: Its disk is full, hangs or has failed, or its data folder was removed. Its /readyz?verbose says which.
       - alert: FlotillaFollowerLags
         expr: max by (job, peer) (flotilla_peer_lag_entries) > 10000
         for: 10m

@@ -88,7 +88,7 @@ describe.skipIf(chromiumPath() === undefined)('the console of a server', () => {
     await own.at(3).kill();
     await page
       .getByTestId('standing')
-      .getByText(`Not connected: ${own.at(3).name}.`)
+      .getByText(`${own.at(3).name} cannot be reached from ${own.at(1).name}`)
       .waitFor();
   });
 

@@ -267,6 +267,20 @@ export class ClusterMember {
     return { voters: voters.length, reachable };
   }
 
+  /** Whether a majority of the group's voters is reachable. */
+  hasQuorum(group: number): boolean {
+    const { voters = 0, reachable = 0 } = this.reachableVoters(group) ?? {};
+    return reachable > voters / 2;
+  }
+
+  /** The leader of a group, if it can serve. Learners and other nodes remember a leader long after it has failed. */
+  servingLeader(group: number): number | undefined {
+    const { groups } = this.data;
+    const leader = groups.hasGroup(group) ? groups.status(group).leader : this.control.leaders.leaderOf(group);
+    const isAlive = leader !== undefined && (leader === this.peers.nodeId || this.peers.isAlive(leader));
+    return isAlive && this.hasQuorum(group) ? leader : undefined;
+  }
+
   /** Members that keep the cluster from its next level. */
   levelHeldBackBy(): readonly number[] {
     const { topology, level } = this.#options.view.state;

@@ -74,6 +74,8 @@ export class ClusterNode implements AsyncDisposable {
       lifecycle: () => life.lifecycle.state,
       epoch: () => life.epoch.current(),
       groups: () => this.groupStatuses(),
+      leaderOf: (group) => life.member?.servingLeader(group),
+      groupsWithoutQuorum: () => [...this.routing().groups.keys()].filter((id) => life.member?.hasQuorum(id) === false),
       links: () => life.links.report(),
       loop: () => life.member?.data.metrics,
       log: () => life.member?.data.logStats,
@@ -445,26 +447,30 @@ export class ClusterNode implements AsyncDisposable {
       incarnation: this.#life.incarnation,
       clusterId: this.#life.clusterId,
       addresses: this.#life.addresses,
+      labels: this.#life.config.label,
       lifecycle: this.#life.lifecycle.state,
+      storageProblem: this.#storageProblem(),
       epoch: this.#life.epoch.current(),
       hostEpoch: this.#life.hostEpoch,
       metadata: this.#life.view.state,
       groups: this.groupStatuses(),
       loads: this.groupLoads(),
-      leaderOf: (group) => this.leaderHint(group)?.node,
+      leaderOf: (group) => this.#life.member?.servingLeader(group),
       links: this.#life.links.report(),
+      isAlive: (node) => this.#life.member?.peers.isAlive(node) ?? false,
+      isFull: (node) => this.#life.member?.control.fullMembers.has(node) ?? false,
       levelHeldBackBy: this.#life.member?.levelHeldBackBy() ?? [],
     });
   }
 
   /** Named checks; the node is ready to serve when all are ok. */
   readiness(): readonly ReadinessCheck[] {
-    const data = this.#life.member?.data;
     return readinessChecks({
       lifecycle: this.#life.lifecycle.state,
-      failure: (data?.failure ?? data?.noRoom)?.message,
+      failure: this.#storageProblem(),
       metadataIndex: this.#life.view.state.index,
       groups: this.groupStatuses(),
+      leaderOf: (group) => this.#life.member?.servingLeader(group),
     });
   }
 
@@ -483,6 +489,12 @@ export class ClusterNode implements AsyncDisposable {
 
   [Symbol.asyncDispose](): Promise<void> {
     return this.stop();
+  }
+
+  #storageProblem(): string | undefined {
+    const data = this.#life.member?.data;
+    const hangs = this.isDiskStuck ? 'the disk does not complete a write' : undefined;
+    return (data?.failure ?? data?.noRoom)?.message ?? hangs;
   }
 
   #groups(): HostedGroups {

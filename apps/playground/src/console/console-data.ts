@@ -3,10 +3,27 @@ import type { NodeStatus } from '@flotilla/cluster';
 /** What `/status` of a server answers, as far as the console shows it. */
 export type ConsoleStatus = Pick<
   NodeStatus,
-  'id' | 'name' | 'lifecycle' | 'lifecycleDetail' | 'groups' | 'peers' | 'otherGroups' | 'moves' | 'splits'
+  | 'id'
+  | 'name'
+  | 'lifecycle'
+  | 'lifecycleDetail'
+  | 'groups'
+  | 'peers'
+  | 'otherGroups'
+  | 'moves'
+  | 'splits'
+  | 'replicationFactor'
 > & {
   readonly version: string;
   readonly uptimeMs: number;
+  readonly health: {
+    readonly state: 'healthy' | 'degraded' | 'unavailable';
+    readonly problems: readonly {
+      readonly kind: string;
+      readonly message: string;
+      readonly groups: readonly number[];
+    }[];
+  };
 };
 
 type HeldGroup = NodeStatus['groups'][number];
@@ -15,8 +32,14 @@ type HeldGroup = NodeStatus['groups'][number];
 export type ConsoleGroup = NonNullable<NodeStatus['otherGroups']>[number] & Partial<HeldGroup>;
 
 /** All groups of the cluster, ascending. */
-export function groupsOf({ groups, otherGroups = [] }: ConsoleStatus): readonly ConsoleGroup[] {
-  return [...groups, ...otherGroups].sort((a, b) => a.group - b.group);
+export function groupsOf({ groups, otherGroups = [], health }: ConsoleStatus): readonly ConsoleGroup[] {
+  // A replica may remember a leader that is gone.
+  const leaderless = new Set(
+    health.problems.flatMap(({ kind, groups: ids }) => (kind === 'no_quorum' || kind === 'no_leader' ? ids : [])),
+  );
+  return [...groups, ...otherGroups]
+    .map((group) => (leaderless.has(group.group) ? { ...group, leader: 0 } : group))
+    .sort((a, b) => a.group - b.group);
 }
 
 /** The other servers, without those that were taken out. */
@@ -45,7 +68,11 @@ export async function readConsoleData(signal: AbortSignal): Promise<ConsoleData>
   const [status, metrics] = await Promise.all([fetch('/status', { signal }), fetch('/metrics', { signal })]);
   const samples = samplesOf(await metrics.text());
   if (!status.ok) return { status: undefined, waitsFor: (await status.text()).trim(), metrics: samples };
-  return { status: (await status.json()) as ConsoleStatus, waitsFor: '', metrics: samples };
+  // The server escapes marks that would reverse the text around a name. They stay escaped on the page.
+  const text = (await status.text()).replaceAll(/\\(?:\\|(u[\da-f]{4}))/g, (escape, code) =>
+    code === undefined ? escape : `\\${escape}`,
+  );
+  return { status: JSON.parse(text) as ConsoleStatus, waitsFor: '', metrics: samples };
 }
 
 /** Reads the samples of Prometheus' text format. */

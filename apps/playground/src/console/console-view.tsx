@@ -117,27 +117,33 @@ function Standing(props: {
   readonly failure: string | undefined;
 }): VNode {
   const { status, waitsFor, failure } = props;
-  if (failure !== undefined) return <Says kind="lost" says="This server does not answer." more={failure} />;
-  if (status === undefined) return <Says kind="none" says="This server is starting." more={waitsFor} />;
-  const orphans = groupsOf(status)
-    .filter(({ leader }) => leader === 0)
-    .map(({ group }) => group);
-  const away = peersOf(status).filter(({ connected }) => !connected);
-  const more =
-    away.length === 0
-      ? `All ${peersOf(status).length + 1} servers are connected. Version ${status.version}.`
-      : `Not connected: ${away.map(({ id, name }) => name || `node ${id}`).join(', ')}.`;
-  if (orphans.length === 0) return <Says kind="all" says="All groups have a leader." more={more} />;
-  return (
-    <Says kind="lost" says={`Without a leader: ${orphans.map((group) => `group ${group}`).join(', ')}.`} more={more} />
-  );
+  if (failure !== undefined) return <Says kind="lost" says="This server does not answer." more={[failure]} />;
+  if (status === undefined) return <Says kind="none" says="This server is starting." more={[waitsFor]} />;
+  const { state, problems } = status.health;
+  const more = problems.map(({ message }) => message);
+  if (state === 'unavailable') return <Says kind="lost" says="Some requests fail." more={more} />;
+  if (state === 'degraded') return <Says kind="lost" says="The cluster serves, but is degraded." more={more} />;
+  const release = `Version ${status.version}, replication factor ${status.replicationFactor}.`;
+  return <Says kind="all" says="All groups have a leader." more={[release, ...more]} />;
 }
 
-function Says({ kind, says, more }: { readonly kind: string; readonly says: string; readonly more: string }): VNode {
+function Says({
+  kind,
+  says,
+  more,
+}: {
+  readonly kind: string;
+  readonly says: string;
+  readonly more: readonly string[];
+}): VNode {
   return (
     <div class={`standing ${kind}`}>
       <p class="says">{says}</p>
-      <p class="more">{more}</p>
+      {more.map((text) => (
+        <p class="more" key={text}>
+          {text}
+        </p>
+      ))}
     </div>
   );
 }
@@ -241,9 +247,9 @@ function Servers({ status, metrics }: { readonly status: ConsoleStatus; readonly
       <h2>Other servers</h2>
       <Figures
         titles={['Server', 'State', 'Address', 'Behind']}
-        rows={peersOf(status).map(({ id, state, connected, address, addresses, error }) => [
+        rows={peersOf(status).map(({ id, state, alive, address, addresses, error }) => [
           names.get(id) ?? '',
-          connected ? state : `${state}, not connected${error === null ? '' : `: ${error}`}`,
+          alive === true ? state : `${state}, not connected${error === null ? '' : `: ${error}`}`,
           address ?? addresses[0] ?? '',
           behind.has(id) ? `${behind.get(id) ?? 0} entries` : '',
         ])}

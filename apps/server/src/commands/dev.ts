@@ -1,5 +1,6 @@
 import { join, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { groupsOf, type NodeAnswer } from '@flotilla/client';
 import { Command } from 'commander';
 import { endpointsOf } from '../cli/endpoints.js';
 import { wholeNumber } from '../cli/whole-number.js';
@@ -10,6 +11,8 @@ import { fetchStatus, LocalServers } from '../dev/local-cluster.js';
 import { replaceLost } from '../dev/replace-lost.js';
 import { quoted, typedCommand } from '../dev/typed-command.js';
 import { ExitCode } from '../errors/exit-code.js';
+import { clusterHealth, failures } from '../health/cluster-health.js';
+import { groupList } from '../health/problem.js';
 import type { ServerStatus } from '../serve/host-status.js';
 import { errorLine, line } from '../output/print.js';
 import { progressBar } from '../output/progress.js';
@@ -68,6 +71,7 @@ async function dev(options: DevOptions): Promise<ExitCode> {
     const endpoints = servers.processes.map(({ node }) => node.listen);
     if (await replaceLost(endpoints, line)) states = await ready();
     printReady(states, servers);
+    for (const text of failures(clusterHealth(states.map(answerOf)))) line(text);
     // A command that cannot tell which cluster it would find is given the address.
     const found = await endpointsOf(undefined, process.env, process.cwd()).catch(() => []);
     const nodes = servers.processes.map(({ node }) => node);
@@ -104,15 +108,29 @@ async function watch(servers: LocalServers, stopping: AbortSignal): Promise<'all
     servers.processes.map(async (server) => {
       const { code, signal } = await server.ended;
       if (stopping.aborted) return;
+      const effect = await effectOfLoss(servers);
       line('');
       line(
-        `${server.node.name} (pid ${server.pid}) ${endText(code, signal)}; the others go on. Its log: ${join(server.node.folder, 'server.log')}`,
+        `${server.node.name} (pid ${server.pid}) ${endText(code, signal)}; ${effect}. Its log: ${join(server.node.folder, 'server.log')}`,
       );
       line(`Start it again with:  ${typed()} serve --config ${quoted(server.node.config)}`);
       await whileRestarted(server.node, stopping);
     }),
   );
   return 'all gone';
+}
+
+function answerOf(status: ServerStatus): NodeAnswer {
+  return { reachable: true, endpoint: status.http, report: { ...status } };
+}
+
+/** Counts only the servers that answer, since their peers may not have noticed the loss yet. */
+async function effectOfLoss(servers: LocalServers): Promise<string> {
+  const states = await Promise.all(servers.processes.map(({ node }) => fetchStatus(node)));
+  const answers = states.flatMap((state) => (state === undefined ? [] : answerOf({ ...state, peers: [] })));
+  if (answers.length === 0) return 'no server is left';
+  const lost = groupsOf(answers).filter(({ voters, liveVoters }) => liveVoters.length <= voters.length / 2);
+  return lost.length === 0 ? 'the others go on' : `no majority in ${groupList(lost.map(({ group }) => group))}`;
 }
 
 function endText(code: number | null, signal: string | null): string {

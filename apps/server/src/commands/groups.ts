@@ -1,21 +1,24 @@
-import type { GroupSummary } from '@flotilla/client';
+import { groupsOf, type GroupSummary } from '@flotilla/client';
 import { Command } from 'commander';
 import { addConnectionOptions, type ConnectionOptions, withClient } from '../cli/connection.js';
-import { json } from '../output/print.js';
+import { clusterHealth, failures } from '../health/cluster-health.js';
+import { errorLine, json } from '../output/print.js';
 import { table } from '../output/table.js';
-import { nodeNames } from './known-nodes.js';
+import { nodeNames, reportsOf } from './known-nodes.js';
 import { groupJson } from './status.js';
 
 export function groupsCommand(): Command {
   return addConnectionOptions(new Command('groups'))
     .description('show all groups')
     .action(async (options: ConnectionOptions) => {
-      const { groups, names } = await withClient(options, async ({ admin }) => ({
-        groups: await admin.groups(),
-        names: options.json === true ? new Map<number, string>() : nodeNames(await admin.statuses()),
-      }));
-      if (options.json === true) json(groups.map(groupJson));
-      else process.stdout.write(groupTable(groups, names));
+      const answers = await withClient(options, async ({ admin }) => await admin.statuses());
+      const [first] = answers;
+      if (first?.reachable === false && reportsOf(answers).length === 0) throw first.error;
+      const groups = groupsOf(answers);
+      if (options.json === true) return json(groups.map(groupJson));
+      process.stdout.write(groupTable(groups, nodeNames(answers)));
+      // Standard output is only the table.
+      for (const text of failures(clusterHealth(answers))) errorLine(text);
     });
 }
 
@@ -31,8 +34,7 @@ function groupTable(groups: readonly GroupSummary[], names: ReadonlyMap<number, 
       return [
         group.group,
         group.leader === undefined ? { text: 'none', tone: 'bad' } : { text: leaderText(group.leader, names) },
-        group.term,
-        commit,
+        ...(group.replicas.length === 0 ? ['?', '?'] : [group.term, commit]),
         group.vshardCount,
         group.voters.join(' '),
         group.learners.join(' '),

@@ -5,13 +5,16 @@ import { addConnectionOptions, type ConnectionOptions, withAdmin } from '../cli/
 import { isMissingPermission } from '../deno/not-permitted.js';
 import { findLocalCluster } from '../dev/cluster-file.js';
 import { ExitCode } from '../errors/exit-code.js';
+import { type ClusterHealth, clusterHealth, failures } from '../health/cluster-health.js';
 import { parseHttpAddress } from '../http/http-address.js';
 import { toned } from '../output/colour.js';
-import { json } from '../output/print.js';
+import { json, line } from '../output/print.js';
 import { printable } from '../output/printable.js';
+import type { ServerStatus } from '../serve/host-status.js';
 
 interface HealthOptions extends ConnectionOptions {
   readonly http?: string;
+  readonly strict?: boolean;
 }
 
 /** The health of one server. */
@@ -21,33 +24,67 @@ interface ServerHealth {
   readonly detail: string;
 }
 
-/** `flotilla health`: whether servers serve, by the exit code, for probes and scripts. */
+interface Findings {
+  readonly servers: readonly ServerHealth[];
+  /** Undefined if the HTTP address does not tell. */
+  readonly cluster: ClusterHealth | undefined;
+}
+
+/** `flotilla health`: whether servers and their cluster serve, by the exit code, for probes and scripts. */
 export function healthCommand(): Command {
   return addConnectionOptions(new Command('health'))
-    .description('check whether each named server is ready and knows a leader of all its groups: exit code 0 or 4')
+    .description('check that each named server is ready and that the cluster serves all keys: exit code 0 or 4')
     .option(
       '--http <url>',
-      'ask one server at its HTTP address; needs no certificate (default where no endpoint is known: this machine)',
+      'check only one server, at its HTTP address; needs no certificate (default where no endpoint is known: this machine)',
     )
+    .option('--strict', 'exit with 4 also if the cluster is degraded, as when a server is down')
     .action(async (options: HealthOptions) => {
+      const { timeoutMs, strict = false } = options;
       const http = options.http ?? (await serverOfThisMachine(options));
-      const found =
+      const { servers, cluster } =
         http === undefined
-          ? await withAdmin(options, async (admin, endpoints) =>
-              Promise.all(endpoints.map((endpoint) => healthAt(admin, endpoint, options.timeoutMs))),
-            )
-          : [await healthOverHttp(http, options.timeoutMs)];
-      const healthy = found.every((one) => one.healthy);
-      if (options.json === true) json({ healthy, servers: found });
-      else {
-        for (const one of found) {
-          process.stdout.write(
-            `${printable(one.server)}  ${one.healthy ? toned('healthy', 'good') : toned('unhealthy', 'bad')}: ${printable(one.detail)}\n`,
-          );
-        }
-      }
+          ? await withAdmin(options, async (admin, endpoints) => await askEndpoints(admin, endpoints, timeoutMs))
+          : await askOverHttp(http, timeoutMs);
+      // A probe of one server must not fail because of another.
+      const isGoodEnough = strict
+        ? cluster?.state === 'healthy'
+        : http !== undefined || cluster?.state !== 'unavailable';
+      const healthy = isGoodEnough && servers.every((one) => one.healthy);
+      if (options.json === true) json({ healthy, servers, cluster: cluster ?? null });
+      else print({ servers, cluster });
       if (!healthy) process.exitCode = ExitCode.unavailable;
     });
+}
+
+function print({ servers, cluster }: Findings): void {
+  const reasons = cluster === undefined ? [] : failures(cluster);
+  const good = toned(reasons.length === 0 ? 'healthy' : 'up', 'good');
+  for (const { server, healthy, detail } of servers) {
+    process.stdout.write(`${printable(server)}  ${healthy ? good : toned('unhealthy', 'bad')}: ${printable(detail)}\n`);
+  }
+  for (const reason of reasons) line(`cluster ${reason}`);
+}
+
+async function askEndpoints(admin: FlotillaAdmin, endpoints: readonly string[], timeoutMs: number): Promise<Findings> {
+  const servers = await Promise.all(endpoints.map((endpoint) => healthAt(admin, endpoint, timeoutMs)));
+  // A slow cluster is not a failed one: if the short wait for all nodes finds it unavailable, wait the whole time.
+  const cluster = clusterHealth(await admin.statuses());
+  const isCertain = cluster.state !== 'unavailable' || servers.some(({ healthy }) => !healthy);
+  return { servers, cluster: isCertain ? cluster : clusterHealth(await admin.statuses({ timeoutMs })) };
+}
+
+async function askOverHttp(address: string, timeoutMs: number): Promise<Findings> {
+  const { href } = parseHttpAddress(address);
+  const signal = AbortSignal.timeout(timeoutMs);
+  const [server, status] = await Promise.all([
+    healthOverHttp(address, new URL('/readyz?verbose', href), signal),
+    fetch(new URL('/status', href), { signal })
+      .then(async (response) => (await response.json()) as Partial<ServerStatus>)
+      // The answer of /readyz says why.
+      .catch(() => undefined),
+  ]);
+  return { servers: [server], cluster: status?.health };
 }
 
 /**
@@ -71,8 +108,9 @@ async function healthAt(admin: FlotillaAdmin, server: string, timeoutMs: number)
 }
 
 /** What `/readyz` would say; undefined where all is well. */
-function problemOf({ lifecycle, lifecycleDetail, groups }: NodeReport): string | undefined {
+function problemOf({ lifecycle, lifecycleDetail, storageProblem, groups }: NodeReport): string | undefined {
   if (lifecycle !== 'ready') return `${lifecycle} ${lifecycleDetail}`.trim();
+  if (typeof storageProblem === 'string') return storageProblem;
   const list = (some: typeof groups): string => some.map(({ group }) => group).join(', ');
   const stopped = groups.filter((group) => group.stopped !== null);
   if (stopped.length > 0) return `stopped by an error: group ${list(stopped)}`;
@@ -80,12 +118,12 @@ function problemOf({ lifecycle, lifecycleDetail, groups }: NodeReport): string |
   return leaderless.length === 0 ? undefined : `no leader is known for group ${list(leaderless)}`;
 }
 
-async function healthOverHttp(address: string, timeoutMs: number): Promise<ServerHealth> {
-  const { href } = parseHttpAddress(address);
+async function healthOverHttp(address: string, url: URL, signal: AbortSignal): Promise<ServerHealth> {
   try {
-    const response = await fetch(new URL('/readyz?verbose', href), { signal: AbortSignal.timeout(timeoutMs) });
-    const checks = (await response.text()).trimEnd().split('\n').slice(0, -1);
-    const failed = checks.filter((check) => !check.startsWith('[+]')).map((check) => check.replace(/^\[-\] /, ''));
+    const response = await fetch(url, { signal });
+    const lines = (await response.text()).trimEnd().split('\n');
+    const failed = lines.filter((check) => check.startsWith('[-] ')).map((check) => check.slice('[-] '.length));
+    if (failed.length === 0) failed.push(`HTTP ${response.status}: ${lines[0]}`);
     return { server: address, healthy: response.ok, detail: response.ok ? 'ready' : failed.join('; ') };
   } catch (cause) {
     if (isMissingPermission(cause)) throw cause;

@@ -1,10 +1,19 @@
-import { groupsOf, type NodeAnswer, type PeerReport } from '@flotilla/client';
+import { groupsOf, type MemberReport, type NodeAnswer, type NodeReport, type PeerReport } from '@flotilla/client';
 import { FlotillaError } from '@flotilla/errors';
+
+/** The reports of the nodes that answered. */
+export function reportsOf(answers: readonly NodeAnswer[]): readonly NodeReport[] {
+  return answers.flatMap((answer) => (answer.reachable ? [answer.report] : []));
+}
+
+/** The report of the node that knows the latest decisions of group 0. */
+export function latestReport(reports: readonly NodeReport[]): NodeReport | undefined {
+  return reports.toSorted((a, b) => b.metadataIndex - a.metadataIndex)[0];
+}
 
 /** Names of nodes by id, also of those that do not answer. Nodes without a name are left out. */
 export function nodeNames(answers: readonly NodeAnswer[]): ReadonlyMap<number, string> {
-  const own = answers.flatMap((answer) => (answer.reachable ? [answer.report] : []));
-  const named = [...peersOf(answers), ...own].filter(({ id, name }) => id !== 0 && name !== '');
+  const named = [...peersOf(answers), ...reportsOf(answers)].filter(({ id, name }) => id !== 0 && name !== '');
   return new Map(named.map(({ id, name }) => [id, name]));
 }
 
@@ -33,7 +42,9 @@ export function votersWithoutAddress(
   const answered = new Set(answers.map((answer) => (answer.reachable ? answer.report.id : answer.id)));
   const lost = new Map(
     peersOf(answers)
-      .filter(({ id, addresses }) => addresses.length === 0 && voters.has(id) && !answered.has(id))
+      .filter(
+        ({ id, addresses, alive }) => addresses.length === 0 && alive !== true && voters.has(id) && !answered.has(id),
+      )
       .map((peer) => [peer.id, peer]),
   );
   return [...lost.values()].map(({ id }) => ({
@@ -49,6 +60,21 @@ export function votersWithoutAddress(
   }));
 }
 
+/** Adds whether a member answers or is heard by its peers, and drops leaderships that a node only remembers. */
+export function withLiveness(
+  members: readonly MemberReport[],
+  answers: readonly NodeAnswer[],
+): readonly (MemberReport & { readonly reachable: boolean })[] {
+  const heard = peersOf(answers).filter((peer) => peer.alive ?? peer.connected);
+  const reachable = new Set([...reportsOf(answers), ...heard].map(({ id }) => id));
+  const groups = groupsOf(answers);
+  return members.map((member) => ({
+    ...member,
+    leaderOf: groups.filter(({ leader }) => leader === member.id).map(({ group }) => group),
+    reachable: reachable.has(member.id),
+  }));
+}
+
 function peersOf(answers: readonly NodeAnswer[]): readonly PeerReport[] {
-  return answers.flatMap((answer) => (answer.reachable ? answer.report.peers : []));
+  return reportsOf(answers).flatMap(({ peers }) => peers);
 }

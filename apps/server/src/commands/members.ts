@@ -16,6 +16,7 @@ import { numberRanges } from '../output/number-ranges.js';
 import { json, line } from '../output/print.js';
 import { withProgress } from '../output/progress.js';
 import { table } from '../output/table.js';
+import { withLiveness } from './known-nodes.js';
 
 /** `flotilla members`: the cluster's nodes, and changes of them. */
 export function membersCommand(): Command {
@@ -30,7 +31,9 @@ function listCommand(): Command {
     .description('show the nodes with their replicas')
     .option('--all', 'also nodes that have left')
     .action(async (options: ConnectionOptions & { readonly all?: true }) => {
-      const known = await withClient(options, async ({ admin }) => await admin.members.list());
+      const known = await withClient(options, async ({ admin }) =>
+        withLiveness(...(await Promise.all([admin.members.list(), admin.statuses()]))),
+      );
       const members = options.all === true ? known : known.filter(({ state }) => state !== 'decommissioned');
       if (options.json === true) json(members);
       else
@@ -39,8 +42,8 @@ function listCommand(): Command {
             ['ID', 'NAME', 'STATE', 'ADDRESS', 'VOTER OF', 'LEARNER OF', 'LEADER OF'],
             members.map((member) => [
               member.id,
-              member.name,
-              member.voter ? member.state : `${member.state}, never votes`,
+              { text: member.name },
+              `${member.state}${member.voter ? '' : ', never votes'}${member.reachable ? '' : ', unreachable'}`,
               member.addresses[0] ?? '-',
               numberRanges(member.voterOf),
               numberRanges(member.learnerOf),

@@ -1,5 +1,6 @@
 import type { NodeStatus } from '@flotilla/cluster';
 import type { CertificateStatus } from '../certificates/identity-keeper.js';
+import type { ClusterHealth } from '../health/cluster-health.js';
 import type { MemoryStatus } from './data-memory.js';
 
 /** The fields that the server process adds to the node's status. */
@@ -21,4 +22,4 @@ export interface HostStatus {
 }
 
 /** What `/status` answers: this node's own view, which needs no leader anywhere. */
-export type ServerStatus = NodeStatus & HostStatus;
+export type ServerStatus = NodeStatus & HostStatus & { readonly health: ClusterHealth };

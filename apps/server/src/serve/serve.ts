@@ -2,12 +2,13 @@ import type { ClusterNode, MetricFamily, ReadinessCheck } from '@flotilla/cluste
 import { type FlotillaError, toFlotillaError } from '@flotilla/errors';
 import { systemRuntime } from '@flotilla/runtime/system';
 import { CleanupStack } from '../cleanup-stack.js';
+import { healthCheck, healthMetric, ownHealth } from '../health/own-health.js';
 import { type HttpEndpoint, isLoopbackUrl, startHttp } from '../http/http-server.js';
 import type { Logger } from '../log/logger.js';
 import { memoryCheck, memoryStatus } from './data-memory.js';
 import { DiskSpace } from './disk-space.js';
 import { keepHeapHeadroom } from './heap-headroom.js';
-import type { HostStatus } from './host-status.js';
+import type { HostStatus, ServerStatus } from './host-status.js';
 import { startWithLargerHeap } from './larger-heap.js';
 import type { ServeConfig } from './node-config.js';
 import { judgeConfig } from './judge-config.js';
@@ -75,6 +76,10 @@ export async function startServer(
     certificate: keeper?.status() ?? null,
     memory: memoryStatus(groups),
   });
+  const statusOf = (open: OpenNode): ServerStatus => {
+    const status = { ...open.node.status(), ...hostStatus(open) };
+    return { ...status, health: ownHealth(status) };
+  };
   const disk = new DiskSpace(config.dataFolder, systemRuntime);
   const wait = {
     runtime: systemRuntime,
@@ -91,10 +96,15 @@ export async function startServer(
     await checkAddress({ key: 'http', address: config.http, host, port: Number(httpUrl.port) });
     return await startHttp(config.http, config.allowedHosts, {
       livenessProblem: () => (state.open === undefined ? undefined : livenessProblem(state.open.node)),
-      readiness: () => (state.open === undefined ? [starting(state.waitingFor)] : readiness(state.open)),
-      status: () => (state.open === undefined ? undefined : { ...state.open.node.status(), ...hostStatus(state.open) }),
+      readiness: () =>
+        state.open === undefined
+          ? [starting(state.waitingFor)]
+          : [...readiness(state.open), healthCheck(statusOf(state.open).health)],
+      status: () => (state.open === undefined ? undefined : statusOf(state.open)),
       metrics: async () => [
-        ...(state.open === undefined ? [] : await nodeMetrics(state.open)),
+        ...(state.open === undefined
+          ? []
+          : [...(await nodeMetrics(state.open)), healthMetric(statusOf(state.open).health)]),
         ...(await disk.metrics()),
         ...metrics(),
       ],

@@ -45,10 +45,15 @@ test('a small screen keeps the latest moves, and a group of which no replica ans
   const moves = [{ group: 1, from: [2], to: [3], phase: 'copying' as const }];
   const otherGroups = [2, 3].map((group) => ({ ...PLACED, group }));
   const answers = [node(1, 0, 0, { moves: [] }), node(2, 0, 0, { metadataIndex: 2, moves, otherGroups })];
-  const lines = topLines(twoSecondsApart(answers, answers), 12);
+  const lines = topLines({ ...twoSecondsApart(answers, answers), health: { state: 'healthy', problems: [] } }, 12);
   expect(lines).toHaveLength(12);
   expect(lines[0]).toContain('1/3 groups led, 1 moving');
   expect(lines[7]).toMatch(/^group 1 +2 +3 +copying$/);
   expect(lines[10]).toMatch(/^ +2 +none/);
   expect(lines[11]).toContain('2 more lines');
+});
+
+test('the reasons why a cluster is not healthy follow the first line', () => {
+  const answers = [node(1, 0, 0)];
+  expect(topLines(twoSecondsApart(answers, answers))[1]).toMatch(/^unavailable: no majority in group 1/);
 });

@@ -1,5 +1,6 @@
 import { groupsOf, type GroupSummary, type MoveReport, type NodeAnswer, type NodeReport } from '@flotilla/client';
-import { nodeNames, votersWithoutAddress, withoutRemoved } from '../commands/known-nodes.js';
+import { nodeNames, reportsOf, votersWithoutAddress, withoutRemoved } from '../commands/known-nodes.js';
+import { type ClusterHealth, clusterHealth } from '../health/cluster-health.js';
 import { movesOf, newestReport } from '../moves/moves.js';
 import type { TopSample } from './top-sample.js';
 
@@ -41,12 +42,13 @@ export interface TopFigures {
   readonly groups: readonly TopGroup[];
   readonly moves: readonly MoveReport[];
   readonly splits: NonNullable<NodeReport['splits']>;
+  readonly health: ClusterHealth;
 }
 
 /** The cluster as of `now`, with the rates since `before`. */
 export function topFigures(before: TopSample, now: TopSample): TopFigures {
   const { answers } = now;
-  const summaries = allGroups(answers);
+  const summaries = groupsOf(answers);
   const loads = replicaLoads(before, now);
   const names = nodeNames(answers);
   const nodes = [...withoutRemoved(answers), ...votersWithoutAddress(answers)].map((answer): TopNode => {
@@ -70,16 +72,13 @@ export function topFigures(before: TopSample, now: TopSample): TopFigures {
     const own = loads.filter((load) => load.group === group);
     return { group, leader: leader ?? null, voters, vshardCount, lag, ...combined(own, highest) };
   });
-  return { nodes, groups, moves: movesOf(answers), splits: newestReport(answers)?.splits ?? [] };
-}
-
-/** Includes groups of which no replica answers. */
-function allGroups(answers: readonly NodeAnswer[]): GroupSummary[] {
-  const held = groupsOf(answers);
-  const silent = (newestReport(answers)?.otherGroups ?? [])
-    .filter(({ group }) => !held.some((each) => each.group === group))
-    .map((other) => ({ ...other, leader: undefined, term: 0, replicas: [] }));
-  return [...held, ...silent].toSorted((a, b) => a.group - b.group);
+  return {
+    nodes,
+    groups,
+    moves: movesOf(answers),
+    splits: newestReport(answers)?.splits ?? [],
+    health: clusterHealth(answers),
+  };
 }
 
 function replicaLoads(before: TopSample, now: TopSample): (Load & { readonly node: number; readonly group: number })[] {
@@ -87,7 +86,7 @@ function replicaLoads(before: TopSample, now: TopSample): (Load & { readonly nod
     Math.round((1_000 * Math.max(0, to - (from ?? to))) / (now.atMs - before.atMs));
   // Writes are those of the group: the index of a replica that catches up jumps.
   const [commitsBefore, commits] = [commitsOf(before), commitsOf(now)];
-  return reportsOf(now).flatMap((report) => {
+  return reportsOf(now.answers).flatMap((report) => {
     const reads = new Map(sameProcess(before, report)?.groups.map(({ group, readsTotal }) => [group, readsTotal]));
     const stores = new Map(now.stores.get(report.id)?.map((store) => [store.group, store]));
     return report.groups.map(({ group, readsTotal }) => ({
@@ -126,11 +125,7 @@ function busyShare(before: NodeReport | undefined, now: NodeReport): number | nu
 
 /** A node that was restarted counts from 0 again. */
 function sameProcess(sample: TopSample, { id, hostEpoch }: NodeReport): NodeReport | undefined {
-  return reportsOf(sample).find((report) => report.id === id && report.hostEpoch === hostEpoch);
-}
-
-function reportsOf({ answers }: TopSample): NodeReport[] {
-  return answers.flatMap((answer) => (answer.reachable ? [answer.report] : []));
+  return reportsOf(sample.answers).find((report) => report.id === id && report.hostEpoch === hostEpoch);
 }
 
 function commitsOf({ answers }: TopSample): Map<number, number> {

@@ -1,3 +1,4 @@
+import { failures } from '../health/cluster-health.js';
 import { byteSize } from '../output/byte-size.js';
 import { toned } from '../output/colour.js';
 import { type Cell, table } from '../output/table.js';
@@ -15,8 +16,11 @@ export function topLines(figures: TopFigures, rows: number = Number.POSITIVE_INF
     phase,
   ]);
   for (const { group, child } of splits) moveRows.push([`group ${group}`, '-', `group ${child}`, 'splitting']);
+  const reasons = failures(figures.health)
+    .slice(0, Math.floor(rows / 4))
+    .map((text) => toned(text, 'bad'));
   const parts = [
-    `${summary(figures)}\n`,
+    [summary(figures), ...reasons, ''].join('\n'),
     table(['ID', 'NAME', 'STATE', 'LEADS/HOLDS', 'BUSY', ...LOAD_TITLES], nodes.map(nodeRow)),
     ...(moveRows.length === 0 ? [] : [table(['MOVING', 'FROM', 'TO', 'PHASE'], moveRows)]),
     table(

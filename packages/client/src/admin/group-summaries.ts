@@ -1,48 +1,88 @@
 import type { NodeAnswer } from './admin-face.js';
-import type { GroupReport, GroupSummary, NodeReport } from './node-report.js';
+import type { GroupSummary, NodeReport, OtherGroupReport } from './node-report.js';
 
-/** All groups, from what `statuses` gave: a leader is known where any node knows it. */
-export function groupsOf(answers: readonly NodeAnswer[]): readonly GroupSummary[] {
-  return groupSummaries(answers.flatMap((answer) => (answer.reachable ? [answer.report] : [])));
-}
+type Replica = GroupSummary['replicas'][number];
 
 /**
- * Merges the nodes' reports per group. The leader comes from the highest term, the members from the replica that has
- * applied the most.
+ * All groups, ascending, from what `statuses` gave. That includes groups of which no replica answers. A group has a
+ * leader if any node knows one, and that leader and a majority of the voters work.
  */
-function groupSummaries(reports: readonly NodeReport[]): GroupSummary[] {
-  const replicas = new Map<number, ({ readonly node: number } & GroupReport)[]>();
-  for (const report of reports) {
+export function groupsOf(answers: readonly NodeAnswer[]): readonly GroupSummary[] {
+  const reports = answers.flatMap((answer) => (answer.reachable ? [answer.report] : []));
+  const replicas = new Map<number, Replica[]>();
+  for (const report of reports.toSorted((a, b) => a.id - b.id)) {
     for (const group of report.groups) {
-      const list = replicas.get(group.group);
-      if (list === undefined) replicas.set(group.group, [{ node: report.id, ...group }]);
-      else list.push({ node: report.id, ...group });
+      const list = replicas.get(group.group) ?? [];
+      replicas.set(group.group, list);
+      list.push({ node: report.id, ...group });
     }
   }
-  return [...replicas].sort(([a], [b]) => a - b).map(([group, list]) => summary(group, list));
+  const others = otherGroups(reports);
+  const isLive = livenessOf(reports);
+  return [...new Set([...replicas.keys(), ...others.keys()])]
+    .sort((a, b) => a - b)
+    .map((group) => summary(group, replicas.get(group) ?? [], others.get(group), isLive));
 }
 
-function summary(group: number, replicas: ({ readonly node: number } & GroupReport)[]): GroupSummary {
-  replicas.sort((a, b) => a.node - b.node);
-  let newest: GroupReport | undefined;
-  let leader = 0;
-  let leaderTerm = 0;
-  let term = 0;
-  for (const replica of replicas) {
-    if (newest === undefined || replica.appliedIndex > newest.appliedIndex) newest = replica;
-    term = Math.max(term, replica.term);
-    if (replica.leader !== 0 && replica.term > leaderTerm) {
-      leader = replica.leader;
-      leaderTerm = replica.term;
+/** What nodes know of the groups that they do not hold; the latest decisions of group 0 count. */
+function otherGroups(reports: readonly NodeReport[]): ReadonlyMap<number, OtherGroupReport> {
+  const groups = new Map<number, OtherGroupReport>();
+  for (const { otherGroups: known = [], splits = [] } of reports.toSorted(
+    (a, b) => a.metadataIndex - b.metadataIndex,
+  )) {
+    for (const other of known) {
+      // The child of a split is listed before any node opens it.
+      if (splits.some(({ child }) => child === other.group)) continue;
+      groups.set(other.group, { ...other, leader: other.leader || (groups.get(other.group)?.leader ?? 0) });
     }
   }
+  return groups;
+}
+
+type Liveness = (node: number, replicas: readonly Replica[]) => boolean;
+
+/** A node that does not answer may only be out of this client's reach, so its peers are believed. */
+function livenessOf(reports: readonly NodeReport[]): Liveness {
+  const answered = new Map(reports.map((report) => [report.id, report]));
+  const peers = reports.flatMap((report) => report.peers);
+  const heard = new Set(peers.filter((peer) => peer.alive ?? peer.connected).map(({ id }) => id));
+  return (node, replicas) => {
+    const report = answered.get(node);
+    if (report === undefined) return heard.has(node);
+    if (report.lifecycle === 'failed' || typeof report.storageProblem === 'string') return false;
+    return replicas.some((replica) => replica.node === node && typeof replica.stopped !== 'string');
+  };
+}
+
+/** The members come from the replica that has applied the most. */
+function summary(
+  group: number,
+  replicas: readonly Replica[],
+  other: OtherGroupReport | undefined,
+  isLive: Liveness,
+): GroupSummary {
+  const [newest = other] = replicas.toSorted((a, b) => b.appliedIndex - a.appliedIndex);
+  const { voters = [], learners = [], vshardCount = 0 } = newest ?? {};
+  const liveVoters = voters.filter((voter) => isLive(voter, replicas));
+  const leader = replicas.length === 0 ? (other?.leader ?? 0) : leaderOf(replicas);
   return {
     group,
-    leader: leader === 0 ? undefined : leader,
-    term,
-    voters: newest?.voters ?? [],
-    learners: newest?.learners ?? [],
-    vshardCount: newest?.vshardCount ?? 0,
+    leader: isLive(leader, replicas) && liveVoters.length > voters.length / 2 ? leader : undefined,
+    term: Math.max(0, ...replicas.map(({ term }) => term)),
+    voters,
+    liveVoters,
+    learners,
+    vshardCount,
     replicas,
   };
+}
+
+/** The leader of the highest term; 0 if there is none, or if it says itself that it has stepped down. */
+function leaderOf(replicas: readonly Replica[]): number {
+  const [known] = replicas.filter(({ leader }) => leader !== 0).sort((a, b) => b.term - a.term);
+  if (known === undefined) return 0;
+  const own = replicas.find(({ node }) => node === known.leader);
+  // It may have answered just before it won.
+  const isEarlier = own === undefined || own.term < known.term || (own.term === known.term && own.role === 'candidate');
+  return isEarlier || own.leader === known.leader ? known.leader : 0;
 }

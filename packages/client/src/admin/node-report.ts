@@ -11,12 +11,14 @@ export interface NodeReport extends StatusReport {
 /** A group of the cluster, put together from what all reachable nodes say. */
 export interface GroupSummary {
   readonly group: number;
-  /** The leader of the highest term that any node knows; undefined: none is known. */
+  /** The leader of the highest term that any node knows; undefined if there is none, or it is down or has no majority. */
   readonly leader: number | undefined;
   readonly term: number;
   readonly voters: readonly number[];
+  /** The voters that work: their replica runs, or they did not answer but another node hears them. */
+  readonly liveVoters: readonly number[];
   readonly learners: readonly number[];
   readonly vshardCount: number;
-  /** Each reachable replica's own view, ascending by node. */
+  /** Each reachable replica's own view, ascending by node. Empty if none answers. */
   readonly replicas: readonly ({ readonly node: number } & GroupReport)[];
 }

@@ -41,6 +41,11 @@ export class FullMembers {
     else this.#full.set(node, report);
   }
 
+  /** Whether a member has said that it has no room. */
+  has(node: number): boolean {
+    return this.#full.has(node);
+  }
+
   /** A connected voter of the group that has no room. */
   voterOf(group: number): FullMember | undefined {
     if (this.#full.size === 0 || !this.#groups.hasGroup(group)) return undefined;

@@ -14,6 +14,10 @@ export interface MetricSources {
   readonly lifecycle: () => LifecycleState;
   readonly epoch: () => number;
   readonly groups: () => readonly GroupStatus[];
+  /** The leader of a group, if it can serve. */
+  readonly leaderOf: (group: number) => number | undefined;
+  /** Groups of the cluster, held here or not, with too few reachable voters. */
+  readonly groupsWithoutQuorum: () => readonly number[];
   readonly links: () => readonly LinkReport[];
   /** Undefined before the node belongs to a cluster. */
   readonly loop: () => Readonly<LoopMetrics> | undefined;
@@ -171,7 +175,7 @@ function peerLag({ groups, links, progress }: MetricSources): MetricSample[] {
   return [...lag].map(([peer, value]) => ({ labels: { peer: String(peer) }, value }));
 }
 
-function registerGroups(registry: MetricsRegistry, { groups }: MetricSources): void {
+function registerGroups(registry: MetricsRegistry, { groups, leaderOf, groupsWithoutQuorum }: MetricSources): void {
   const perGroup = (read: (status: GroupStatus) => number) => (): MetricSample[] =>
     groups().map((status) => ({ labels: { group: String(status.group) }, value: read(status) }));
   registry.register('gauge', 'flotilla_groups', 'Groups held here, by role.', () =>
@@ -204,8 +208,13 @@ function registerGroups(registry: MetricsRegistry, { groups }: MetricSources): v
   registry.register(
     'gauge',
     'flotilla_group_has_leader',
-    'Whether a leader of the group is known.',
-    perGroup(({ leader }) => (leader === undefined ? 0 : 1)),
+    'Whether the leader and a majority of voters are reachable. A group not held here appears only without a majority.',
+    // A group whose replicas are all down would otherwise have no series, and raise no alert.
+    () =>
+      [...new Set([...groups().map(({ group }) => group), ...groupsWithoutQuorum()])].map((group) => ({
+        labels: { group: String(group) },
+        value: leaderOf(group) === undefined ? 0 : 1,
+      })),
   );
   registry.register(
     'gauge',

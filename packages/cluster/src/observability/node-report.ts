@@ -14,7 +14,9 @@ export interface NodeFacts {
   readonly incarnation: string;
   readonly clusterId: string | undefined;
   readonly addresses: readonly string[];
+  readonly labels: readonly string[];
   readonly lifecycle: LifecycleState;
+  readonly storageProblem: string | undefined;
   readonly epoch: number;
   readonly hostEpoch: number;
   readonly metadata: MetadataState;
@@ -22,6 +24,8 @@ export interface NodeFacts {
   readonly loads: readonly GroupLoad[];
   readonly leaderOf: (group: number) => number | undefined;
   readonly links: readonly LinkReport[];
+  readonly isAlive: (node: number) => boolean;
+  readonly isFull: (node: number) => boolean;
   readonly levelHeldBackBy: readonly number[];
 }
 
@@ -35,8 +39,10 @@ export function nodeStatusOf(facts: NodeFacts): NodeStatus {
     incarnation: facts.incarnation,
     clusterId: facts.clusterId ?? null,
     addresses: facts.addresses,
+    labels: facts.labels,
     lifecycle: lifecycle.phase,
     lifecycleDetail: lifecycleDetail(lifecycle),
+    storageProblem: facts.storageProblem ?? null,
     epoch: facts.epoch,
     hostEpoch: facts.hostEpoch,
     metadataIndex: metadata.index,
@@ -103,7 +109,7 @@ function otherGroupReports({ metadata: { routing }, groups, leaderOf }: NodeFact
     }));
 }
 
-function peerReports({ id, metadata, links }: NodeFacts): PeerReport[] {
+function peerReports({ id, metadata, links, isAlive, isFull }: NodeFacts): PeerReport[] {
   const byNode = new Map(links.map((link) => [link.node, link]));
   return [...metadata.topology.nodes.values()]
     .filter((node) => node.id !== id)
@@ -115,6 +121,8 @@ function peerReports({ id, metadata, links }: NodeFacts): PeerReport[] {
         addresses: node.addresses,
         state: node.state,
         connected: link?.connected ?? false,
+        alive: isAlive(node.id),
+        quotaExceeded: isAlive(node.id) && isFull(node.id),
         address: link?.address ?? null,
         error: link?.error ?? null,
       };

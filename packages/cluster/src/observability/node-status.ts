@@ -17,7 +17,7 @@ export interface NodeStatus extends NodeReport {
 
 /** One named check of readiness, for `/readyz?verbose`. */
 export interface ReadinessCheck {
-  readonly name: 'lifecycle' | 'storage' | 'metadata' | 'leaders' | 'groups' | 'memory' | 'folder';
+  readonly name: 'lifecycle' | 'storage' | 'metadata' | 'leaders' | 'groups' | 'memory' | 'folder' | 'cluster';
   readonly ok: boolean;
   /** It is well enough to serve, and needs a person's attention. */
   readonly warning?: boolean;

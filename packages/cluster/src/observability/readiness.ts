@@ -10,13 +10,15 @@ export interface ReadinessFacts {
   /** Group 0's index of what is known of the cluster; 0: nothing. */
   readonly metadataIndex: number;
   readonly groups: readonly GroupStatus[];
+  /** The leader of a group, if it can serve. */
+  readonly leaderOf: (group: number) => number | undefined;
 }
 
 /** Named checks; a node is ready to serve when all are ok. */
 export function readinessChecks(facts: ReadinessFacts): ReadinessCheck[] {
-  const { lifecycle, failure, metadataIndex, groups } = facts;
+  const { lifecycle, failure, metadataIndex, groups, leaderOf } = facts;
   const stopped = groups.filter((status) => status.stopped !== undefined);
-  const leaderless = groups.filter((status) => status.leader === undefined);
+  const leaderless = groups.filter(({ group }) => leaderOf(group) === undefined);
   return [
     {
       name: 'lifecycle',
@@ -33,7 +35,7 @@ export function readinessChecks(facts: ReadinessFacts): ReadinessCheck[] {
     {
       name: 'leaders',
       ok: leaderless.length === 0,
-      detail: leaderless.length === 0 ? 'all groups have one' : `none known for: ${groupList(leaderless)}`,
+      detail: leaderless.length === 0 ? 'all groups on this node have one' : `none known for: ${groupList(leaderless)}`,
     },
   ];
 }

@@ -45,6 +45,10 @@ export interface PeerReport {
   /** State in the topology: joining, active, draining, decommissioned or learner. */
   readonly state: string;
   readonly connected: boolean;
+  /** Whether its heartbeats arrive: a frozen node stays connected for a while. Missing before 0.3.0. */
+  readonly alive?: boolean | undefined;
+  /** Whether it has said that its memory quota is used up. Missing before 0.3.0. */
+  readonly quotaExceeded?: boolean | undefined;
   /** Address of the connection; null without one. */
   readonly address: string | null;
   /** Why the last connection ended or could not be made; null while connected. */
@@ -61,9 +65,13 @@ export interface NodeReport {
   /** 32 hexadecimal digits; null until the node belongs to a cluster. */
   readonly clusterId: string | null;
   readonly addresses: readonly string[];
+  /** Such as `zone=a`. Missing before 0.3.0. */
+  readonly labels?: readonly string[] | undefined;
   readonly lifecycle: string;
   /** What a node without a cluster waits for, attempt of a join, size of a ready cluster, or reason of a failure, as text. */
   readonly lifecycleDetail: string;
+  /** Why the node cannot write to its disk; null while it can. Missing before 0.3.0. */
+  readonly storageProblem?: string | null | undefined;
   /** Cluster epoch: the number of times that group 0 got a leader. */
   readonly epoch: number;
   /** Increases at each start of the node. */

@@ -1,0 +1,182 @@
+import { groupsOf, type NodeAnswer, type NodeReport } from '@flotilla/client';
+import { FlotillaError } from '@flotilla/errors';
+import { describe, expect, test } from 'vitest';
+import { clusterHealth } from './cluster-health.js';
+import { healthCheck, healthMetric, ownHealth } from './own-health.js';
+
+interface Scene {
+  /** The voters of each group from 0. The first is its leader, as all nodes remember. */
+  readonly groups?: readonly (readonly number[])[];
+  readonly down?: readonly number[];
+  readonly changes?: Readonly<Record<number, (report: NodeReport) => Partial<NodeReport>>>;
+}
+
+const THREE = [1, 2, 3];
+
+function answersOf({ groups = [THREE, THREE], down = [], changes = {} }: Scene = {}): NodeAnswer[] {
+  const ids = [...new Set(groups.flat())].sort((a, b) => a - b);
+  const placed = groups.map((voters, group) => ({ group, voters, leader: voters[0], learners: [], vshardCount: 512 }));
+  return ids.map((id): NodeAnswer => {
+    const endpoint = `ws://n${id}`;
+    const error = new FlotillaError('Unreachable', { message: 'nobody answers', details: { address: endpoint } });
+    if (down.includes(id)) return { reachable: false, endpoint, id, error };
+    const report = {
+      ...{ id, name: `n${id}`, clusterId: 'c1', addresses: [endpoint], lifecycle: 'ready', lifecycleDetail: '' },
+      ...{ metadataIndex: 1, replicationFactor: groups[1]?.length, version: '0.3.0', clusterLevel: 3, labels: [] },
+      groups: placed
+        .filter(({ voters }) => voters.includes(id))
+        .map((group) => ({ ...group, role: group.leader === id ? 'leader' : 'follower', term: 1, stopped: null })),
+      otherGroups: placed.filter(({ voters }) => !voters.includes(id)),
+      peers: ids
+        .filter((peer) => peer !== id)
+        .map((peer) => ({
+          id: peer,
+          name: `n${peer}`,
+          state: 'active',
+          addresses: ['a'],
+          alive: !down.includes(peer),
+        })),
+    } as unknown as NodeReport;
+    return { reachable: true, endpoint, report: { ...report, ...changes[id]?.(report) } };
+  });
+}
+
+function verdict(scene: Scene): readonly string[] {
+  const { state, problems } = clusterHealth(answersOf(scene));
+  return [state, ...problems.map(({ kind }) => kind)];
+}
+
+const messages = (scene: Scene) => clusterHealth(answersOf(scene)).problems.map(({ message }) => message);
+const leaders = (answers: readonly NodeAnswer[]) => groupsOf(answers).map(({ leader }) => leader);
+const inGroup1 = (change: object) => (report: NodeReport) => ({
+  groups: report.groups.map((group) => (group.group === 1 ? { ...group, ...change } : group)),
+});
+
+test('a cluster without problems is healthy, and one without answers is not', () => {
+  expect(verdict({})).toEqual(['healthy']);
+  expect(verdict({ down: THREE })[0]).toBe('unavailable');
+});
+
+describe('a group has no leader', () => {
+  test('if all its replicas are down', () => {
+    const scene = { groups: [THREE, [1], [3]], down: [3] };
+    expect(leaders(answersOf(scene))).toEqual([1, 1, undefined]);
+    expect(verdict(scene)).toEqual(['unavailable', 'no_quorum', 'voters_missing', 'node_unreachable']);
+    expect(messages(scene)[0]).toMatch(/^no majority in group 2: .* are back: n3\. .*flotilla repair/);
+  });
+
+  test('if it has no majority, whatever its last leader says', () => {
+    expect(leaders(answersOf({ down: [2, 3] }))).toEqual([undefined, undefined]);
+    expect(messages({ down: [2, 3] })[0]).toContain('flotilla recover');
+  });
+
+  test('if the leader that its followers remember is down, or has stepped down', () => {
+    expect(verdict({ down: [1] }).slice(0, 2)).toEqual(['unavailable', 'no_leader']);
+    expect(leaders(answersOf({ changes: { 1: inGroup1({ role: 'follower', leader: 0 }) } }))).toEqual([1, undefined]);
+  });
+
+  test('if most of its replicas have stopped, or cannot write', () => {
+    const changes = { 2: inGroup1({ stopped: 'it threw' }), 3: () => ({ storageProblem: 'no space left' }) };
+    expect(leaders(answersOf({ changes }))).toEqual([1, undefined]);
+  });
+
+  test('if release 0.1.0 does not report it at all', () => {
+    const changes = { 1: () => ({ otherGroups: undefined }) };
+    const [first] = answersOf({ groups: [[1], [2]], down: [2], changes });
+    expect(clusterHealth(first === undefined ? [] : [first]).state).toBe('unavailable');
+  });
+});
+
+test('a node that only this client cannot reach still counts as a voter', () => {
+  const answers = [...answersOf().slice(2), ...answersOf({ down: [1, 2] }).slice(0, 2)];
+  expect(leaders(answers)).toEqual([1, 1]);
+  expect(clusterHealth(answers).state).toBe('degraded');
+});
+
+test.each<[string, Scene, readonly string[]]>([
+  ['a member is down', { down: [3] }, ['degraded', 'voters_missing', 'node_unreachable']],
+  [
+    'a replica has stopped',
+    { changes: { 2: inGroup1({ stopped: 'it threw' }) } },
+    ['degraded', 'voters_missing', 'replica_stopped'],
+  ],
+  ['a disk is full', { changes: { 2: () => ({ storageProblem: 'full' }) } }, ['degraded', 'voters_missing', 'storage']],
+  ['a node is not ready', { changes: { 2: () => ({ lifecycle: 'joining' }) } }, ['degraded', 'node_not_ready']],
+  [
+    'replicas are too few',
+    { changes: { 1: () => ({ replicationFactor: 5, metadataIndex: 2 }) } },
+    ['degraded', 'too_few_replicas'],
+  ],
+  [
+    'a server is alone',
+    { groups: [[1], [1]], changes: { 1: () => ({ replicationFactor: 3 }) } },
+    ['healthy', 'single_server'],
+  ],
+  ['a server has another cluster', { changes: { 3: () => ({ clusterId: 'c2' }) } }, ['unavailable', 'two_clusters']],
+  [
+    'a quota is used up',
+    { changes: { 2: () => ({ memory: { state: 'exceeded', quotas: [{ quota: 'data', used: 2, limit: 1 }] } }) } },
+    ['unavailable', 'quota_exceeded'],
+  ],
+  [
+    'two members do not hear each other',
+    { changes: { 2: ({ peers }) => ({ peers: peers.map((peer) => ({ ...peer, alive: peer.id !== 3 })) }) } },
+    ['degraded', 'node_unreachable'],
+  ],
+])('%s', (_, scene, expected) => {
+  expect(verdict(scene)).toEqual(expected);
+});
+
+test('one server judges by what it hears, and stays ready', () => {
+  const [first] = answersOf({ groups: [THREE, [1], [3]], down: [3] });
+  if (first?.reachable !== true) throw new Error('node 1 answers');
+  const health = ownHealth(first.report);
+  expect(healthCheck(health)).toMatchObject({ ok: true, warning: true, detail: expect.stringContaining('group 2') });
+  const kinds = healthMetric(health).samples.flatMap(({ labels, value }) => (value > 0 ? labels['kind'] : []));
+  expect(kinds).toEqual(['no_quorum', 'node_unreachable', 'voters_missing']);
+});
+
+test('servers of earlier releases are named, although 0.2.0 calls itself 0.1.0', () => {
+  const changes = {
+    1: () => ({ levelHeldBackBy: [2, 3] }),
+    2: () => ({ version: '0.1.0' }),
+    3: () => ({ version: '0.1.0', clusterLevel: undefined }),
+  };
+  expect(messages({ changes })).toEqual([
+    'release 0.2.0, earlier than 0.3.0, still runs on n2',
+    'release 0.1.0, earlier than 0.3.0, still runs on n3',
+  ]);
+  expect(messages({ changes: { 1: changes[1] } })).toEqual([expect.stringContaining('level 3, held back by n2, n3')]);
+});
+
+describe('labels', () => {
+  const labelled = (...labels: readonly string[]) =>
+    messages({
+      changes: Object.fromEntries(
+        labels.map((own, at) => [at + 1, () => ({ labels: own === '' ? [] : own.split(' ') })]),
+      ),
+    });
+
+  test.each([
+    ['zone=a', 'zone=b', 'zone=c'],
+    ['zone=eu-west-1a', 'zone=eu-west-1b', 'zone=eu-west-2a'],
+    ['zone=us-east rack=12', 'zone=us-west rack=21', 'zone=eu-west rack=1'],
+    ['', '', ''],
+  ])('%j %j %j are in order', (...labels) => {
+    expect(labelled(...labels)).toEqual([]);
+  });
+
+  test('a zone with a majority is named with the groups that depend on it', () => {
+    expect(labelled('zone=a', 'zone=a', 'zone=b')).toEqual(['the loss of zone=a (n1, n2) would stop groups 0 1']);
+  });
+
+  test.each([
+    ['zone=b', 'zone=B', 'zone=B on n3 differs from zone=b'],
+    ['zone=eu-west', 'zone=euwest', 'zone=euwest on n3 differs from zone=eu-west'],
+    ['zone=london', 'zone=londn', 'zone=londn on n3 differs from zone=london'],
+    ['zone=b', 'zoen=c', 'the label zoen on n3 differs from zone'],
+    ['zone=b', '', 'the label zone is missing on n3'],
+  ])('%j beside %j is reported', (second, third, message) => {
+    expect(labelled('zone=a', second, third)).toContainEqual(expect.stringContaining(message));
+  });
+});

@@ -1,0 +1,43 @@
+import { groupsOf, type NodeAnswer } from '@flotilla/client';
+import { nodeNames, reportsOf, withoutRemoved } from '../commands/known-nodes.js';
+import { groupProblems } from './group-problems.js';
+import { labelProblems } from './label-problems.js';
+import { nodeProblems } from './node-problems.js';
+import type { Problem } from './problem.js';
+import { releaseProblems } from './releases.js';
+
+/** The verdict on a cluster. Every command, page and metric that gives one takes it from `clusterHealth`. */
+export interface ClusterHealth {
+  /** The worst severity among the problems; `healthy` if there are only warnings. */
+  readonly state: 'healthy' | 'degraded' | 'unavailable';
+  /** The worst first. */
+  readonly problems: readonly Problem[];
+}
+
+const WORST_FIRST = ['unavailable', 'degraded', 'warning'] as const;
+
+/** Judges a cluster by the answers of its nodes. With the answer of one node, this is that node's view. */
+export function clusterHealth(answers: readonly NodeAnswer[]): ClusterHealth {
+  const reports = reportsOf(withoutRemoved(answers));
+  const groups = groupsOf(answers);
+  const names = nodeNames(answers);
+  const nameOf = (node: number): string => names.get(node) ?? `node ${node}`;
+  const problems = [
+    ...groupProblems(groups, reports, nameOf),
+    ...nodeProblems(answers, groups, nameOf),
+    ...releaseProblems(reports, nameOf),
+    ...labelProblems(groups, reports, nameOf),
+  ].sort((a, b) => WORST_FIRST.indexOf(a.severity) - WORST_FIRST.indexOf(b.severity));
+  const worst = problems[0]?.severity ?? 'warning';
+  return { state: worst === 'warning' ? 'healthy' : worst, problems };
+}
+
+/** A problem in one line. */
+export function problemText({ severity, message }: Problem): string {
+  return `${severity}: ${message}`;
+}
+
+/** Why a cluster is not healthy: its problems without the warnings, one line each. */
+export function failures({ problems }: ClusterHealth): readonly string[] {
+  return problems.filter(({ severity }) => severity !== 'warning').map(problemText);
+}

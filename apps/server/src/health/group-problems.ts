@@ -1,0 +1,90 @@
+import type { GroupSummary, NodeReport } from '@flotilla/client';
+import { METADATA_GROUP, METADATA_VOTERS_MAX, VSHARD_COUNT } from '@flotilla/routing';
+import { latestReport } from '../commands/known-nodes.js';
+import { groupList, type Problem, problem, type ProblemKind } from './problem.js';
+
+/** Groups that do not serve, or that have fewer working voters than they should. */
+export function groupProblems(
+  groups: readonly GroupSummary[],
+  reports: readonly NodeReport[],
+  nameOf: (node: number) => string,
+): readonly Problem[] {
+  const latest = latestReport(reports);
+  if (latest === undefined || groups.length === 0) return [problem('no_cluster', 'no server of a cluster answers')];
+  const about = (kind: ProblemKind, some: readonly GroupSummary[], text: (list: string) => string): Problem[] => {
+    const ids = some.map(({ group }) => group);
+    return ids.length === 0 ? [] : [problem(kind, text(groupList(ids)), { groups: ids, nodes: missingVoters(some) })];
+  };
+  const lost = groups.filter((group) => spareVoters(group) < 0);
+  const electing = groups.filter((group) => spareVoters(group) >= 0 && group.leader === undefined);
+  const incomplete = groups.filter((group) => spareVoters(group) >= 0 && group.liveVoters.length < group.voters.length);
+  const { replicationFactor } = latest;
+  const small = groups.filter(
+    ({ group, voters }) =>
+      voters.length < (group === METADATA_GROUP ? Math.min(replicationFactor, METADATA_VOTERS_MAX) : replicationFactor),
+  );
+  const isAlone = latest.peers.every(({ state }) => state === 'decommissioned' || state === 'learner');
+  return [
+    ...about(
+      'no_quorum',
+      lost,
+      (list) =>
+        `no majority in ${list}: ${consequence(lost)} until enough of these voters are back: ` +
+        `${missingVoters(lost).map(nameOf).join(', ')}. If they are gone for good, see ${repairCommand(lost)}`,
+    ),
+    ...about(
+      'no_leader',
+      electing,
+      (list) => `no leader is known for ${list}: ${consequence(electing)} for an election`,
+    ),
+    ...unreportedGroups(groups, reports),
+    ...about(
+      'voters_missing',
+      incomplete.filter((group) => spareVoters(group) === 0),
+      (list) => `voters are missing: if one more server fails, ${list} will stop serving`,
+    ),
+    ...about(
+      'voters_missing',
+      incomplete.filter((group) => spareVoters(group) > 0),
+      (list) => `voters are missing in ${list}`,
+    ),
+    ...(isAlone
+      ? about(
+          'single_server',
+          small,
+          () => `one server holds the only copy; the replication factor is ${replicationFactor}`,
+        )
+      : about(
+          'too_few_replicas',
+          small,
+          (list) => `fewer voters than the replication factor ${replicationFactor} in ${list}`,
+        )),
+  ];
+}
+
+/** How many more voters may fail; negative without a majority. */
+function spareVoters({ voters, liveVoters }: GroupSummary): number {
+  return liveVoters.length - (Math.floor(voters.length / 2) + 1);
+}
+
+function missingVoters(groups: readonly GroupSummary[]): number[] {
+  const missing = groups.flatMap(({ voters, liveVoters }) => voters.filter((voter) => !liveVoters.includes(voter)));
+  return [...new Set(missing)].sort((a, b) => a - b);
+}
+
+function consequence(groups: readonly GroupSummary[]): string {
+  const data = groups.some(({ group }) => group !== METADATA_GROUP) ? ['writes and linearizable reads'] : [];
+  const metadata = groups.some(({ group }) => group === METADATA_GROUP) ? ['joins, moves and splits'] : [];
+  return `${[...data, ...metadata].join(', and ')} wait`;
+}
+
+function repairCommand(lost: readonly GroupSummary[]): string {
+  return lost.some(({ group }) => group === METADATA_GROUP) ? '"flotilla recover --help"' : '"flotilla repair --help"';
+}
+
+/** Release 0.1.0 reports only the groups that it holds, so that a lost group shows only in the number of vShards. */
+function unreportedGroups(groups: readonly GroupSummary[], reports: readonly NodeReport[]): readonly Problem[] {
+  const missing = groups.reduce((left, { vshardCount }) => left - vshardCount, VSHARD_COUNT);
+  if (missing <= 0 || reports.some(({ otherGroups }) => otherGroups !== undefined)) return [];
+  return [problem('no_quorum', `${missing} vShards belong to groups of which no replica answers`)];
+}

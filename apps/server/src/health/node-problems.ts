@@ -1,0 +1,96 @@
+import type { GroupSummary, NodeAnswer, NodeReport, PeerReport } from '@flotilla/client';
+import type { CertificateStatus } from '../certificates/identity-keeper.js';
+import { latestReport, reportsOf, votersWithoutAddress, withoutRemoved } from '../commands/known-nodes.js';
+import type { MemoryStatus } from '../serve/data-memory.js';
+import { groupList, type Problem, problem, type ProblemKind } from './problem.js';
+
+const DAY_SECONDS = 86_400;
+const CERTIFICATE_WARNING_SECONDS = 30 * DAY_SECONDS;
+
+type NameOf = (node: number) => string;
+
+/** Nodes that cannot be reached, that do not work, or that run out of something. */
+export function nodeProblems(
+  answers: readonly NodeAnswer[],
+  groups: readonly GroupSummary[],
+  nameOf: NameOf,
+): readonly Problem[] {
+  const current = withoutRemoved(answers);
+  const reports = reportsOf(current);
+  const silent = [...current, ...votersWithoutAddress(answers)].filter((answer) => !answer.reachable);
+  const voters = new Set(groups.flatMap((group) => group.voters));
+  // Pages come and go, and an id may be reserved for a server that was never started.
+  const members = (latestReport(reports)?.peers ?? []).filter(
+    ({ id, state, addresses }) => state !== 'decommissioned' && (addresses.length > 0 || voters.has(id)),
+  );
+  return [
+    ...twoClusters(reports),
+    ...silent.map((answer) => silence(answer, nameOf)),
+    ...members
+      .filter(({ id }) => !silent.some((answer) => answer.id === id))
+      .flatMap((peer) => seenByOthers(peer, reports, nameOf)),
+    ...reports.flatMap((report) => ownProblems(report, report.id === 0 ? nameOfStarting(report) : nameOf(report.id))),
+  ];
+}
+
+function nameOfStarting({ name, addresses }: NodeReport): string {
+  return name || (addresses[0] ?? 'a new node');
+}
+
+function twoClusters(reports: readonly NodeReport[]): readonly Problem[] {
+  const clusters = Map.groupBy(
+    reports.filter(({ clusterId }) => clusterId !== null),
+    ({ clusterId }) => clusterId,
+  );
+  if (clusters.size < 2) return [];
+  const lists = [...clusters].map(([id, some]) => `${id} at ${some.map(({ addresses }) => addresses[0]).join(', ')}`);
+  return [problem('two_clusters', `these servers belong to different clusters: ${lists.join('; ')}`)];
+}
+
+function silence({ id, endpoint, error }: Extract<NodeAnswer, { readonly reachable: false }>, nameOf: NameOf): Problem {
+  const reason = error.message.replace(`${error.code}: `, '');
+  if (id !== 0) return problem('node_unreachable', `${nameOf(id)}: ${reason}`, { nodes: [id] });
+  return problem('endpoint', reason.includes(endpoint) ? reason : `${endpoint}: ${reason}`);
+}
+
+/** What the other nodes say of a member. */
+function seenByOthers({ id, quotaExceeded }: PeerReport, reports: readonly NodeReport[], nameOf: NameOf): Problem[] {
+  const cutOff = reports.filter(({ peers }) => peers.some((peer) => peer.id === id && !(peer.alive ?? peer.connected)));
+  const from = cutOff.map((report) => nameOf(report.id)).join(', ');
+  const about = { nodes: [id] };
+  if (cutOff.length > 0) return [problem('node_unreachable', `${nameOf(id)} cannot be reached from ${from}`, about)];
+  if (quotaExceeded !== true || reports.some((report) => report.id === id)) return [];
+  return [problem('quota_exceeded', `${nameOf(id)}: memory quota EXCEEDED: its groups take only deletes`, about)];
+}
+
+/** What a node says of itself. */
+function ownProblems(report: NodeReport, name: string): readonly Problem[] {
+  const problems: Problem[] = [];
+  const add = (kind: ProblemKind, text: string, groups: readonly number[] = []): void => {
+    problems.push(problem(kind, `${name}: ${text}`, { nodes: [report.id], groups }));
+  };
+  const { lifecycle, lifecycleDetail } = report;
+  if (lifecycle !== 'ready')
+    add('node_not_ready', lifecycleDetail === '' ? lifecycle : `${lifecycle}: ${lifecycleDetail}`);
+  for (const text of [report.storageProblem, report['dataFolderProblem']]) {
+    if (typeof text === 'string') add('storage', text);
+  }
+  const stopped = report.groups.filter((group) => typeof group.stopped === 'string');
+  if (stopped[0] !== undefined) {
+    const ids = stopped.map(({ group }) => group);
+    add('replica_stopped', `an error stopped its replica of ${groupList(ids)}: ${stopped[0].stopped}`, ids);
+  }
+  const { state, quotas: [use] = [] } = (report['memory'] ?? {}) as Partial<MemoryStatus>;
+  if (use !== undefined && state === 'exceeded')
+    add('quota_exceeded', `${use.quota} quota EXCEEDED: its groups take only deletes`);
+  if (use !== undefined && state === 'low')
+    add('quota_low', `${Math.round((100 * use.used) / use.limit)} % of ${use.quota} quota`);
+  const { expiresInSeconds: seconds } = (report['certificate'] ?? {}) as Partial<CertificateStatus>;
+  if (seconds !== undefined && seconds <= CERTIFICATE_WARNING_SECONDS) {
+    add(
+      'certificate',
+      seconds <= 0 ? 'certificate EXPIRED' : `certificate expires in ${Math.ceil(seconds / DAY_SECONDS)} d`,
+    );
+  }
+  return problems;
+}

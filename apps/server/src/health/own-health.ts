@@ -1,0 +1,27 @@
+import type { NodeReport } from '@flotilla/client';
+import type { MetricFamily, ReadinessCheck } from '@flotilla/cluster';
+import { type ClusterHealth, clusterHealth, failures } from './cluster-health.js';
+import { SEVERITIES } from './problem.js';
+
+/** The health of the cluster as one server sees it. */
+export function ownHealth(report: NodeReport): ClusterHealth {
+  return clusterHealth([{ reachable: true, endpoint: '', report }]);
+}
+
+/** The check of `/readyz`. It never fails: a server must not be taken out of service for the failure of another. */
+export function healthCheck(health: ClusterHealth): ReadinessCheck {
+  const detail = failures(health).join('; ') || 'healthy, as far as this server sees';
+  return { name: 'cluster', ok: true, warning: health.state !== 'healthy', detail };
+}
+
+export function healthMetric({ problems }: ClusterHealth): MetricFamily {
+  return {
+    name: 'flotilla_cluster_problems',
+    help: 'Problems of the cluster that this server sees, as "flotilla status" lists them.',
+    type: 'gauge',
+    samples: Object.entries(SEVERITIES).map(([kind, severity]) => ({
+      labels: { kind, severity },
+      value: problems.filter((problem) => problem.kind === kind).length,
+    })),
+  };
+}

@@ -1,0 +1,53 @@
+import { numberRanges } from '../output/number-ranges.js';
+import { printable } from '../output/printable.js';
+
+/**
+ * How bad each kind of problem is. `unavailable`: requests fail. `degraded`: the cluster serves, but with less
+ * redundancy than it should have. `warning`: nothing has failed yet. docs/health.md has the same table.
+ */
+export const SEVERITIES = {
+  no_cluster: 'unavailable',
+  two_clusters: 'unavailable',
+  no_quorum: 'unavailable',
+  no_leader: 'unavailable',
+  quota_exceeded: 'unavailable',
+  node_unreachable: 'degraded',
+  node_not_ready: 'degraded',
+  storage: 'degraded',
+  replica_stopped: 'degraded',
+  voters_missing: 'degraded',
+  too_few_replicas: 'degraded',
+  single_server: 'warning',
+  endpoint: 'warning',
+  quota_low: 'warning',
+  certificate: 'warning',
+  release: 'warning',
+  labels: 'warning',
+  failure_domain: 'warning',
+} as const;
+
+export type ProblemKind = keyof typeof SEVERITIES;
+
+/** Something about a cluster that a person should know. */
+export interface Problem {
+  readonly kind: ProblemKind;
+  readonly severity: (typeof SEVERITIES)[ProblemKind];
+  /** One printable line. */
+  readonly message: string;
+  readonly nodes: readonly number[];
+  readonly groups: readonly number[];
+}
+
+/** A problem, with the nodes and groups that it is about. */
+export function problem(
+  kind: ProblemKind,
+  message: string,
+  { nodes = [], groups = [] }: Partial<Pick<Problem, 'nodes' | 'groups'>> = {},
+): Problem {
+  return { kind, severity: SEVERITIES[kind], message: printable(message), nodes, groups };
+}
+
+/** `group 1`, or `groups 1-3 5`. */
+export function groupList(groups: readonly number[]): string {
+  return `${groups.length === 1 ? 'group' : 'groups'} ${numberRanges(groups)}`;
+}

@@ -9,7 +9,7 @@ function hasLeader({ node }: ClusterWorldNode, group: number): number | undefine
 test('nodes without a replica report a group whose replicas are all down, and its leader when it is back', async () => {
   const world = new ClusterWorld({ config: { numGroups: 1, replicationFactor: 1, rebalanceIntervalMs: 0 } });
   const nodes = await world.startCluster('a', 'b', 'c');
-  await world.until(() => world.settled(1) && world.leader(0)?.node.groupStatus(0).members.length === 3);
+  await world.until(() => world.settled(1) && nodes.every(({ node }) => node.groupStatus(0).members.length === 3));
   const holder = world.leader(1) as ClusterWorldNode;
   const { nodeId } = holder.node;
   const other = nodes.find((node) => node !== holder) as ClusterWorldNode;

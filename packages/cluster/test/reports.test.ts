@@ -10,6 +10,8 @@ test('nodes without a replica report a group whose replicas are all down, and it
   const world = new ClusterWorld({ config: { numGroups: 1, replicationFactor: 1, rebalanceIntervalMs: 0 } });
   const nodes = await world.startCluster('a', 'b', 'c');
   await world.until(() => world.settled(1) && nodes.every(({ node }) => node.groupStatus(0).members.length === 3));
+  // Group 0 leaves its joint configuration, which needs the first node.
+  await world.virtual.advance(5_000);
   const holder = world.leader(1) as ClusterWorldNode;
   const { nodeId } = holder.node;
   const other = nodes.find((node) => node !== holder) as ClusterWorldNode;

@@ -13,10 +13,11 @@ import {
 import { KvWorld, type KvWorldNode, type RawClient } from './kv-world.js';
 
 const TTL_MS = 5_000;
+const YEAR_MS = 31_536_000_000;
 const KEY = new Uint8Array([1]);
 const bare = (command: Uint8Array): Uint8Array => encodeSessionEnvelope({ kind: 'bare', command });
 
-/** Three nodes at cluster level 2, of which one leads group 1, and a client that asks that one. */
+/** Three nodes of which one leads group 1, and a client that asks that one. */
 class LeaseWorld {
   readonly world: KvWorld;
   readonly client: RawClient;
@@ -26,14 +27,14 @@ class LeaseWorld {
     this.client = world.client();
   }
 
-  static async start(seed: number): Promise<LeaseWorld> {
+  static async start(seed: number, maxClusterLevel: number = 3): Promise<LeaseWorld> {
     const world = new KvWorld(['a', 'b', 'c'], {
       seed,
-      config: { numGroups: 1 },
+      config: { numGroups: 1, maxClusterLevel },
       wrap: (machine) => new SessionStateMachine(machine),
     });
     await world.start();
-    await world.until(() => world.nodes.every(({ node }) => node.mayUse(2)));
+    await world.until(() => world.nodes.every(({ node }) => node.mayUse(maxClusterLevel)));
     return new LeaseWorld(world);
   }
 
@@ -64,9 +65,36 @@ class LeaseWorld {
     return this.world.settle(delay(this.client.runtime, ms), ms + 1_000);
   }
 
-  async leased(lease: number): Promise<void> {
-    await this.write({ kind: 'leaseGrant', lease, ttlMs: TTL_MS });
+  async leased(lease: number, ttlMs: number = TTL_MS): Promise<void> {
+    await this.write({ kind: 'leaseGrant', lease, ttlMs });
     await this.write(putOperation(KEY, KEY, { lease }));
+  }
+
+  async remainingMs(lease: number): Promise<number | undefined> {
+    const answer = await this.read({ kind: 'leaseList', lease });
+    return answer.kind === 'leaseList' ? answer.leases[0]?.remainingMs : undefined;
+  }
+
+  get now(): number {
+    return this.client.runtime.now();
+  }
+
+  get entries(): number {
+    return this.leader.node.groupStatus(1).appliedIndex;
+  }
+
+  /** Repeats a disturbance until the key is gone, for a minute at most. Resolves to the time that this took. */
+  async lifeUnder(disturb: () => Promise<void>): Promise<number> {
+    const begun = this.now;
+    while (this.now - begun < 60_000 && (await this.isThere())) await disturb();
+    return this.now - begun;
+  }
+
+  async restartAll(downMs: number = 0): Promise<void> {
+    for (const node of this.world.nodes) node.crash();
+    await this.pass(downMs);
+    for (const node of this.world.nodes) await node.start();
+    await this.world.until(() => this.leader !== undefined);
   }
 
   /** Another node leads. */
@@ -78,6 +106,7 @@ class LeaseWorld {
       await this.world.settle(old.node.transfer(1, to.node.nodeId));
     }
     await this.world.until(() => this.leader !== undefined && this.leader !== old);
+    if (how === 'crash') await old.start();
   }
 }
 
@@ -94,7 +123,7 @@ describe('leases in a cluster', () => {
     expect(new Set(hashes).size).toBe(1);
   });
 
-  test('keep-alives of many leases travel in one message and write nothing to the log', async () => {
+  test('keep-alives of many leases travel in one message, and write nothing once they are regular', async () => {
     const leases = await LeaseWorld.start(2);
     const ids = Array.from({ length: 1_000 }, (_, at) => at + 1);
     for (let at = 0; at < ids.length; at += 100) {
@@ -102,26 +131,99 @@ describe('leases in a cluster', () => {
       await leases.write({ kind: 'txn', compares: [], success, failure: [] });
     }
     await leases.leased(2_000);
-    const applied = leases.leader.node.groupStatus(1).appliedIndex;
-    for (let round = 0; round < 5; round++) {
-      await leases.pass(TTL_MS - 1_000);
+    let entries = 0;
+    for (let round = 0; round < 8; round++) {
+      if (round === 2) entries = leases.entries;
+      await leases.pass(TTL_MS / 3);
       expect(await leases.keepAlive(...ids, 2_000, 3_000)).toEqual({
         kind: 'leaseKeepAlive',
         ttlMs: [...ids.map(() => TTL_MS), TTL_MS, 0],
       });
     }
-    expect(leases.leader.node.groupStatus(1).appliedIndex).toBe(applied);
+    expect(leases.entries).toBe(entries);
   });
 
-  test.each(['crash', 'transfer'] as const)('a new leader gives a lease its whole time again (%s)', async (how) => {
-    const leases = await LeaseWorld.start(3);
-    await leases.leased(7);
+  test('below cluster level 3, a new leader gives a lease its whole time again', async () => {
+    const leases = await LeaseWorld.start(3, 2);
+    await leases.leased(7, TTL_MS + 1);
     await leases.pass(TTL_MS - 1_000);
-    await leases.changeLeader(how);
+    const entries = leases.entries;
+    await leases.changeLeader('transfer');
     await leases.pass(TTL_MS - 1_000);
-    expect(await leases.isThere()).toBe(true);
+    expect([await leases.isThere(), leases.entries]).toEqual([true, entries + 1]);
+    expect(await leases.read({ kind: 'leaseList', lease: 7 })).toMatchObject({ leases: [{ ttlMs: TTL_MS + 10 }] });
     await leases.pass(2_000);
     expect(await leases.isThere()).toBe(false);
+  });
+
+  test.each([
+    ['crash', 1_500],
+    ['transfer', 1_500],
+    ['transfer', 100],
+  ] as const)('a lease ends close to its time, with a %s of the leader every %i ms', async (how, everyMs) => {
+    const leases = await LeaseWorld.start(3);
+    await leases.leased(7, 10_000);
+    const lifeMs = await leases.lifeUnder(() => leases.pass(everyMs).then(() => leases.changeLeader(how)));
+    expect(lifeMs).toBeGreaterThan(10_000);
+    expect(lifeMs).toBeLessThan(13_000);
+  });
+
+  test.each([100, TTL_MS / 3, TTL_MS * 0.8])(
+    'a lease that is kept alive every %i ms survives changes of leader, and has its whole time after the last one',
+    async (everyMs) => {
+      const leases = await LeaseWorld.start(7);
+      await leases.leased(7);
+      for (let round = 1; round <= 11; round++) {
+        await leases.pass(everyMs);
+        if (round % 4 === 0) await leases.changeLeader('crash');
+        expect(await leases.keepAlive(7)).toMatchObject({ ttlMs: [TTL_MS] });
+      }
+      const lifeMs = await leases.lifeUnder(() => leases.pass(300).then(() => leases.changeLeader('transfer')));
+      expect(lifeMs).toBeGreaterThan(TTL_MS);
+      expect(lifeMs).toBeLessThan(TTL_MS + 2_000);
+    },
+  );
+
+  test('a lease of a year keeps its time through snapshots and restarts of all nodes; downtime does not count', async () => {
+    const leases = await LeaseWorld.start(8);
+    await leases.leased(7, YEAR_MS);
+    await leases.pass(20_000);
+    await leases.keepAlive(7);
+    await leases.pass(10_000);
+    await leases.changeLeader('crash');
+    await leases.pass(1_000);
+    const beforeMs = (await leases.remainingMs(7)) ?? 0;
+    expect(YEAR_MS - beforeMs).toBeGreaterThan(10_900);
+    expect(YEAR_MS - beforeMs).toBeLessThan(13_000);
+    for (const node of leases.world.nodes) await leases.world.settle(node.node.snapshotNow(1));
+    await leases.restartAll(30_000);
+    expect(Math.abs(((await leases.remainingMs(7)) ?? 0) - beforeMs)).toBeLessThan(2_000);
+  });
+
+  test('a lease ends although all nodes restart again and again', async () => {
+    const leases = await LeaseWorld.start(9);
+    await leases.leased(7);
+    const lifeMs = await leases.lifeUnder(() => leases.pass(2_000).then(() => leases.restartAll()));
+    expect(lifeMs).toBeLessThan(3 * TTL_MS);
+  });
+
+  test('no jump of a clock ends a lease early, on the leader or on the next one', async () => {
+    const leases = await LeaseWorld.start(10);
+    await leases.leased(7, 60_000);
+    await leases.pass(1_000);
+    for (const { runtime } of leases.world.nodes) runtime.jumpClock(3_600_000);
+    await leases.pass(5_000);
+    await leases.changeLeader('transfer');
+    expect(await leases.remainingMs(7)).toBeGreaterThan(53_000);
+  });
+
+  test('a group whose leases are long writes once a minute', async () => {
+    const leases = await LeaseWorld.start(11);
+    await leases.leased(7, YEAR_MS);
+    await leases.pass(130_000);
+    const entries = leases.entries;
+    await leases.pass(60_000);
+    expect(leases.entries - entries).toBeLessThanOrEqual(2);
   });
 
   test('a leader that is cut off confirms no keep-alive, though it has not heard of the next one', async () => {
@@ -145,9 +247,7 @@ describe('leases in a cluster', () => {
     await leases.write({ kind: 'leaseGrant', lease: 8, ttlMs: TTL_MS });
     await leases.write({ kind: 'leaseRevoke', lease: 8 });
     for (const node of leases.world.nodes) await leases.world.settle(node.node.snapshotNow(1));
-    for (const node of leases.world.nodes) node.crash();
-    for (const node of leases.world.nodes) await node.start();
-    await leases.world.until(() => leases.leader !== undefined);
+    await leases.restartAll();
     expect(await leases.keepAlive(7, 8)).toEqual({ kind: 'leaseKeepAlive', ttlMs: [TTL_MS, 0] });
     await leases.pass(TTL_MS + 1_000);
     expect(await leases.isThere()).toBe(false);

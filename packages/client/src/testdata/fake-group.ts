@@ -87,6 +87,7 @@ export class FakeGroup {
       case 'compact':
         return { kind: 'compact' };
       case 'leaseRevoke':
+      case 'leaseCheckpoint':
       case 'leaseExpire':
       case 'leaseKeepAlive':
       case 'leaseList':

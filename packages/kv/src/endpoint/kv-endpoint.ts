@@ -123,6 +123,7 @@ export class KvEndpoint implements AsyncDisposable {
         this.#leases.leaderChanged(change);
         this.#watches.leaderChanged(change);
       },
+      confChangeApplied: ({ group }) => this.#leases.membersChanged(group),
       groupAdded: (group) => this.#leadership.opened(group),
       groupRemoved: (group) => {
         this.#leadership.removed(group);

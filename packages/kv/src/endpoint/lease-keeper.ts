@@ -1,9 +1,9 @@
 import type { LeaderChange, ProposalSink } from '@flotilla/cluster';
 import type { FlotillaError } from '@flotilla/errors';
-import type { Runtime, Timer } from '@flotilla/runtime';
+import type { Runtime } from '@flotilla/runtime';
 import { encodeSessionEnvelope } from '@flotilla/wire';
 import type { Lease } from '../lease/lease.js';
-import { LeaseClock } from '../lease/lease-clock.js';
+import { LeaseClock, type LeaseUpkeep } from '../lease/lease-clock.js';
 import type { LeaseTable } from '../lease/lease-table.js';
 import { encodeCommand } from '../protocol/command-codec.js';
 import { type LeaseListAnswer, LEASES_AT_ONCE_MAX, type LeaseState } from '../protocol/lease-operation.js';
@@ -13,46 +13,41 @@ import type { KvGroups } from '../state-machine/kv-groups.js';
 import type { KvStateMachine } from '../state-machine/kv-state-machine.js';
 import type { EndpointNode } from './endpoint-node.js';
 import { notLeader } from './refusals.js';
-import { SlotTable } from './slot-table.js';
+import { RunningTime } from './running-time.js';
 
-/** Leases that end within so short a time end together, in ms. */
-const GATHER_MS = 20;
-/** Until an expiry that was refused is proposed again, in ms. */
+/** Until a refused request is repeated, in ms. */
 const RETRY_MS = 200;
-/** The longest interval between checks while leases exist, in ms. */
-const LOOK_MS = 200;
-/** A longer gap between checks means that the node was paused or its clock jumped, in ms. */
-const LATE_MS = 50;
 
-interface Expiry {
+/** Called when a keep-alive is safe from a change of leader, or with the reason why it is not. */
+type Confirmation = (error?: FlotillaError) => void;
+
+/** A group that this node leads in one term. */
+interface LedGroup {
   readonly group: number;
-  readonly clock: LeaseClock;
-  readonly leases: readonly Lease[];
+  readonly term: number;
+  /** Undefined until the group has leases, and the entries of earlier terms are applied. */
+  clock: LeaseClock | undefined;
+  /** No request is made before this time. Infinity while one is in flight. */
+  idleFrom: number;
+  /** Keep-alives that wait for the next checkpoint. */
+  readonly waiting: Confirmation[];
 }
 
 /**
- * Measures leases in the groups that this node leads, and proposes to end those whose time is over; the log decides.
- * Followers measure nothing.
+ * Proposes the checkpoints and expiries of leases in the groups that this node leads; the log decides. In all its
+ * groups it counts the time since the last checkpoint, in case it leads them next.
  */
-export class LeaseKeeper implements ProposalSink {
+export class LeaseKeeper {
   readonly #node: EndpointNode;
   readonly #groups: KvGroups;
-  readonly #runtime: Runtime;
-  /** Of each group that this node leads. */
-  readonly #clocks = new Map<number, LeaseClock>();
-  readonly #expiries = new SlotTable<Expiry>();
+  readonly #time: RunningTime;
+  readonly #led = new Map<number, LedGroup>();
   readonly #unlisten: () => void;
-  #timer: Timer | undefined;
-  /** When the next look is due, by the runtime's clock. */
-  #wakeAt = Infinity;
-  /** Time in which this node stood still, in ms. */
-  #stoodMs = 0;
-  #isStopped = false;
 
   constructor(node: EndpointNode, groups: KvGroups, runtime: Runtime) {
     this.#node = node;
     this.#groups = groups;
-    this.#runtime = runtime;
+    this.#time = new RunningTime(runtime, () => this.#led.forEach((led) => this.#look(led)));
     groups.mayUseLeases = () => node.mayUse?.(2) ?? true;
     for (const group of groups.groups()) {
       const machine = groups.machine(group);
@@ -65,68 +60,88 @@ export class LeaseKeeper implements ProposalSink {
   }
 
   #listen(group: number, machine: KvStateMachine): void {
-    const follow = (): void => {
-      machine.store.leases.onGranted = (lease) => this.#granted(group, machine.store.leases, lease);
+    const applied = (): void => {
+      const { time, size } = machine.store.leases;
+      if (time.appliedAt === undefined && (size > 0 || time.loggedMs > 0)) time.appliedAt = this.#time.now();
     };
-    follow();
-    machine.listen({ applied: () => undefined, restored: follow });
+    const restored = (): void => {
+      machine.store.leases.onGranted = (lease) => this.#granted(group, lease);
+      applied();
+    };
+    restored();
+    machine.listen({ applied, restored });
   }
 
-  #granted(group: number, leases: LeaseTable, lease: Lease): void {
-    const clock = this.#clocks.get(group);
-    if (clock === undefined) return;
-    clock.renew(leases, lease, this.#now());
-    this.#by(clock.endOf(lease));
+  #granted(group: number, lease: Lease): void {
+    const led = this.#led.get(group);
+    if (led === undefined) return;
+    const now = this.#time.now();
+    if (led.clock === undefined) this.#time.tickBy(now);
+    else led.clock.granted(lease, now);
   }
 
   /** This node became the leader of a group, or is it no longer. */
   leaderChanged({ group, leader, term }: Pick<LeaderChange, 'group' | 'leader' | 'term'>): void {
-    if (leader === 0 || leader !== this.#node.nodeId) {
-      this.#clocks.delete(group);
-      return;
-    }
-    if (this.#clocks.get(group)?.term === term) return;
-    const clock = new LeaseClock(term, this.#now());
-    this.#clocks.set(group, clock);
-    const leases = this.#leasesOf(group);
-    if (leases !== undefined) this.#by(clock.nextEnd(leases));
+    const leads = leader !== 0 && leader === this.#node.nodeId;
+    if (leads && this.termOf(group) === term) return;
+    this.removed(group);
+    if (!leads) return;
+    this.#led.set(group, { group, term, clock: undefined, idleFrom: -Infinity, waiting: [] });
+    if (this.#hasLeases(group)) this.#time.tickBy(-Infinity);
   }
 
   /** The group left this node. */
   removed(group: number): void {
-    this.#clocks.delete(group);
+    const waiting = this.#led.get(group)?.waiting ?? [];
+    this.#led.delete(group);
+    for (const confirm of waiting.splice(0)) confirm(notLeader(group, undefined));
   }
 
-  #leasesOf(group: number): LeaseTable | undefined {
-    return this.#groups.machine(group)?.store.leases;
+  /** A new replica has not seen how much time has passed since the last checkpoint. */
+  membersChanged(group: number): void {
+    this.#led.get(group)?.clock?.checkpointBy(-Infinity);
+  }
+
+  #hasLeases(group: number): boolean {
+    return (this.#groups.machine(group)?.store.leases.size ?? 0) > 0;
   }
 
   /** The term in which this node leads a group; 0: it does not. What is read of leases holds for this term alone. */
   termOf(group: number): number {
-    return this.#clocks.get(group)?.term ?? 0;
+    return this.#led.get(group)?.term ?? 0;
   }
 
   /**
    * Starts the time to live of leases again, once a quorum has confirmed that this node leads the group in `term`. So
    * no later leader can have begun to measure before.
    *
-   * @returns the time to live of each lease, 0 for those that have ended.
+   * @param done - Gets the time to live of each lease, 0 for those that have ended. It holds unless there is an error
    * @throws {FlotillaError} NotLeader
    */
-  keepAlive(group: number, term: number, keyspace: number, ids: readonly number[]): number[] {
-    const { clock, leases } = this.#led(group, term);
-    const now = this.#now();
-    return ids.map((id) => {
+  keepAlive(
+    group: number,
+    term: number,
+    keyspace: number,
+    ids: readonly number[],
+    done: (ttlMs: number[], error?: FlotillaError) => void,
+  ): void {
+    const { led, clock, leases } = this.#confirmed(group, term);
+    const now = this.#time.now();
+    let mustBeLogged = false;
+    const ttlMs = ids.map((id) => {
       const lease = leases.get(keyspace, id);
       if (lease === undefined || clock.isOver(lease)) return 0;
-      clock.renew(leases, lease, now);
+      mustBeLogged = clock.keepAlive(lease, now) || mustBeLogged;
       return lease.ttlMs;
     });
+    if (!mustBeLogged) return done(ttlMs);
+    led.waiting.push((error) => done(ttlMs, error));
+    this.#time.tickBy(now);
   }
 
   /** One lease of a keyspace with its keys, or all (`id` 0) without. @throws {FlotillaError} NotLeader */
   list(group: number, term: number, keyspace: number, id: number): LeaseListAnswer {
-    const { clock, leases } = this.#led(group, term);
+    const { clock, leases } = this.#confirmed(group, term);
     const one = id === 0 ? undefined : leases.get(keyspace, id);
     const found: LeaseState[] = [];
     for (const lease of id === 0 ? leases.all() : one === undefined ? [] : [one]) {
@@ -139,86 +154,73 @@ export class LeaseKeeper implements ProposalSink {
   }
 
   #stateOf(clock: LeaseClock, lease: Lease): LeaseState {
-    const remainingMs = clock.isOver(lease) ? 0 : Math.max(0, Math.ceil(clock.endOf(lease) - this.#now()));
-    return { lease: lease.id, ttlMs: lease.ttlMs, remainingMs, keyCount: lease.keys?.size ?? 0 };
+    const { id, ttlMs, keys } = lease;
+    const leftMs = clock.isOver(lease) ? 0 : Math.ceil(clock.endOf(lease) - this.#time.now());
+    return { lease: id, ttlMs, remainingMs: Math.min(Math.max(0, leftMs), ttlMs), keyCount: keys?.size ?? 0 };
   }
 
-  #led(group: number, term: number): { readonly clock: LeaseClock; readonly leases: LeaseTable } {
-    const clock = this.#clocks.get(group);
-    const leases = this.#leasesOf(group);
-    if (clock === undefined || clock.term !== term || leases === undefined) {
-      throw notLeader(group, this.#node.leaderHint(group));
+  /** Call it after a read index in `term`, when the entries of earlier terms are applied. */
+  #confirmed(group: number, term: number): { led: LedGroup; clock: LeaseClock; leases: LeaseTable } {
+    const led = this.#led.get(group);
+    const leases = this.#groups.machine(group)?.store.leases;
+    if (led?.term !== term || leases === undefined) throw notLeader(group, this.#node.leaderHint(group));
+    led.clock ??= new LeaseClock(term, leases, this.#time.now(), () => this.#node.mayUse?.(3) ?? true);
+    return { led, clock: led.clock, leases };
+  }
+
+  #look(led: LedGroup): void {
+    const now = this.#time.now();
+    const { clock } = led;
+    if (now < led.idleFrom) return;
+    if (clock === undefined) return this.#hasLeases(led.group) ? this.#startClock(led) : undefined;
+    const dueAt = clock.nextDue();
+    if (dueAt > now) this.#time.tickBy(dueAt);
+    else this.#propose(led, clock, clock.takeDue(now));
+  }
+
+  #startClock(led: LedGroup): void {
+    const { group, term } = led;
+    const ready = (): void => {
+      if (this.#led.get(group) === led) this.#confirmed(group, term);
+      this.#settled(led, undefined);
+    };
+    led.idleFrom = Infinity;
+    this.#node.submitRead(group, { ready, failed: (_slot, error) => this.#settled(led, error) }, 0);
+  }
+
+  #propose(led: LedGroup, clock: LeaseClock, operations: readonly LeaseUpkeep[]): void {
+    const waiting = led.waiting.splice(0);
+    let left = operations.length;
+    let failure: FlotillaError | undefined;
+    const finish = (): void => {
+      clock.settled(failure === undefined);
+      this.#settled(led, failure);
+      for (const confirm of waiting) confirm(failure);
+    };
+    const ended = (error?: FlotillaError): void => {
+      failure ??= error;
+      if (--left === 0) finish();
+    };
+    const sink: ProposalSink = {
+      applied: (_slot, group, _index, term) => ended(term === led.term ? undefined : notLeader(group, undefined)),
+      failed: (_slot, error) => ended(error),
+    };
+    led.idleFrom = Infinity;
+    if (left === 0) finish();
+    for (const operation of operations) {
+      const command = encodeCommand({ keyspace: 0, operation });
+      this.#node.submit(led.group, encodeSessionEnvelope({ kind: 'bare', command }), sink, 0);
     }
-    return { clock, leases };
   }
 
-  /**
-   * The time that this node has been running. Pauses do not count against leases, since keep-alives were waiting
-   * unread.
-   */
-  #now(): number {
-    const now = this.#runtime.now();
-    const lateMs = now - this.#wakeAt;
-    if (lateMs > LATE_MS) {
-      this.#stoodMs += lateMs;
-      this.#wakeAt = now;
-    }
-    return now - this.#stoodMs;
-  }
-
-  /** Looks at the leases at a time, if it does not look before. */
-  #by(time: number): void {
-    if (time === Infinity || this.#isStopped) return;
-    const delayMs = Math.min(Math.max(time - this.#now(), GATHER_MS), LOOK_MS);
-    const wakeAt = this.#runtime.now() + delayMs;
-    if (wakeAt >= this.#wakeAt) return;
-    this.#timer?.cancel();
-    this.#wakeAt = wakeAt;
-    this.#timer = this.#runtime.setTimer(delayMs, () => this.#look());
-  }
-
-  #look(): void {
-    const now = this.#now();
-    this.#wakeAt = Infinity;
-    const expiries: Expiry[] = [];
-    for (const [group, clock] of this.#clocks) {
-      const leases = this.#leasesOf(group);
-      if (leases === undefined || leases.size === 0) continue;
-      for (let over = clock.takeOver(leases, now); over.length > 0; over = clock.takeOver(leases, now)) {
-        expiries.push({ group, clock, leases: over });
-      }
-      this.#by(clock.nextEnd(leases));
-    }
-    for (const expiry of expiries) this.#propose(expiry);
-  }
-
-  #propose(expiry: Expiry): void {
-    const leases = expiry.leases.map(({ keyspace, id }) => ({ keyspace, lease: id }));
-    const command = encodeCommand({ keyspace: 0, operation: { kind: 'leaseExpire', leases } });
-    const envelope = encodeSessionEnvelope({ kind: 'bare', command });
-    this.#node.submit(expiry.group, envelope, this, this.#expiries.put(expiry));
-  }
-
-  applied(slot: number): void {
-    this.#expiries.take(slot);
-  }
-
-  failed(slot: number, _error: FlotillaError): void {
-    const expiry = this.#expiries.take(slot);
-    if (expiry !== undefined) this.#runtime.setTimer(RETRY_MS, () => this.#putBack(expiry));
-  }
-
-  /** Also after losing leadership: the node may lead again, and then needs every lease in the order. */
-  #putBack({ group, clock, leases: over }: Expiry): void {
-    const leases = this.#leasesOf(group);
-    if (leases === undefined) return;
-    clock.putBack(leases, over);
-    if (this.#clocks.has(group)) this.#by(this.#now());
+  #settled(led: LedGroup, failure: FlotillaError | undefined): void {
+    led.idleFrom = this.#time.now() + (failure === undefined ? 0 : RETRY_MS);
+    this.#time.tickBy(led.idleFrom);
   }
 
   stop(): void {
-    this.#isStopped = true;
-    this.#timer?.cancel();
+    this.#time.stop();
     this.#unlisten();
+    for (const group of this.#led.keys()) this.removed(group);
   }
 }

@@ -1,8 +1,9 @@
 import type { ProposalSink } from '@flotilla/cluster';
 import { FlotillaError } from '@flotilla/errors';
-import { decodeSessionEnvelope } from '@flotilla/wire';
+import { decodeSessionEnvelope, encodeSessionEnvelope } from '@flotilla/wire';
+import { withExactTtl } from '../lease/exact-ttl.js';
 import { checkCommand, invalidArgument } from '../protocol/command-check.js';
-import { decodeCommand } from '../protocol/command-codec.js';
+import { decodeCommand, encodeCommand, LEASE_TIME_COMMAND_VERSION } from '../protocol/command-codec.js';
 import { AnswerKind } from '../protocol/answer-codec.js';
 import { SHARDED_KEYSPACE } from '../protocol/keyspace.js';
 import { REQUEST_BYTES_MAX } from '../protocol/limits.js';
@@ -42,31 +43,34 @@ export class Proposals implements ProposalSink {
   /** Checks and proposes an envelope; its result, or why it was refused, goes to the requester. */
   propose(requester: Requester, id: number, group: number, envelope: Uint8Array): void {
     const begun = this.#meter.now();
+    let checked: Uint8Array;
     try {
-      this.#check(group, envelope);
+      checked = this.#checked(group, envelope);
     } catch (error) {
       this.#meter.failed({ begun, operation: this.#operation }, error);
       requester.fail(id, error);
       return;
     }
     const operation = this.#operation;
-    this.#node.submit(group, envelope, this, this.#waiting.put({ requester, id, begun, operation }));
+    this.#node.submit(group, checked, this, this.#waiting.put({ requester, id, begun, operation }));
   }
 
-  /** Every replica would reject an invalid envelope. Refusing it here keeps it out of the log. */
-  #check(group: number, bytes: Uint8Array): void {
+  /** Every replica would reject an invalid envelope. Refusing it here keeps it out of the log. Returns what to propose. */
+  #checked(group: number, bytes: Uint8Array): Uint8Array {
     this.#operation = 'malformed';
     if (bytes.length > ENVELOPE_BYTES_MAX) throw overlong(bytes.length);
     const envelope = decodeSessionEnvelope(bytes);
     if (envelope.kind === 'register' || envelope.kind === 'expire') {
       this.#operation = 'session';
-      return;
+      return bytes;
     }
     const command = decodeCommand(envelope.command);
     this.#operation = meteredOperation(command.operation.kind);
     checkCommand(command, envelope.command.length);
     if (command.operation.kind === 'leaseExpire')
       throw invalidArgument('operation', 'leases are expired by their leader');
+    if (envelope.command[0] === LEASE_TIME_COMMAND_VERSION)
+      throw invalidArgument('operation', 'only the leader writes checkpoints and exact grants');
     const vshard = vshardOfCommand(command);
     checkOwner(this.#node, group, command.keyspace, vshard);
     if (vshard !== undefined) this.#node.countRequest?.(vshard);
@@ -78,6 +82,9 @@ export class Proposals implements ProposalSink {
         details: { argument: 'vshard', reason: 'not the vShard of the command' },
       });
     }
+    const exact = withExactTtl(command);
+    if (exact === undefined || this.#node.mayUse?.(3) === false) return bytes;
+    return encodeSessionEnvelope({ ...envelope, command: encodeCommand(exact) });
   }
 
   applied(slot: number, _group: number, _index: number, _term: number, result: Uint8Array): void {

@@ -185,12 +185,23 @@ export class Reads implements ReadSink {
     switch (query.kind) {
       case 'range':
         return this.#serveRange(read, store, query);
-      case 'leaseKeepAlive': {
-        const ttlMs = leases.keepAlive(group, term, keyspace, query.leases);
-        return this.#answer(read, { revision, answer: { kind: 'leaseKeepAlive', ttlMs } });
-      }
+      case 'leaseKeepAlive':
+        return leases.keepAlive(group, term, keyspace, query.leases, (ttlMs, error) => {
+          if (error === undefined) this.#confirmKeepAlive(read, store, ttlMs);
+          else this.#fail(read, explained(this.#options.node, error));
+        });
       case 'leaseList':
         return this.#answer(read, { revision, answer: leases.list(group, term, keyspace, query.lease) });
+    }
+  }
+
+  /** A checkpoint that follows a split does not reach the leases that have left. */
+  #confirmKeepAlive(read: Read, store: KvStore, ttlMs: readonly number[]): void {
+    try {
+      checkOwnership(store.splits, read.command);
+      this.#answer(read, { revision: store.revision, answer: { kind: 'leaseKeepAlive', ttlMs } });
+    } catch (error) {
+      this.#fail(read, error);
     }
   }
 

@@ -59,11 +59,41 @@ test('answers about leases come back as they were', () => {
   );
 });
 
-test('the bytes of a grant, a revocation and an expiry stay readable', () => {
+test('checkpoints and exact grants have a version of their own, and come back as they were', () => {
+  const anyCheckpoint = fc.record({
+    kind: fc.constant('leaseCheckpoint' as const),
+    term: anyNumber,
+    timeMs: anyNumber,
+    leases: fc.array(fc.record({ keyspace: anyNumber, lease: anyNumber, deadline: anyNumber })),
+  });
+  const anyTxn = anyNumber.map((ttlMs) => {
+    const grant = { kind: 'leaseGrant', lease: 7, ttlMs, isExact: true } as const;
+    return { kind: 'txn', compares: [], success: [], failure: [grant] } as const;
+  });
+  fc.assert(
+    fc.property(fc.oneof(anyCheckpoint, anyTxn), (operation) => {
+      const bytes = encodeCommand({ keyspace: 1, operation });
+      expect(bytes[0]).toBe(3);
+      expect(decodeCommand(bytes)).toEqual({ keyspace: 1, operation });
+      expect(() => decodeCommand(bytes.with(0, 2))).toThrow('unknown kind of operation');
+      expect(() => decodeCommand(bytes.subarray(0, -1))).toThrow('MalformedFrame');
+    }),
+  );
+});
+
+test('the bytes of grants, a revocation, an expiry and a checkpoint stay readable', () => {
   const golden: readonly [string, Command][] = [
     ['02 06 00 85 08 88 27', { keyspace: 0, operation: { kind: 'leaseGrant', lease: 1_029, ttlMs: 5_000 } }],
     ['02 07 01 07', { keyspace: 1, operation: { kind: 'leaseRevoke', lease: 7 } }],
     ['02 08 00 01 01 07', { keyspace: 0, operation: { kind: 'leaseExpire', leases: [{ keyspace: 1, lease: 7 }] } }],
+    ['03 0c 01 07 89 27', { keyspace: 1, operation: { kind: 'leaseGrant', lease: 7, ttlMs: 5_001, isExact: true } }],
+    [
+      '03 0b 00 02 09 01 01 07 88 27',
+      {
+        keyspace: 0,
+        operation: { kind: 'leaseCheckpoint', term: 2, timeMs: 9, leases: [{ keyspace: 1, lease: 7, deadline: 5_000 }] },
+      },
+    ],
   ];
   for (const [hex, command] of golden) {
     const bytes = Uint8Array.from(hex.split(' '), (byte) => Number.parseInt(byte, 16));

@@ -9,12 +9,12 @@ import {
 import type { CommandAnswer } from '../protocol/operation.js';
 import type { KvStore } from '../store/kv-store.js';
 import type { Lease } from './lease.js';
-import { roundedTtl } from './lease-table.js';
+import { roundedTtl } from './exact-ttl.js';
 
 /** Adds a lease. @throws {FlotillaError} InvalidArgument if there is one with this id */
-export function grantLease(store: KvStore, keyspace: number, { lease, ttlMs }: LeaseGrantOperation): LeaseGrantAnswer {
+export function grantLease(store: KvStore, keyspace: number, { lease, ttlMs, isExact = false }: LeaseGrantOperation): LeaseGrantAnswer {
   if (store.leases.get(keyspace, lease) !== undefined) throw invalidArgument('lease', 'lease already exists');
-  return { kind: 'leaseGrant', ttlMs: store.leases.grant(keyspace, lease, roundedTtl(ttlMs)).ttlMs };
+  return { kind: 'leaseGrant', ttlMs: store.leases.grant(keyspace, lease, isExact ? ttlMs : roundedTtl(ttlMs)).ttlMs };
 }
 
 /** Ends a lease and deletes its keys. @throws {FlotillaError} LeaseExpired if there is no such lease */

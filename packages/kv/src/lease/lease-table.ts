@@ -1,11 +1,14 @@
 import type { SplitHistory } from '@flotilla/routing';
 import { SHARDED_KEYSPACE } from '../protocol/keyspace.js';
-import { vshardOfLease } from '../protocol/lease-operation.js';
+import { type LeaseCheckpointOperation, NO_DEADLINE, vshardOfLease } from '../protocol/lease-operation.js';
+import { BTree } from '../store/sorted-btree.js';
+import { roundedTtl } from './exact-ttl.js';
+import type { GroupTime } from './group-time.js';
 import { ATTACHMENT_BYTES, Lease, LEASE_BYTES } from './lease.js';
 import { RenewalOrder } from './renewal-order.js';
 
 /** A lease as a snapshot has it. Its keys follow from the versions that name it. */
-export type PinnedLease = Pick<Lease, 'keyspace' | 'id' | 'ttlMs'>;
+export type PinnedLease = Pick<Lease, 'keyspace' | 'id' | 'ttlMs' | 'deadline'>;
 
 /** A lease that left its group in a split, with the keys that it had then. */
 export type LeavingLease = PinnedLease & Pick<Lease, 'keys'>;
@@ -20,6 +23,9 @@ export type LeavingLease = PinnedLease & Pick<Lease, 'keys'>;
 export class LeaseTable {
   readonly #leases = new Map<number | string, Lease>();
   readonly #orders = new Map<number, RenewalOrder>();
+  readonly #byDeadline = new BTree<Lease, undefined>(undefined, compareDeadlines);
+  /** The clock of the deadlines. */
+  time: GroupTime = { loggedMs: 0 };
   /** Granted since the last commit. */
   #pending: Lease[] = [];
   #attachments = 0;
@@ -44,48 +50,78 @@ export class LeaseTable {
     return this.#leases.values();
   }
 
-  /**
-   * Leases by their time to live, each list in the order in which its leases end. There are few times to live: see
-   * `roundedTtl`.
-   */
+  /** The leases with a deadline, the earliest first. Valid until the table changes. */
+  byDeadline(): IterableIterator<Lease> {
+    return this.#byDeadline.keys();
+  }
+
+  /** The lease with the earliest deadline. */
+  get firstToEnd(): Lease | undefined {
+    return this.#byDeadline.minKey();
+  }
+
+  /** The leases without a deadline, by their rounded time to live. So there are at most some thousand lists. */
   orders(): IterableIterator<RenewalOrder> {
     return this.#orders.values();
   }
 
-  /** The leases with this time to live. */
+  /** The list for this time to live. */
   order(ttlMs: number): RenewalOrder {
-    let order = this.#orders.get(ttlMs);
-    if (order === undefined) this.#orders.set(ttlMs, (order = new RenewalOrder()));
+    const rounded = roundedTtl(ttlMs);
+    let order = this.#orders.get(rounded);
+    if (order === undefined) this.#orders.set(rounded, (order = new RenewalOrder()));
     return order;
   }
 
   /** The leases as they are now, for a reader that outlives later changes. */
   pinned(): readonly PinnedLease[] {
-    return [...this.#leases.values()];
+    return Array.from(this.#leases.values(), ({ keyspace, id, ttlMs, deadline }) => ({ keyspace, id, ttlMs, deadline }));
   }
 
   /** Adds a lease, which takes part in the commands that follow. `rollback` takes it back. */
   grant(keyspace: number, id: number, ttlMs: number): Lease {
-    const lease = this.load({ keyspace, id, ttlMs });
+    const lease = this.load({ keyspace, id, ttlMs, deadline: NO_DEADLINE });
     this.#pending.push(lease);
     return lease;
   }
 
   /** Adds a lease of a snapshot. */
-  load({ keyspace, id, ttlMs }: PinnedLease): Lease {
+  load({ keyspace, id, ttlMs, deadline }: PinnedLease): Lease {
     const lease = new Lease(keyspace, id, ttlMs);
     this.#leases.set(nameOf(keyspace, id), lease);
-    this.order(ttlMs).renew(lease);
+    this.#list(lease, deadline);
     return lease;
+  }
+
+  /** Sets the group's time and the deadlines. Leases that are gone are passed over. */
+  checkpoint({ timeMs, leases }: LeaseCheckpointOperation): void {
+    this.time = { loggedMs: timeMs };
+    for (const { keyspace, lease: id, deadline } of leases) {
+      const lease = this.get(keyspace, id);
+      if (lease === undefined) continue;
+      this.#unlist(lease);
+      this.#list(lease, deadline);
+    }
+  }
+
+  #list(lease: Lease, deadline: number): void {
+    lease.deadline = deadline;
+    if (deadline === NO_DEADLINE) this.order(lease.ttlMs).renew(lease);
+    else this.#byDeadline.set(lease, undefined);
+  }
+
+  #unlist(lease: Lease): void {
+    if (lease.deadline === NO_DEADLINE) this.order(lease.ttlMs).remove(lease);
+    else this.#byDeadline.delete(lease);
   }
 
   /** Removes the leases of the vShards that leave, and returns them. */
   extract(leaving: SplitHistory): LeavingLease[] {
     const extracted: LeavingLease[] = [];
     for (const lease of this.#leases.values()) {
-      const { keyspace, id, ttlMs, keys } = lease;
+      const { keyspace, id, ttlMs, deadline, keys } = lease;
       if (keyspace !== SHARDED_KEYSPACE || !leaving.hasLeft(vshardOfLease(id))) continue;
-      extracted.push({ keyspace, id, ttlMs, keys });
+      extracted.push({ keyspace, id, ttlMs, deadline, keys });
       this.remove(lease);
     }
     return extracted;
@@ -102,7 +138,7 @@ export class LeaseTable {
     if (!this.#leases.delete(nameOf(lease.keyspace, lease.id))) return;
     this.#attachments -= lease.keys?.size ?? 0;
     lease.keys = undefined;
-    this.order(lease.ttlMs).remove(lease);
+    this.#unlist(lease);
   }
 
   /** Makes the leases that were granted since the last commit known to the leader's clock. */
@@ -131,14 +167,8 @@ export class LeaseTable {
   }
 }
 
-/**
- * The time to live that a lease gets: the wanted one, rounded up to three significant digits. So leases have at most
- * some thousand different times, and looking for those that are over costs little.
- */
-export function roundedTtl(ttlMs: number): number {
-  let unit = 1;
-  while (ttlMs >= 1_000 * unit) unit *= 10;
-  return Math.ceil(ttlMs / unit) * unit;
+function compareDeadlines(a: Lease, b: Lease): number {
+  return a.deadline - b.deadline || a.id - b.id || a.keyspace - b.keyspace;
 }
 
 /** Most leases are of the sharded keyspace, and found by a number. */

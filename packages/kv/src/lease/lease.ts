@@ -1,3 +1,5 @@
+import { NO_DEADLINE } from '../protocol/lease-operation.js';
+
 /** Memory that a lease takes beside its keys, in bytes; measured on Node 24. */
 export const LEASE_BYTES = 235;
 /**
@@ -7,21 +9,25 @@ export const LEASE_BYTES = 235;
 export const ATTACHMENT_BYTES = 115;
 
 /**
- * A lease of a group. Its name, time to live and keys are replicated. What only the leader knows, when it was last kept
- * alive, is beside them and never part of the state: a new leader starts again.
+ * A lease of a group. Its name, time to live, deadline and keys are replicated. The other fields are known only to the
+ * leader, and are never part of the state.
  */
 export class Lease {
   readonly keyspace: number;
   readonly id: number;
   readonly ttlMs: number;
+  /** When it ends, in the group's time. Only `LeaseTable` changes it. */
+  deadline: number = NO_DEADLINE;
   /** Composite keys that are attached; undefined: none ever was. */
   keys: Set<string> | undefined;
 
-  /** When it was granted or last kept alive, by the clock of this node, in ms. */
-  renewedAt: number = 0;
+  /** When this node, as leader, granted it or last kept it alive, in its running time. */
+  renewedAt: number = -Infinity;
+  /** Whether this node has kept it alive. */
+  wasKeptAlive: boolean = false;
   /** The term in which this node, as leader, decided that its time is over; 0: in none. */
   endedInTerm: number = 0;
-  /** Neighbours among the leases with the same time to live: see `RenewalOrder`. */
+  /** Neighbours in its `RenewalOrder`, while it has no deadline. */
   before: Lease | undefined;
   after: Lease | undefined;
 

@@ -13,7 +13,7 @@ import {
   rangeOperation,
 } from '../protocol.js';
 import { KvStateMachine } from '../state-machine/kv-state-machine.js';
-import { roundedTtl } from './lease-table.js';
+import { roundedTtl } from './exact-ttl.js';
 
 const utf8 = (text: string): Uint8Array => new TextEncoder().encode(text);
 const text = (bytes: Uint8Array): string => new TextDecoder().decode(bytes);
@@ -109,6 +109,12 @@ describe('leases', () => {
     ]);
   });
 
+  test('a checkpoint that entered the log in another term is refused', () => {
+    const machine = new Machine();
+    expect(() => machine.run({ kind: 'leaseCheckpoint', term: 2, timeMs: 9, leases: [] })).toThrow('another term');
+    expect(machine.machine.store.leases.time.loggedMs).toBe(0);
+  });
+
   test('a put of the first format that names a lease is refused as the first release refuses it', () => {
     const data = encodeCommand({ keyspace: 1, operation: put('a', 7) });
     data[0] = 1;
@@ -130,6 +136,9 @@ const anyLeaseCommand: fc.Arbitrary<Command['operation']> = fc.oneof(
   fc
     .uniqueArray(anyLease)
     .map((leases) => ({ kind: 'leaseExpire', leases: leases.map((lease) => ({ keyspace: 1, lease })) }) as const),
+  fc.tuple(anyLease, fc.nat(3), fc.nat(1)).map(([lease, deadline, term]) => {
+    return { kind: 'leaseCheckpoint', term, timeMs: 1 + deadline, leases: [{ keyspace: 1, lease, deadline }] } as const;
+  }),
   fc.nat(20).map((revision) => ({ kind: 'compact', revision }) as const),
 );
 

@@ -1,8 +1,8 @@
 import type { Lease } from './lease.js';
 
 /**
- * Leases with one time to live, the one that was renewed longest ago first: the order in which they end. So each step
- * costs the same, however many leases there are. A linked list through the leases themselves.
+ * Leases with about the same time to live, the one that was renewed longest ago first. So a keep-alive costs the same,
+ * however many leases there are. A linked list through the leases themselves.
  */
 export class RenewalOrder {
   #first: Lease | undefined;
@@ -26,15 +26,6 @@ export class RenewalOrder {
     if (this.#last === undefined) this.#first = lease;
     else this.#last.after = lease;
     this.#last = lease;
-  }
-
-  /** Puts a lease that was taken out before all others again. */
-  putBack(lease: Lease): void {
-    if (this.has(lease)) return;
-    lease.after = this.#first;
-    if (this.#first === undefined) this.#last = lease;
-    else this.#first.before = lease;
-    this.#first = lease;
   }
 
   /** Takes a lease out; does nothing if it is not in the order. */

@@ -31,6 +31,7 @@ export function checkCommand(command: Command, encodedBytes: number = 0): void {
       return;
     case 'leaseRevoke':
       return checkLease(operation.lease);
+    case 'leaseCheckpoint':
     case 'leaseExpire':
     case 'leaseKeepAlive':
       if (operation.leases.length <= LEASES_AT_ONCE_MAX) return;

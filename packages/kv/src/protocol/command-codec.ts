@@ -1,6 +1,6 @@
 import { ByteReader, ByteWriter, MalformedBytes } from '@flotilla/bytes';
 import { assertNever, FlotillaError } from '@flotilla/errors';
-import type { LeaseName } from './lease-operation.js';
+import type { LeaseCheckpointOperation, LeaseName } from './lease-operation.js';
 import { REQUEST_BYTES_MAX, TXN_OPERATIONS_MAX } from './limits.js';
 import type {
   Command,
@@ -26,6 +26,8 @@ export const COMMAND_VERSION = 1;
  * others do: so it must not get such a command, and stops if it does.
  */
 export const LEASE_COMMAND_VERSION = 2;
+/** Version of checkpoints and exact grants, which need cluster level 3. The form is the same again. */
+export const LEASE_TIME_COMMAND_VERSION = 3;
 
 /** Kinds of operation as they are in the log. Never renumbered. */
 const OperationKind = {
@@ -39,6 +41,8 @@ const OperationKind = {
   leaseExpire: 8,
   leaseKeepAlive: 9,
   leaseList: 10,
+  leaseCheckpoint: 11,
+  exactLeaseGrant: 12,
 } as const;
 
 /** The lease of a put that names one in a command without leases: every release refuses it. */
@@ -83,8 +87,8 @@ export function encodeCommand(command: Command): Uint8Array {
 /** Appends the bytes of a command. */
 export function writeCommand(writer: ByteWriter, command: Command): void {
   const { operation, splits = 0 } = command;
-  writer.u8(splits > 0 || needsLeases(operation) ? LEASE_COMMAND_VERSION : COMMAND_VERSION);
-  writer.u8(OperationKind[operation.kind]);
+  writer.u8(Math.max(versionOf(operation), splits > 0 ? LEASE_COMMAND_VERSION : COMMAND_VERSION));
+  writer.u8(kindOf(operation));
   writer.varint(command.keyspace);
   writeWhole(writer, operation);
   if (splits > 0) writer.varint(splits);
@@ -99,6 +103,8 @@ function writeWhole(writer: ByteWriter, operation: Command['operation']): void {
       return writer.varint(operation.lease);
     case 'leaseExpire':
       return writeLeaseNames(writer, operation.leases);
+    case 'leaseCheckpoint':
+      return writeCheckpoint(writer, operation);
     case 'leaseKeepAlive':
       writer.varint(operation.leases.length);
       for (const lease of operation.leases) writer.varint(lease);
@@ -110,17 +116,42 @@ function writeWhole(writer: ByteWriter, operation: Command['operation']): void {
 
 /** Whether only replicas that know leases can do an operation. */
 export function needsLeases(operation: Command['operation']): boolean {
+  return versionOf(operation) >= LEASE_COMMAND_VERSION;
+}
+
+/** The lowest version that has the operation. */
+function versionOf(operation: Command['operation']): number {
   switch (operation.kind) {
     case 'put':
-      return operation.lease !== 0;
+      return operation.lease === 0 ? COMMAND_VERSION : LEASE_COMMAND_VERSION;
     case 'txn':
-      return operation.success.some(needsLeases) || operation.failure.some(needsLeases);
+      return operation.failure.reduce(higherVersion, operation.success.reduce(higherVersion, COMMAND_VERSION));
     case 'range':
     case 'deleteRange':
     case 'compact':
-      return false;
+      return COMMAND_VERSION;
     default:
-      return true;
+      return kindOf(operation) >= OperationKind.leaseCheckpoint ? LEASE_TIME_COMMAND_VERSION : LEASE_COMMAND_VERSION;
+  }
+}
+
+function higherVersion(version: number, operation: Operation): number {
+  return Math.max(version, versionOf(operation));
+}
+
+function kindOf(operation: Command['operation']): number {
+  const isExactGrant = operation.kind === 'leaseGrant' && operation.isExact === true;
+  return OperationKind[isExactGrant ? 'exactLeaseGrant' : operation.kind];
+}
+
+function writeCheckpoint(writer: ByteWriter, { term, timeMs, leases }: LeaseCheckpointOperation): void {
+  writer.varint(term);
+  writer.varint(timeMs);
+  writer.varint(leases.length);
+  for (const { keyspace, lease, deadline } of leases) {
+    writer.varint(keyspace);
+    writer.varint(lease);
+    writer.varint(deadline);
   }
 }
 
@@ -205,7 +236,7 @@ function writeTxn(writer: ByteWriter, txn: TxnOperation): void {
 function writeOperations(writer: ByteWriter, operations: readonly Operation[]): void {
   writer.varint(operations.length);
   for (const operation of operations) {
-    writer.u8(OperationKind[operation.kind]);
+    writer.u8(kindOf(operation));
     writeOperation(writer, operation);
   }
 }
@@ -223,7 +254,7 @@ function writeCompare(writer: ByteWriter, compare: Compare): void {
  * Reads a command; keys and values are views of `bytes`. Says whether the bytes are a command, not whether it may be
  * done: that is `checkCommand`'s.
  *
- * @throws {FlotillaError} IncompatibleVersion for a version above {@link LEASE_COMMAND_VERSION}, MalformedFrame for
+ * @throws {FlotillaError} IncompatibleVersion for a newer version, MalformedFrame for
  * anything else.
  */
 export function decodeCommand(bytes: Uint8Array): Command {
@@ -233,8 +264,8 @@ export function decodeCommand(bytes: Uint8Array): Command {
     if (!isKnownVersion(version)) throw unknownCommandVersion(version);
     const kind = reader.u8();
     const keyspace = reader.varint();
-    const operation = readWhole(reader, kind, version === LEASE_COMMAND_VERSION);
-    const splits = version === LEASE_COMMAND_VERSION && reader.remaining > 0 ? reader.varint() : undefined;
+    const operation = readWhole(reader, kind, version);
+    const splits = version >= LEASE_COMMAND_VERSION && reader.remaining > 0 ? reader.varint() : undefined;
     if (splits === 0) reader.fail('a count of 0 splits must be left out');
     reader.end();
     return splits === undefined ? { keyspace, operation } : { keyspace, operation, splits };
@@ -245,14 +276,14 @@ export function decodeCommand(bytes: Uint8Array): Command {
 
 /** Whether this software reads commands of a version. */
 export function isKnownVersion(version: number): boolean {
-  return version === COMMAND_VERSION || version === LEASE_COMMAND_VERSION;
+  return version >= COMMAND_VERSION && version <= LEASE_TIME_COMMAND_VERSION;
 }
 
 /** The refusal of a command whose version this software does not know. */
 export function unknownCommandVersion(version: number): FlotillaError<'IncompatibleVersion'> {
   return new FlotillaError('IncompatibleVersion', {
-    message: `a command has format ${version}, this software reads up to ${LEASE_COMMAND_VERSION}; upgrade this node`,
-    details: { ours: String(LEASE_COMMAND_VERSION), theirs: String(version) },
+    message: `a command has format ${version}, this software reads up to ${LEASE_TIME_COMMAND_VERSION}; upgrade this node`,
+    details: { ours: String(LEASE_TIME_COMMAND_VERSION), theirs: String(version) },
   });
 }
 
@@ -267,9 +298,10 @@ export function malformedAsFrame(error: unknown, what: string): unknown {
 }
 
 /** What is a whole command, or may also stand in a transaction. */
-function readWhole(reader: ByteReader, kind: number, leases: boolean): Command['operation'] {
+function readWhole(reader: ByteReader, kind: number, version: number): Command['operation'] {
   if (kind === OperationKind.compact) return readCompact(reader);
-  if (leases) {
+  if (kind === OperationKind.leaseCheckpoint && version >= LEASE_TIME_COMMAND_VERSION) return readCheckpoint(reader);
+  if (version >= LEASE_COMMAND_VERSION) {
     switch (kind) {
       case OperationKind.leaseRevoke:
         return { kind: 'leaseRevoke', lease: reader.varint() };
@@ -281,11 +313,22 @@ function readWhole(reader: ByteReader, kind: number, leases: boolean): Command['
         return { kind: 'leaseList', lease: reader.varint() };
     }
   }
-  return readOperation(reader, kind, TXN_OPERATIONS_MAX, leases);
+  return readOperation(reader, kind, TXN_OPERATIONS_MAX, version);
 }
 
 function readCompact(reader: ByteReader): CompactOperation {
   return { kind: 'compact', revision: reader.varint() };
+}
+
+function readCheckpoint(reader: ByteReader): LeaseCheckpointOperation {
+  const term = reader.varint();
+  const timeMs = reader.varint();
+  const leases = Array.from({ length: reader.count(3) }, () => ({
+    keyspace: reader.varint(),
+    lease: reader.varint(),
+    deadline: reader.varint(),
+  }));
+  return { kind: 'leaseCheckpoint', term, timeMs, leases };
 }
 
 function readLeases(reader: ByteReader): number[] {
@@ -300,23 +343,25 @@ function readLeaseNames(reader: ByteReader): LeaseName[] {
   return leases;
 }
 
-/** `depthLeft`: the remaining depth of nested transactions. `leases`: the command's version has leases. */
-function readOperation(reader: ByteReader, kind: number, depthLeft: number, leases: boolean): Operation {
+/** `depthLeft`: the remaining depth of nested transactions. */
+function readOperation(reader: ByteReader, kind: number, depthLeft: number, version: number): Operation {
   switch (kind) {
     case OperationKind.put:
-      return readPut(reader, leases);
+      return readPut(reader, version);
     case OperationKind.range:
       return readRange(reader);
     case OperationKind.deleteRange:
       return readDeleteRange(reader);
     case OperationKind.txn:
-      return readTxn(reader, depthLeft, leases);
+      return readTxn(reader, depthLeft, version);
     case OperationKind.leaseGrant:
-      if (leases) return { kind: 'leaseGrant', lease: reader.varint(), ttlMs: reader.varint() };
-      return reader.fail(`unknown kind of operation ${kind}`);
-    default:
-      return reader.fail(`unknown kind of operation ${kind}`);
+      if (version < LEASE_COMMAND_VERSION) break;
+      return { kind: 'leaseGrant', lease: reader.varint(), ttlMs: reader.varint() };
+    case OperationKind.exactLeaseGrant:
+      if (version < LEASE_TIME_COMMAND_VERSION) break;
+      return { kind: 'leaseGrant', lease: reader.varint(), ttlMs: reader.varint(), isExact: true };
   }
+  return reader.fail(`unknown kind of operation ${kind}`);
 }
 
 function readFlags(reader: ByteReader, known: number): number {
@@ -325,10 +370,10 @@ function readFlags(reader: ByteReader, known: number): number {
   return flags;
 }
 
-function readPut(reader: ByteReader, leases: boolean): PutOperation {
+function readPut(reader: ByteReader, version: number): PutOperation {
   const flags = readFlags(reader, PUT_PREV_KV | PUT_IGNORE_VALUE);
   const named = reader.varint();
-  const lease = named === 0 || leases ? named : NO_SUCH_LEASE;
+  const lease = named === 0 || version >= LEASE_COMMAND_VERSION ? named : NO_SUCH_LEASE;
   const key = reader.bytes(KEY_BYTES_READ_MAX);
   const value = reader.bytes();
   return {
@@ -380,22 +425,22 @@ function readRange(reader: ByteReader): RangeOperation {
 const COMPARE_BYTES_MIN = 4;
 const OPERATION_BYTES_MIN = 3;
 
-function readTxn(reader: ByteReader, depthLeft: number, leases: boolean): TxnOperation {
+function readTxn(reader: ByteReader, depthLeft: number, version: number): TxnOperation {
   if (depthLeft === 0) reader.fail('transactions nested too deep');
   const compares: Compare[] = [];
   for (let left = reader.count(COMPARE_BYTES_MIN); left > 0; left--) compares.push(readCompare(reader));
   return {
     kind: 'txn',
     compares,
-    success: readOperations(reader, depthLeft - 1, leases),
-    failure: readOperations(reader, depthLeft - 1, leases),
+    success: readOperations(reader, depthLeft - 1, version),
+    failure: readOperations(reader, depthLeft - 1, version),
   };
 }
 
-function readOperations(reader: ByteReader, depthLeft: number, leases: boolean): Operation[] {
+function readOperations(reader: ByteReader, depthLeft: number, version: number): Operation[] {
   const operations: Operation[] = [];
   for (let left = reader.count(OPERATION_BYTES_MIN); left > 0; left--) {
-    operations.push(readOperation(reader, reader.u8(), depthLeft, leases));
+    operations.push(readOperation(reader, reader.u8(), depthLeft, version));
   }
   return operations;
 }

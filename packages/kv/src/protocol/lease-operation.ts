@@ -11,6 +11,8 @@ export interface LeaseGrantOperation {
   readonly lease: number;
   /** How long the lease lives without a keep-alive, in ms. */
   readonly ttlMs: number;
+  /** Keeps `ttlMs` from being rounded up. The leader sets it from cluster level 3 on. */
+  readonly isExact?: boolean;
 }
 
 /** Ends a lease and deletes its keys, in one revision. */
@@ -31,7 +33,19 @@ export interface LeaseExpireOperation {
   readonly leases: readonly LeaseName[];
 }
 
-/** Starts the time to live of leases again. It is read from the leader and never in the log. */
+/** The deadline of a lease whose keep-alives are not logged. */
+export const NO_DEADLINE = 0;
+
+/** Sets the group's time, and the deadlines of leases in that time. Only the group's leader proposes it. */
+export interface LeaseCheckpointOperation {
+  readonly kind: 'leaseCheckpoint';
+  /** The leader's term. In an entry of another term, the checkpoint is stale and is refused. */
+  readonly term: number;
+  readonly timeMs: number;
+  readonly leases: readonly (LeaseName & { readonly deadline: number })[];
+}
+
+/** Starts the time to live of leases again. It is a read of the leader. */
 export interface LeaseKeepAliveOperation {
   readonly kind: 'leaseKeepAlive';
   readonly leases: readonly number[];
@@ -47,7 +61,7 @@ export interface LeaseListOperation {
 /** Answer to a grant. */
 export interface LeaseGrantAnswer {
   readonly kind: 'leaseGrant';
-  /** The time to live that the lease has: the wanted one, rounded up to three significant digits. */
+  /** The time to live that the lease has: the wanted one; below cluster level 3, rounded up to three digits. */
   readonly ttlMs: number;
 }
 
@@ -86,7 +100,7 @@ export interface LeaseListAnswer {
 }
 
 /** Operations on leases that are proposed. */
-export type LeaseWriteOperation = LeaseGrantOperation | LeaseRevokeOperation | LeaseExpireOperation;
+export type LeaseWriteOperation = LeaseGrantOperation | LeaseRevokeOperation | LeaseExpireOperation | LeaseCheckpointOperation;
 /** Operations on leases that are read. */
 export type LeaseReadOperation = LeaseKeepAliveOperation | LeaseListOperation;
 /** Answers to operations on leases. */
@@ -98,7 +112,7 @@ export const LEASE_TTL_MS_MIN = 1_000;
 export const LEASE_TTL_MS_MAX = 31_536_000_000;
 /** Keys that can be attached to one lease: all of them are deleted in one revision. */
 export const LEASE_KEYS_MAX = 50_000;
-/** Leases in one keep-alive, expiry or list. */
+/** Leases in one keep-alive, checkpoint, expiry or list. */
 export const LEASES_AT_ONCE_MAX = 10_000;
 
 const ORDINALS = 2 ** 43;

@@ -57,6 +57,7 @@ export function vshardOfCommand(command: Command): number | undefined {
     case 'leaseList':
       return operation.lease === 0 ? undefined : vshardOfLease(operation.lease);
     case 'compact':
+    case 'leaseCheckpoint':
     case 'leaseExpire':
     case 'leaseKeepAlive':
       return undefined;

@@ -127,7 +127,8 @@ export class ChildStore {
   }
 
   /** If the parent compacted during the copy, the child drops these versions later, as after any compaction. */
-  #finish(store: KvStore, { revision, compactRevision, leases }: ForkedContents): void {
+  #finish(store: KvStore, { revision, compactRevision, leases, time }: ForkedContents): void {
+    store.leases.time = { ...time };
     for (const lease of leases) store.leases.inherit(lease);
     store.loaded(revision, compactRevision);
     this.#complete = { store, contents: store.pinContents() };

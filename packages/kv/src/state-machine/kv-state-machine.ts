@@ -3,7 +3,7 @@ import { type FlotillaError, isFlotillaError } from '@flotilla/errors';
 import { crc32c } from '@flotilla/bytes';
 import type { Split } from '@flotilla/routing';
 import { encodeAnswer, encodeErrorAnswer } from '../protocol/answer-codec.js';
-import { checkCommand } from '../protocol/command-check.js';
+import { checkCommand, invalidArgument } from '../protocol/command-check.js';
 import { decodeCommand, isKnownVersion, unknownCommandVersion } from '../protocol/command-codec.js';
 import { ChildStore } from '../split/child-store.js';
 import { checkOwnership } from '../split/ownership.js';
@@ -86,7 +86,7 @@ export class KvStateMachine implements StateMachine {
   apply(commands: readonly Command[]): readonly Uint8Array[] {
     const { history } = this.#store;
     const before = history.end;
-    const results = commands.map((command) => this.#applyOne(command.data));
+    const results = commands.map((command) => this.#applyOne(command));
     // Before anything is dropped: a batch may hold writes and a compaction above them, and watches want to see both.
     for (const listener of this.#listeners) listener.applied();
     this.dropCompacted(BATCH_STEP + 2 * (history.end - before));
@@ -103,11 +103,14 @@ export class KvStateMachine implements StateMachine {
     for (const listener of this.#listeners) listener.dropped?.();
   }
 
-  #applyOne(bytes: Uint8Array): Uint8Array {
+  #applyOne({ data: bytes, term }: Command): Uint8Array {
     try {
       const command = decodeCommand(bytes);
       checkCommand(command, bytes.length);
       checkOwnership(this.#store.splits, command);
+      if (command.operation.kind === 'leaseCheckpoint' && command.operation.term !== term) {
+        throw invalidArgument('term', 'the checkpoint is of another term');
+      }
       return encodeAnswer(executeCommand(this.#store, command));
     } catch (error) {
       if (!isFlotillaError(error) || error.code === 'IncompatibleVersion') throw error;

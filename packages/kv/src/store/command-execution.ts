@@ -49,6 +49,10 @@ export function executeCommand(store: KvStore, command: Command): CommandAnswer 
       return revokeLease(store, keyspace, operation.lease);
     case 'leaseExpire':
       return expireLeases(store, operation.leases);
+    case 'leaseCheckpoint':
+      store.leases.checkpoint(operation);
+      // Nobody reads the answer, so it has no kind of its own.
+      return { revision: store.revision, answer: { kind: 'leaseExpire', deleted: 0 } };
     case 'leaseKeepAlive':
     case 'leaseList':
       throw invalidArgument('operation', 'leases are kept alive and listed by reads');

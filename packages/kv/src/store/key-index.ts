@@ -1,5 +1,4 @@
-import type BTreeLibrary from 'sorted-btree';
-import * as sortedBTree from 'sorted-btree';
+import { BTree, type SortedBTree } from './sorted-btree.js';
 import type { Version } from './version.js';
 
 /** A key and its newest version. */
@@ -16,17 +15,7 @@ export type WhichKeys = 'all' | 'live';
 /** Memory that a key takes beside its characters, in both structures, in bytes; measured on Node 24. */
 export const KEY_BYTES = 145;
 
-type SortedBTree = BTreeLibrary.default<string, KeyEntry>;
-type SortedBTreeClass = new (entries?: [string, KeyEntry][], compare?: (a: string, b: string) => number) => SortedBTree;
-
-/** The library is a CommonJS module with a default export: loaders differ in how many times they wrap it. */
-const BTree: SortedBTreeClass = unwrap(sortedBTree);
-
-function unwrap(module: unknown): SortedBTreeClass {
-  let inner = module;
-  while (typeof inner === 'object' && inner !== null && 'default' in inner) inner = inner.default;
-  return inner as SortedBTreeClass;
-}
+type KeyTree = SortedBTree<string, KeyEntry>;
 
 function compareKeys(a: string, b: string): number {
   return a < b ? -1 : a > b ? 1 : 0;
@@ -41,8 +30,8 @@ function compareKeys(a: string, b: string): number {
  */
 export class KeyIndex {
   readonly #byKey = new Map<string, KeyEntry>();
-  readonly #live: SortedBTree = new BTree(undefined, compareKeys);
-  readonly #deleted: SortedBTree = new BTree(undefined, compareKeys);
+  readonly #live: KeyTree = new BTree(undefined, compareKeys);
+  readonly #deleted: KeyTree = new BTree(undefined, compareKeys);
   #bytes = 0;
 
   /** Keys held, deleted ones that compaction has not dropped yet included. */
@@ -83,7 +72,7 @@ export class KeyIndex {
     this.#bytes -= KEY_BYTES + key.length;
   }
 
-  #treeOf(newest: Version): SortedBTree {
+  #treeOf(newest: Version): KeyTree {
     return newest.deleted ? this.#deleted : this.#live;
   }
 

@@ -349,6 +349,7 @@ export class KvStore {
       index: this.#index,
       history: this.#history.slice(this.#history.seek(this.#compactRevision)),
       leases: this.leases.pinned(),
+      time: this.leases.time,
       splits: this.#splits,
       includes: (version) => foreign?.has(version) !== true,
     };

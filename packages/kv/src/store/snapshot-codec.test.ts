@@ -50,6 +50,21 @@ test('format 1 is what it always was, and is read for ever', () => {
   expect(toHex(bytesOf(load(fromHex(GOLDEN_V1))))).toBe(GOLDEN_V1);
 });
 
+const GOLDEN_V3 = '464c4b5603010009040107882791270001fea5fbf0';
+
+test('format 3 has the time of the group and the deadlines of leases', () => {
+  const store = new KvStore();
+  executeCommand(store, { keyspace: 1, operation: { kind: 'leaseGrant', lease: 7, ttlMs: 5_000 } });
+  store.leases.checkpoint({
+    kind: 'leaseCheckpoint',
+    term: 1,
+    timeMs: 9,
+    leases: [{ keyspace: 1, lease: 7, deadline: 5_009 }],
+  });
+  expect(toHex(bytesOf(store))).toBe(GOLDEN_V3);
+  expect(load(fromHex(GOLDEN_V3)).leases.firstToEnd).toMatchObject({ id: 7, deadline: 5_009 });
+});
+
 test('a snapshot is read the same however it is cut into chunks', () => {
   const bytes = bytesOf(example());
   fc.assert(
@@ -59,8 +74,8 @@ test('a snapshot is read the same however it is cut into chunks', () => {
   );
 });
 
-test('a snapshot of which any byte is other, or that ends early or late, is refused', () => {
-  const bytes = bytesOf(example());
+test.each([GOLDEN_V1, GOLDEN_V3])('a snapshot with a changed byte, or that ends early or late, is refused (%#)', (hex) => {
+  const bytes = fromHex(hex);
   const refusal = (broken: Uint8Array): string => {
     try {
       load(broken);
@@ -74,7 +89,7 @@ test('a snapshot of which any byte is other, or that ends early or late, is refu
     for (const flip of [1, 128]) {
       const broken = bytes.slice();
       broken[at] = broken[at]! ^ flip;
-      expect(refusal(broken)).toBe(at === 4 ? 'IncompatibleVersion' : 'StorageCorrupt');
+      expect(refusal(broken)).toBe(at === 4 && broken[at] !== 2 ? 'IncompatibleVersion' : 'StorageCorrupt');
     }
     expect(refusal(bytes.subarray(0, at))).toBe('StorageCorrupt');
   }

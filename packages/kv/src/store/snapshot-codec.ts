@@ -2,6 +2,7 @@ import { ByteReader, ByteWriter, bulkCrc32c, MalformedBytes } from '@flotilla/by
 import { FlotillaError } from '@flotilla/errors';
 import { NO_SPLITS, SplitHistory } from '@flotilla/routing';
 import type { PinnedLease } from '../lease/lease-table.js';
+import { NO_DEADLINE } from '../protocol/lease-operation.js';
 import { KEY_BYTES_MAX, VALUE_BYTES_MAX } from '../protocol/limits.js';
 import { KvStore, type KvStoreMemory } from './kv-store.js';
 import { RecentKeys } from './recent-keys.js';
@@ -12,6 +13,8 @@ import { baseOf, Version } from './version.js';
 export const SNAPSHOT_VERSION = 1;
 /** Version of a snapshot with splits or leases. They come first. */
 const LEASE_SNAPSHOT_VERSION = 2;
+/** Version of a snapshot after a checkpoint: the head ends with the group's time, and a lease with its deadline. */
+const TIME_SNAPSHOT_VERSION = 3;
 
 /** The first bytes of a snapshot: `FLKV`. */
 const MAGIC = 0x564b_4c46;
@@ -46,7 +49,7 @@ const EMPTY = new Uint8Array(0);
 export function* encodeSnapshot(contents: StoreContents): Generator<Uint8Array, void, undefined> {
   const { splits, includes } = contents;
   const needsVersion2 = contents.leases.length > 0 || !splits.isEmpty;
-  const writer = new SnapshotWriter(contents.revision, contents.compactRevision, needsVersion2);
+  const writer = new SnapshotWriter(contents.revision, contents.compactRevision, needsVersion2, contents.time.loggedMs);
   if (!splits.isEmpty) writer.splits(splits);
   for (const lease of contents.leases) {
     writer.lease(lease);
@@ -87,15 +90,19 @@ export type SnapshotVersion = Pick<
 /** Writes a snapshot without a store, record by record: live versions in key order, then the history. */
 export class SnapshotWriter {
   readonly #writer = new ByteWriter(WRITER_BYTES);
+  readonly #hasTime: boolean;
   #crc = 0;
   #records = 0;
   #recordsTaken = 0;
 
-  constructor(revision: number, compactRevision: number, needsVersion2: boolean = false) {
+  /** @param timeMs - The group's time; 0: it has had no checkpoint */
+  constructor(revision: number, compactRevision: number, needsVersion2: boolean = false, timeMs: number = 0) {
+    this.#hasTime = timeMs > 0;
     this.#writer.u32(MAGIC);
-    this.#writer.u8(needsVersion2 ? LEASE_SNAPSHOT_VERSION : SNAPSHOT_VERSION);
+    this.#writer.u8(this.#hasTime ? TIME_SNAPSHOT_VERSION : needsVersion2 ? LEASE_SNAPSHOT_VERSION : SNAPSHOT_VERSION);
     this.#writer.varint(revision);
     this.#writer.varint(compactRevision);
+    if (this.#hasTime) this.#writer.varint(timeMs);
   }
 
   get isEmpty(): boolean {
@@ -125,12 +132,13 @@ export class SnapshotWriter {
   }
 
   /** A lease; all of them come before the first version. */
-  lease({ keyspace, id, ttlMs }: PinnedLease): void {
+  lease({ keyspace, id, ttlMs, deadline }: PinnedLease): void {
     this.#records++;
     this.#writer.u8(RECORD_LEASE);
     this.#writer.varint(keyspace);
     this.#writer.varint(id);
     this.#writer.varint(ttlMs);
+    if (this.#hasTime) this.#writer.varint(deadline);
   }
 
   /** A live version from before the compaction point. @param key - With its keyspace's prefix */
@@ -249,26 +257,31 @@ export class SnapshotDecoder {
   #readHead(reader: ByteReader): void {
     if (reader.u32() !== MAGIC) throw this.#corrupt('invalid header');
     const version = reader.u8();
-    if (version !== SNAPSHOT_VERSION && version !== LEASE_SNAPSHOT_VERSION) {
+    if (version < SNAPSHOT_VERSION || version > TIME_SNAPSHOT_VERSION) {
       throw new FlotillaError('IncompatibleVersion', {
-        message: `a key-value snapshot has format ${version}, this software reads up to ${LEASE_SNAPSHOT_VERSION}; upgrade this node`,
-        details: { ours: String(LEASE_SNAPSHOT_VERSION), theirs: String(version) },
+        message: `a key-value snapshot has format ${version}, this software reads up to ${TIME_SNAPSHOT_VERSION}; upgrade this node`,
+        details: { ours: String(TIME_SNAPSHOT_VERSION), theirs: String(version) },
       });
     }
     this.#revision = reader.varint();
     this.#compactRevision = reader.varint();
     if (this.#revision < 1 || this.#compactRevision > this.#revision)
       throw this.#corrupt('revision is below the compacted revision');
+    if (version === TIME_SNAPSHOT_VERSION) {
+      this.#store.leases.time = { loggedMs: reader.varint() };
+      if (this.#store.leases.time.loggedMs === 0) throw this.#corrupt("the group's time is missing");
+    }
     this.#lastMod = this.#compactRevision;
-    this.#state = version === LEASE_SNAPSHOT_VERSION ? 'leases' : 'base';
+    this.#state = version === SNAPSHOT_VERSION ? 'base' : 'leases';
   }
 
   #readLease(reader: ByteReader): void {
     const lease = { keyspace: reader.varint(), id: reader.varint(), ttlMs: reader.varint() };
+    const deadline = this.#store.leases.time.loggedMs > 0 ? reader.varint() : NO_DEADLINE;
     if (this.#state !== 'leases') throw this.#corrupt('a lease behind a key');
     if (this.#store.leases.get(lease.keyspace, lease.id) !== undefined)
       throw this.#corrupt('a lease that is there twice');
-    this.#store.leases.load(lease);
+    this.#store.leases.load({ ...lease, deadline });
     this.#records++;
   }
 

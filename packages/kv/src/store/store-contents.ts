@@ -1,4 +1,5 @@
 import type { SplitHistory } from '@flotilla/routing';
+import type { GroupTime } from '../lease/group-time.js';
 import type { LeavingLease, PinnedLease } from '../lease/lease-table.js';
 import type { HistorySlice } from './history.js';
 import type { KeyIndex } from './key-index.js';
@@ -18,6 +19,7 @@ export interface StoreContents {
   readonly index: KeyIndex;
   readonly history: HistorySlice;
   readonly leases: readonly PinnedLease[];
+  readonly time: GroupTime;
   readonly splits: SplitHistory;
   /** Whether a version in `index` or `history` belongs to these contents. */
   readonly includes: (version: Version) => boolean;

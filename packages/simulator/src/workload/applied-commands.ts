@@ -131,6 +131,7 @@ type Answer = CommandAnswer['answer'];
 function computed(store: ReferenceStore, operation: Command['operation']): Answer | undefined {
   switch (operation.kind) {
     case 'compact':
+    case 'leaseCheckpoint':
     case 'leaseKeepAlive':
     case 'leaseList':
       return undefined;

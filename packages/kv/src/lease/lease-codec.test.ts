@@ -91,7 +91,12 @@ test('the bytes of grants, a revocation, an expiry and a checkpoint stay readabl
       '03 0b 00 02 09 01 01 07 88 27',
       {
         keyspace: 0,
-        operation: { kind: 'leaseCheckpoint', term: 2, timeMs: 9, leases: [{ keyspace: 1, lease: 7, deadline: 5_000 }] },
+        operation: {
+          kind: 'leaseCheckpoint',
+          term: 2,
+          timeMs: 9,
+          leases: [{ keyspace: 1, lease: 7, deadline: 5_000 }],
+        },
       },
     ],
   ];

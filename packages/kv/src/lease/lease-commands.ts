@@ -12,7 +12,11 @@ import type { Lease } from './lease.js';
 import { roundedTtl } from './exact-ttl.js';
 
 /** Adds a lease. @throws {FlotillaError} InvalidArgument if there is one with this id */
-export function grantLease(store: KvStore, keyspace: number, { lease, ttlMs, isExact = false }: LeaseGrantOperation): LeaseGrantAnswer {
+export function grantLease(
+  store: KvStore,
+  keyspace: number,
+  { lease, ttlMs, isExact = false }: LeaseGrantOperation,
+): LeaseGrantAnswer {
   if (store.leases.get(keyspace, lease) !== undefined) throw invalidArgument('lease', 'lease already exists');
   return { kind: 'leaseGrant', ttlMs: store.leases.grant(keyspace, lease, isExact ? ttlMs : roundedTtl(ttlMs)).ttlMs };
 }

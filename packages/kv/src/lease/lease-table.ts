@@ -75,7 +75,12 @@ export class LeaseTable {
 
   /** The leases as they are now, for a reader that outlives later changes. */
   pinned(): readonly PinnedLease[] {
-    return Array.from(this.#leases.values(), ({ keyspace, id, ttlMs, deadline }) => ({ keyspace, id, ttlMs, deadline }));
+    return Array.from(this.#leases.values(), ({ keyspace, id, ttlMs, deadline }) => ({
+      keyspace,
+      id,
+      ttlMs,
+      deadline,
+    }));
   }
 
   /** Adds a lease, which takes part in the commands that follow. `rollback` takes it back. */

@@ -100,7 +100,11 @@ export interface LeaseListAnswer {
 }
 
 /** Operations on leases that are proposed. */
-export type LeaseWriteOperation = LeaseGrantOperation | LeaseRevokeOperation | LeaseExpireOperation | LeaseCheckpointOperation;
+export type LeaseWriteOperation =
+  | LeaseGrantOperation
+  | LeaseRevokeOperation
+  | LeaseExpireOperation
+  | LeaseCheckpointOperation;
 /** Operations on leases that are read. */
 export type LeaseReadOperation = LeaseKeepAliveOperation | LeaseListOperation;
 /** Answers to operations on leases. */

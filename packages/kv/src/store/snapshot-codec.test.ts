@@ -74,27 +74,30 @@ test('a snapshot is read the same however it is cut into chunks', () => {
   );
 });
 
-test.each([GOLDEN_V1, GOLDEN_V3])('a snapshot with a changed byte, or that ends early or late, is refused (%#)', (hex) => {
-  const bytes = fromHex(hex);
-  const refusal = (broken: Uint8Array): string => {
-    try {
-      load(broken);
-      return 'taken';
-    } catch (error) {
-      if (isFlotillaError(error)) return error.code;
-      throw error;
+test.each([GOLDEN_V1, GOLDEN_V3])(
+  'a snapshot with a changed byte, or that ends early or late, is refused (%#)',
+  (hex) => {
+    const bytes = fromHex(hex);
+    const refusal = (broken: Uint8Array): string => {
+      try {
+        load(broken);
+        return 'taken';
+      } catch (error) {
+        if (isFlotillaError(error)) return error.code;
+        throw error;
+      }
+    };
+    for (let at = 0; at < bytes.length; at++) {
+      for (const flip of [1, 128]) {
+        const broken = bytes.slice();
+        broken[at] = broken[at]! ^ flip;
+        expect(refusal(broken)).toBe(at === 4 && broken[at] !== 2 ? 'IncompatibleVersion' : 'StorageCorrupt');
+      }
+      expect(refusal(bytes.subarray(0, at))).toBe('StorageCorrupt');
     }
-  };
-  for (let at = 0; at < bytes.length; at++) {
-    for (const flip of [1, 128]) {
-      const broken = bytes.slice();
-      broken[at] = broken[at]! ^ flip;
-      expect(refusal(broken)).toBe(at === 4 && broken[at] !== 2 ? 'IncompatibleVersion' : 'StorageCorrupt');
-    }
-    expect(refusal(bytes.subarray(0, at))).toBe('StorageCorrupt');
-  }
-  expect(refusal(Uint8Array.from([...bytes, 0]))).toBe('StorageCorrupt');
-});
+    expect(refusal(Uint8Array.from([...bytes, 0]))).toBe('StorageCorrupt');
+  },
+);
 
 test('large states come in pieces of bounded size', () => {
   const store = new KvStore();

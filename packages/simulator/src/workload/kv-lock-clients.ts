@@ -1,6 +1,7 @@
 import type { FlotillaClient, Lock } from '@flotilla/client';
 import { decodeCommand, vshardOfLease } from '@flotilla/kv/protocol';
 import { MessageType } from '@flotilla/raft-core';
+import { groupOfVshard } from '@flotilla/routing';
 import { delay } from '@flotilla/runtime';
 import type { Prng, VirtualRuntime } from '@flotilla/runtime/virtual';
 import { violated } from '../invariants/invariant.js';
@@ -12,6 +13,8 @@ import type { SimulatedCluster } from '../world/simulated-cluster.js';
 const NAME = 'job';
 /** An abandoned lease ends this long after its time to live at the latest, once the cluster is at rest, in ms. */
 const ABANDONED_MS = 5_000;
+/** Changes of leader while an abandoned lease runs out. */
+const LEADER_CHANGES = 4;
 /** Clocks that are off by more than a tenth, so that nobody can rely on them. */
 const BROKEN_CLOCK = 'clock-drift';
 
@@ -43,7 +46,7 @@ export class KvLockClients {
   readonly #end = new AbortController();
   readonly #loops: Promise<void>[] = [];
   #lastToken = 0;
-  /** When a leadership was last transferred, or a group split. The next leader grants a whole time to live again. */
+  /** When a leadership was last transferred, or a group split. Below cluster level 3, that restarts leases. */
   #movedAtMs = -Infinity;
 
   /** @param found Called with each violation */
@@ -166,15 +169,33 @@ export class KvLockClients {
 
   /** With the cluster at rest, what a dead process leaves behind ends in time, so that another client gets the lock. */
   async probe(deserter: LockClient, client: FlotillaClient): Promise<void> {
-    await deserter.client.lock(NAME, { ttlMs: this.#ttlMs });
+    const { lease } = await deserter.client.lock(NAME, { ttlMs: this.#ttlMs });
     deserter.runtime.halt();
-    await (await this.#takeOver(client, this.#ttlMs + ABANDONED_MS)).release();
+    const keepsTime = [...this.#cluster.nodes.values()].every(({ running }) => running?.mayUse(3) !== false);
+    const [lock] = await Promise.all([
+      this.#takeOver(client, this.#ttlMs + ABANDONED_MS, keepsTime),
+      keepsTime ? this.#changeLeaders(lease) : undefined,
+    ]);
+    await lock.release();
   }
 
-  async #takeOver(client: FlotillaClient, timeoutMs: number): Promise<Lock> {
+  /** Moves the leadership of a lease's group for so long that a time that starts again would end too late. */
+  async #changeLeaders(lease: number): Promise<void> {
+    const cluster = this.#cluster;
+    for (let change = 0; change < LEADER_CHANGES; change++) {
+      await delay(cluster.director, ABANDONED_MS / (LEADER_CHANGES - 1));
+      const routing = cluster.readyNode()?.routing();
+      const group = routing === undefined ? undefined : groupOfVshard(routing, vshardOfLease(lease));
+      const voters = routing?.groups.get(group ?? 0)?.voters ?? [];
+      const to = voters[change % voters.length];
+      if (group !== undefined && to !== undefined) await cluster.admin.transfer(group, to).catch(() => undefined);
+    }
+  }
+
+  async #takeOver(client: FlotillaClient, timeoutMs: number, keepsTime: boolean): Promise<Lock> {
     const beginMs = this.#cluster.director.now();
     return await client.lock(NAME, { ttlMs: this.#ttlMs, timeoutMs }).catch((error: unknown) => {
-      if (this.#movedAtMs >= beginMs) return this.#takeOver(client, timeoutMs);
+      if (!keepsTime && this.#movedAtMs >= beginMs) return this.#takeOver(client, timeoutMs, keepsTime);
       violated('abandoned-lease', `the lock is not free ${timeoutMs} ms after its holder died: ${String(error)}`);
     });
   }

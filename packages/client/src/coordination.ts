@@ -1,5 +1,6 @@
-import { checkOptionNames, WHOLE } from '@flotilla/errors';
-import { LEASE_TTL_MS_MAX, LEASE_TTL_MS_MIN } from '@flotilla/kv/protocol';
+import { checkOptionNames, type FlotillaError, WHOLE } from '@flotilla/errors';
+import { groupOfKeyspace, LEASE_TTL_MS_MAX, LEASE_TTL_MS_MIN } from '@flotilla/kv/protocol';
+import { vshardOfKey } from '@flotilla/routing';
 import type { KeyValueClient } from './client-face.js';
 import {
   badArgument,
@@ -12,9 +13,8 @@ import {
   type Rules,
 } from './data/arguments.js';
 import { type KeySelector, rangeOf } from './data/key-selector.js';
-import type { CallOptions, KeyCallOptions } from './data/requests.js';
-import { momentOf } from './lease/held-lease.js';
-import { KeptLeases } from './lease/kept-leases.js';
+import type { KeyCallOptions } from './data/requests.js';
+import { type Grant, KeptLeases, type LeaseRequest } from './lease/kept-leases.js';
 import { LeaseCalls, type LeaseCallsOptions } from './lease/lease-calls.js';
 import type { Lease, LeaseInfo, LeaseOptions, Leases } from './lease/lease-face.js';
 import { readContenders } from './lock/contenders.js';
@@ -30,11 +30,13 @@ import type {
   TryLockOptions,
 } from './lock/lock-face.js';
 import { LockKeys, type QueueKind } from './lock/lock-keys.js';
-import { LockQueue, type LockRequest } from './lock/lock-queue.js';
+import { LockQueue, type LockQueueOptions, type LockRequest } from './lock/lock-queue.js';
 import { observeLeader } from './lock/observed-leader.js';
 import { KeptRegistration } from './presence/kept-registration.js';
-import { LivePairs } from './presence/live-pairs.js';
+import { LivePairs, type ObserverParts } from './presence/live-pairs.js';
 import type { LiveView, Registration, RegisterOptions } from './presence/presence-face.js';
+import { LongCalls } from './request/long-calls.js';
+import { KeyDeletions } from './watch/key-deletions.js';
 
 /** Time to live of leases if none is given, in ms. */
 const TTL_MS_DEFAULT = 10_000;
@@ -51,41 +53,58 @@ const RULES: Rules = {
 const CONTENDERS_RULES: Rules = { ...KEY_CALL_RULES, election: FLAG };
 const OPTION_NAMES = [...Object.keys(RULES), 'key', 'value'];
 
+export interface CoordinationOptions extends LeaseCallsOptions {
+  readonly requestTimeoutMs: number;
+  /** Why requests for a group, or for any, are being retried. */
+  readonly waitingFor: (group?: number) => FlotillaError | undefined;
+}
+
 /** Locks, elections and registrations. All of it is built on leases. */
 export class Coordination implements Leases {
-  readonly #client: KeyValueClient;
+  readonly #parts: LockQueueOptions & ObserverParts;
   readonly #calls: LeaseCalls;
-  readonly #kept: KeptLeases;
   readonly #queue: LockQueue;
 
-  constructor(client: KeyValueClient, parts: LeaseCallsOptions) {
-    this.#client = client;
-    this.#calls = new LeaseCalls(parts);
-    this.#kept = new KeptLeases(this.#calls, parts.runtime);
-    this.#queue = new LockQueue({ client, calls: this.#calls, kept: this.#kept });
+  constructor(client: KeyValueClient, options: CoordinationOptions) {
+    const { view, waitingFor } = options;
+    const calls = new LeaseCalls(options);
+    const long = new LongCalls(options);
+    const kept = new KeptLeases({ ...options, calls, long });
+    const deletions = new KeyDeletions({ ...options, calls, long });
+    const outage = (keyspace: number, key?: Uint8Array): FlotillaError | undefined => {
+      const group = groupOfKeyspace(keyspace) ?? (key && view.groupOf(vshardOfKey(key)));
+      return waitingFor(group) ?? deletions.waitingFor(group);
+    };
+    this.#parts = { client, calls, long, kept, deletions, outage };
+    this.#calls = calls;
+    this.#queue = new LockQueue(this.#parts);
+  }
+
+  /** Why a lock or registration cannot watch its key. */
+  get waitingFor(): FlotillaError | undefined {
+    return this.#parts.deletions.waitingFor();
   }
 
   // Leases
 
   async lease(options: LeaseOptions = {}): Promise<Lease> {
-    const sent = momentOf(this.#kept.runtime);
-    const { id, ttlMs } = await this.grant(options);
-    return this.#kept.keep(options.keyspace ?? 0, id, ttlMs, sent);
+    const { long, kept } = this.#parts;
+    const request = leaseRequestOf(options);
+    const granted = await long.withinTimeout('granting a lease', options, (rules) =>
+      kept.grant(request, rules, (grant) => ({ compares: [], success: [grant], failure: [] })),
+    );
+    return (granted as Grant).lease;
   }
 
   async grant(options: LeaseOptions = {}): Promise<{ readonly id: number; readonly ttlMs: number }> {
-    checkLeaseOptions(options);
-    const { keyspace = 0, ttlMs = TTL_MS_DEFAULT, key } = options;
-    if (keyspace === 0 && key === undefined) {
-      throw badArgument('key', 'be given in keyspace 0, where a lease belongs to keys of one hash tag', key);
-    }
-    const id = this.#calls.newId(keyspace, key === undefined ? new Uint8Array(0) : bytesOf(key, 'key'));
+    const { keyspace, key, ttlMs } = leaseRequestOf(options);
+    const id = this.#calls.newId(keyspace, key);
     return { id, ttlMs: await this.#calls.grant(keyspace, id, ttlMs, options) };
   }
 
   async keepAlive(id: number, options: KeyCallOptions = {}): Promise<number> {
-    const [ttlMs = 0] = await this.#calls.keepAlive(options.keyspace ?? 0, this.#groupOf(id, options), [id], options);
-    return ttlMs;
+    this.#checkId(id, options);
+    return (await this.#calls.keepAlive(options.keyspace ?? 0, [id], options)).ttlMs[0] ?? 0;
   }
 
   async revoke(id: number, options: KeyCallOptions = {}): Promise<void> {
@@ -95,7 +114,7 @@ export class Coordination implements Leases {
   }
 
   async get(id: number, options: KeyCallOptions = {}): Promise<LeaseInfo | undefined> {
-    this.#groupOf(id, options);
+    this.#checkId(id, options);
     const [info] = await this.#calls.list(options.keyspace ?? 0, id, options);
     return info;
   }
@@ -105,22 +124,18 @@ export class Coordination implements Leases {
     return this.#calls.list(options.keyspace ?? 0, 0, options);
   }
 
-  #groupOf(id: number, options: KeyCallOptions): number {
+  #checkId(id: number, options: KeyCallOptions): void {
     checkOptions(options, RULES);
     check('lease', id, WHOLE);
-    const group = this.#calls.groupOf(options.keyspace ?? 0, id);
-    if (group === undefined) throw badArgument('lease', 'be the id of a lease', id);
-    return group;
+    if (this.#calls.groupOf(options.keyspace ?? 0, id) === undefined)
+      throw badArgument('lease', 'be the id of a lease', id);
   }
 
   // Locks and elections
 
   async lock(name: BytesLike, options: LockOptions = {}): Promise<Lock> {
     const request = requestOf('lock', name, options);
-    return new HeldLock(
-      request.keys.name,
-      await this.#queue.wait(request, options.timeoutMs ?? Infinity, options.signal),
-    );
+    return new HeldLock(request.keys.name, await this.#queue.wait(request, options));
   }
 
   async tryLock(name: BytesLike, options: TryLockOptions = {}): Promise<Lock | undefined> {
@@ -131,20 +146,19 @@ export class Coordination implements Leases {
 
   async elect(name: BytesLike, options: ElectOptions = {}): Promise<Leadership> {
     const request = requestOf('elect', name, options);
-    const place = await this.#queue.wait(request, options.timeoutMs ?? Infinity, options.signal);
-    return new HeldOffice(request.keys.name, place, this.#client, request.keyspace);
+    const place = await this.#queue.wait(request, options);
+    return new HeldOffice(request.keys.name, place, this.#parts.client, request.keyspace);
   }
 
   observe(name: BytesLike, options: KeyCallOptions = {}): AsyncGenerator<Leader | undefined, void, undefined> {
-    const { keys, keyspace } = requestOf('elect', name, options);
-    return observeLeader(this.#client, keys, keyspace, options);
+    return observeLeader(this.#parts, requestOf('elect', name, options).keys, options);
   }
 
   async contenders(name: BytesLike, options: ContendersOptions = {}): Promise<readonly Contender[]> {
     checkOptionNames(options, Object.keys(CONTENDERS_RULES));
     checkOptions(options, CONTENDERS_RULES);
     const { election, ...rules } = options;
-    return readContenders(this.#client, new LockKeys(election === true ? 'elect' : 'lock', name), rules);
+    return readContenders(this.#parts.client, new LockKeys(election === true ? 'elect' : 'lock', name), rules);
   }
 
   // Presence
@@ -152,29 +166,41 @@ export class Coordination implements Leases {
   async register(key: BytesLike, value: BytesLike, options: RegisterOptions = {}): Promise<Registration> {
     checkLeaseOptions(options);
     const { keyspace = 0, ttlMs = TTL_MS_DEFAULT } = options;
-    const parts = { calls: this.#calls, kept: this.#kept, keyspace, key: bytesOf(key, 'key').slice(), ttlMs };
-    return KeptRegistration.start(parts, bytesOf(value, 'value').slice(), options);
+    const request = { keyspace, key: bytesOf(key, 'key').slice(), ttlMs };
+    return KeptRegistration.start(this.#parts, request, bytesOf(value, 'value').slice(), options);
   }
 
-  follow(
-    selector: KeySelector,
-    options: Omit<KeyCallOptions, keyof CallOptions> & Pick<CallOptions, 'signal'> = {},
-  ): LiveView {
+  follow(selector: KeySelector, options: KeyCallOptions = {}): LiveView {
     checkOptions(options, RULES);
     rangeOf(selector);
-    return new LivePairs(this.#client, selector, options);
+    return new LivePairs(this.#parts, selector, options);
   }
 
-  /** Ends all leases of this client. */
-  close(): Promise<void> {
-    return this.#kept.close();
+  /** The cluster was restored or recovered. It may have lost any lease, and given any lock to another client. */
+  clusterReplaced(): void {
+    this.#parts.kept.loseAll('the cluster was restored or recovered');
   }
+
+  /** Ends all waits, loops and leases of this client. */
+  close(): Promise<void> {
+    this.#parts.long.close();
+    return this.#parts.kept.close();
+  }
+}
+
+function leaseRequestOf(options: LeaseOptions): LeaseRequest {
+  checkLeaseOptions(options);
+  const { keyspace = 0, ttlMs = TTL_MS_DEFAULT, key } = options;
+  if (keyspace === 0 && key === undefined) {
+    throw badArgument('key', 'be given in keyspace 0, where a lease belongs to keys of one hash tag', key);
+  }
+  return { keyspace, ttlMs, key: bytesOf(key ?? '', 'key').slice() };
 }
 
 function requestOf(kind: QueueKind, name: BytesLike, options: LockOptions): LockRequest {
   checkLeaseOptions(options);
   const { keyspace = 0, shared = false, ttlMs = TTL_MS_DEFAULT, value = '' } = options;
-  return { keys: new LockKeys(kind, name), keyspace, shared, ttlMs, value: bytesOf(value, 'value') };
+  return { keys: new LockKeys(kind, name), keyspace, shared, ttlMs, value: bytesOf(value, 'value').slice() };
 }
 
 /** A misspelt `ttlMs` must not silently become the default. */

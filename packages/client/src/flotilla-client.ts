@@ -92,6 +92,7 @@ export class FlotillaClient implements KeyValueClient {
   readonly #coordination: Coordination;
   readonly #watches = new Set<KeyWatch>();
   #exportWaitsFor: FlotillaError | undefined;
+  #closing: Promise<void> | undefined;
   #closed = false;
 
   private constructor(parts: ClientParts) {
@@ -108,7 +109,17 @@ export class FlotillaClient implements KeyValueClient {
     });
     this.#caller = new Caller(engine, runtime, requestTimeoutMs);
     this.#ranges = new RangeReader(view, this.#caller);
-    this.#coordination = new Coordination(this, { caller: this.#caller, view, runtime });
+    this.#coordination = new Coordination(this, {
+      caller: this.#caller,
+      view,
+      runtime,
+      requestTimeoutMs,
+      waitingFor: (group) => engine.waitingFor(group),
+    });
+    links.onClusterReplaced = () => {
+      view.refresh();
+      this.#coordination.clusterReplaced();
+    };
   }
 
   /**
@@ -162,10 +173,10 @@ export class FlotillaClient implements KeyValueClient {
    * is. Calls retry until their timeout, and watches until they are closed.
    */
   get waitingFor(): FlotillaError | undefined {
-    const ofCalls = this.#parts.engine.waitingFor ?? this.#admin.waitingFor ?? this.#exportWaitsFor;
+    const ofCalls = this.#parts.engine.waitingFor() ?? this.#admin.waitingFor ?? this.#exportWaitsFor;
     if (ofCalls !== undefined) return ofCalls;
     for (const { waitingFor } of this.#watches) if (waitingFor !== undefined) return waitingFor;
-    return undefined;
+    return this.#coordination.waitingFor;
   }
 
   put(key: BytesLike, value: BytesLike, options?: PutOptions): Promise<PutResult> {
@@ -330,7 +341,7 @@ export class FlotillaClient implements KeyValueClient {
   }
 
   /** Follows a range of keys, such as who is registered: gives all its pairs, and again after each change. */
-  follow(selector: KeySelector, options?: Pick<WatchOptions, 'signal' | 'keyspace'>): LiveView {
+  follow(selector: KeySelector, options?: KeyCallOptions): LiveView {
     return this.#coordination.follow(selector, options);
   }
 
@@ -344,9 +355,13 @@ export class FlotillaClient implements KeyValueClient {
     return this.#coordination;
   }
 
-  async close(): Promise<void> {
+  close(): Promise<void> {
+    return (this.#closing ??= this.#close());
+  }
+
+  async #close(): Promise<void> {
     const { engine, links, view } = this.#parts;
-    if (!this.#closed) await this.#coordination.close();
+    await this.#coordination.close();
     this.#closed = true;
     view.close();
     for (const watch of this.#watches) watch.shutDown();

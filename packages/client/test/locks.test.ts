@@ -1,6 +1,7 @@
 import type { VirtualRuntime } from '@flotilla/runtime/virtual';
-import { describe, expect, test, vi } from 'vitest';
+import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import type { FlotillaClient, Lock } from '../src/index.js';
+import { GroupWatch } from '../src/watch/group-watch.js';
 import { RealCluster } from './real-cluster.js';
 
 const TTL_MS = 5_000;
@@ -140,10 +141,12 @@ describe('locks', () => {
     await cluster.settle(client.put('other', '1', { keyspace }));
     const { revision } = await cluster.settle(client.put('other', '2', { keyspace }));
     await cluster.settle(client.compact({ keyspace, revision }));
-    const watch = vi.spyOn(client, 'watch');
+    const watch = vi.spyOn(GroupWatch.prototype, 'begin');
+    onTestFinished(() => watch.mockRestore());
     const next = client.lock('job', { keyspace });
     await cluster.world.advance(1_000);
-    expect(watch.mock.calls.length).toBe(1);
+    // Its own key, and at most the holder's.
+    expect(watch.mock.calls.length).toBeLessThanOrEqual(2);
     await cluster.settle(first.release());
     await cluster.settle(next);
   });

@@ -184,6 +184,11 @@ export class NodeLink {
     }
   }
 
+  /** Breaks the connection, if there is one. The link dials again when it is needed. */
+  disconnect(message: string): void {
+    this.#connection?.destroy(new FlotillaError('ConnectionClosed', { message, details: { address: this.address } }));
+  }
+
   /** Ends the link: everything on it is lost. What was written is still sent. */
   async close(error: FlotillaError): Promise<void> {
     if (this.#closing.signal.aborted) return;

@@ -33,8 +33,9 @@ const REFUSED_BY_SOME_MS = 30_000;
  * outside of a container network, the addresses that nodes advertise may lead nowhere.
  */
 export class NodeLinks {
-  /** The cluster id, as the first node reported it. Nodes of other clusters are refused. */
-  clusterId: string | undefined;
+  /** Called each time that the client meets a later incarnation of its cluster. */
+  onClusterReplaced: (() => void) | undefined;
+  #clusterId: string | undefined;
   readonly #options: NodeLinksOptions;
   readonly #transports = new Map<string, Transport>();
   readonly #handshake: Handshake;
@@ -50,7 +51,7 @@ export class NodeLinks {
   constructor(options: NodeLinksOptions) {
     this.#options = options;
     this.#reachedAt = options.runtime.now();
-    this.clusterId = options.clusterId;
+    this.#clusterId = options.clusterId;
     this.#handshake = clientHandshake(this);
     this.#shared = new SharedEndpoints(options.runtime, (address) => {
       const link = this.#newLink(address);
@@ -60,6 +61,20 @@ export class NodeLinks {
     for (const transport of options.transports) {
       for (const scheme of transport.schemes) this.#transports.set(scheme, transport);
     }
+  }
+
+  /** The cluster id, as the first node reported it, or a later incarnation. Nodes of other clusters are refused. */
+  get clusterId(): string | undefined {
+    return this.#clusterId;
+  }
+
+  set clusterId(id: string | undefined) {
+    const isFirst = this.#clusterId === undefined;
+    this.#clusterId = id;
+    if (isFirst) return;
+    // Former members may still run, and would go on granting locks and taking writes.
+    for (const link of this.#all()) link.disconnect('the cluster was restored or recovered');
+    this.onClusterReplaced?.();
   }
 
   /** The links that have a connection. */

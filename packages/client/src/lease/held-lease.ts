@@ -1,5 +1,6 @@
 import { FlotillaError } from '@flotilla/errors';
 import type { Runtime, Timer } from '@flotilla/runtime';
+import { DONE } from '../request/long-calls.js';
 import type { Lease } from './lease-face.js';
 
 /**
@@ -7,6 +8,14 @@ import type { Lease } from './lease-face.js';
  * a tenth.
  */
 const RELIED_ON = 0.9;
+
+/** Why a lease is lost, if its key is gone and the cause is not known yet. */
+export const KEY_GONE = 'its key was deleted, or the lease was revoked';
+
+export function leaseLost(lease: number, why: string): FlotillaError<'LeaseExpired'> {
+  const message = `lease ${lease} is lost: ${why}. What it protected may belong to others now`;
+  return new FlotillaError('LeaseExpired', { message, details: { lease } });
+}
 
 /** When something was sent, by both clocks: the monotonic one stands still while a machine is suspended. */
 export interface Moment {
@@ -19,10 +28,17 @@ export function momentOf(runtime: Runtime): Moment {
   return { now: runtime.now(), wall: runtime.wallClock() };
 }
 
+/** The time since a moment, in ms, by the clock that has advanced more. */
+export function elapsedSince(runtime: Runtime, { now, wall }: Moment): number {
+  return Math.max(runtime.now() - now, runtime.wallClock() - wall);
+}
+
 /** The keeper of a held lease. */
 export interface HeldLeaseOwner {
   readonly runtime: Runtime;
-  /** Ends the lease on the servers. Never rejects. */
+  /** The longest that `release` waits for the cluster, in ms. */
+  readonly requestTimeoutMs: number;
+  /** Ends the lease on the servers, however long that takes. Never rejects. */
   end(lease: HeldLease): Promise<void>;
 }
 
@@ -39,7 +55,14 @@ export class HeldLease implements Lease {
   isAsked = false;
   /** When the next keep-alive is due. */
   renewAt = 0;
+  /** The revision of its group at the last confirmation. */
+  revision = 0;
+  /** Its key is gone, and the cluster is being asked why. Any look at the lease finds it lost. */
+  isKeyGone = false;
+  /** A loss does not revoke the lease: its owner first moves the keys to another one. */
+  isKeptOnLoss = false;
   readonly #owner: HeldLeaseOwner;
+  readonly #end = new AbortController();
   readonly #loss = new AbortController();
   #signal: AbortSignal | undefined;
   #confirmed: Moment;
@@ -62,8 +85,18 @@ export class HeldLease implements Lease {
     return (this.#signal ??= this.#lookingAtTheClock());
   }
 
+  /** Aborts when the lease is lost or released. */
+  get ended(): AbortSignal {
+    return this.#end.signal;
+  }
+
+  /** When the last confirmed request was sent. */
+  get confirmed(): Moment {
+    return this.#confirmed;
+  }
+
   get isLost(): boolean {
-    if (!this.#isLost) this.#checkTime();
+    if (!this.#isLost) this.#check();
     return this.#isLost;
   }
 
@@ -75,7 +108,7 @@ export class HeldLease implements Lease {
     // on Deno.
     signal.addEventListener('abort', () => (isAborted = true), { once: true });
     const aborted = (): boolean => {
-      if (!this.#isLost) this.#checkTime();
+      if (!this.#isLost) this.#check();
       return isAborted;
     };
     return Object.defineProperties(signal, {
@@ -90,8 +123,7 @@ export class HeldLease implements Lease {
 
   /** How long the lease is relied on without another keep-alive, in ms. A loss does not reset it. */
   get remainingMs(): number {
-    const { now, wall } = momentOf(this.#owner.runtime);
-    return Math.max(0, this.ttlMs * RELIED_ON - Math.max(now - this.#confirmed.now, wall - this.#confirmed.wall));
+    return Math.max(0, this.ttlMs * RELIED_ON - elapsedSince(this.#owner.runtime, this.#confirmed));
   }
 
   get isReleased(): boolean {
@@ -102,17 +134,17 @@ export class HeldLease implements Lease {
   confirm(sent: Moment): void {
     this.#confirmed = sent;
     this.renewAt = sent.now + this.ttlMs / 3;
+    if (this.ended.aborted) return;
     this.#timer?.cancel();
-    if (this.isReleased) return;
     const { runtime } = this.#owner;
     // One more ms than is left: rounding must not let the timer come too early.
     const leftMs = sent.now + this.ttlMs * RELIED_ON - runtime.now();
-    this.#timer = runtime.setTimer(leftMs + 1, () => this.#checkTime());
+    this.#timer = runtime.setTimer(leftMs + 1, () => this.#check());
   }
 
-  #checkTime(): void {
-    const { now, wall } = momentOf(this.#owner.runtime);
-    const elapsedMs = Math.max(now - this.#confirmed.now, wall - this.#confirmed.wall);
+  #check(): void {
+    if (this.isKeyGone) return this.lose(KEY_GONE);
+    const elapsedMs = elapsedSince(this.#owner.runtime, this.#confirmed);
     if (this.isReleased || elapsedMs < this.ttlMs * RELIED_ON) return;
     this.lose(`it was not kept alive for ${Math.round(elapsedMs)} ms, and has ${this.ttlMs} ms to live`);
   }
@@ -121,14 +153,27 @@ export class HeldLease implements Lease {
   lose(why: string): void {
     if (this.isReleased || this.#isLost) return;
     this.#isLost = true;
-    const message = `lease ${this.id} is lost: ${why}. What it protected may belong to others now`;
-    this.#loss.abort(new FlotillaError('LeaseExpired', { message, details: { lease: this.id } }));
-    void this.release();
+    this.#timer?.cancel();
+    this.#end.abort(DONE);
+    this.#loss.abort(leaseLost(this.id, why));
+    if (!this.isKeptOnLoss) void this.release();
   }
 
+  /** Waits for the cluster only while the lease can be relied on. The owner goes on trying after that. */
   release(): Promise<void> {
+    if (this.#released !== undefined) return this.#released;
+    const { runtime, requestTimeoutMs } = this.#owner;
+    const { promise, resolve } = Promise.withResolvers<void>();
+    this.#released = promise;
     this.#timer?.cancel();
-    return (this.#released ??= this.#owner.end(this));
+    this.#end.abort(DONE);
+    if (this.#isLost) resolve();
+    else this.#timer = runtime.setTimer(Math.min(this.remainingMs, requestTimeoutMs), resolve);
+    void this.#owner.end(this).then(() => {
+      this.#timer?.cancel();
+      resolve();
+    });
+    return promise;
   }
 
   [Symbol.asyncDispose](): Promise<void> {

@@ -1,35 +1,133 @@
 import { isFlotillaError } from '@flotilla/errors';
-import { LEASES_AT_ONCE_MAX } from '@flotilla/kv/protocol';
+import { type LeaseGrantOperation, LEASES_AT_ONCE_MAX, type TxnOperation } from '@flotilla/kv/protocol';
 import type { Runtime, Timer } from '@flotilla/runtime';
-import { HeldLease, type HeldLeaseOwner, type Moment, momentOf } from './held-lease.js';
-import type { LeaseCalls } from './lease-calls.js';
+import type { CallOptions } from '../data/requests.js';
+import { DONE, type LongCalls } from '../request/long-calls.js';
+import { elapsedSince, HeldLease, type HeldLeaseOwner, KEY_GONE, type Moment, momentOf } from './held-lease.js';
+import type { LeaseCalls, LeasedTxn } from './lease-calls.js';
 
 /** Parts of a time to live: keep-alives that are due so soon go along, and a failed one is repeated so soon. */
 const SOON = 1 / 12;
-/** How long a client that closes waits until its leases have ended, in ms. */
+/** A client that closes stops waiting for the end of its leases after this long without an answer, in ms. */
 const CLOSING_MS = 1_000;
+/** An answer that took longer may be out of date, and is checked before a lock or lease is returned, in ms. */
+const LATE_MS = 100;
+/** How long the signal of a lock whose key is gone waits for the cause, in ms. */
+const CAUSE_MS = 100;
+/** No group writes this many revisions per ms. A repair skips at least twice as many. */
+const REPAIR_REVISIONS_PER_MS = 500;
 
-/** Keeps the leases of a client alive: all that are due go in one message to each group. */
+/** A lease to be granted. */
+export interface LeaseRequest {
+  readonly keyspace: number;
+  /** A key that will be attached. */
+  readonly key: Uint8Array;
+  readonly ttlMs: number;
+  /** See `HeldLease.isKeptOnLoss`. */
+  readonly isKeptOnLoss?: boolean;
+}
+
+/** A lease, and the transaction that granted it. */
+export interface Grant extends LeasedTxn {
+  readonly lease: HeldLease;
+}
+
+export interface KeptLeasesOptions {
+  readonly calls: LeaseCalls;
+  readonly long: LongCalls;
+  readonly runtime: Runtime;
+  readonly requestTimeoutMs: number;
+}
+
+/** The leases of a client, from grant to revocation. All keep-alives that are due go in one message to each group. */
 export class KeptLeases implements HeldLeaseOwner {
   readonly runtime: Runtime;
+  readonly requestTimeoutMs: number;
   readonly #calls: LeaseCalls;
+  readonly #long: LongCalls;
   readonly #held = new Set<HeldLease>();
+  /** Stops the revocations that `close` has waited for in vain. */
+  readonly #closed = new AbortController();
+  /** Grants and revocations in flight. */
+  #pending = 0;
+  /** Called when one of them has ended. */
+  #onSettled: (() => void) | undefined;
   #timer: Timer | undefined;
   #wakeAt = Infinity;
-  /** The client is closing, so no lease may be granted again. */
-  isClosing: boolean = false;
 
-  constructor(calls: LeaseCalls, runtime: Runtime) {
+  constructor({ calls, long, runtime, requestTimeoutMs }: KeptLeasesOptions) {
     this.#calls = calls;
+    this.#long = long;
     this.runtime = runtime;
+    this.requestTimeoutMs = requestTimeoutMs;
   }
 
-  /** Keeps a lease from now on. @param sent - When its grant was sent */
-  keep(keyspace: number, id: number, ttlMs: number, sent: Moment): HeldLease {
-    const lease = new HeldLease(this, keyspace, id, ttlMs, sent);
-    this.#held.add(lease);
-    this.#by(lease.renewAt);
-    return lease;
+  /**
+   * Grants a lease in a transaction, and keeps it alive. If the lease has ended by the time of the answer, the
+   * transaction is repeated with another. A rejection leaves no lease behind.
+   *
+   * @param txnOf Puts the grant first in a branch. If the other branch is taken, the result is undefined
+   */
+  async grant(
+    { keyspace, key, ttlMs, isKeptOnLoss = false }: LeaseRequest,
+    rules: CallOptions,
+    txnOf: (grant: LeaseGrantOperation) => Omit<TxnOperation, 'kind'>,
+  ): Promise<Grant | undefined> {
+    for (;;) {
+      const id = this.#calls.newId(keyspace, key);
+      const operation = { kind: 'txn', ...txnOf({ kind: 'leaseGrant', lease: id, ttlMs }) } as const;
+      let sent = momentOf(this.runtime);
+      let isGranted = false;
+      this.#pending++;
+      try {
+        const done = await this.#calls.txn(operation, keyspace, id, rules);
+        const [granted] = done.answer.answers;
+        if (granted?.kind !== 'leaseGrant') return undefined;
+        isGranted = true;
+        if (this.isLate(sent)) {
+          sent = momentOf(this.runtime);
+          if ((await this.#calls.keepAlive(keyspace, [id], rules)).ttlMs[0] === 0) continue;
+        }
+        this.#long.closing.throwIfAborted();
+        const lease = new HeldLease(this, keyspace, id, granted.ttlMs, sent);
+        if (lease.isLost) continue;
+        lease.revision = done.revision;
+        lease.isKeptOnLoss = isKeptOnLoss;
+        this.#held.add(lease);
+        this.#by(lease.renewAt);
+        return { ...done, lease };
+      } catch (error) {
+        if (isGranted || (isFlotillaError(error) && error.outcome === 'unknown')) void this.#revoke(keyspace, id);
+        throw error;
+      } finally {
+        this.#settled();
+      }
+    }
+  }
+
+  /** Whether the answer to a request may be out of date. */
+  isLate(sent: Moment): boolean {
+    return elapsedSince(this.runtime, sent) > LATE_MS;
+  }
+
+  /** Loses a lease whose key is gone. A keep-alive tells whether the key was deleted, or ended with the lease. */
+  async keyDeleted(lease: HeldLease): Promise<void> {
+    lease.isKeyGone = true;
+    const rules = { timeoutMs: CAUSE_MS, signal: lease.ended };
+    const answer = await this.#calls.keepAlive(lease.keyspace, [lease.id], rules).catch(() => undefined);
+    if (answer === undefined) lease.lose(KEY_GONE);
+    else lease.lose(answer.ttlMs[0] === 0 ? this.#whyEnded(lease, answer.revision) : 'its key was deleted');
+  }
+
+  #whyEnded(lease: HeldLease, revision: number): string {
+    if (lease.remainingMs === 0) return 'its time to live is over';
+    const elapsedMs = Math.max(1_000, elapsedSince(this.runtime, lease.confirmed));
+    const hasSkipped = revision - lease.revision > REPAIR_REVISIONS_PER_MS * elapsedMs;
+    return hasSkipped ? 'its group was repaired' : 'it was revoked';
+  }
+
+  loseAll(why: string): void {
+    for (const lease of this.#held) lease.lose(why);
   }
 
   #by(time: number): void {
@@ -45,7 +143,7 @@ export class KeptLeases implements HeldLeaseOwner {
     const due = new Map<string, HeldLease[]>();
     let next = Infinity;
     for (const lease of this.#held) {
-      if (lease.isAsked) continue;
+      if (lease.isAsked || lease.ended.aborted) continue;
       const group = this.#calls.groupOf(lease.keyspace, lease.id);
       if (lease.renewAt > sent.now + lease.ttlMs * SOON) {
         next = Math.min(next, lease.renewAt);
@@ -69,8 +167,7 @@ export class KeptLeases implements HeldLeaseOwner {
 
   /** Keeps leases of one keyspace and group alive. */
   async #renew(leases: readonly HeldLease[], sent: Moment): Promise<void> {
-    const { keyspace, id } = leases[0] as HeldLease;
-    const group = this.#calls.groupOf(keyspace, id) as number;
+    const { keyspace } = leases[0] as HeldLease;
     const ids: number[] = [];
     let timeoutMs = Infinity;
     for (const lease of leases) {
@@ -79,38 +176,58 @@ export class KeptLeases implements HeldLeaseOwner {
       timeoutMs = Math.min(timeoutMs, lease.ttlMs / 3);
     }
     // Without an answer in time the next attempt finds out again which group has the lease.
-    const answers = await this.#calls.keepAlive(keyspace, group, ids, { timeoutMs }).catch(() => undefined);
+    const answer = await this.#calls.keepAlive(keyspace, ids, { timeoutMs }).catch(() => undefined);
     const now = this.runtime.now();
     for (const [at, lease] of leases.entries()) {
       lease.isAsked = false;
-      const ttlMs = answers?.[at];
-      if (ttlMs === undefined) lease.renewAt = now + lease.ttlMs * SOON;
-      else if (ttlMs > 0) lease.confirm(sent);
-      else lease.lose('the cluster has ended it');
-      if (this.#held.has(lease)) this.#by(lease.renewAt);
+      if (answer === undefined) {
+        lease.renewAt = now + lease.ttlMs * SOON;
+      } else if ((answer.ttlMs[at] ?? 0) > 0) {
+        lease.confirm(sent);
+        lease.revision = answer.revision;
+      } else {
+        lease.lose(this.#whyEnded(lease, answer.revision));
+      }
+      if (!lease.ended.aborted) this.#by(lease.renewAt);
     }
   }
 
-  async end(lease: HeldLease): Promise<void> {
+  end(lease: HeldLease): Promise<void> {
     this.#held.delete(lease);
-    await this.abandon(lease.keyspace, lease.id);
+    return this.#revoke(lease.keyspace, lease.id);
   }
 
-  /** Ends a lease that may exist, if the cluster can be reached; else the lease ends after its time to live. */
-  async abandon(keyspace: number, id: number): Promise<void> {
-    const options = this.isClosing ? { timeoutMs: CLOSING_MS } : undefined;
-    await this.#calls.revoke(keyspace, id, options).catch((error: unknown) => {
-      if (!isFlotillaError(error)) throw error;
-    });
+  /** Ends a lease that may exist. An outage does not count against a lease, so this waits until the outage is over. */
+  async #revoke(keyspace: number, id: number): Promise<void> {
+    const { signal } = this.#closed;
+    this.#pending++;
+    // If the cluster refuses, the lease has ended, or will after its time to live.
+    await this.#long.retry(keyspace, signal, () => this.#calls.revoke(keyspace, id, { signal })).catch(() => undefined);
+    this.#settled();
   }
 
-  /** Ends all leases, so that others need not wait for the time to live. */
+  #settled(): void {
+    this.#pending--;
+    this.#onSettled?.();
+  }
+
+  /** Ends all leases, also those being granted, so that others need not wait for the time to live. */
   async close(): Promise<void> {
-    this.isClosing = true;
-    const held = [...this.#held];
-    for (const lease of held) lease.lose('the client was closed');
-    await Promise.all(held.map((lease) => lease.release()));
     this.#timer?.cancel();
     this.#wakeAt = -Infinity;
+    this.loseAll('the client was closed');
+    for (const lease of this.#held) void lease.release();
+    const { promise, resolve } = Promise.withResolvers<void>();
+    let timer: Timer | undefined;
+    this.#onSettled = () => {
+      timer?.cancel();
+      if (this.#pending === 0) resolve();
+      else timer = this.runtime.setTimer(CLOSING_MS, resolve);
+    };
+    this.#onSettled();
+    await promise;
+    this.#onSettled = undefined;
+    timer?.cancel();
+    this.#closed.abort(DONE);
   }
 }

@@ -39,6 +39,13 @@ export interface LeasedRange {
   readonly kvs: readonly KeyValue[];
 }
 
+/** The answer to a keep-alive. */
+export interface KeptAlive {
+  readonly revision: number;
+  /** The time to live of each lease; 0: it has ended. */
+  readonly ttlMs: readonly number[];
+}
+
 /** Requests about leases, one by one. */
 export class LeaseCalls {
   readonly #caller: Caller;
@@ -81,8 +88,8 @@ export class LeaseCalls {
   }
 
   /**
-   * Reads keys of the lease's vShard as of revision `since` or later. The leader's own state is nearly always that new,
-   * which saves the round trip to a quorum.
+   * Reads keys of the lease's vShard as of revision `since` or later; Infinity: as of now. The leader's own state is
+   * nearly always as new as `since`, which saves the round trip to a quorum.
    */
   async range(
     operation: RangeOperation,
@@ -97,6 +104,7 @@ export class LeaseCalls {
         if (answer.kind !== 'range') throw otherKind(answer, 'range');
         return { revision, kvs: answer.kvs };
       });
+    if (since === Infinity) return read('linearizable');
     const local = await read('stale');
     return local.revision >= since ? local : read('linearizable');
   }
@@ -112,21 +120,17 @@ export class LeaseCalls {
     return groupOfKeyspace(keyspace) ?? this.#view.groupOf(vshardOfLease(lease));
   }
 
-  /** Keeps leases of one group alive and resolves to the time to live of each; 0: the lease has ended. */
-  keepAlive(
-    keyspace: number,
-    group: number,
-    leases: readonly number[],
-    options?: CallOptions,
-  ): Promise<readonly number[]> {
+  /** Keeps leases of one group alive. */
+  keepAlive(keyspace: number, leases: readonly number[], options?: CallOptions): Promise<KeptAlive> {
     const command = { keyspace, operation: { kind: 'leaseKeepAlive', leases } } as const;
-    const read = ({ answer }: CommandAnswer): readonly number[] => {
+    const read = ({ revision, answer }: CommandAnswer): KeptAlive => {
       if (answer.kind !== 'leaseKeepAlive') throw otherKind(answer, 'keep-alive');
-      return answer.ttlMs;
+      return { revision, ttlMs: answer.ttlMs };
     };
     // One lease follows its vShard through a split. A batch fails with WrongOwner, and the caller regroups it.
-    const isBatch = keyspace === 0 && leases.length > 1;
-    const to = isBatch ? wholeGroup(this.#view, group) : destinationOf(keyspace, leases[0] ?? 0);
+    const [first = 0] = leases;
+    const group = keyspace === 0 && leases.length > 1 ? this.groupOf(keyspace, first) : undefined;
+    const to = group === undefined ? destinationOf(keyspace, first) : wholeGroup(this.#view, group);
     return this.#caller.read('keeping leases alive', command, to, 'linearizable', options, read);
   }
 

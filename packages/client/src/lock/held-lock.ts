@@ -1,5 +1,6 @@
 import type { BytesLike } from '../data/arguments.js';
 import type { KeyValueClient } from '../client-face.js';
+import { KEY_GONE, leaseLost } from '../lease/held-lease.js';
 import type { Leadership, Lock } from './lock-face.js';
 import type { Place } from './lock-queue.js';
 
@@ -53,7 +54,15 @@ export class HeldOffice extends HeldLock implements Leadership {
 
   async proclaim(value: BytesLike): Promise<void> {
     this.signal.throwIfAborted();
-    await this.#client.put(this.#key, value, { lease: this.lease, keyspace: this.#keyspace });
+    // A plain put would create a deleted key again, at the end of the queue.
+    const { succeeded } = await this.#client.txn(
+      {
+        compares: [{ key: this.#key, target: 'create', relation: '=', operand: this.token }],
+        success: [{ kind: 'put', key: this.#key, value, options: { lease: this.lease } }],
+      },
+      { keyspace: this.#keyspace },
+    );
+    if (!succeeded) throw leaseLost(this.lease, KEY_GONE);
   }
 
   resign(): Promise<void> {

@@ -24,6 +24,7 @@ const READER = 0x72;
  * tag, so that one vShard orders them. Writers and readers have separate ranges, since readers only wait for writers.
  */
 export class LockKeys {
+  readonly kind: QueueKind;
   readonly name: string;
   /** The prefix of all queues of this kind. */
   readonly kindPrefix: Uint8Array;
@@ -38,6 +39,7 @@ export class LockKeys {
     if (escaped.length > NAME_BYTES_MAX) {
       throw limitExceeded('bytes in the name of a lock or election', NAME_BYTES_MAX, escaped.length);
     }
+    this.kind = kind;
     this.name = losslessText(bytes);
     this.kindPrefix = utf8Encode(`{${kind}/`);
     this.prefix = Uint8Array.of(...this.kindPrefix, ...escaped, ...utf8Encode('}/'));

@@ -1,17 +1,27 @@
-import { isFlotillaError } from '@flotilla/errors';
-import { type KeyValue, type Operation, putOperation, rangeOperation } from '@flotilla/kv/protocol';
-import { onAbort } from '@flotilla/runtime';
-import type { KeyValueClient } from '../client-face.js';
-import { aborted, timedOut } from '../client-errors.js';
-import { type HeldLease, momentOf } from '../lease/held-lease.js';
+import type { FlotillaError } from '@flotilla/errors';
+import { type Compare, type KeyValue, putOperation, rangeOperation } from '@flotilla/kv/protocol';
+import { delay } from '@flotilla/runtime';
+import type { CallOptions } from '../data/requests.js';
+import { type HeldLease, KEY_GONE, momentOf } from '../lease/held-lease.js';
 import type { KeptLeases } from '../lease/kept-leases.js';
 import type { LeaseCalls } from '../lease/lease-calls.js';
+import { DONE, linkedAbort, type LongCalls } from '../request/long-calls.js';
+import type { KeyDeletions } from '../watch/key-deletions.js';
 import type { LockKeys } from './lock-keys.js';
+import { WaiterLimit } from './waiter-limit.js';
+
+/** Waiters of one client in one queue of the cluster. */
+const QUEUED_MAX = 1_024;
+/** Until a key is watched again after all nodes refused the client, in ms. */
+const REFUSED_MS = 1_000;
 
 export interface LockQueueOptions {
-  readonly client: KeyValueClient;
   readonly calls: LeaseCalls;
   readonly kept: KeptLeases;
+  readonly long: LongCalls;
+  readonly deletions: KeyDeletions;
+  /** Why the group of a key does not answer; undefined if it does. */
+  readonly outage: (keyspace: number, key?: Uint8Array) => FlotillaError | undefined;
 }
 
 export interface LockRequest {
@@ -36,98 +46,110 @@ export interface Place {
 type Predecessor = Pick<Place, 'before' | 'revision'>;
 
 /**
- * Grants locks in order of arrival. Each waiter watches only its predecessor, so a release wakes one waiter. Entering
- * the queue with a new lease is one write, and leaving it by ending the lease is another.
+ * Grants locks in order of arrival. Each waiter watches only its predecessor and its own key, so a release wakes one
+ * waiter. Entering the queue with a new lease is one write, and leaving it by ending the lease is another.
  */
 export class LockQueue {
   readonly #options: LockQueueOptions;
+  readonly #limit = new WaiterLimit(QUEUED_MAX);
 
   constructor(options: LockQueueOptions) {
     this.#options = options;
   }
 
   /** Takes the lock if nobody must leave first. */
-  async tryOnce(request: LockRequest, options: CallRules): Promise<Place | undefined> {
+  tryOnce(request: LockRequest, options: CallOptions): Promise<Place | undefined> {
     const { keys, shared } = request;
     const free = { ...keys.before(shared), target: 'version', relation: 'equal', operand: 0 } as const;
-    return this.#enter(request, [free], options);
+    return this.#options.long.withinTimeout('trying the lock', options, async (rules) => {
+      for (;;) {
+        const place = await this.#enter(request, [free], rules);
+        if (place?.lease.isLost !== true) return place;
+      }
+    });
   }
 
-  /** Waits until the lock is held. Rejects with Timeout or Aborted, and then leaves the queue. */
-  async wait(request: LockRequest, timeoutMs: number, signal: AbortSignal | undefined): Promise<Place> {
-    const { runtime } = this.#options.kept;
-    const end = new AbortController();
-    const timer =
-      timeoutMs === Infinity
-        ? undefined
-        : runtime.setTimer(timeoutMs, () => end.abort(timedOut('waiting for the lock', timeoutMs, 'definite')));
-    const forget =
-      signal && onAbort(signal, () => end.abort(aborted('waiting for the lock', signal.reason, 'definite')));
-    try {
-      if (signal?.aborted === true) throw aborted('waiting for the lock', signal.reason, 'definite');
+  /** Waits until the lock is held, and queues again whenever the place is lost. Leaves the queue if it rejects. */
+  wait(request: LockRequest, options: CallOptions): Promise<Place> {
+    const { long, outage } = this.#options;
+    const { keys, keyspace } = request;
+    const take = async (signal: AbortSignal): Promise<Place> => {
       for (;;) {
-        const place = await this.#enter(request, [], { signal: end.signal });
-        if (place !== undefined && (await this.#comesFirst(request, place, end.signal))) return place;
+        const place = await long.retry(keyspace, signal, () => this.#enter(request, [], { signal }));
+        if (place === undefined) continue;
+        if (place.before !== undefined) await this.#waitForTurn(request, place, signal);
+        if (!place.lease.isLost) return place;
       }
-    } catch (error) {
-      throw end.signal.aborted ? end.signal.reason : error;
-    } finally {
-      timer?.cancel();
-      forget?.();
-    }
+    };
+    return long.wait(
+      'waiting for the lock',
+      options,
+      (signal) => this.#limit.run(`${keyspace} ${keys.kind} ${keys.name}`, signal, () => take(signal)),
+      () => outage(keyspace, keys.prefix),
+    );
   }
 
   /** One write: a lease, and a key in the queue that is attached to it. Undefined: a condition does not hold. */
-  async #enter(
-    { keys, keyspace, shared, ttlMs, value }: LockRequest,
-    compares: Extract<Operation, { readonly kind: 'txn' }>['compares'],
-    options: CallRules,
-  ): Promise<Place | undefined> {
-    const { calls, kept } = this.#options;
-    const id = calls.newId(keyspace, keys.writers.key);
-    const key = keys.own(shared, id);
-    const success: Operation[] = [
-      { kind: 'leaseGrant', lease: id, ttlMs },
-      keys.last(shared, 1, 0),
-      putOperation(key, value, { lease: id }),
-    ];
+  async #enter(request: LockRequest, compares: readonly Compare[], rules: CallOptions): Promise<Place | undefined> {
+    const { keys, keyspace, shared, ttlMs, value } = request;
+    const { kept } = this.#options;
     const sent = momentOf(kept.runtime);
+    const granted = await kept.grant({ keyspace, key: keys.prefix, ttlMs }, rules, (grant) => ({
+      compares,
+      success: [grant, keys.last(shared, 1, 0), putOperation(keys.own(shared, grant.lease), value, grant)],
+      failure: [],
+    }));
+    if (granted === undefined) return undefined;
+    const { lease, revision, answer } = granted;
+    const [, last] = answer.answers;
+    const before = last?.kind === 'range' ? last.kvs[0] : undefined;
+    const place = { lease, key: keys.own(shared, lease.id), revision, before };
+    void this.#watchOwnKey(keys, place);
+    if (before !== undefined || !kept.isLate(sent)) return place;
     try {
-      const { revision, answer } = await calls.txn(
-        { kind: 'txn', compares, success, failure: [] },
-        keyspace,
-        id,
-        options,
-      );
-      const [granted, last] = answer.answers;
-      if (granted?.kind !== 'leaseGrant' || last?.kind !== 'range') return undefined;
-      return { lease: kept.keep(keyspace, id, granted.ttlMs, sent), key, revision, before: last.kvs[0] };
+      await this.#lastBefore(request, place, Infinity, rules);
+      return place;
     } catch (error) {
-      if (isFlotillaError(error) && error.outcome === 'unknown') void kept.abandon(keyspace, id);
+      void lease.release();
       throw error;
     }
   }
 
-  /** Waits until this place is first. Resolves to false if its lease was lost. */
-  async #comesFirst(request: LockRequest, place: Place, signal: AbortSignal): Promise<boolean> {
-    const { lease } = place;
-    if (lease.isLost) return false;
-    if (place.before === undefined) return true;
-    const end = new AbortController();
-    const forget = [onAbort(signal, () => end.abort(signal.reason)), onAbort(lease.signal, () => end.abort())];
-    try {
-      let seen: Predecessor = place;
-      while (seen.before !== undefined) {
-        const leftAt = await this.#leaves(request.keyspace, seen.before.key, seen.revision, end.signal);
-        seen = await this.#lastBefore(request, place, leftAt, end.signal);
+  /** Ends the lease when its key is deleted: from then on, others get the lock. */
+  async #watchOwnKey({ kindPrefix }: LockKeys, { lease, key, revision }: Place): Promise<void> {
+    const { deletions, kept } = this.#options;
+    while (!lease.ended.aborted) {
+      try {
+        await deletions.wait({ lease, key, prefix: kindPrefix }, revision, lease.ended);
+        return await kept.keyDeleted(lease);
+      } catch {
+        await delay(kept.runtime, REFUSED_MS, lease.ended).catch(() => undefined);
       }
-      return !lease.isLost;
+    }
+  }
+
+  /** Waits until this place is first, or its lease is lost. */
+  async #waitForTurn(request: LockRequest, place: Place, given: AbortSignal): Promise<void> {
+    const { deletions, kept, long } = this.#options;
+    const { lease } = place;
+    const end = linkedAbort(given, lease.ended);
+    const { signal } = end;
+    const read = (since: number): Promise<Predecessor> =>
+      long.retry(lease.keyspace, signal, () => this.#lastBefore(request, place, since, { signal }));
+    try {
+      for (let seen: Predecessor = place; seen.before !== undefined;) {
+        const predecessor = { lease, key: seen.before.key, prefix: request.keys.kindPrefix };
+        const leftAt = await deletions.wait(predecessor, seen.revision, signal);
+        const sent = momentOf(kept.runtime);
+        seen = await read(leftAt);
+        if (seen.before === undefined && kept.isLate(sent)) await read(Infinity);
+      }
     } catch (error) {
-      if (lease.isLost) return false;
+      if (lease.isLost && !given.aborted) return;
       void lease.release();
       throw error;
     } finally {
-      for (const each of forget) each();
+      end.abort(DONE);
     }
   }
 
@@ -139,35 +161,17 @@ export class LockQueue {
     { keys, shared }: LockRequest,
     place: Place,
     since: number,
-    signal: AbortSignal,
+    rules: CallOptions,
   ): Promise<Predecessor> {
     const { calls } = this.#options;
     const { lease, key } = place;
-    const { kvs, revision } = await calls.range(keys.last(shared, 2, place.revision), lease, since, { signal });
+    const { kvs, revision } = await calls.range(keys.last(shared, 2, place.revision), lease, since, rules);
     // A reader's key is outside the range of the writers that it waits for.
     const [own] = shared
-      ? (await calls.range(rangeOperation({ key, end: undefined }), lease, revision, { signal })).kvs
+      ? (await calls.range(rangeOperation({ key, end: undefined }), lease, revision, rules)).kvs
       : kvs;
-    if (own?.createRevision !== place.revision) lease.lose('the cluster has ended it');
-    return { before: kvs[shared ? 0 : 1], revision };
+    if (own?.createRevision === place.revision) return { before: kvs[shared ? 0 : 1], revision };
+    lease.lose(KEY_GONE);
+    return { before: undefined, revision };
   }
-
-  /** Waits until a key that existed at `revision` is gone. Resolves to the revision of that, or Infinity if unknown. */
-  async #leaves(keyspace: number, key: Uint8Array, revision: number, signal: AbortSignal): Promise<number> {
-    const options = { keyspace, startRevision: revision + 1, filters: ['put'], signal } as const;
-    const watch = this.#options.client.watch(key, options);
-    try {
-      for await (const batch of watch) if (batch.events.length > 0) return batch.revision;
-    } catch (error) {
-      // The deletion may have been compacted. The next read tells.
-      if (!isFlotillaError(error, 'Compacted')) throw error;
-    }
-    if (signal.aborted) throw signal.reason;
-    return Infinity;
-  }
-}
-
-export interface CallRules {
-  readonly signal?: AbortSignal;
-  readonly timeoutMs?: number;
 }

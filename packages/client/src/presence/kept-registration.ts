@@ -1,93 +1,153 @@
 import { isFlotillaError } from '@flotilla/errors';
-import { putOperation } from '@flotilla/kv/protocol';
-import { delay, onAbort } from '@flotilla/runtime';
+import { checkCommand, type Compare, putOperation } from '@flotilla/kv/protocol';
+import { delay } from '@flotilla/runtime';
 import { type BytesLike, bytesOf } from '../data/arguments.js';
 import type { CallOptions } from '../data/requests.js';
-import { type HeldLease, momentOf } from '../lease/held-lease.js';
-import type { KeptLeases } from '../lease/kept-leases.js';
+import type { Grant, KeptLeases, LeaseRequest } from '../lease/kept-leases.js';
 import type { LeaseCalls } from '../lease/lease-calls.js';
+import { DONE, linkedAbort, type LongCalls } from '../request/long-calls.js';
+import type { KeyDeletions } from '../watch/key-deletions.js';
 import type { Registration } from './presence-face.js';
 
 /** Until a key that was lost is written again after a failure, in ms. */
 const RETRY_MS = 1_000;
+/** Registered keys have no common prefix. */
+const ANY_PREFIX = new Uint8Array(0);
 
-/** What a registration is made of. */
-export interface RegistrationOptions {
+/** What a registration needs of a client. */
+export interface RegistrationParts {
   readonly calls: LeaseCalls;
   readonly kept: KeptLeases;
-  readonly keyspace: number;
-  readonly key: Uint8Array;
-  readonly ttlMs: number;
+  readonly long: LongCalls;
+  readonly deletions: KeyDeletions;
 }
 
-/** A key on a lease of its own, which is written again whenever the lease was lost. */
+/**
+ * A key on a lease of its own, which is written again when it was deleted or the lease was lost. Only `register` and
+ * `update` overwrite the value of another client, so two registrants of one key do not take it from each other in turn.
+ */
 export class KeptRegistration implements Registration {
-  readonly #options: RegistrationOptions;
-  readonly #end = new AbortController();
+  readonly #parts: RegistrationParts;
+  readonly #request: LeaseRequest;
+  readonly #end: AbortController;
   #value: Uint8Array;
-  #lease: HeldLease | undefined;
+  #grant: Grant;
+  /** The revision of the last write of the key by this registration. */
+  #writtenAt: number;
 
-  private constructor(options: RegistrationOptions, value: Uint8Array) {
-    this.#options = options;
+  private constructor(parts: RegistrationParts, request: LeaseRequest, value: Uint8Array, grant: Grant) {
+    this.#parts = parts;
+    this.#request = request;
+    this.#end = linkedAbort(parts.long.closing);
     this.#value = value;
+    this.#grant = grant;
+    this.#writtenAt = grant.revision;
+    void this.#keep();
   }
 
   /** Writes the key for the first time. Rejects as `put` does. */
-  static async start(options: RegistrationOptions, value: Uint8Array, rules?: CallOptions): Promise<KeptRegistration> {
-    const registration = new KeptRegistration(options, value);
-    await registration.#write(rules);
-    return registration;
+  static start(
+    parts: RegistrationParts,
+    request: LeaseRequest,
+    value: Uint8Array,
+    options: CallOptions,
+  ): Promise<KeptRegistration> {
+    return parts.long.withinTimeout('registering', options, async (rules) => {
+      return new KeptRegistration(parts, request, value, await write(parts.kept, request, value, [], rules));
+    });
   }
 
-  /** One write: a new lease, and the key on it. */
-  async #write(rules?: CallOptions): Promise<void> {
-    const { calls, kept, keyspace, key, ttlMs } = this.#options;
-    const id = calls.newId(keyspace, key);
-    const sent = momentOf(kept.runtime);
-    const success = [{ kind: 'leaseGrant', lease: id, ttlMs }, putOperation(key, this.#value, { lease: id })] as const;
-    const { answer } = await calls.txn({ kind: 'txn', compares: [], success, failure: [] }, keyspace, id, rules);
-    const [granted] = answer.answers;
-    const lease = kept.keep(keyspace, id, granted?.kind === 'leaseGrant' ? granted.ttlMs : ttlMs, sent);
-    if (this.#end.signal.aborted) return lease.release();
-    this.#lease = lease;
-    // After a late answer, the lease may be about to expire.
-    if (lease.signal.aborted) void this.#writeAgain();
-    else onAbort(lease.signal, () => void this.#writeAgain());
-  }
-
-  async #writeAgain(): Promise<void> {
-    const { kept } = this.#options;
+  async #keep(): Promise<void> {
     const { signal } = this.#end;
-    while (!signal.aborted && !kept.isClosing) {
+    let isCurrent = true;
+    while (!signal.aborted) {
       try {
-        return await this.#write({ signal });
-      } catch (error) {
-        if (!isFlotillaError(error) || error.code === 'Shutdown') return;
-        await delay(kept.runtime, RETRY_MS, signal).catch(() => undefined);
+        if (isCurrent) await this.#untilLost();
+        isCurrent = await this.#writeAgain();
+      } catch {
+        await delay(this.#parts.kept.runtime, RETRY_MS, signal).catch(() => undefined);
       }
     }
   }
 
-  async update(value: BytesLike): Promise<void> {
-    this.#value = bytesOf(value, 'value').slice();
-    const lease = this.#lease;
-    if (lease === undefined || lease.signal.aborted) return;
-    const { calls, keyspace, key } = this.#options;
-    const put = putOperation(key, this.#value, { lease: lease.id });
+  /** Waits until the key is deleted or the lease is lost. */
+  async #untilLost(): Promise<void> {
+    const { lease, revision } = this.#grant;
     try {
-      await calls.txn({ kind: 'txn', compares: [], success: [put], failure: [] }, keyspace, lease.id);
+      await this.#parts.deletions.wait({ lease, key: this.#request.key, prefix: ANY_PREFIX }, revision, lease.ended);
+    } catch (error) {
+      if (!lease.isLost) throw error;
+    }
+  }
+
+  /** Moves the key to a new lease, unless another client has written it. False: the value changed meanwhile. */
+  async #writeAgain(): Promise<boolean> {
+    const { signal } = this.#end;
+    const { key } = this.#request;
+    const value = this.#value;
+    // An absent key compares as 0.
+    const isOwnOrAbsent = {
+      key,
+      end: undefined,
+      target: 'mod',
+      relation: 'less',
+      operand: this.#writtenAt + 1,
+    } as const;
+    const grant = await write(this.#parts.kept, this.#request, value, [isOwnOrAbsent], { signal });
+    // The old lease ends only now, so a key that has survived an outage is never absent.
+    void this.#grant.lease.release();
+    this.#grant = grant;
+    if (grant.answer.succeeded) this.#writtenAt = grant.revision;
+    if (signal.aborted) void grant.lease.release();
+    return value === this.#value;
+  }
+
+  async update(value: BytesLike): Promise<void> {
+    const { keyspace, key } = this.#request;
+    const { lease } = this.#grant;
+    const bytes = bytesOf(value, 'value').slice();
+    const operation = {
+      kind: 'txn',
+      compares: [],
+      success: [putOperation(key, bytes, { lease: lease.id })],
+      failure: [],
+    } as const;
+    // A value that is too large must not replace the one that is written again.
+    checkCommand({ keyspace, operation }, bytes.length);
+    this.#value = bytes;
+    if (lease.isLost || lease.isReleased) return;
+    try {
+      const { revision } = await this.#parts.calls.txn(operation, keyspace, lease.id);
+      this.#writtenAt = Math.max(this.#writtenAt, revision);
     } catch (error) {
       // The key is written again as soon as the loss is noticed, with this value.
       if (!isFlotillaError(error, 'LeaseExpired')) throw error;
     }
   }
 
-  async release(): Promise<void> {
-    this.#end.abort();
-    await this.#lease?.release();
+  release(): Promise<void> {
+    this.#end.abort(DONE);
+    return this.#grant.lease.release();
   }
 
   [Symbol.asyncDispose](): Promise<void> {
     return this.release();
   }
+}
+
+/** One write: a new lease, and the key on it if the conditions hold. */
+async function write(
+  kept: KeptLeases,
+  request: LeaseRequest,
+  value: Uint8Array,
+  compares: readonly Compare[],
+  rules: CallOptions,
+): Promise<Grant> {
+  const granted = await kept.grant({ ...request, isKeptOnLoss: true }, rules, (grant) => ({
+    compares,
+    success: [grant, putOperation(request.key, value, grant)],
+    failure: [grant],
+  }));
+  // Both branches grant the lease.
+  return granted as Grant;
 }

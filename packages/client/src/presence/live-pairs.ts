@@ -1,78 +1,133 @@
-import { isFlotillaError } from '@flotilla/errors';
+import { type FlotillaError, isFlotillaError } from '@flotilla/errors';
+import { onAbort } from '@flotilla/runtime';
+import { aborted, clientClosed } from '../client-errors.js';
 import type { KeyValueClient } from '../client-face.js';
 import type { KeySelector } from '../data/key-selector.js';
-import type { KeyValuePair } from '../data/key-value-pair.js';
-import type { Watch, WatchedEvent, WatchOptions } from '../watch/watch-face.js';
+import { detachedPair, type KeyValuePair, losslessText } from '../data/key-value-pair.js';
+import type { KeyCallOptions } from '../data/requests.js';
+import { DONE, linkedAbort, type LongCalls } from '../request/long-calls.js';
 import type { LiveView } from './presence-face.js';
+
+const OPERATION = 'following the keys';
+
+/** What `follow` and `observe` need of a client. */
+export interface ObserverParts {
+  readonly client: KeyValueClient;
+  readonly long: LongCalls;
+  /** Why the group of a key, or any group, does not answer; undefined if it does. */
+  readonly outage: (keyspace: number, key?: Uint8Array) => FlotillaError | undefined;
+}
+
+/**
+ * The pairs that a reader has, and the changes since. The pairs only change when the reader asks, and only the last
+ * change of each key is kept, so a slow reader skips states.
+ */
+class PendingChanges {
+  readonly pairs = new Map<string, KeyValuePair>();
+  /** Resolves when there is something to take. */
+  ready: PromiseWithResolvers<void> = Promise.withResolvers();
+  /** Undefined: the key was deleted. */
+  readonly #changes = new Map<string, KeyValuePair | undefined>();
+
+  set(key: Uint8Array, pair: KeyValuePair | undefined): void {
+    const text = losslessText(key);
+    if (pair === undefined && !this.pairs.has(text)) this.#changes.delete(text);
+    else this.#changes.set(text, pair);
+  }
+
+  replaceAll(pairs: readonly KeyValuePair[]): void {
+    this.#changes.clear();
+    for (const key of this.pairs.keys()) this.#changes.set(key, undefined);
+    for (const pair of pairs) this.set(pair.key, pair);
+  }
+
+  take(): ReadonlyMap<string, KeyValuePair> {
+    for (const [key, pair] of this.#changes) {
+      if (pair === undefined) this.pairs.delete(key);
+      else this.pairs.set(key, pair);
+    }
+    this.#changes.clear();
+    this.ready = Promise.withResolvers();
+    return this.pairs;
+  }
+}
 
 /** Pairs of a range in memory, kept up to date by a watch. */
 export class LivePairs implements LiveView {
-  readonly #client: KeyValueClient;
+  pairs: ReadonlyMap<string, KeyValuePair> = new Map();
+  readonly #parts: ObserverParts;
   readonly #selector: KeySelector;
-  readonly #options: Pick<WatchOptions, 'signal' | 'keyspace'>;
-  #pairs = new Map<string, KeyValuePair>();
-  #watch: Watch | undefined;
-  #closed = false;
+  readonly #options: KeyCallOptions;
+  readonly #closed = new AbortController();
 
-  constructor(client: KeyValueClient, selector: KeySelector, options: Pick<WatchOptions, 'signal' | 'keyspace'>) {
-    this.#client = client;
+  constructor(parts: ObserverParts, selector: KeySelector, options: KeyCallOptions) {
+    this.#parts = parts;
     this.#selector = selector;
     this.#options = options;
   }
 
-  get pairs(): ReadonlyMap<string, KeyValuePair> {
-    return this.#pairs;
-  }
-
   async *[Symbol.asyncIterator](): AsyncGenerator<ReadonlyMap<string, KeyValuePair>, void, undefined> {
+    const { closing } = this.#parts.long;
+    const { signal: given } = this.#options;
+    if (closing.aborted && !this.#closed.signal.aborted) throw clientClosed(OPERATION, 'definite');
+    const end = linkedAbort(this.#closed.signal, closing, given);
+    const { signal } = end;
+    const changes = new PendingChanges();
+    onAbort(signal, () => changes.ready.resolve());
+    this.#receive(changes, signal).catch((error: unknown) => end.abort(error));
     try {
-      while (!this.#closed) {
-        const cursor = await this.#read();
-        yield this.#pairs;
-        if (this.#closed) return;
-        yield* this.#follow(cursor);
+      while (!signal.aborted) {
+        await changes.ready.promise;
+        if (!signal.aborted) yield (this.pairs = changes.take());
       }
+      if (signal.reason === DONE) return;
+      throw given?.aborted === true ? aborted(OPERATION, given.reason, 'definite') : signal.reason;
     } finally {
       this.close();
     }
   }
 
+  /** Receives changes at the pace of the cluster, whatever the reader does. Ends by rejecting. */
+  async #receive(changes: PendingChanges, signal: AbortSignal): Promise<never> {
+    const { client, long, outage } = this.#parts;
+    const { keyspace = 0 } = this.#options;
+    const rules = { ...this.#options, signal };
+    for (;;) {
+      const cursor = await long.wait(
+        OPERATION,
+        rules,
+        (inner) => long.retry(keyspace, inner, () => this.#read(changes, inner)),
+        () => outage(keyspace),
+      );
+      try {
+        for await (const { events } of client.watch(this.#selector, { ...rules, cursor })) {
+          for (const { type, kv } of events) changes.set(kv.key, type === 'put' ? detachedPair(kv) : undefined);
+          changes.ready.resolve();
+        }
+      } catch (error) {
+        // History that the watch still needed is gone: everything is read again.
+        if (!isFlotillaError(error, 'Compacted')) throw error;
+      }
+    }
+  }
+
   /** Reads everything, and gives the cursor from which a watch misses nothing. */
-  async #read(): Promise<string> {
-    const pairs = new Map<string, KeyValuePair>();
+  async #read(changes: PendingChanges, signal: AbortSignal): Promise<string> {
+    const pairs: KeyValuePair[] = [];
+    const rules = { ...this.#options, signal };
     let cursor: string | undefined;
     for (let more = true; more;) {
-      const options = cursor === undefined ? this.#options : { ...this.#options, cursor };
-      const page = await this.#client.range(this.#selector, options);
-      for (const pair of page.kvs) pairs.set(pair.keyText(), pair);
+      const page = await this.#parts.client.range(this.#selector, cursor === undefined ? rules : { ...rules, cursor });
+      pairs.push(...page.kvs);
       ({ cursor, more } = page);
     }
-    this.#pairs = pairs;
+    changes.replaceAll(pairs);
+    changes.ready.resolve();
     return cursor as string;
   }
 
-  async *#follow(cursor: string): AsyncGenerator<ReadonlyMap<string, KeyValuePair>, void, undefined> {
-    try {
-      this.#watch = this.#client.watch(this.#selector, { ...this.#options, cursor });
-      for await (const { events } of this.#watch) {
-        for (const event of events) this.#apply(event);
-        yield this.#pairs;
-      }
-      this.#closed = true;
-    } catch (error) {
-      // History that the watch still needed is gone: everything is read again.
-      if (!isFlotillaError(error, 'Compacted')) throw error;
-    }
-  }
-
-  #apply({ type, kv }: WatchedEvent): void {
-    if (type === 'put') this.#pairs.set(kv.keyText(), kv);
-    else this.#pairs.delete(kv.keyText());
-  }
-
   close(): void {
-    this.#closed = true;
-    this.#watch?.close();
+    this.#closed.abort(DONE);
   }
 
   [Symbol.asyncDispose](): Promise<void> {

@@ -127,9 +127,11 @@ export class RequestEngine implements RequestOwner {
     }
   }
 
-  /** Why the oldest call that waits for lack of a node that can serve it does so; undefined: none does. */
-  get waitingFor(): FlotillaError | undefined {
-    for (const { lastError } of this.#pending) if (lastError !== undefined) return lastError;
+  /** Why the oldest call, of one group or of any, waits for a node that can serve it; undefined: none does. */
+  waitingFor(of?: number): FlotillaError | undefined {
+    for (const { lastError, group } of this.#pending) {
+      if (lastError !== undefined && (of ?? group) === group) return lastError;
+    }
     return undefined;
   }
 

@@ -1,4 +1,4 @@
-import type { FlotillaError } from '@flotilla/errors';
+import { FlotillaError } from '@flotilla/errors';
 import type { KeyRange, WatchEvent, WatchMessage } from '@flotilla/kv/protocol';
 import type { Runtime, Timer } from '@flotilla/runtime';
 import type { ClusterView } from '../cluster-view/cluster-view.js';
@@ -71,12 +71,15 @@ export class GroupWatch implements LinkWatch {
   #state: 'idle' | 'running' | 'paused' | 'ended' = 'idle';
   #begun = false;
   #to: Destination;
+  /** The incarnation of the cluster that the destination and the revisions belong to. */
+  #clusterId: string | undefined;
 
   constructor(options: GroupWatchOptions) {
     this.#options = options;
     this.#nextRevision = options.startRevision;
     this.group = options.to.group;
     this.#to = options.to;
+    this.#clusterId = options.view.clusterId;
   }
 
   /** The last fully delivered revision, or 0 before the start. */
@@ -147,12 +150,28 @@ export class GroupWatch implements LinkWatch {
   #retryLater(): void {
     const { view, runtime, owner } = this.#options;
     this.#setConnected(false);
-    const refusal = view.refusal();
+    const refusal = view.refusal() ?? (this.#isGroupGone() ? this.#historyLost() : undefined);
     if (refusal !== undefined) return owner.failed(refusal);
     view.refresh();
     this.#failures++;
     this.#timer?.cancel();
     this.#timer = runtime.setTimer(backoffMs(runtime, WATCH_BACKOFF, this.#failures), () => this.#open());
+  }
+
+  /** Whether the cluster was restored to a time before the group existed, or before it was split. */
+  #isGroupGone(): boolean {
+    const { view } = this.#options;
+    const { group, splits = 0 } = this.#to;
+    if (group === 0 || view.clusterId === this.#clusterId) return false;
+    return view.routing?.groups.has(group) !== true || view.childrenOf(group).length < splits;
+  }
+
+  #historyLost(): FlotillaError<'Compacted'> {
+    const revision = this.#nextRevision;
+    return new FlotillaError('Compacted', {
+      message: 'the cluster was restored or recovered; read the range again, then watch from there',
+      details: { revision, compactRevision: revision },
+    });
   }
 
   #setConnected(isConnected: boolean): void {
@@ -181,6 +200,10 @@ export class GroupWatch implements LinkWatch {
   }
 
   #started(nextRevision: number): void {
+    const { view, owner } = this.#options;
+    // Nodes refuse the revisions of a former incarnation themselves, unless those are in their future.
+    if (this.#begun && view.clusterId !== this.#clusterId) return owner.failed(this.#historyLost());
+    this.#clusterId = view.clusterId;
     this.#failures = 0;
     this.waitingFor = undefined;
     this.#timer?.cancel();
@@ -188,7 +211,7 @@ export class GroupWatch implements LinkWatch {
     if (this.#nextRevision === 0) this.#nextRevision = nextRevision;
     if (this.#begun) return;
     this.#begun = true;
-    this.#options.owner.began(this);
+    owner.began(this);
   }
 
   #events(through: number, partial: boolean, events: readonly WatchEvent[]): void {

@@ -1,0 +1,129 @@
+import { type ErrorCode, type FlotillaError, isFlotillaError } from '@flotilla/errors';
+import { groupOfKeyspace } from '@flotilla/kv/protocol';
+import { delay, onAbort, type Runtime } from '@flotilla/runtime';
+import { aborted, clientClosed, timedOut } from '../client-errors.js';
+import type { ClusterView } from '../cluster-view/cluster-view.js';
+import { type Backoff, backoffMs } from '../connection/backoff.js';
+import type { CallOptions } from '../data/requests.js';
+import { failureKind } from './retry-rules.js';
+
+/** Between two requests, each of which has made its own retries. */
+const BACKOFF: Backoff = { firstMs: 50, maxMs: 500 };
+/** The engine retries these for a single node. If a request ends with one, another request would, too. */
+const LASTING: ReadonlySet<ErrorCode> = new Set([
+  'Unauthorized',
+  'WrongCluster',
+  'IncompatibleVersion',
+  'UnexpectedResponse',
+]);
+
+/** The reason of an abort that nobody is told of. The default reason would cost a stack trace. */
+export const DONE: Error = new Error('done');
+
+/** A controller that also aborts when one of `signals` does. Abort it after use, which detaches it from them. */
+export function linkedAbort(...signals: readonly (AbortSignal | undefined)[]): AbortController {
+  const controller = new AbortController();
+  for (const signal of signals) {
+    if (signal === undefined || controller.signal.aborted) continue;
+    const abort = (): void => controller.abort(signal.reason);
+    if (signal.aborted) abort();
+    else onAbort(controller.signal, onAbort(signal, abort));
+  }
+  return controller;
+}
+
+export interface LongCallsOptions {
+  readonly view: ClusterView;
+  readonly runtime: Runtime;
+  readonly requestTimeoutMs: number;
+}
+
+/** Runs calls that consist of several requests. They end with Shutdown as soon as the client begins to close. */
+export class LongCalls {
+  readonly #options: LongCallsOptions;
+  readonly #closing = new AbortController();
+
+  constructor(options: LongCallsOptions) {
+    this.#options = options;
+  }
+
+  get closing(): AbortSignal {
+    return this.#closing.signal;
+  }
+
+  close(): void {
+    this.#closing.abort(DONE);
+  }
+
+  /** Runs a call that fails as a single request does. Each request gets the time that is left. */
+  async withinTimeout<T>(
+    operation: string,
+    options: CallOptions,
+    work: (rules: CallOptions) => Promise<T>,
+  ): Promise<T> {
+    const { runtime, requestTimeoutMs } = this.#options;
+    const deadline = runtime.now() + (options.timeoutMs ?? requestTimeoutMs);
+    const end = linkedAbort(this.closing, options.signal);
+    try {
+      return await work({
+        signal: end.signal,
+        get timeoutMs() {
+          return Math.max(1, Math.round(deadline - runtime.now()));
+        },
+      });
+    } catch (error) {
+      if (!this.closing.aborted) throw error;
+      throw clientClosed(operation, isFlotillaError(error) ? error.outcome : 'definite');
+    } finally {
+      end.abort(DONE);
+    }
+  }
+
+  /**
+   * Runs a call that has no timeout by default. The work must end when its signal aborts, and undo its writes.
+   *
+   * @param cause Explains a timeout
+   */
+  async wait<T>(
+    operation: string,
+    { signal, timeoutMs = Infinity }: CallOptions,
+    work: (signal: AbortSignal) => Promise<T>,
+    cause: () => FlotillaError | undefined,
+  ): Promise<T> {
+    const end = linkedAbort(this.closing, signal);
+    const expire = (): void => end.abort(timedOut(operation, timeoutMs, 'definite', cause()));
+    const timer = timeoutMs === Infinity ? undefined : this.#options.runtime.setTimer(timeoutMs, expire);
+    try {
+      end.signal.throwIfAborted();
+      return await work(end.signal);
+    } catch (error) {
+      if (this.closing.aborted) throw clientClosed(operation, 'definite');
+      if (signal?.aborted === true) throw aborted(operation, signal.reason, 'definite');
+      throw end.signal.aborted ? end.signal.reason : error;
+    } finally {
+      timer?.cancel();
+      end.abort(DONE);
+    }
+  }
+
+  /** Repeats an attempt through outages, until it succeeds, the signal aborts, or waiting cannot help. */
+  async retry<T>(keyspace: number, signal: AbortSignal, attempt: () => Promise<T>): Promise<T> {
+    const { runtime } = this.#options;
+    for (let failures = 1; ; failures++) {
+      try {
+        return await attempt();
+      } catch (error) {
+        if (signal.aborted || !isFlotillaError(error) || !this.#mayPass(error, keyspace)) throw error;
+      }
+      await delay(runtime, backoffMs(runtime, BACKOFF, failures), signal);
+    }
+  }
+
+  #mayPass(error: FlotillaError, keyspace: number): boolean {
+    const pinned = groupOfKeyspace(keyspace);
+    if (pinned !== undefined && this.#options.view.routing?.groups.has(pinned) !== true) return false;
+    // A new attempt has a new session, and reads at a new revision.
+    if (['SessionExpired', 'Compacted', 'FutureRevision'].includes(error.code)) return true;
+    return failureKind(error) !== 'refused' && !LASTING.has(error.code);
+  }
+}

@@ -53,4 +53,5 @@ export type {
   RebalanceReport,
   SplitReport,
   StoreReport,
+  VshardReport,
 } from '@flotilla/kv/protocol';

@@ -314,6 +314,11 @@ export class ClusterNode implements AsyncDisposable {
     this.#life.traffic.count(vshard);
   }
 
+  /** What `countRequest` has counted since the start, by vShard. A counter wraps at 2^32. */
+  requestCounts(): readonly number[] {
+    return [...this.#life.traffic.requests];
+  }
+
   /** Resolves with the read index once this node has applied it: what its state machine then shows is linearizable. */
   async readIndex(group: number, options?: WaitOptions): Promise<number> {
     checkWait(options);

@@ -17,6 +17,7 @@ export {
   type RebalanceReport,
   type SplitReport,
   type StoreReport,
+  type VshardReport,
 } from './protocol/admin.js';
 export {
   decodeAnswer,

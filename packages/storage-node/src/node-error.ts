@@ -1,5 +1,24 @@
 import { FlotillaError, toFlotillaError } from '@flotilla/errors';
 
+const PERMISSIONS = 'Give this user access to it, and to the folders above it';
+const DESCRIPTORS = 'Raise the limit on open files (ulimit -n)';
+
+/** What to do about errors that are not faults of the disk. */
+const ADVICE: ReadonlyMap<string, string> = new Map([
+  ['ENOENT', 'Check the path: the file, or a folder above it, does not exist'],
+  ['ENOTDIR', 'Check the path: a part of it is a file, not a folder'],
+  ['EISDIR', 'Check the path: it is a folder, not a file'],
+  ['EEXIST', 'Check the path: something else is there already'],
+  ['ELOOP', 'Check the path: its symbolic links form a loop'],
+  ['ENAMETOOLONG', 'Use a shorter path'],
+  ['EACCES', PERMISSIONS],
+  ['EPERM', PERMISSIONS],
+  ['EROFS', 'The file system is read-only: use another one, or mount it for writing'],
+  ['EFBIG', 'Raise the limit on the size of files (ulimit -f), or use another file system'],
+  ['EMFILE', DESCRIPTORS],
+  ['ENFILE', DESCRIPTORS],
+]);
+
 /** The `code` of a runtime error, such as ENOENT; undefined if it has none. */
 export function codeOf(error: unknown): string | undefined {
   return error instanceof Error && 'code' in error && typeof error.code === 'string' ? error.code : undefined;
@@ -21,7 +40,7 @@ export function storageError(operation: string, path: string, error: unknown): F
   }
   const why = error instanceof Error ? error.message : String(error);
   return new FlotillaError('StorageFailed', {
-    message: `${operation} of ${path}: ${why}. Check the disk and its permissions, then start again`,
+    message: `${operation} of ${path}: ${why}. ${ADVICE.get(code ?? '') ?? 'Check the disk and the system log'}`,
     details: { operation, path },
     cause: error,
   });

@@ -14,6 +14,8 @@ const LOADERS: ReadonlyMap<string, Loader> = new Map<string, Loader>([
   ['top', async () => (await import('../commands/top.js')).topCommand()],
   ['health', async () => (await import('../commands/health.js')).healthCommand()],
   ['groups', async () => (await import('../commands/groups.js')).groupsCommand()],
+  ['vshards', async () => (await import('../commands/vshards.js')).vshardsCommand()],
+  ['locate', async () => (await import('../commands/locate.js')).locateCommand()],
   ['members', async () => (await import('../commands/members.js')).membersCommand()],
   ['transfer', async () => (await import('../commands/transfer.js')).transferCommand()],
   ['rebalance', async () => (await import('../commands/rebalance.js')).rebalanceCommand()],
@@ -36,4 +38,13 @@ export async function commandsFor(word: string | undefined, program: Command): P
   const named = word === undefined || word === 'completion' ? undefined : LOADERS.get(word);
   const loaders = named === undefined ? [...LOADERS.values()] : [named];
   return await Promise.all(loaders.map(async (load) => await load(program)));
+}
+
+/** Commands that only read from a cluster, or that work on local files. */
+const SENDS_NO_CHANGE =
+  /^(?:serve|status|top|health|groups|vshards|locate|cert|backup|restore|completion|kv (?:get|scan|watch)|(?:members|lease) list)(?: |$)/;
+
+/** Whether a command line may send a change to a cluster, so that the outcome of an error may be unknown. */
+export function sendsChanges(args: readonly string[]): boolean {
+  return !SENDS_NO_CHANGE.test(args.slice(0, 2).join(' '));
 }

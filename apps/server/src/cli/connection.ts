@@ -8,6 +8,7 @@ import { requireCertificates } from '../serve/address-kinds.js';
 import { webSocketOf } from '../serve/web-socket.js';
 import { endpointsOf } from './endpoints.js';
 import { impatiently, noticeOf, PATIENCE_MS } from './patience.js';
+import { nothingApplied } from './report-error.js';
 import { wholeNumber } from './whole-number.js';
 
 /** Options of every command that speaks to a cluster. */
@@ -51,7 +52,9 @@ export async function withClient<T>(
   return await withTransports(options, async (how) => {
     // Standard error is for one JSON object then.
     const tell = (notice: string): void => void (options.json === true || process.stderr.write(notice));
-    await using client = await connect(how, options.timeoutMs, tell);
+    await using client = await connect(how, options.timeoutMs, tell).catch((error: unknown) => {
+      throw nothingApplied(error);
+    });
     return await impatiently(work(client), () => client.waitingFor, tell);
   });
 }

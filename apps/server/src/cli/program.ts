@@ -3,7 +3,7 @@ import { ExitCode } from '../errors/exit-code.js';
 import { PATH_HOST, type PathHost } from '../files/parse-path.js';
 import { endWithTheReader } from '../output/closed-pipes.js';
 import { VERSION } from '../serve/version.js';
-import { commandsFor } from './commands.js';
+import { commandsFor, sendsChanges } from './commands.js';
 import { readValuesAlike } from './flag-values.js';
 import { reportError } from './report-error.js';
 
@@ -28,7 +28,12 @@ export async function runProgram(args: readonly string[]): Promise<ExitCode> {
     for (const message of heldWarnings) PATH_HOST.warn(message);
     return process.exitCode as ExitCode;
   } catch (error) {
-    return reportError(error, (text) => void process.stderr.write(text), wantsJson(args) ? 'json' : 'text');
+    return reportError(
+      error,
+      (text) => void process.stderr.write(text),
+      wantsJson(args) ? 'json' : 'text',
+      sendsChanges(args),
+    );
   }
 }
 

@@ -1,4 +1,4 @@
-import { isFlotillaError, toFlotillaError } from '@flotilla/errors';
+import { FlotillaError, isFlotillaError, toFlotillaError } from '@flotilla/errors';
 import { CommanderError } from 'commander';
 import { isNotCapable } from '../deno/deno.js';
 import { ExitCode, exitCodeOf } from '../errors/exit-code.js';
@@ -16,13 +16,24 @@ interface ErrorReport {
   readonly exitCode: ExitCode;
 }
 
-/** Reports what went wrong and whether anything was applied, for people or as JSON; returns the exit code. */
-export function reportError(error: unknown, write: (text: string) => void, form: 'text' | 'json' = 'text'): ExitCode {
+/**
+ * Reports what went wrong and whether anything was applied, for people or as JSON; returns the exit code.
+ *
+ * @param sendsChanges False for a command that only reads, or works on local files
+ */
+export function reportError(
+  error: unknown,
+  write: (text: string) => void,
+  form: 'text' | 'json' = 'text',
+  sendsChanges: boolean = true,
+): ExitCode {
   // Help and version were asked for and printed.
   if (error instanceof CommanderError && error.exitCode === 0) return ExitCode.ok;
   // A command group without a subcommand: its help was printed.
   if (error instanceof CommanderError && error.code === 'commander.help') return ExitCode.usage;
-  const report = reportOf(error);
+  const report: ErrorReport = sendsChanges
+    ? reportOf(error)
+    : { ...reportOf(nothingApplied(error)), outcome: 'definite' };
   if (form === 'json') {
     write(`${printableJson(report)}\n`);
     return report.exitCode;
@@ -36,6 +47,13 @@ export function reportError(error: unknown, write: (text: string) => void, form:
 /** Keeps a line break only before an indented line, so that quoted text cannot pass for a message of its own. */
 function printableMessage(message: string): string {
   return message.split('\n  ').map(printable).join('\n  ');
+}
+
+/** The same error, for work that has sent no change to a cluster: nothing can have been applied. */
+export function nothingApplied(error: unknown): unknown {
+  if (!isFlotillaError(error) || error.outcome === 'definite') return error;
+  const { code, message, details, cause } = error;
+  return new FlotillaError(code, { message: message.replace(`${code}: `, ''), details, cause, outcome: 'definite' });
 }
 
 function reportOf(error: unknown): ErrorReport {
@@ -58,7 +76,14 @@ function refusal(code: string, message: string, details: ErrorReport['details'],
 }
 
 function isExpected(error: unknown): boolean {
-  return isFlotillaError(error) || error instanceof CommanderError || error instanceof NotFound || isNotCapable(error);
+  const isOfTheSystem = error instanceof Error && 'syscall' in error;
+  return (
+    isFlotillaError(error) ||
+    error instanceof CommanderError ||
+    error instanceof NotFound ||
+    isNotCapable(error) ||
+    isOfTheSystem
+  );
 }
 
 /** Stacks are for bugs of ours only. */

@@ -47,7 +47,7 @@ export async function runServer(config: ServeConfig, serviceVariables: readonly 
     await server.stop();
     if (failure !== undefined) throw failure;
   } catch (error) {
-    if (!signal.aborted || error !== signal.reason) code = reportError(error, (text) => log.write(text));
+    if (!signal.aborted || error !== signal.reason) code = reportError(error, (text) => log.write(text), 'text', false);
   }
   // Unread output would keep the process alive.
   if (!(await log.flush(LAST_LINES_MS))) process.exit(code);

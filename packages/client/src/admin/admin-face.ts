@@ -6,6 +6,7 @@ import type {
   RebalanceReport,
   SplitReport,
   StoreReport,
+  VshardReport,
 } from '@flotilla/kv/protocol';
 import type { CallOptions } from '../data/requests.js';
 import type { GroupSummary, NodeReport } from './node-report.js';
@@ -70,4 +71,12 @@ export interface AdminClient {
   setReplicationFactor(factor: number, options?: CallOptions & { readonly wait?: boolean }): Promise<void>;
   /** Sizes and revisions of the stores of the node at one endpoint. */
   stores(endpoint: string, options?: CallOptions): Promise<readonly StoreReport[]>;
+  /**
+   * Requests by vShard at the node at one endpoint, and the sizes of the vShards of `groups` (default: none), for which
+   * the node walks all their keys. A node before 0.3.0 makes it reject with MalformedFrame.
+   */
+  vshards(
+    endpoint: string,
+    options?: CallOptions & { readonly groups?: readonly number[] },
+  ): Promise<readonly VshardReport[]>;
 }

@@ -5,6 +5,7 @@ import type {
   RebalanceReport,
   SplitReport,
   StoreReport,
+  VshardReport,
 } from '@flotilla/kv/protocol';
 import { unexpectedResponse } from '../client-errors.js';
 import type { NodeReport } from './node-report.js';
@@ -100,6 +101,15 @@ export function storeReports(from: string, value: unknown): readonly StoreReport
     for (const name of ['group', 'revision', 'keys', 'bytes']) number(from, fields, name);
   }
   return value as readonly StoreReport[];
+}
+
+/** The vShards of a node. @throws {FlotillaError} UnexpectedResponse */
+export function vshardReports(from: string, value: unknown): readonly VshardReport[] {
+  for (const vshard of array(from, value)) {
+    const fields = record(from, vshard);
+    for (const name of ['vshard', 'requests', 'keys', 'bytes']) number(from, fields, name);
+  }
+  return value as readonly VshardReport[];
 }
 
 function record(from: string, value: unknown): Fields {

@@ -9,6 +9,7 @@ import {
   type RebalanceReport,
   type SplitReport,
   type StoreReport,
+  type VshardReport,
 } from '@flotilla/kv/protocol';
 import { canonicalAddress } from '@flotilla/routing';
 import { delay, type Runtime, withDeadline } from '@flotilla/runtime';
@@ -32,6 +33,7 @@ import {
   rebalanceReports,
   splitReport,
   storeReports,
+  vshardReports,
 } from './checked-reports.js';
 import { groupsOf } from './group-summaries.js';
 import type { GroupSummary, NodeReport } from './node-report.js';
@@ -151,6 +153,15 @@ export class FlotillaAdmin implements AdminClient, AsyncDisposable {
 
   async stores(endpoint: string, options?: CallOptions): Promise<readonly StoreReport[]> {
     return this.#askOne(endpoint, this.#question('asking for stores', { op: 'stores' }, options, storeReports));
+  }
+
+  async vshards(
+    endpoint: string,
+    options: CallOptions & { readonly groups?: readonly number[] } = {},
+  ): Promise<readonly VshardReport[]> {
+    const { groups = [], ...call } = record('options', options) as typeof options;
+    check('groups', groups, LIST);
+    return this.#askOne(endpoint, this.#question('asking for vShards', { op: 'vshards', groups }, call, vshardReports));
   }
 
   async statuses(options?: CallOptions): Promise<readonly NodeAnswer[]> {

@@ -37,5 +37,6 @@ export type EndpointNode = Pick<
       | 'setReplicationFactor'
       | 'pendingSplits'
       | 'countRequest'
+      | 'requestCounts'
     >
   >;

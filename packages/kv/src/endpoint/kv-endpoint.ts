@@ -99,6 +99,7 @@ export class KvEndpoint implements AsyncDisposable {
       groups,
       watches: this.#watches,
       exports: this.#exports,
+      runtime,
       hostStatus: options.hostStatus ?? (() => ({})),
     };
     this.#memory = new MemoryWatch(node, groups, runtime, options.quotaBytes, () => this.#keeper.look());

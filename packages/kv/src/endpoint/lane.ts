@@ -1,5 +1,6 @@
 import { FlotillaError } from '@flotilla/errors';
 import { METADATA_GROUP } from '@flotilla/routing';
+import type { Runtime } from '@flotilla/runtime';
 import {
   type AdminRequest,
   decodeLaneRequest,
@@ -16,6 +17,7 @@ import type { KvGroups } from '../state-machine/kv-groups.js';
 import type { EndpointNode } from './endpoint-node.js';
 import type { GroupExports } from './group-exports.js';
 import { quorumLost } from './refusals.js';
+import { vshardReports } from './vshard-reports.js';
 import type { Watches } from './watches.js';
 
 export interface LaneServices {
@@ -23,6 +25,7 @@ export interface LaneServices {
   readonly groups: KvGroups;
   readonly watches: Watches;
   readonly exports: GroupExports;
+  readonly runtime: Runtime;
   /** Fields that the host adds to the answer of `nodeStatus`, such as its process id. */
   readonly hostStatus: () => Readonly<Record<string, unknown>>;
 }
@@ -110,6 +113,8 @@ function serveAdmin(services: LaneServices, request: AdminRequest, signal: Abort
       return node.migrate?.(request.vshard, request.node, { signal }) ?? unsupported(request);
     case 'setReplicationFactor':
       return node.setReplicationFactor?.(request.factor, { wait: request.wait, signal }) ?? unsupported(request);
+    case 'vshards':
+      return vshardReports(services, request.groups, signal);
     case 'stores':
       return storeReports(services);
   }

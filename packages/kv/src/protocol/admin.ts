@@ -53,6 +53,8 @@ export type AdminRequest =
   | { readonly op: 'migrate'; readonly vshard: number; readonly node: number }
   /** Sets the replication factor; answered when it is set, or with `wait` when all groups have followed. */
   | { readonly op: 'setReplicationFactor'; readonly factor: number; readonly wait: boolean }
+  /** A list of {@link VshardReport}, with sizes for these groups. Nodes before 0.3.0 answer with MalformedFrame. */
+  | { readonly op: 'vshards'; readonly groups: readonly number[] }
   /** Size and revisions of the key-value store of each group that the asked node holds. */
   | { readonly op: 'stores' };
 
@@ -145,6 +147,17 @@ export interface StoreReport {
   readonly watchers: number;
 }
 
+/** A vShard at one node. The answer to `vshards` lists those with requests or keys, ascending. */
+export interface VshardReport {
+  readonly vshard: number;
+  /** Reads and writes of its keys that the node got since its start. Wraps at 2^32. */
+  readonly requests: number;
+  /** Keys that exist; 0 if its group was not asked for. */
+  readonly keys: number;
+  /** Bytes of those keys and their values. */
+  readonly bytes: number;
+}
+
 /** The bytes of a request for the cluster's map. */
 export function encodeMapRequest(): Uint8Array {
   return Uint8Array.of(RequestKind.map);
@@ -215,6 +228,8 @@ function checkedAdminRequest(value: unknown): AdminRequest {
       const group = id(fields, 'group');
       return fields['vshards'] === undefined ? { op, group } : { op, group, vshards: ids(fields, 'vshards') };
     }
+    case 'vshards':
+      return { op, groups: ids(fields, 'groups') };
     case 'migrate':
       return { op, vshard: id(fields, 'vshard'), node: id(fields, 'node') };
     case 'setReplicationFactor':

@@ -210,6 +210,7 @@ describe('the request lane', () => {
     { op: 'membersPin', node: 2, add: ['ab'.repeat(32)], remove: [] },
     { op: 'transfer', group: 3, to: 2 },
     { op: 'stores' },
+    { op: 'vshards', groups: [1, 2] },
   ];
 
   test.each(requests)('carries $op', (request) => {

@@ -9,12 +9,18 @@ type KeyEntries = IterableIterator<readonly [string, KeyEntry]>;
 /** Reused, because a new array for each key costs more than its hash. */
 const keyBytes = new ByteWriter();
 
-/** Whether a composite key belongs to a vShard that has left. Keys of pinned keyspaces never leave. */
-export function isForeign(history: SplitHistory, key: string): boolean {
-  if (keyspaceOfKey(key) !== SHARDED_KEYSPACE) return false;
+/** The vShard of a composite key; undefined in a pinned keyspace. */
+export function vshardOfStoredKey(key: string): number | undefined {
+  if (keyspaceOfKey(key) !== SHARDED_KEYSPACE) return undefined;
   keyBytes.reset();
   for (let at = keyspacePrefixLength(key); at < key.length; at++) keyBytes.u8(key.charCodeAt(at));
-  return history.hasLeft(vshardOfKey(keyBytes.view()));
+  return vshardOfKey(keyBytes.view());
+}
+
+/** Whether a composite key belongs to a vShard that has left. Keys of pinned keyspaces never leave. */
+export function isForeign(history: SplitHistory, key: string): boolean {
+  const vshard = vshardOfStoredKey(key);
+  return vshard !== undefined && history.hasLeft(vshard);
 }
 
 /**

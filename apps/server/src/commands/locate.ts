@@ -1,0 +1,73 @@
+import { groupsOf, type GroupSummary } from '@flotilla/client';
+import { FlotillaError } from '@flotilla/errors';
+import { checkKeyspace, groupOfKeyspace, KEY_BYTES_MAX } from '@flotilla/kv/protocol';
+import { vshardOfKey } from '@flotilla/routing';
+import { Command } from 'commander';
+import { withClient } from '../cli/connection.js';
+import { NotFound } from '../errors/not-found.js';
+import { jsonField, textOf } from '../output/bytes-text.js';
+import { json } from '../output/print.js';
+import { type Cell, table } from '../output/table.js';
+import { nodeNames } from './known-nodes.js';
+import { bytesArgument } from './kv-arguments.js';
+import { addKvOptions, type KvOptions } from './kv-options.js';
+
+interface Place {
+  readonly key: Uint8Array;
+  /** Undefined in a pinned keyspace. */
+  readonly vshard: number | undefined;
+  readonly summary: GroupSummary;
+}
+
+/** `flotilla locate KEY...`: where keys live, whether or not they exist. Works without a leader. */
+export function locateCommand(): Command {
+  return addKvOptions(new Command('locate').argument('<key...>'))
+    .description('show the vShard, group, leader and replicas of keys')
+    .action(async (words: readonly string[], options: KvOptions) => {
+      const { keyspace } = options;
+      checkKeyspace(keyspace);
+      const keys = words.map((word) => keyOf(word, options));
+      const { answers, owners } = await withClient(options, async (client) => ({
+        answers: await client.admin.statuses(),
+        owners: client.layout.vshards,
+      }));
+      const groups = groupsOf(answers);
+      const pinned = groupOfKeyspace(keyspace);
+      const places = keys.map((key): Place => {
+        const vshard = vshardOfKey(key);
+        const group = pinned ?? owners[vshard];
+        const summary = groups.find((one) => one.group === group);
+        if (summary === undefined) throw new NotFound(`no server that answers knows group ${group}`);
+        return { key, vshard: pinned === undefined ? vshard : undefined, summary };
+      });
+      if (options.json === true) for (const place of places) json(placeJson(place, keyspace));
+      else process.stdout.write(placeTable(places, nodeNames(answers)));
+    });
+}
+
+function keyOf(word: string, options: KvOptions): Uint8Array {
+  const key = Buffer.from(bytesArgument(word, options));
+  if (key.length > 0 && key.length <= KEY_BYTES_MAX) return key;
+  const reason = `a key must have 1 to ${KEY_BYTES_MAX} bytes, got ${key.length}`;
+  throw new FlotillaError('InvalidArgument', { message: reason, details: { argument: 'key', reason } });
+}
+
+function placeJson({ key, vshard, summary }: Place, keyspace: number): Readonly<Record<string, unknown>> {
+  const { group, leader = null, voters, liveVoters, learners } = summary;
+  return { ...jsonField('key', key), keyspace, vshard: vshard ?? null, group, leader, voters, liveVoters, learners };
+}
+
+function placeTable(places: readonly Place[], names: ReadonlyMap<number, string>): string {
+  const named = (node: number): string => (names.has(node) ? `${node} ${names.get(node)}` : String(node));
+  return table(
+    ['KEY', 'VSHARD', 'GROUP', 'LEADER', 'VOTERS', 'LEARNERS'],
+    places.map(({ key, vshard, summary: { group, leader, voters, liveVoters, learners } }): Cell[] => [
+      { text: textOf(key) },
+      vshard ?? '-',
+      group,
+      leader === undefined ? { text: 'none', tone: 'bad' } : { text: named(leader) },
+      { text: voters.map((voter) => `${named(voter)}${liveVoters.includes(voter) ? '' : ' (down)'}`).join(', ') },
+      { text: learners.map(named).join(', ') },
+    ]),
+  );
+}

@@ -1,0 +1,50 @@
+import { systemRuntime } from '@flotilla/runtime/system';
+import { VSHARD_COUNT } from '@flotilla/routing';
+import { Command, Option } from 'commander';
+import { addConnectionOptions, type ConnectionOptions, withClient } from '../cli/connection.js';
+import { wholeNumber } from '../cli/whole-number.js';
+import { NotFound } from '../errors/not-found.js';
+import { byteSize } from '../output/byte-size.js';
+import { errorLine, json } from '../output/print.js';
+import { type Cell, table } from '../output/table.js';
+import { type VshardFigure, vshardFigures } from '../top/vshard-figures.js';
+
+const SORT_FIELDS = { requests: 'requestsPerSecond', bytes: 'bytes', keys: 'keys' } as const;
+
+interface VshardsOptions extends ConnectionOptions {
+  readonly sort: keyof typeof SORT_FIELDS;
+  readonly limit: number;
+  readonly group?: number;
+  readonly intervalMs: number;
+}
+
+/** `flotilla vshards`: the busiest or the largest vShards. */
+export function vshardsCommand(): Command {
+  return addConnectionOptions(new Command('vshards'))
+    .description('show the busiest or the largest vShards')
+    .addOption(new Option('--sort <by>', 'what comes first').choices(Object.keys(SORT_FIELDS)).default('requests'))
+    .option('--limit <count>', 'how many to show', wholeNumber(1, VSHARD_COUNT), 20)
+    .option('--group <id>', 'only the vShards of this group', wholeNumber(1, Number.MAX_SAFE_INTEGER))
+    .option('--interval-ms <ms>', 'time over which requests are counted', wholeNumber(100, 3_600_000), 1_000)
+    .action(async (options: VshardsOptions) => {
+      const { group, limit, intervalMs } = options;
+      const { vshards: all, missing } = await withClient(options, async (client) => {
+        if (group !== undefined && !client.layout.groups.includes(group))
+          throw new NotFound(`there is no group ${group}`);
+        return await vshardFigures(client, systemRuntime, intervalMs);
+      });
+      const field = SORT_FIELDS[options.sort];
+      const vshards = all
+        .filter((figure) => group === undefined || figure.group === group)
+        .sort((a, b) => (b[field] ?? 0) - (a[field] ?? 0) || (b.bytes ?? 0) - (a.bytes ?? 0))
+        .slice(0, limit);
+      if (options.json === true) return json({ vshards, missing });
+      process.stdout.write(table(['VSHARD', 'GROUP', 'LEADER', 'REQUESTS/S', 'KEYS', 'SIZE'], vshards.map(row)));
+      for (const { server, reason } of missing) errorLine(`warning: the figures lack ${server}: ${reason}`);
+    });
+}
+
+function row({ vshard, group, leader, requestsPerSecond, keys, bytes }: VshardFigure): Cell[] {
+  const size = bytes === null ? '?' : byteSize(bytes);
+  return [vshard, group, leader ?? { text: 'none', tone: 'bad' }, requestsPerSecond, keys ?? '?', size];
+}

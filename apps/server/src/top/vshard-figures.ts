@@ -1,0 +1,92 @@
+import { type FlotillaClient, groupsOf, type NodeAnswer, type VshardReport } from '@flotilla/client';
+import { isFlotillaError, toFlotillaError } from '@flotilla/errors';
+import { delay, type Runtime } from '@flotilla/runtime';
+import { withoutRemoved } from '../commands/known-nodes.js';
+
+const COUNTER_SPAN = 2 ** 32;
+
+/** A vShard in `flotilla vshards`. */
+export interface VshardFigure {
+  readonly vshard: number;
+  readonly group: number;
+  readonly leader: number | null;
+  /** Reads and writes of its keys, at all nodes. */
+  readonly requestsPerSecond: number;
+  /** Null if no replica told its size. */
+  readonly keys: number | null;
+  readonly bytes: number | null;
+}
+
+/** All vShards, ascending, and the servers that the figures lack. */
+export interface VshardFigures {
+  readonly vshards: readonly VshardFigure[];
+  readonly missing: readonly { readonly server: string; readonly reason: string }[];
+}
+
+/** Measures requests over `intervalMs`. Sizes come afterwards, from one replica of each group. Needs no leader. */
+export async function vshardFigures(
+  client: Pick<FlotillaClient, 'admin' | 'layout'>,
+  runtime: Runtime,
+  intervalMs: number,
+): Promise<VshardFigures> {
+  const { admin } = client;
+  const answers = withoutRemoved(await admin.statuses());
+  const missing = new Map(answers.flatMap((one) => (one.reachable ? [] : [[one.endpoint, one.error.message]])));
+  const groups = groupsOf(answers).filter(({ vshardCount }) => vshardCount > 0);
+  const owners = client.layout.vshards;
+  const rates = owners.map(() => 0);
+  const counted: Extract<NodeAnswer, { readonly reachable: true }>[] = [];
+  const eachServer = async (
+    servers: typeof counted,
+    ask: (server: (typeof counted)[number]) => Promise<void>,
+  ): Promise<void> => {
+    await Promise.all(
+      servers.map((server) => ask(server).catch((error: unknown) => missing.set(server.endpoint, reasonOf(error)))),
+    );
+  };
+  await eachServer(
+    answers.filter((answer) => answer.reachable),
+    async (server) => {
+      const before = new Map((await admin.vshards(server.endpoint)).map(({ vshard, requests }) => [vshard, requests]));
+      const startMs = runtime.now();
+      await delay(runtime, intervalMs);
+      const after = await admin.vshards(server.endpoint);
+      const seconds = (runtime.now() - startMs) / 1_000;
+      for (const { vshard, requests } of after) {
+        rates[vshard] = (rates[vshard] ?? 0) + increase(before.get(vshard) ?? 0, requests) / seconds;
+      }
+      counted.push(server);
+    },
+  );
+  const sources = Map.groupBy(groups, ({ replicas }) => {
+    const usable = replicas.filter(({ node }) => counted.some(({ report }) => report.id === node));
+    return usable.toSorted((a, b) => b.appliedIndex - a.appliedIndex)[0]?.node;
+  });
+  const sizes = new Map<number, VshardReport>();
+  const measured = new Set<number>();
+  await eachServer(counted, async ({ endpoint, report }) => {
+    for (const { group } of sources.get(report.id) ?? []) {
+      for (const size of await admin.vshards(endpoint, { groups: [group] }))
+        if (size.keys > 0) sizes.set(size.vshard, size);
+      measured.add(group);
+    }
+  });
+  const leaders = new Map(groups.map(({ group, leader }) => [group, leader]));
+  const vshards = owners.map((group, vshard): VshardFigure => {
+    const { keys, bytes } =
+      sizes.get(vshard) ?? (measured.has(group) ? { keys: 0, bytes: 0 } : { keys: null, bytes: null });
+    const requestsPerSecond = Number((rates[vshard] ?? 0).toFixed(1));
+    return { vshard, group, leader: leaders.get(group) ?? null, requestsPerSecond, keys, bytes };
+  });
+  return { vshards, missing: [...missing].map(([server, reason]) => ({ server, reason })) };
+}
+
+/** A counter falls if it wraps, which it does from a high value, or if its node was restarted. */
+function increase(before: number, after: number): number {
+  if (after >= before) return after - before;
+  return before > COUNTER_SPAN / 2 ? after + COUNTER_SPAN - before : after;
+}
+
+function reasonOf(error: unknown): string {
+  return isFlotillaError(error, 'MalformedFrame') ? 'it runs a release before 0.3.0' : toFlotillaError(error).message;
+}

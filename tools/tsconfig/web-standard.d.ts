@@ -182,5 +182,6 @@ declare function queueMicrotask(callback: () => void): void;
 
 interface Console {
   warn(...data: unknown[]): void;
+  error(...data: unknown[]): void;
 }
 declare var console: Console;

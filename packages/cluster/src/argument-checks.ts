@@ -1,16 +1,31 @@
-import { BYTES, check, checkOptions, DURATION, FUNCTION, record, type Rules, SIGNAL } from '@flotilla/errors';
+import {
+  BYTES,
+  check,
+  checkOptions,
+  checkUnknownOptions,
+  DURATION,
+  FUNCTION,
+  type KnownOptions,
+  record,
+  type Rules,
+  SIGNAL,
+} from '@flotilla/errors';
 
 const WAIT_RULES: Rules = { signal: SIGNAL, timeoutMs: DURATION };
+const UNTIMED: KnownOptions = { call: 'a call that waits without a timeout', names: ['signal'] };
+/** For `checkWait` and `checkProposal`, in calls that honour `timeoutMs`. */
+export const TIMED: KnownOptions = { call: 'a call that waits for a leader', names: ['signal', 'timeoutMs'] };
 
 /** Checks the options of a call that waits. @throws InvalidArgument */
-export function checkWait(options: unknown): void {
+export function checkWait(options: unknown, known: KnownOptions = UNTIMED): void {
   checkOptions(options, WAIT_RULES);
+  checkUnknownOptions(options, known);
 }
 
 /** Checks a proposal before it is forwarded, since encoding would hide a wrong type. @throws InvalidArgument */
-export function checkProposal(command: unknown, options: unknown): void {
+export function checkProposal(command: unknown, options: unknown, known?: KnownOptions): void {
   check('command', command, BYTES);
-  checkWait(options);
+  checkWait(options, known);
 }
 
 /** Checks that a state machine has its methods. Some are first called hours after the start. @throws InvalidArgument */

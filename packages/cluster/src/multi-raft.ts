@@ -1,9 +1,9 @@
-import { check, FlotillaError, FUNCTION, LIST, record, toFlotillaError } from '@flotilla/errors';
+import { check, FlotillaError, FUNCTION, LIST, record } from '@flotilla/errors';
 import type { Runtime } from '@flotilla/runtime';
 import { systemRuntime } from '@flotilla/runtime/system';
 import type { NodeStorage } from '@flotilla/storage';
 import type { Transport } from '@flotilla/transport';
-import { checkProposal, checkWait } from './argument-checks.js';
+import { checkProposal, checkWait, TIMED } from './argument-checks.js';
 import { LogGuard } from './bootstrap/log-guard.js';
 import type { Proposed } from './group/completion-sink.js';
 import type { GroupObserver, GroupTraceSink } from './group/group-observer.js';
@@ -11,13 +11,12 @@ import type { GroupLimits, GroupRules, GroupTiming } from './group/group-options
 import type { GroupStatus, PeerProgress } from './group/group-status.js';
 import { closeAll } from './lifecycle/close-all.js';
 import type { ConfChanged, WaitOptions } from './multi-raft/hosted-groups.js';
-import { Observers } from './multi-raft/observers.js';
 import type { SnapshotOptions } from './snapshot/snapshot-options.js';
 import type { ProposeOptions } from './standalone/leader-waits.js';
 import { confChangeOf, type MemberChange } from './standalone/member-change.js';
 import { checkNodeId, hashed, invalidArgument, ownAddress } from './standalone/members.js';
-import { ReplicaList } from './standalone/replica-list.js';
-import { loadStandaloneCatalog } from './standalone/standalone-catalog.js';
+import type { ReplicaList } from './standalone/replica-list.js';
+import { claimFolder } from './standalone/standalone-catalog.js';
 import { StandaloneHost } from './standalone/standalone-host.js';
 import { checkStandaloneOptions } from './standalone/standalone-options.js';
 import type { StateMachine } from './state-machine.js';
@@ -49,7 +48,10 @@ export interface MultiRaftOptions {
   readonly observer?: GroupObserver;
   /** Receives all trace events of the cores, for tests and tools. */
   readonly trace?: GroupTraceSink;
-  /** The node stopped by itself: its disk failed. */
+  /**
+   * The node stopped by itself: its disk failed. A single group that stops goes to `observer.groupStopped`. Default of
+   * both: the error goes to the console.
+   */
   readonly onFailed?: (error: FlotillaError) => void;
 }
 
@@ -94,12 +96,12 @@ export class MultiRaft implements AsyncDisposable {
     if (this.#isStarted) throw invalidArgument('start', 'a node starts once');
     this.#isStarted = true;
     try {
-      const { groups, save } = await loadStandaloneCatalog(this.#options.storage.catalog);
-      const replicas = new ReplicaList(groups, save);
+      const { storage, clusterId, runtime = systemRuntime } = this.#options;
+      const { replicas } = await claimFolder(storage.catalog, { id: this.id, clusterId }, runtime);
       const host = await this.#makeHost(replicas);
       if (this.#isStopped) throw stopped();
       this.#running = { host, replicas };
-      await host.start(groups);
+      await host.start(replicas.all);
     } catch (error) {
       await this.stop();
       throw error;
@@ -107,18 +109,8 @@ export class MultiRaft implements AsyncDisposable {
   }
 
   async #makeHost(replicas: ReplicaList): Promise<StandaloneHost> {
-    const { storage, runtime, clusterId, observer, onFailed, ...rest } = this.#options;
+    const { storage, runtime, clusterId, ...rest } = this.#options;
     const log = await storage.log(0);
-    const held = replicas.all;
-    const established = held.filter((each) => each.established).map(({ group }) => group);
-    const watcher: GroupObserver = {
-      appliedTo: (group) => {
-        // A catalog that cannot be saved is a failed disk, as for the log.
-        replicas.established(group).catch((error: unknown) => {
-          if (!this.#isStopped) onFailed?.(toFlotillaError(error));
-        });
-      },
-    };
     return new StandaloneHost({
       ...rest,
       sleeps: true,
@@ -126,10 +118,9 @@ export class MultiRaft implements AsyncDisposable {
       runtime: runtime ?? systemRuntime,
       clusterId: clusterId ?? hashed('MultiRaft'),
       // A fresh catalog beside a log with groups is not a MultiRaft's folder; otherwise a group that the catalog lacks was being removed.
-      log: new LogGuard(log, established, held.length === 0 ? [] : undefined),
+      log: new LogGuard(log, replicas.withLog, replicas.all.length === 0 ? [] : undefined),
       snapshots: storage.snapshots,
-      observer: new Observers(observer === undefined ? [watcher] : [watcher, observer]),
-      onFailed,
+      replicas,
     });
   }
 
@@ -199,7 +190,7 @@ export class MultiRaft implements AsyncDisposable {
    * Rejects with GroupNotFound, Timeout, Overloaded, LimitExceeded, InvalidArgument, ProposalOutcomeUnknown, ConnectionClosed, Aborted or Shutdown.
    */
   async propose(group: number, command: Uint8Array, options: ProposeOptions = {}): Promise<Proposed> {
-    checkProposal(command, options);
+    checkProposal(command, options, TIMED);
     return await this.#parts().host.propose(group, command, options);
   }
 
@@ -214,16 +205,19 @@ export class MultiRaft implements AsyncDisposable {
     return this.propose(group, command, options);
   }
 
-  /** Resolves once a read of this node's state machine is linearizable: it shows all that was acknowledged before the call. Works on followers too. */
-  async read(group: number, options: WaitOptions = {}): Promise<number> {
-    checkWait(options);
-    return this.#parts().host.groups.readIndex(group, options);
+  /**
+   * Resolves once a read of this node's state machine is linearizable: it shows all that was acknowledged before the call. Works on followers too,
+   * and waits for a leader as `propose` does.
+   */
+  async read(group: number, options: ProposeOptions = {}): Promise<number> {
+    checkWait(options, TIMED);
+    return this.#parts().host.read(group, options);
   }
 
-  /** Resolves with the id of the group's leader once this node knows one. Rejects with GroupNotFound, Aborted or Shutdown. */
-  async whenLeader(group: number, options: WaitOptions = {}): Promise<number> {
-    checkWait(options);
-    return this.#parts().host.whenLeader(group, options.signal);
+  /** Resolves with the id of the group's leader once this node knows one. Rejects with GroupNotFound, GroupStopped, Aborted, Shutdown, or Timeout if `timeoutMs` is given. */
+  async whenLeader(group: number, options: ProposeOptions = {}): Promise<number> {
+    checkWait(options, TIMED);
+    return this.#parts().host.whenLeader(group, options);
   }
 
   /** Hands the leadership of a group, which this node must have, to another voter. Rejects with NotLeader, Timeout or InvalidArgument. */

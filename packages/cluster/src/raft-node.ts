@@ -3,7 +3,7 @@ import type { Runtime } from '@flotilla/runtime';
 import { systemRuntime } from '@flotilla/runtime/system';
 import type { LogEngine, NodeStorage, SnapshotStore } from '@flotilla/storage';
 import type { Transport } from '@flotilla/transport';
-import { checkProposal, checkStateMachine, checkWait } from './argument-checks.js';
+import { checkProposal, checkStateMachine, checkWait, TIMED } from './argument-checks.js';
 import type { GroupObserver, GroupTraceSink } from './group/group-observer.js';
 import type { GroupLimits, GroupRules, GroupTiming } from './group/group-options.js';
 import type { GroupStatus } from './group/group-status.js';
@@ -13,7 +13,7 @@ import type { WaitOptions } from './multi-raft/hosted-groups.js';
 import type { SnapshotOptions } from './snapshot/snapshot-options.js';
 import type { ProposeOptions } from './standalone/leader-waits.js';
 import { clusterIdOf, invalidArgument, ownAddress } from './standalone/members.js';
-import { loadStandaloneCatalog } from './standalone/standalone-catalog.js';
+import { claimFolder } from './standalone/standalone-catalog.js';
 import { StandaloneHost } from './standalone/standalone-host.js';
 import { checkStandaloneOptions } from './standalone/standalone-options.js';
 import type { StateMachine } from './state-machine.js';
@@ -55,7 +55,10 @@ export interface RaftNodeOptions {
   readonly observer?: GroupObserver;
   /** Receives the core's trace events, for tests and tools. The group id is 1. */
   readonly trace?: GroupTraceSink;
-  /** The node stopped by itself: its disk failed. */
+  /**
+   * The node takes no part any more: its disk failed, its state machine made a mistake (GroupStopped, with the `cause`),
+   * or its folder is not the one that the others know. Default: the error goes to the console.
+   */
   readonly onFailed?: (error: FlotillaError) => void;
 }
 
@@ -73,7 +76,8 @@ export type RaftNodeStatus = Omit<GroupStatus, 'group' | 'vshardCount' | 'incarn
 /**
  * A single Raft group with fixed members: no group 0, routing or join.
  *
- * A member that lost its disk must not return under its id, since it may have voted. A ClusterNode detects that itself.
+ * With `storage`, the folder records its member and the group's members, and `start` refuses others. A member that lost
+ * its disk must not return under its id, since it may have voted: it stops when it meets one that knew its former folder.
  */
 export class RaftNode implements AsyncDisposable {
   readonly id: number;
@@ -107,8 +111,7 @@ export class RaftNode implements AsyncDisposable {
     this.#isStarted = true;
     try {
       const founders = [...this.#options.members.keys()].sort((a, b) => a - b);
-      await this.#claimFolder(founders);
-      const host = await this.#makeHost();
+      const host = await this.#makeHost(founders);
       if (this.#isStopped) throw stopped();
       this.#host = host;
       await host.start([{ group: GROUP, incarnation: 0, founders }]);
@@ -118,23 +121,21 @@ export class RaftNode implements AsyncDisposable {
     }
   }
 
-  async #claimFolder(founders: readonly number[]): Promise<void> {
-    const { storage } = this.#options;
-    if (storage === undefined) return;
-    const { groups, save } = await loadStandaloneCatalog(storage.catalog);
-    if (groups.length === 0) await save([{ group: GROUP, incarnation: 0, founders, established: false }]);
-  }
-
-  async #makeHost(): Promise<StandaloneHost> {
-    const { storage, transport, transports, log, snapshots, stateMachine, clusterId, runtime, ...rest } = this.#options;
+  async #makeHost(founders: readonly number[]): Promise<StandaloneHost> {
+    const { storage, transport, transports, log, snapshots, stateMachine, clusterId, ...rest } = this.#options;
+    const { id, members, runtime = systemRuntime } = rest;
+    const claim = { id, clusterId, only: { group: GROUP, founders } };
+    const catalog = storage === undefined ? undefined : await claimFolder(storage.catalog, claim, runtime);
     return new StandaloneHost({
       ...rest,
-      runtime: runtime ?? systemRuntime,
-      clusterId: clusterId ?? clusterIdOf(rest.members.keys()),
+      ...catalog,
+      runtime,
+      clusterId: clusterId ?? clusterIdOf(members.keys()),
       transports: transports ?? [transport as Transport],
-      log: new LogGuard((await storage?.log(0)) ?? (log as LogEngine), [], [GROUP]),
+      log: new LogGuard((await storage?.log(0)) ?? (log as LogEngine), catalog?.replicas.withLog ?? [], [GROUP]),
       snapshots: storage?.snapshots ?? (snapshots as SnapshotStore),
       stateMachine: () => stateMachine,
+      failsWithGroup: true,
     });
   }
 
@@ -142,19 +143,22 @@ export class RaftNode implements AsyncDisposable {
    * Proposes a command from any member: waits until a leader is known, forwards the command to it and resolves once the
    * leader applied it. A refusal that is certain is retried until `timeoutMs`; an unknown outcome never is.
    *
-   * Rejects with Timeout, Overloaded, LimitExceeded, InvalidArgument, ProposalOutcomeUnknown, ConnectionClosed, Aborted
-   * or Shutdown; `outcome` says whether the command may still be applied.
+   * Rejects with Timeout, Overloaded, LimitExceeded, InvalidArgument, ProposalOutcomeUnknown, ConnectionClosed,
+   * GroupStopped, Aborted or Shutdown; `outcome` says whether the command may still be applied.
    */
   async propose(command: Uint8Array, options: ProposeOptions = {}): Promise<Submitted> {
-    checkProposal(command, options);
+    checkProposal(command, options, TIMED);
     const { index, term, result } = await this.#running().propose(GROUP, command, options);
     return { index, term, result };
   }
 
-  /** Resolves with the id of the leader once this node knows one. Rejects with NotReady, Aborted or Shutdown. */
-  async whenLeader(options: WaitOptions = {}): Promise<number> {
-    checkWait(options);
-    return this.#running().whenLeader(GROUP, options.signal);
+  /**
+   * Resolves with the id of the leader once this node knows one. It waits without a limit, unless `timeoutMs` is given.
+   * Rejects with NotReady, GroupStopped, Timeout, Aborted or Shutdown.
+   */
+  async whenLeader(options: ProposeOptions = {}): Promise<number> {
+    checkWait(options, TIMED);
+    return this.#running().whenLeader(GROUP, options);
   }
 
   /**
@@ -171,11 +175,13 @@ export class RaftNode implements AsyncDisposable {
 
   /**
    * Resolves once a read of this node's state machine is linearizable: it shows all that was acknowledged before the
-   * call. Works on followers too. Resolves with the read index.
+   * call. Works on followers too, and waits for a leader as `propose` does. Resolves with the read index.
+   *
+   * Rejects with Timeout, Overloaded, GroupStopped, Aborted or Shutdown.
    */
-  async read(options: WaitOptions = {}): Promise<number> {
-    checkWait(options);
-    return this.#running().groups.readIndex(GROUP, options);
+  async read(options: ProposeOptions = {}): Promise<number> {
+    checkWait(options, TIMED);
+    return this.#running().read(GROUP, options);
   }
 
   /**

@@ -6,6 +6,7 @@ import { MemoryNetwork } from '@flotilla/transport/memory';
 import { describe, expect, test } from 'vitest';
 import { MultiRaft } from '../src/multi-raft.js';
 import { RaftNode } from '../src/raft-node.js';
+import { RaftNodes } from './world/raft-nodes.js';
 import { RecordingMachine } from './world/recording-machine.js';
 
 const MEMBERS = new Map([
@@ -186,4 +187,22 @@ describe('RaftNode: one group alone', () => {
       ),
     ).toThrowError(/InvalidArgument/);
   });
+});
+
+test('read waits for a leader, also through an election, until its timeout or its signal', async () => {
+  const group = new RaftNodes();
+  const { world } = group;
+  const first = await group.start(1);
+  await expect(world.settle(first.read({ timeoutMs: 3_000 }))).rejects.toThrow('Member 2 is not connected');
+  await expect(world.settle(first.whenLeader({ timeoutMs: 10 }))).rejects.toMatchObject({ code: 'Timeout' });
+  const abort = new AbortController();
+  const aborted = first.read({ signal: abort.signal });
+  abort.abort();
+  await expect(aborted).rejects.toMatchObject({ code: 'Aborted' });
+  const early = first.read();
+  const nodes = [first, await group.start(2), await group.start(3)];
+  const before = await world.settle(early);
+  const leader = await world.settle(first.whenLeader());
+  group.network.isolate(`m${leader}`);
+  expect(await world.settle(nodes[leader % 3]!.read())).toBeGreaterThan(before);
 });

@@ -33,6 +33,17 @@ export interface NodeRecord {
   readonly staged: readonly StagedSnapshot[];
   /** Undefined unless the folder was restored or recovered. */
   readonly refounding?: Refounding | undefined;
+  /** Undefined for a ClusterNode, for a fresh folder, and for one of release 0.2.0 or earlier. */
+  readonly standalone?: StandaloneMember | undefined;
+}
+
+/** Whose folder it is, for a RaftNode or a MultiRaft. */
+export interface StandaloneMember {
+  readonly id: number;
+  /** Undefined: none was configured. */
+  readonly clusterId: string | undefined;
+  /** The random ids of its own folder and of those of the members that it has met. */
+  readonly folders: ReadonlyMap<number, string>;
 }
 
 const INCARNATION = 'incarnation';
@@ -47,6 +58,7 @@ const METADATA = 'metadata';
 const STAGED = 'staged-snapshots';
 /** The 16 bytes of the cluster id that was replaced, or no bytes. */
 const REFOUNDING = 'refounding';
+const STANDALONE = 'standalone-member';
 
 const GROUPS_VERSION = 1;
 const GROUP_BYTES_MIN = 5;
@@ -54,6 +66,7 @@ const GROUP_BYTES_MIN = 5;
 const LOG_NUMBER = 0;
 const STAGED_VERSION = 1;
 const STAGED_BYTES_MIN = 4;
+const STANDALONE_VERSION = 1;
 const INCARNATION_BYTES = 8;
 const CLUSTER_ID_BYTES = 16;
 
@@ -94,6 +107,7 @@ export class NodeCatalog {
       refounding: read<Refounding | undefined>(REFOUNDING, undefined, (reader) => ({
         replaces: reader.remaining === 0 ? undefined : toHex(reader.raw(CLUSTER_ID_BYTES)),
       })),
+      standalone: read<StandaloneMember | undefined>(STANDALONE, undefined, readStandalone),
     };
   }
 
@@ -143,6 +157,10 @@ export class NodeCatalog {
       [GROUPS, writeGroups(groups)],
       [OPENED_AT, writeOpenedAt(groups)],
     ]);
+  }
+
+  saveStandalone(member: StandaloneMember): Promise<void> {
+    return this.#save([[STANDALONE, writeStandalone(member)]]);
   }
 
   saveMetadata(state: MetadataState): Promise<void> {
@@ -230,6 +248,27 @@ function readStaged(reader: ByteReader): readonly StagedSnapshot[] {
     term: reader.varint(),
     size: reader.varint(),
   }));
+}
+
+function writeStandalone({ id, clusterId = '', folders }: StandaloneMember): Uint8Array {
+  const writer = new ByteWriter();
+  writer.u8(STANDALONE_VERSION);
+  writer.varint(id);
+  writer.string(clusterId);
+  for (const [member, folder] of folders) {
+    writer.varint(member);
+    writer.raw(fromHex(folder));
+  }
+  return writer.copy();
+}
+
+function readStandalone(reader: ByteReader): StandaloneMember {
+  checkVersion(reader.u8(), STANDALONE_VERSION, 'the member');
+  const id = reader.varint();
+  const clusterId = reader.string(2 * CLUSTER_ID_BYTES) || undefined;
+  const folders = new Map<number, string>();
+  while (reader.remaining > 0) folders.set(reader.varint(), toHex(reader.raw(INCARNATION_BYTES)));
+  return { id, clusterId, folders };
 }
 
 function checkVersion(version: number, ours: number, what: string): void {

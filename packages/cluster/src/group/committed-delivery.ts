@@ -8,6 +8,7 @@ import { namedBy, readConfChange } from './conf-change-entry.js';
 import type { GroupLog } from './group-log.js';
 import type { GroupObserver } from './group-observer.js';
 import type { GroupRequests } from './group-requests.js';
+import { applyChecked } from './machine-checks.js';
 
 const NONE: readonly Message[] = [];
 
@@ -134,12 +135,8 @@ export class CommittedDelivery {
   }
 
   #deliverCommands({ entries, last, bytes }: Delivery): void {
-    const { id: group, machine, requests } = this.#group;
-    const results = machine.apply(entries);
-    invariant(
-      results.length === entries.length,
-      () => `the state machine of group ${group} returned ${results.length} results for ${entries.length} commands`,
-    );
+    const { machine, requests } = this.#group;
+    const results = applyChecked(machine, entries);
     this.bytesSinceSnapshot += bytes;
     this.#visible(last);
     const { table, confChanges } = requests;

@@ -13,6 +13,7 @@ import { type ConfChangeSink, ConfChangeProposals } from './conf-change-proposal
 import type { GroupLog } from './group-log.js';
 import type { GroupLimits } from './group-options.js';
 import { LeadershipTransfers, type TransferSink } from './leadership-transfers.js';
+import { refusalOf } from './machine-checks.js';
 import { ProposalQueue } from './proposal-queue.js';
 import { ProposalTable } from './proposal-table.js';
 import type { ReadLease } from './read-lease.js';
@@ -138,7 +139,7 @@ export class GroupRequests {
       this.#group.wake();
       return overloaded('bytes of log entries held by this node', limits.nodeLogBytesMax);
     }
-    return this.#group.machine.refusal?.(command);
+    return refusalOf(this.#group.machine, command);
   }
 
   /**

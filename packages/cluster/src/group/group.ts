@@ -58,6 +58,7 @@ export class Group {
   readonly #mayVote: GroupOptions['mayVote'];
   #state: GroupState;
   #failure: Error | undefined;
+  #failedWhile: string | undefined;
   #closedBy: FlotillaError | undefined;
   #tick = 0;
   #term: number;
@@ -180,7 +181,7 @@ export class Group {
       case 'running':
         return undefined;
       case 'stopped':
-        return groupStopped(this.id, this.#failure?.message ?? 'unknown');
+        return groupStopped(this.id, this.#failure, this.#failedWhile);
       case 'removed':
         return groupNotFound(this.id);
       case 'shutdown':
@@ -420,7 +421,7 @@ export class Group {
         bytes += delivery.bytes;
         for (const response of this.#committed.done(delivery)) this.raw.step(response);
       } catch (error) {
-        this.fail(error);
+        this.fail(error, `applying the entries after ${this.watermark.index}`);
       }
     }
     if (entries > 0) {
@@ -444,17 +445,18 @@ export class Group {
     return this.watermark.wait(index, signal);
   }
 
-  /** Stops this group permanently. Other groups keep running. */
-  fail(cause: unknown): void {
+  /** Stops this group permanently. Other groups keep running. @param doing What failed, for messages */
+  fail(cause: unknown, doing?: string): void {
     if (this.#state !== 'running') return;
     const failure = cause instanceof Error ? cause : new Error(String(cause));
     this.#clock.leave();
     this.wake();
     this.#state = 'stopped';
     this.#failure = failure;
+    this.#failedWhile = doing;
     this.#committed.clear();
     this.requests.failAll(
-      () => groupStopped(this.id, failure.message),
+      () => groupStopped(this.id, failure, doing),
       (index) => outcomeUnknown(this.id, index, `group ${this.id} stopped on this node: ${failure.message}`, failure),
     );
     this.host.observer.groupStopped(this.id, failure);

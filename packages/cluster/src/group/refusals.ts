@@ -16,12 +16,14 @@ export function notLeader(group: number, leader: number, address: string | undef
   });
 }
 
-/** The group stopped before the call. */
-export function groupStopped(group: number, reason: string): FlotillaError<'GroupStopped'> {
+/** The group stopped before the call. @param doing What failed, such as `taking a snapshot` */
+export function groupStopped(group: number, cause: Error | undefined, doing?: string): FlotillaError<'GroupStopped'> {
+  const reason = cause?.message ?? 'unknown';
   return new FlotillaError('GroupStopped', {
-    message: `group ${group} stopped on this node: ${reason}; ask another replica, and restart this node once the cause is fixed`,
+    message: `group ${group} stopped on this node${doing === undefined ? '' : ` while ${doing}`}: ${reason}; ask another replica, and restart this node once the cause is fixed`,
     details: { group, reason },
     outcome: 'definite',
+    cause,
   });
 }
 

@@ -24,6 +24,8 @@ export interface LocalIdentity {
   readonly levelMax: number;
   /** The level that the cluster is at, as far as this node knows: every member must understand it. */
   readonly clusterLevel: number;
+  /** See `Hello.folders`. */
+  readonly folders?: ReadonlyMap<number, string> | undefined;
 }
 
 /** The nodes of the cluster, as far as this one knows. */

@@ -34,6 +34,7 @@ export interface PeerHellosOptions {
   ) => { readonly hostEpoch: number; readonly address: string | undefined } | undefined;
   /** Why all hellos are refused; undefined while they are judged. */
   readonly closed: () => FlotillaError | undefined;
+  readonly checkMember?: ((hello: Hello) => void) | undefined;
   readonly onEvent?: ((event: PeerEvent) => void) | undefined;
 }
 
@@ -88,6 +89,7 @@ export class PeerHellos {
     const { identity, directory, latestStart } = this.#options;
     this.#told(hello.nodeId, remote.address, () => {
       judgeMember(hello, remote, identity(), directory, expected);
+      this.#options.checkMember?.(hello);
       const latest = latestStart(hello.nodeId);
       if (latest !== undefined && hello.hostEpoch < latest.hostEpoch)
         throw startedElsewhere(hello.nodeId, latest.address);
@@ -116,7 +118,8 @@ export class PeerHellos {
   }
 
   #own(): Hello {
-    const { clusterId, nodeId, incarnation, clusterEpoch, hostEpoch, addresses, levelMax } = this.#options.identity();
+    const { clusterId, nodeId, incarnation, clusterEpoch, hostEpoch, addresses, levelMax, folders } =
+      this.#options.identity();
     return {
       role: 'peer',
       versions: WIRE_VERSIONS,
@@ -127,6 +130,7 @@ export class PeerHellos {
       hostEpoch,
       addresses,
       capabilities: levelCapabilities(levelMax),
+      ...(folders === undefined ? {} : { folders }),
     };
   }
 

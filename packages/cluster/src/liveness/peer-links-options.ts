@@ -1,6 +1,7 @@
 import type { FlotillaError } from '@flotilla/errors';
 import type { Runtime } from '@flotilla/runtime';
 import type { Connection, Transport } from '@flotilla/transport';
+import type { Hello } from '@flotilla/wire';
 import type { LocalIdentity, NodeDirectory } from './hello-judgement.js';
 import type { PeerEvent } from './peer-event.js';
 import type { Requester } from './requester.js';
@@ -39,6 +40,8 @@ export interface PeerLinksOptions {
   readonly heard?: (node: number) => void;
   /** A member refused this node as one that the cluster does not know any more. */
   readonly disowned?: (error: FlotillaError) => void;
+  /** A further check of a member's hello. It throws to refuse the member. */
+  readonly checkMember?: (hello: Hello) => void;
   readonly onEvent?: (event: PeerEvent) => void;
   readonly timing?: Partial<LinkTiming>;
 }

@@ -46,6 +46,7 @@ export class PeerLinks {
         return link && { hostEpoch: link.hostEpoch, address: link.advertised };
       },
       closed: () => this.#closed,
+      checkMember: options.checkMember,
       onEvent,
     });
     this.#dialling = new LinkDialling({

@@ -1,4 +1,3 @@
-import { FlotillaError } from '@flotilla/errors';
 import type { GroupWrite, LogEngine, RecoveredGroup, StoredSnapshot } from '@flotilla/storage';
 import { EMPTY_LOG, GroupLog } from '../group/group-log.js';
 import type { GroupSpec } from '../multi-raft/group-spec.js';
@@ -96,7 +95,7 @@ export async function prepareOpening(
 export function openPrepared({ spec, plan, machine, failure }: Opening, { groups, appends }: OpeningPlaces): void {
   if (plan === undefined) {
     const group = groups.set.open({ ...spec, founders: undefined }, new GroupLog(EMPTY_LOG), machine);
-    group.fail(failure ?? new FlotillaError('Internal', { message: 'no plan', details: { reason: 'no plan' } }));
+    group.fail(failure, 'restoring its stored state');
     return;
   }
   appends.recovered(spec.group, plan.hardState);

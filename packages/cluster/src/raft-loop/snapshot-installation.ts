@@ -140,7 +140,7 @@ export class SnapshotInstallation {
         () => group.installed({ index, term, confState }),
       );
     } catch (error) {
-      group.fail(error);
+      group.fail(error, 'restoring a snapshot');
       return;
     }
     if (isWanted()) installed(stored);

@@ -1,6 +1,7 @@
 import { FlotillaError, invariant } from '@flotilla/errors';
 import type { SnapshotMark } from '@flotilla/storage';
 import type { Group } from '../group/group.js';
+import { pinChecked } from '../group/machine-checks.js';
 import { type Exclusive, Lanes } from '../snapshot/exclusive.js';
 import { snapshotAborted, type SnapshotKeeper } from '../snapshot/snapshot-keeper.js';
 import { cutBehind, isSnapshotDue, sharedPolicy, type SnapshotPolicy } from '../snapshot/snapshot-policy.js';
@@ -113,19 +114,14 @@ export class SnapshotTaking {
   }
 }
 
-/** Pins the state at the applied index. If the state machine throws, the group stops. */
+/** Pins the state at the applied index. A mistake of the state machine stops the group. */
 function pin(group: Group): { readonly mark: SnapshotMark; readonly pinned: PinnedSnapshot } {
   const index = group.appliedIndex;
   const term = group.log.term(index);
   invariant(typeof term === 'number', () => `the applied entry ${index} of group ${group.id} is not in its log`);
   const mark: SnapshotMark = { index, term, confState: group.confState };
   group.snapshotTaken();
-  try {
-    return { mark, pinned: group.machine.snapshot() };
-  } catch (error) {
-    group.fail(error);
-    throw error;
-  }
+  return { mark, pinned: pinChecked(group.machine, (error) => group.fail(error, 'taking a snapshot')) };
 }
 
 function nothingToTake({ id, isInstalling }: Group): FlotillaError<'NotReady'> {

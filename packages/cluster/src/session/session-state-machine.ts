@@ -1,8 +1,9 @@
 import { toHex } from '@flotilla/bytes';
-import { FlotillaError, invariant, isFlotillaError } from '@flotilla/errors';
+import { FlotillaError, isFlotillaError } from '@flotilla/errors';
 import { NO_SPLITS, type Split, type SplitHistory } from '@flotilla/routing';
 import { decodeSessionEnvelope, type SessionCommand, type SessionEnvelope } from '@flotilla/wire';
 import { badRequest } from '../refusals.js';
+import { applyChecked } from '../group/machine-checks.js';
 import type { Command, ForkedState, PinnedSnapshot, StateMachine } from '../state-machine.js';
 import { HeldFork } from './held-fork.js';
 import { EMPTY_RESULT, failedResult, okResult } from './session-result.js';
@@ -217,11 +218,7 @@ export class SessionStateMachine implements StateMachine {
     this.#run = [];
     this.#pending = [];
     this.#repeated = [];
-    const inner = this.inner.apply(run);
-    invariant(
-      inner.length === run.length,
-      () => `the wrapped state machine returned ${inner.length} results for ${run.length} commands`,
-    );
+    const inner = applyChecked(this.inner, run);
     const bySession = repeated.length > 0 ? new Map<Session, Map<number, Uint8Array>>() : undefined;
     for (let k = 0; k < pending.length; k++) {
       const { at, session, sequence } = pending[k] as Pending;

@@ -3,7 +3,7 @@ import { groupNotFound, shutdown } from '../group/refusals.js';
 import type { HostedGroups, WaitOptions } from '../multi-raft/hosted-groups.js';
 import { untilAborted } from '../multi-raft/waiting-promises.js';
 
-/** Options for `propose`. */
+/** Options for `propose` and `read`. */
 export interface ProposeOptions extends WaitOptions {
   /** How long to wait for a leader and its answer, in ms (default 10,000). */
   readonly timeoutMs?: number;
@@ -19,7 +19,8 @@ interface Waiter {
 export class LeaderWaits {
   readonly #groups: HostedGroups;
   readonly #waiters = new Set<Waiter>();
-  #closed = false;
+  /** Why nobody waits any more. */
+  #closed: FlotillaError | undefined;
 
   constructor(groups: HostedGroups) {
     this.#groups = groups;
@@ -27,13 +28,15 @@ export class LeaderWaits {
       leaderChanged: ({ group, leader }) => {
         if (leader !== 0) this.#settle(group, (waiter) => waiter.resolve(leader));
       },
+      groupStopped: (group) => this.#settle(group, (waiter) => waiter.reject(this.#refusal(group) as FlotillaError)),
       groupRemoved: (group) => this.#settle(group, (waiter) => waiter.reject(groupNotFound(group))),
     });
   }
 
-  /** Rejects with GroupNotFound, Aborted or Shutdown. */
+  /** Rejects with GroupNotFound, GroupStopped, StorageFailed, Aborted or Shutdown. */
   async wait(group: number, signal?: AbortSignal): Promise<number> {
-    if (this.#closed) throw shutdown('waiting for a leader');
+    const refusal = this.#closed ?? this.#refusal(group);
+    if (refusal !== undefined) throw refusal;
     const { leader } = this.#groups.status(group);
     if (leader !== undefined) return leader;
     let waiter: Waiter | undefined;
@@ -47,10 +50,14 @@ export class LeaderWaits {
     }
   }
 
-  /** The node stops: all waits fail. */
-  close(): void {
-    this.#closed = true;
-    for (const { reject } of this.#waiters) reject(shutdown('waiting for a leader'));
+  /** The node stops, or has failed: all waits fail. */
+  close(reason: FlotillaError = shutdown('waiting for a leader')): void {
+    this.#closed = reason;
+    for (const { reject } of this.#waiters) reject(reason);
+  }
+
+  #refusal(group: number): FlotillaError | undefined {
+    return this.#groups.set.get(group)?.refusal();
   }
 
   #settle(group: number, finish: (waiter: Waiter) => void): void {

@@ -35,13 +35,7 @@ export class LocalProposals implements ProposalSink {
     const slot = this.#free.pop() ?? this.#waiting.length;
     this.#waiting[slot] = proposal;
     this.#deadlines.by(proposal.deadline);
-    try {
-      this.#groups.submit(proposal.group, proposal.command, this, slot);
-    } catch (error) {
-      // The state machine's `refusal` threw.
-      this.#take(slot);
-      throw error;
-    }
+    this.#groups.submit(proposal.group, proposal.command, this, slot);
   }
 
   applied(slot: number, group: number, index: number, term: number, result: Uint8Array): void {

@@ -32,6 +32,11 @@ export class ReplicaList {
     return ascending(this.#held);
   }
 
+  /** The groups that were marked as `established`. */
+  get withLog(): readonly number[] {
+    return this.all.filter(({ established }) => established).map(({ group }) => group);
+  }
+
   /** Adds a group unless it is held; `open` then starts it. */
   add(group: number, founders: readonly number[] | undefined, open: () => void): Promise<void> {
     return this.#change(group, (held) => held ?? { group, incarnation: 0, founders, established: false }, open);

@@ -1,4 +1,4 @@
-import { ByteWriter } from '@flotilla/bytes';
+import { ByteWriter, toHex } from '@flotilla/bytes';
 import { FlotillaError, isFlotillaError } from '@flotilla/errors';
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
@@ -55,6 +55,20 @@ describe('a hello', () => {
     );
   });
 
+  test('carries the folders that its sender knows as an extension', () => {
+    const folders = new Map([
+      [1, '0102030405060708'],
+      [300, 'f1f2f3f4f5f6f7f8'],
+    ]);
+    const withFolders = hello.map((each) => ({ ...each, folders }));
+    fc.assert(
+      fc.property(withFolders, (each) => {
+        expect(toHex(encodeHello(each))).toMatch(/010113010102030405060708ac02f1f2f3f4f5f6f7f8$/);
+        expect(decodeHello(encodeHello(each))).toEqual(each);
+      }),
+    );
+  });
+
   test('any bytes, and any changed hello, decode or are refused with a typed error', () => {
     const decodesOrRefuses = (bytes: Uint8Array): void => {
       try {
@@ -68,7 +82,13 @@ describe('a hello', () => {
       }
     };
     fc.assert(fc.property(fc.uint8Array({ maxLength: 100 }), decodesOrRefuses));
-    fc.assert(fc.property(mutated(hello.map(encodeHello)), decodesOrRefuses), { numRuns: 1000 });
+    fc.assert(
+      fc.property(
+        mutated(hello.map((each) => encodeHello({ ...each, folders: new Map([[1, '0'.repeat(16)]]) }))),
+        decodesOrRefuses,
+      ),
+      { numRuns: 1000 },
+    );
   });
 
   test('of a version to come is refused by its range alone, whatever stands behind', () => {

@@ -1,4 +1,4 @@
-import { type ByteReader, ByteWriter, fromHex, toHex } from '@flotilla/bytes';
+import { ByteReader, ByteWriter, fromHex, toHex } from '@flotilla/bytes';
 import { FlotillaError, invariant } from '@flotilla/errors';
 import { decodeAll } from '../decoding.js';
 import {
@@ -19,6 +19,8 @@ const ADDRESSES_MAX = 16;
 const ADDRESS_BYTES_MAX = 512;
 const CAPABILITY_WORDS_MAX = 8;
 const EXTENSION_BYTES_MIN = 2;
+const FOLDERS_TAG = 1;
+const FOLDER_ID_BYTES = 8;
 
 /** The purpose of a connection. */
 export type Role = (typeof ROLES)[number];
@@ -43,6 +45,11 @@ export interface Hello {
    * words, at most 8.
    */
   readonly capabilities: readonly number[];
+  /**
+   * Between the members of a RaftNode: the id of each member's folder that the sender knows, its own included, as 16
+   * lower-case hexadecimal digits.
+   */
+  readonly folders?: ReadonlyMap<number, string>;
 }
 
 /**
@@ -70,7 +77,7 @@ export function encodeHello(hello: Hello): Uint8Array {
   limit('capability words in a hello', CAPABILITY_WORDS_MAX, hello.capabilities.length);
   writer.varint(hello.capabilities.length);
   for (const word of hello.capabilities) writer.u32(word);
-  writer.varint(0);
+  writeExtensions(writer, hello);
   limit('bytes of a hello', HELLO_BYTES_MAX, writer.length);
   return writer.take();
 }
@@ -102,8 +109,8 @@ function readHello(reader: ByteReader, ours: VersionRange): Hello {
   const hostEpoch = reader.varint();
   const addresses = readAddresses(reader);
   const capabilities = readCapabilities(reader);
-  skipExtensions(reader);
-  return { role, versions, clusterId, nodeId, incarnation, clusterEpoch, hostEpoch, addresses, capabilities };
+  const hello = { role, versions, clusterId, nodeId, incarnation, clusterEpoch, hostEpoch, addresses, capabilities };
+  return { ...hello, ...readExtensions(reader) };
 }
 
 function readAddresses(reader: ByteReader): string[] {
@@ -123,13 +130,29 @@ function readCapabilities(reader: ByteReader): number[] {
   return capabilities;
 }
 
-/** Later versions can add extensions that earlier ones skip: a count, then a tag and length-prefixed bytes for each. */
-function skipExtensions(reader: ByteReader): void {
-  const count = reader.count(EXTENSION_BYTES_MIN);
-  for (let i = 0; i < count; i++) {
-    reader.varint();
-    reader.bytes();
+/** A count, then a tag and length-prefixed bytes for each. Earlier releases skip the tags that they do not know. */
+function writeExtensions(writer: ByteWriter, { folders }: Hello): void {
+  writer.varint(folders === undefined ? 0 : 1);
+  if (folders === undefined) return;
+  const body = new ByteWriter();
+  for (const [member, folder] of folders) {
+    body.varint(member);
+    body.raw(idBytes(folder, FOLDER_ID_BYTES));
   }
+  writer.varint(FOLDERS_TAG);
+  writer.bytes(body.take());
+}
+
+function readExtensions(reader: ByteReader): Pick<Hello, 'folders'> {
+  let folders: Map<number, string> | undefined;
+  for (let left = reader.count(EXTENSION_BYTES_MIN); left > 0; left--) {
+    const tag = reader.varint();
+    const body = new ByteReader(reader.bytes());
+    if (tag !== FOLDERS_TAG) continue;
+    folders = new Map();
+    while (body.remaining > 0) folders.set(body.varint(), toHex(body.raw(FOLDER_ID_BYTES)));
+  }
+  return folders === undefined ? {} : { folders };
 }
 
 function idBytes(hex: string, length: number): Uint8Array {

@@ -1,0 +1,58 @@
+import { FlotillaError } from '@flotilla/errors';
+
+/** Random ids of folders, 16 hexadecimal digits each, by member. */
+type FolderIds = ReadonlyMap<number, string>;
+
+/**
+ * Remembers the folder that each member had when it first connected. A member with another folder has forgotten its
+ * votes and what it acknowledged (thesis, section 3.8), or brings the log of another group, so it is refused.
+ */
+export class MemberFolders {
+  readonly #id: number;
+  readonly #known: Map<number, string>;
+  readonly #save: (known: FolderIds) => Promise<void>;
+
+  /** @param known Includes this member */
+  constructor(id: number, known: FolderIds, save: (known: FolderIds) => Promise<void>) {
+    this.#id = id;
+    this.#known = new Map(known);
+    this.#save = save;
+  }
+
+  /** For this member's hello. */
+  get known(): FolderIds {
+    return this.#known;
+  }
+
+  /**
+   * Compares what a member's hello says with what is known here.
+   *
+   * @returns the save of a folder that is seen for the first time
+   * @throws WrongCluster if each knows another folder of the other; UnknownIncarnation, which names the member whose
+   * folder was replaced: it may be this one
+   */
+  check(peer: number, theirs: FolderIds): Promise<void> | undefined {
+    const differs = (member: number): boolean =>
+      this.#known.has(member) && theirs.has(member) && this.#known.get(member) !== theirs.get(member);
+    if (differs(peer) && differs(this.#id)) {
+      throw new FlotillaError('WrongCluster', {
+        message: `the folders of members ${this.#id} and ${peer} belong to different groups. Check their folders and addresses`,
+        details: { ours: this.#known.get(this.#id) ?? '', theirs: theirs.get(peer) ?? '' },
+      });
+    }
+    if (differs(peer)) throw replaced(peer, this.#id);
+    if (differs(this.#id)) throw replaced(this.#id, peer);
+    const folder = theirs.get(peer);
+    if (folder === undefined || this.#known.has(peer)) return undefined;
+    return this.#save(this.#known.set(peer, folder));
+  }
+}
+
+function replaced(member: number, witness: number): FlotillaError<'UnknownIncarnation'> {
+  return new FlotillaError('UnknownIncarnation', {
+    message:
+      `member ${member} has another folder than member ${witness} knows of it. Without its log and its votes it could ` +
+      'lose acknowledged commands, so it takes no part. Start it with its former folder',
+    details: { node: member },
+  });
+}

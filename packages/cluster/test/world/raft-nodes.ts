@@ -24,7 +24,7 @@ export class RaftNodes {
     const node = new RaftNode({
       id,
       members: membersOf(1, 2, 3),
-      storage: await this.world.settle(openStorage({ files, runtime })),
+      storage: await this.world.settle(openStorage({ files, runtime, segmentBytes: 65_536 })),
       transports: [this.network.transport(`m${id}`, { runtime })],
       stateMachine: new RecordingMachine(),
       runtime,

@@ -27,7 +27,15 @@ import { readCompact, readDelete, readGet, readPut, readTxn, type GroupDelete } 
 import { Caller, type Destination } from './data/call.js';
 import { txnOperationOf } from './data/commands.js';
 import { badArgument, type BytesLike, bytesOf, check, checkOptions, POSITIVE, record } from './data/arguments.js';
-import { type ClusterLayout, exportGroup, type ExportOptions, type GroupPage } from './data/group-export.js';
+import {
+  type ClusterLayout,
+  exportGroup,
+  type ExportOptions,
+  findReplicas,
+  type GroupExportParts,
+  type GroupPage,
+  type GroupReplica,
+} from './data/group-export.js';
 import { type KeySelector, rangeOf } from './data/key-selector.js';
 import {
   checkCall,
@@ -37,6 +45,7 @@ import {
   EXPORT_RULES,
   GET_RULES,
   PUT_RULES,
+  REPLICA_RULES,
   TXN_RULES,
 } from './data/option-rules.js';
 import { KeyValuePair } from './data/key-value-pair.js';
@@ -278,11 +287,27 @@ export class FlotillaClient implements KeyValueClient {
   /** Reads the whole content of a data group at one revision, of all keyspaces, page by page. See `exportGroup`. */
   exportGroup(group: number, options?: ExportOptions): AsyncGenerator<GroupPage, void, undefined> {
     checkCall(options, EXPORT_RULES);
+    return exportGroup(this.#exportParts, group, options);
+  }
+
+  /** How far the nodes' replicas of these data groups have got: for a backup of a cluster without its majority. */
+  findReplicas(groupsByNode: ReadonlyMap<number, readonly number[]>, options?: CallOptions): Promise<GroupReplica[]> {
+    checkCall(options, REPLICA_RULES);
+    return findReplicas(this.#exportParts, groupsByNode, options);
+  }
+
+  /** As `exportGroup`, for what one replica has applied. */
+  exportReplica(replica: GroupReplica, options?: CallOptions): AsyncGenerator<GroupPage, void, undefined> {
+    checkCall(options, REPLICA_RULES);
+    return exportGroup(this.#exportParts, replica.group, { ...options, consistency: 'stale' }, replica);
+  }
+
+  get #exportParts(): GroupExportParts {
     const { view, runtime, settings } = this.#parts;
     const waitsFor = (reason: FlotillaError | undefined): void => {
       this.#exportWaitsFor = reason;
     };
-    return exportGroup({ view, runtime, ...settings, waitsFor }, group, options);
+    return { view, runtime, ...settings, waitsFor };
   }
 
   watch(selector: KeySelector, options?: WatchOptions): ConnectedWatch {

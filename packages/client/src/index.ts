@@ -13,7 +13,7 @@ export type { KeyValueClient } from './client-face.js';
 export { CLIENT_OPTION_NAMES, type ClientLimits, type ClientOptions, DEFAULT_CLIENT_LIMITS } from './client-options.js';
 export { FlotillaClient } from './flotilla-client.js';
 export type { BytesLike } from './data/arguments.js';
-export type { ClusterLayout, ExportOptions, GroupPage } from './data/group-export.js';
+export type { ClusterLayout, ExportOptions, GroupPage, GroupReplica } from './data/group-export.js';
 export type { KeySelector } from './data/key-selector.js';
 export { KeyValuePair } from './data/key-value-pair.js';
 export type {

@@ -53,6 +53,7 @@ export {
 export type { GroupLoad } from './group/group-load.js';
 export { DurationHistogram } from './raft-loop/duration-histogram.js';
 export type { GroupReport, NodeStatus, PeerReport, ReadinessCheck } from './observability/node-status.js';
+export { SERVERS_MAX } from './bootstrap/node-limits.js';
 export { ClusterRecovery, type ClusterRecoveryOptions, type RecoverOptions } from './refounding/cluster-recovery.js';
 export type { ClusterRecoveryReport, ReplicaRecovery } from './refounding/recovery-report.js';
 export { restoreCluster, type RestoreClusterOptions } from './refounding/restored-cluster.js';

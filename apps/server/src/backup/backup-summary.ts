@@ -1,6 +1,4 @@
-import { createReadStream } from 'node:fs';
-import { storageError } from '@flotilla/storage-node';
-import { type BackupHead, type BackupPart, readBackup } from '@flotilla/kv/backup';
+import type { BackupHead, BackupPart, PairCount } from '@flotilla/kv/backup';
 
 /** A group in a backup. */
 export interface GroupSummary {
@@ -20,59 +18,71 @@ export interface BackupSummary extends Pick<BackupHead, 'clusterId' | 'software'
   readonly groups: readonly GroupSummary[];
 }
 
-const CHUNK_BYTES = 1_048_576;
-
-/** The parts of a backup file. Rejects as `readBackup` does, and with StorageFailed. */
-export async function* backupParts(path: string): AsyncGenerator<BackupPart, void, undefined> {
-  yield* readBackup(fileChunks(path), path);
+/** A group in a backup, and what a restore makes of it. */
+export interface GroupContent {
+  readonly summary: GroupSummary;
+  /** Its place among the `group` parts of the backup, from 0. A stream may begin a group more than once. */
+  readonly place: number;
+  /** The pairs without a lease. */
+  readonly restored: PairCount;
 }
 
-async function* fileChunks(path: string): AsyncGenerator<Uint8Array, void, undefined> {
-  try {
-    yield* createReadStream(path, { highWaterMark: CHUNK_BYTES });
-  } catch (error) {
-    throw storageError('read', path, error);
-  }
+/** What a whole backup holds. */
+export interface BackupContent {
+  readonly head: BackupHead;
+  readonly summary: BackupSummary;
+  readonly groups: readonly GroupContent[];
+  /** Keys that a restore leaves out. */
+  readonly keysWithLeases: number;
 }
 
-/**
- * Reads, verifies and summarises a whole backup.
- *
- * @param passed Called with the number of keys read so far
- */
-export async function inspectBackup(
-  path: string,
-  passed: (keys: number) => void = () => undefined,
-): Promise<{ readonly head: BackupHead; readonly summary: BackupSummary }> {
+/** Reads, verifies and summarises a whole backup. */
+export async function inspectBackup(parts: AsyncIterable<BackupPart>): Promise<BackupContent> {
   let head: BackupHead | undefined;
-  const groups: { group: number; revision: number; keys: number; bytes: number }[] = [];
-  let read = 0;
-  for await (const part of backupParts(path)) {
-    if (part.kind === 'head') head = part.head;
-    else if (part.kind === 'group') groups.push({ group: part.group, revision: part.revision, keys: 0, bytes: 0 });
-    else {
-      const group = groups.at(-1);
-      if (group === undefined) continue;
-      for (const { key, value } of part.pairs) group.bytes += key.length + value.length;
-      group.keys += part.pairs.length;
-      passed((read += part.pairs.length));
+  const contents = new Map<number, GroupContent>();
+  let place = 0;
+  let summary = { group: 0, revision: 0, keys: 0, bytes: 0 };
+  let restored = { keys: 0, keyBytes: 0, valueBytes: 0 };
+  for await (const part of parts) {
+    if (part.kind === 'head') {
+      head = part.head;
+      contents.clear();
+    } else if (part.kind === 'group') {
+      summary = { group: part.group, revision: part.revision, keys: 0, bytes: 0 };
+      restored = { keys: 0, keyBytes: 0, valueBytes: 0 };
+      contents.set(part.group, { summary, restored, place: place++ });
+    } else {
+      for (const { key, value, lease } of part.pairs) {
+        summary.keys++;
+        summary.bytes += key.length + value.length;
+        if (lease !== 0) continue;
+        restored.keys++;
+        restored.keyBytes += key.length;
+        restored.valueBytes += value.length;
+      }
     }
   }
   if (head === undefined) throw new Error('a backup that was read to its end has a head');
-  return { head, summary: summaryOf(head, groups) };
+  const groups = [...contents.values()];
+  const keysWithLeases = sum(groups, (group) => group.summary.keys - group.restored.keys);
+  const summaries = groups.map((group) => group.summary);
+  return { head, summary: summaryOf(head, summaries), groups, keysWithLeases };
 }
 
 /** Sums up the groups of a backup. */
 export function summaryOf(head: BackupHead, groups: readonly GroupSummary[]): BackupSummary {
   const { clusterId, time, software, replicationFactor } = head;
-  const sum = (of: (group: GroupSummary) => number): number => groups.reduce((total, group) => total + of(group), 0);
   return {
     clusterId,
     time: new Date(time).toISOString(),
     software,
     replicationFactor,
-    keys: sum(({ keys }) => keys),
-    bytes: sum(({ bytes }) => bytes),
+    keys: sum(groups, ({ keys }) => keys),
+    bytes: sum(groups, ({ bytes }) => bytes),
     groups,
   };
+}
+
+export function sum<T>(items: readonly T[], of: (item: T) => number): number {
+  return items.reduce((total, item) => total + of(item), 0);
 }

@@ -1,11 +1,23 @@
-import { mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
+import { mkdir, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { gzipSync } from 'node:zlib';
+import { ByteWriter, utf8Encode } from '@flotilla/bytes';
+import { ClusterRecovery } from '@flotilla/cluster';
 import { BackupWriter } from '@flotilla/kv/backup';
+import { groupsWithSessions } from '@flotilla/kv/endpoint';
+import { writeStoredPair } from '@flotilla/kv/protocol';
 import { uniformVshardMap } from '@flotilla/routing';
+import { systemRuntime } from '@flotilla/runtime/system';
+import { isLaterIncarnation } from '@flotilla/wire';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { AsideFile } from '../files/aside-file.js';
-import { restoreBackup } from './restore-backup.js';
+import { openStoppedStorage } from '../recovery/stopped-storage.js';
+import { openBackupOutput } from './backup-output.js';
+import { restoreBackup, type RestoreBackupOptions, type Restored } from './restore-backup.js';
+
+const NOW = Date.UTC(2027, 0);
+const CLUSTER = 'ab'.repeat(16);
 
 let folder: string;
 beforeEach(async () => {
@@ -13,46 +25,114 @@ beforeEach(async () => {
 });
 afterEach(async () => await rm(folder, { recursive: true, force: true }));
 
-function backup(): Uint8Array {
+/** Each group has a key of 100 kB and a key with a lease. The head and each group begin twice, as in a stream. */
+function backup(count: number = 1): Uint8Array {
   const writer = new BackupWriter();
-  const head = { clusterId: 'ab'.repeat(16), time: 0, software: '0.1.0', replicationFactor: 3 };
-  const parts = [writer.head({ ...head, groups: [1], vshards: uniformVshardMap(1) })];
-  parts.push(writer.group(1, 1), writer.groupEnd(), writer.end());
-  return Buffer.concat(parts);
+  const page = (...leases: number[]): Uint8Array => {
+    const bytes = new ByteWriter();
+    for (const lease of leases) {
+      const revisions = { createRevision: 2, modRevision: 2, version: 1, lease };
+      writeStoredPair(bytes, { key: utf8Encode(`\0key ${lease}`), value: new Uint8Array(100_000), ...revisions });
+    }
+    return writer.pairs(bytes.take());
+  };
+  const groups = Array.from({ length: count }, (_, at) => at + 1);
+  const head = { clusterId: CLUSTER, time: NOW, software: '0.2.0', replicationFactor: 3, groups };
+  const begin = (): Uint8Array => writer.head({ ...head, vshards: uniformVshardMap(count) });
+  const parts = [begin(), writer.group(1, 2), page(0), writer.groupEnd(), begin()];
+  for (const group of groups)
+    parts.push(writer.group(group, 3), page(0), writer.group(group, 4), page(0, 7), writer.groupEnd());
+  return Buffer.concat([...parts, writer.end()]);
+}
+
+async function restore(bytes: Uint8Array, options: Partial<RestoreBackupOptions> = {}, now = NOW): Promise<Restored> {
+  const file = join(folder, 'backup');
+  await writeFile(file, bytes);
+  const runtime = { randomBytes: (length: number) => systemRuntime.randomBytes(length), wallClock: () => now };
+  const dataFolder = join(folder, 'new', 'data');
+  return await restoreBackup({ file, dataFolder, replacesCluster: false, quotaBytes: Infinity, runtime, ...options });
+}
+
+/** The revision and the number of keys of group 1 in a data folder. */
+async function stored(dataFolder: string): Promise<unknown> {
+  await using storage = await openStoppedStorage(dataFolder);
+  const groups = groupsWithSessions();
+  await (await ClusterRecovery.open({ storage, runtime: systemRuntime, stateMachine: groups.stateMachine })).recover();
+  const { revision, keys } = groups.machine(1)!.store.stats;
+  return { revision, keys };
 }
 
 describe('restoring', () => {
-  test('a damaged backup writes nothing', async () => {
-    const bytes = backup();
-    bytes[bytes.length - 1]! ^= 1;
-    const file = join(folder, 'damaged');
-    await writeFile(file, bytes);
-    const restored = restoreBackup({ file, dataFolder: join(folder, 'data'), replacesCluster: false });
-    await expect(restored).rejects.toMatchObject({ code: 'StorageCorrupt' });
-    expect(await readdir(folder)).toEqual(['damaged']);
-  });
-
-  test('a folder with anything else in it is left alone', async () => {
-    const file = join(folder, 'backup');
-    await writeFile(file, backup());
-    const restored = restoreBackup({ file, dataFolder: folder, replacesCluster: false });
-    await expect(restored).rejects.toMatchObject({
-      code: 'InvalidArgument',
-      message: expect.stringContaining('backup'),
+  test.each([
+    ['a flipped bit', backup().with(-1, backup().at(-1)! ^ 1)],
+    ['a missing end', backup().subarray(0, -9)],
+    ['truncated gzip', gzipSync(backup()).subarray(0, -4)],
+  ])('a backup with %s leaves nothing', async (_, bytes) => {
+    await expect(restore(bytes)).rejects.toMatchObject({
+      code: 'StorageCorrupt',
+      message: expect.stringContaining('damaged or incomplete'),
     });
     expect(await readdir(folder)).toEqual(['backup']);
   });
 
-  test('for the clients of the old cluster takes its next id, and else another one', async () => {
-    const file = join(folder, 'backup');
-    await writeFile(file, backup());
-    const next = await restoreBackup({ file, dataFolder: join(folder, '1'), replacesCluster: true });
-    expect(next.clusterId).toMatch(/^(ab){8}/);
-    const other = await restoreBackup({ file, dataFolder: join(folder, '2'), replacesCluster: false });
-    expect(other.clusterId).not.toMatch(/^(ab){8}/);
-    const again = restoreBackup({ file, dataFolder: join(folder, '1'), replacesCluster: true });
-    await expect(again).rejects.toMatchObject({ code: 'InvalidArgument' });
+  test('an interruption leaves the folder as it was', async () => {
+    const dataFolder = join(folder, 'data');
+    await mkdir(join(dataFolder, 'lost+found'), { recursive: true });
+    const restored = restore(backup(), { dataFolder, interruption: () => AbortSignal.abort() });
+    await expect(restored).rejects.toMatchObject({ code: 'Aborted' });
+    expect(await readdir(dataFolder)).toEqual(['lost+found']);
   });
+
+  test('a folder with anything else in it is left alone', async () => {
+    await expect(restore(backup(), { dataFolder: folder })).rejects.toThrow(/not empty: it holds backup/);
+    expect(await readdir(folder)).toEqual(['backup']);
+  });
+
+  test('one backup twice gives later ids and revisions, and never overwrites a restored folder', async () => {
+    const into = (name: string): Partial<RestoreBackupOptions> => ({
+      dataFolder: join(folder, name),
+      replacesCluster: true,
+    });
+    const first = await restore(backup(), into('1'));
+    const second = await restore(gzipSync(backup()), into('2'), NOW + 1);
+    expect(isLaterIncarnation(first.clusterId, CLUSTER)).toBe(true);
+    expect(isLaterIncarnation(second.clusterId, first.clusterId)).toBe(true);
+    expect(second).toMatchObject({ isClockBehind: false, content: { keysWithLeases: 1, summary: { keys: 2 } } });
+    await expect(restore(backup(), into('1'))).rejects.toMatchObject({ code: 'InvalidArgument' });
+    expect(await stored(join(folder, '1'))).toEqual({ revision: NOW * 1_000, keys: 1 });
+    expect(await stored(join(folder, '2'))).toEqual({ revision: NOW * 1_000 + 1_000, keys: 1 });
+  });
+
+  test('a copy gets an id of its own, and a clock before the backup is reported', async () => {
+    const { clusterId, isClockBehind } = await restore(backup(), {}, NOW - 3_600_000);
+    expect([clusterId.startsWith('ab'.repeat(8)), isClockBehind]).toEqual([false, true]);
+  });
+
+  test('data that one server cannot hold is refused with the figures, and fits as shares', async () => {
+    const quotaBytes = 310_000;
+    await expect(restore(backup(4), { quotaBytes })).rejects.toThrow(/391\.7 KiB.* 302\.7 KiB.*at least 4 servers/);
+    await expect(restore(backup(4), { quotaBytes: 50_000 })).rejects.toThrow(/Group 1 alone takes 97\.9 KiB/);
+    expect(await readdir(folder)).toEqual(['backup']);
+    const { servers } = await restore(backup(4), { quotaBytes, servers: [1, 2, 3, 4].map((id) => `ws://n${id}:7101`) });
+    expect(servers.map(({ groups }) => groups.join(''))).toEqual(['123', '124', '134', '234']);
+    expect(await readdir(join(folder, 'new', 'data'))).toEqual(['1', '2', '3', '4']);
+  });
+});
+
+test('an unusable file name is named as such', async () => {
+  const write = (name: string): Promise<unknown> => openBackupOutput(name, { overwrite: true, gzip: false });
+  await writeFile(join(folder, 'file'), '');
+  for (const [attempt, why] of [
+    [() => write(join(folder, 'missing', 'file')), /the folder .*missing does not exist/],
+    [() => write(folder), /it names a folder/],
+    [() => write(`${folder}/missing/`), /it names a folder/],
+    [() => write(join(folder, 'file', 'below')), /a part of its path is not a folder/],
+    [() => restore(backup(), { file: join(folder, 'missing') }), /there is no such file/],
+    [() => restore(backup(), { file: folder }), /it is a folder/],
+    [() => restore(backup(), { dataFolder: join(folder, 'file') }), /it is a file/],
+  ] as const) {
+    await expect(attempt()).rejects.toMatchObject({ code: 'InvalidArgument', message: expect.stringMatching(why) });
+  }
 });
 
 describe('a file that is written aside', () => {

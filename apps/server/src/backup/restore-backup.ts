@@ -1,73 +1,108 @@
-import { mkdir, readdir } from 'node:fs/promises';
-import { type PinnedSnapshot, restoreCluster, SessionStateMachine } from '@flotilla/cluster';
+import { join } from 'node:path';
+import { restoreCluster, type RestoreClusterOptions, SessionStateMachine } from '@flotilla/cluster';
 import { FlotillaError } from '@flotilla/errors';
+import { revisionFloor } from '@flotilla/kv';
 import { type BackupPart, RestoredState } from '@flotilla/kv/backup';
 import type { StoredPair } from '@flotilla/kv/protocol';
-import { systemRuntime } from '@flotilla/runtime/system';
-import { openNodeStorage, storageError } from '@flotilla/storage-node';
-import { type BackupSummary, backupParts, inspectBackup } from './backup-summary.js';
+import type { Runtime } from '@flotilla/runtime';
+import { BackupInput } from './backup-input.js';
+import { type BackupContent, inspectBackup } from './backup-summary.js';
+import { RestoreFolders } from './restore-folders.js';
+import { planShares, type Share } from './restore-shares.js';
 
 /** How a backup is restored. */
 export interface RestoreBackupOptions {
+  /** `-` is standard input. */
   readonly file: string;
-  /** Created if missing; must be empty. */
+  /** An absolute path. Created if missing; must be empty. */
   readonly dataFolder: string;
+  /** Addresses of servers that each get a share, in `dataFolder/1`, `dataFolder/2` and so on. */
+  readonly servers?: readonly string[] | undefined;
   readonly nodeId?: number | undefined;
   readonly nodeName?: string | undefined;
   /** As in the backup unless given. */
   readonly replicationFactor?: number | undefined;
+  /** Memory that the data of each server may take. */
+  readonly quotaBytes: number;
   /** The original cluster is permanently lost, and its clients continue with the restored one. */
   readonly replacesCluster: boolean;
+  readonly runtime: Pick<Runtime, 'randomBytes' | 'wallClock'>;
+  /** Called when the backup is checked and writing begins. Its signal undoes the restore. */
+  readonly interruption?: () => AbortSignal;
 }
 
-/** Names that a data folder may have before it is used: a file system's own, and what an interrupted restore left. */
-const HARMLESS: ReadonlySet<string> = new Set([
-  'lost+found',
-  'lock',
-  'lock.owner',
-  'lock.question',
-  'identity',
-  'catalog',
-  'snapshots',
-]);
+/** A server of the restored cluster. */
+export interface RestoredServer extends Share {
+  readonly nodeId: number;
+  readonly address: string | undefined;
+  readonly dataFolder: string;
+}
+
+/** What a restore has made. */
+export interface Restored {
+  readonly clusterId: string;
+  readonly content: BackupContent;
+  readonly servers: readonly RestoredServer[];
+  /** The clock is before the backup's time or revisions, so revisions may be below those of an earlier restore. */
+  readonly isClockBehind: boolean;
+}
+
+/** Clocks of two machines may differ by this much without a warning (ms). */
+const CLOCK_SKEW_MS = 60_000;
 
 /**
- * Makes the data folder of a server from a backup, after all of that was checked. Resolves with the id of the new
- * cluster.
+ * Makes the data folders of a new cluster from a backup, in memory for one block. It reads the backup twice: to check
+ * and measure it, then to write it. A failure leaves nothing behind.
  */
-export async function restoreBackup(
-  options: RestoreBackupOptions,
-): Promise<{ readonly clusterId: string; readonly summary: BackupSummary }> {
-  const { file, dataFolder, nodeId, nodeName, replacesCluster } = options;
-  const { head, summary } = await inspectBackup(file);
-  await checkFolder(dataFolder);
-  await using storage = await openNodeStorage({ folder: dataFolder, runtime: systemRuntime });
-  const clusterId = await restoreCluster({
-    storage,
-    runtime: systemRuntime,
-    replicationFactor: options.replicationFactor ?? head.replicationFactor,
-    vshards: head.vshards,
-    groups: groupStates(backupParts(file)),
-    ...(nodeId === undefined ? {} : { nodeId }),
-    ...(nodeName === undefined ? {} : { nodeName }),
-    ...(replacesCluster ? { replaces: head.clusterId } : {}),
+export async function restoreBackup(options: RestoreBackupOptions): Promise<Restored> {
+  const { file, dataFolder, nodeName, runtime } = options;
+  await using input = await BackupInput.open(file);
+  await using folders = new RestoreFolders();
+  const places = options.servers?.map((address, at) => {
+    return { nodeId: at + 1, address, dataFolder: join(dataFolder, String(at + 1)) };
+  }) ?? [{ nodeId: options.nodeId ?? 1, address: undefined, dataFolder }];
+  const nodes = [];
+  for (const { nodeId, address, dataFolder: folder } of places) {
+    nodes.push({ nodeId, addresses: address === undefined ? [] : [address], storage: await folders.open(folder) });
+  }
+  const content = await inspectBackup(input.parts(dataFolder));
+  const { head, groups } = content;
+  const replicationFactor = options.replicationFactor ?? head.replicationFactor;
+  const shares = planShares(new Map(groups.map(({ summary, restored }) => [summary.group, restored])), {
+    servers: places.length,
+    replicationFactor,
+    quotaBytes: options.quotaBytes,
   });
-  return { clusterId, summary };
+  const servers = places.map((place, at) => ({ ...place, ...(shares[at] as Share) }));
+  const now = runtime.wallClock();
+  const floor = revisionFloor(now);
+  const [first, ...others] = nodes;
+  const clusterId = await restoreCluster({
+    ...(first as NonNullable<typeof first>),
+    others,
+    runtime,
+    replicationFactor,
+    vshards: head.vshards,
+    groups: groupStates(abortable(input.parts(), options.interruption?.()), { content, servers }, floor),
+    ...(nodeName === undefined ? {} : { nodeName }),
+    ...(options.replacesCluster ? { replaces: head.clusterId } : {}),
+  });
+  folders.keep();
+  const isClockBehind = now + CLOCK_SKEW_MS < head.time || groups.some(({ summary }) => summary.revision >= floor);
+  return { clusterId, content, servers, isClockBehind };
 }
 
-/** @throws InvalidArgument for a folder with something else in it; StorageFailed */
-async function checkFolder(folder: string): Promise<void> {
-  let names: readonly string[];
-  try {
-    await mkdir(folder, { recursive: true, mode: 0o700 });
-    names = await readdir(folder);
-  } catch (error) {
-    throw storageError('open', folder, error);
+async function* abortable(
+  parts: AsyncIterable<BackupPart>,
+  signal: AbortSignal | undefined,
+): AsyncGenerator<BackupPart, void, undefined> {
+  for await (const part of parts) {
+    if (signal?.aborted === true) {
+      const message = 'interrupted; nothing was restored';
+      throw new FlotillaError('Aborted', { message, details: {}, outcome: 'definite' });
+    }
+    yield part;
   }
-  const foreign = names.find((name) => !HARMLESS.has(name));
-  if (foreign === undefined) return;
-  const reason = `${folder} is not empty: it holds ${foreign}. Restore into an empty folder`;
-  throw new FlotillaError('InvalidArgument', { message: reason, details: { argument: 'dataFolder', reason } });
 }
 
 /**
@@ -76,17 +111,21 @@ async function checkFolder(folder: string): Promise<void> {
  */
 async function* groupStates(
   parts: AsyncGenerator<BackupPart, void, undefined>,
-): AsyncGenerator<{ readonly group: number; readonly state: PinnedSnapshot }, void, undefined> {
-  // Behind the head.
-  await parts.next();
+  { content, servers }: Pick<Restored, 'content' | 'servers'>,
+  floor: number,
+): RestoreClusterOptions['groups'] {
+  const kept = new Set(content.groups.map(({ place }) => place));
   let next = await parts.next();
   async function* pairs(): AsyncGenerator<readonly StoredPair[], void, undefined> {
     for (next = await parts.next(); next.done !== true && next.value.kind === 'pairs'; next = await parts.next()) {
       yield next.value.pairs;
     }
   }
-  while (next.done !== true && next.value.kind === 'group') {
-    const { group, revision } = next.value;
-    yield { group, state: new SessionStateMachine(new RestoredState(revision, pairs())).snapshot() };
+  for (let place = 0; next.done !== true;) {
+    if (next.value.kind === 'group' && kept.has(place++)) {
+      const { group, revision } = next.value;
+      const voters = servers.filter(({ groups }) => groups.includes(group)).map(({ nodeId }) => nodeId);
+      yield { group, voters, state: new SessionStateMachine(new RestoredState(revision, pairs(), floor)).snapshot() };
+    } else next = await parts.next();
   }
 }

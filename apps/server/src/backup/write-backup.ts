@@ -1,78 +1,122 @@
-import type { FlotillaClient } from '@flotilla/client';
+import type { ClusterLayout, GroupPage, NodeAnswer } from '@flotilla/client';
 import { FlotillaError, isFlotillaError } from '@flotilla/errors';
-import { type BackupHead, BackupWriter } from '@flotilla/kv/backup';
+import { type BackupHead, type BackupMark, BackupWriter } from '@flotilla/kv/backup';
 import { readStoredPairs } from '@flotilla/kv/protocol';
-import type { AsideFile } from '../files/aside-file.js';
 import { VERSION } from '../serve/version.js';
+import type { BackupOutput } from './backup-output.js';
 import { type BackupSummary, type GroupSummary, summaryOf } from './backup-summary.js';
+import { newestReplicas, type NewestReplicasOptions, pagesOf } from './newest-replicas.js';
 
 /** How a backup is written. */
-export interface WriteBackupOptions {
-  readonly client: FlotillaClient;
-  readonly file: AsideFile;
-  /** When it is begun, in ms since 1970. */
-  readonly time: number;
-  readonly signal: AbortSignal;
-  /** See `ExportOptions`. */
+export interface WriteBackupOptions extends NewestReplicasOptions {
+  readonly output: Pick<BackupOutput, 'write' | 'cut'>;
+  /** `stale`: the newest replica of each group that can be reached, without asking a majority. */
   readonly consistency: 'linearizable' | 'stale';
   /** Called with the number of keys written so far. */
   readonly written: (keys: number) => void;
 }
 
-/** Writes the whole content of a cluster into a file, one group after the other, in memory for one page. */
-export async function writeBackup(options: WriteBackupOptions): Promise<BackupSummary> {
-  const { client, file } = options;
-  // A split moves keys to a group that the head does not list, so the backup starts again.
-  for (;;) {
-    const { length } = client.layout.groups;
+/** A backup that was written. */
+export interface WrittenBackup {
+  readonly summary: BackupSummary;
+  /** Addresses of the servers that a stale backup could not ask. They may have newer writes. */
+  readonly unreachable: readonly string[];
+}
+
+/** What one attempt reads. */
+interface BackupSource {
+  readonly layout: ClusterLayout;
+  readonly answers: readonly NodeAnswer[];
+  pages(group: number): AsyncIterable<GroupPage>;
+}
+
+/** Writes the whole content of a cluster, one group after the other, in memory for one page. */
+export async function writeBackup(options: WriteBackupOptions): Promise<WrittenBackup> {
+  const { client, consistency, runtime } = options;
+  const isStale = consistency === 'stale';
+  const time = runtime.wallClock();
+  const writer = new BackupWriter();
+  const start = writer.mark;
+  for (let source = await sourceOf(options); ; await goBack(options, writer, start)) {
+    const { layout, answers } = source;
+    const { clusterId } = client;
+    const head = { clusterId, time, software: VERSION, replicationFactor: replicationFactorOf(answers), ...layout };
     try {
-      const summary = await writeGroups(options);
-      if (client.layout.groups.length === length) return summary;
+      const summary = await writeGroups(options, source, head, writer);
+      // A split moves keys to a group that the head does not list, so the backup starts again.
+      if (client.layout.groups.length <= layout.groups.length || isStale) {
+        await options.output.write(writer.end());
+        return { summary, unreachable: isStale ? unreachableIn(answers) : [] };
+      }
+      source = await sourceOf(options);
     } catch (error) {
-      if (!isFlotillaError(error, 'WrongOwner')) throw error;
+      const isSplit = isFlotillaError(error, 'WrongOwner');
+      if (!isSplit && !(isStale && isFlotillaError(error, 'Timeout'))) throw error;
+      source = await sourceOf(options);
+      // A stale backup also starts again without a server that has stopped meanwhile.
+      if (!isSplit && unreachableIn(source.answers).length <= unreachableIn(answers).length) throw error;
     }
-    await file.cut(0);
   }
 }
 
-async function writeGroups({ client, file, ...options }: WriteBackupOptions): Promise<BackupSummary> {
-  const { groups, vshards } = client.layout;
-  const replicationFactor = await replicationFactorOf(client);
-  const { clusterId } = client;
-  const { signal, consistency } = options;
-  const head: BackupHead = { clusterId, time: options.time, software: VERSION, replicationFactor, groups, vshards };
-  const writer = new BackupWriter();
-  await file.write(writer.head(head));
+async function sourceOf(options: WriteBackupOptions): Promise<BackupSource> {
+  const { client, consistency, signal } = options;
+  if (consistency === 'stale') {
+    const newest = await newestReplicas(options);
+    return { ...newest, pages: (group) => pagesOf(group, newest, options) };
+  }
+  const answers = await client.admin.statuses();
+  return { answers, layout: client.layout, pages: (group) => client.exportGroup(group, { signal }) };
+}
+
+async function writeGroups(
+  options: WriteBackupOptions,
+  source: BackupSource,
+  head: BackupHead,
+  writer: BackupWriter,
+): Promise<BackupSummary> {
+  const { output } = options;
+  await output.write(writer.head(head));
   const summaries: GroupSummary[] = [];
   let keysBefore = 0;
-  for (const group of groups) {
+  for (const group of head.groups) {
     const { mark } = writer;
     let summary = { group, revision: 0, keys: 0, bytes: 0 };
-    for await (const { first, revision, pairs } of client.exportGroup(group, { signal, consistency })) {
+    for await (const { first, revision, pairs } of source.pages(group)) {
       if (first) {
-        // Perhaps once more: what was written of an earlier revision goes.
-        writer.rewind(mark);
-        await file.cut(mark.length);
-        await file.write(writer.group(group, revision));
+        await goBack(options, writer, mark);
+        await output.write(writer.group(group, revision));
         summary = { group, revision, keys: 0, bytes: 0 };
       }
       for (const { key, value } of readStoredPairs(pairs)) {
         summary.keys++;
         summary.bytes += key.length + value.length;
       }
-      if (pairs.length > 0) await file.write(writer.pairs(pairs));
+      if (pairs.length > 0) await output.write(writer.pairs(pairs));
       options.written(keysBefore + summary.keys);
     }
-    await file.write(writer.groupEnd());
+    await output.write(writer.groupEnd());
     keysBefore += summary.keys;
     summaries.push(summary);
   }
-  await file.write(writer.end());
   return summaryOf(head, summaries);
 }
 
-async function replicationFactorOf({ admin }: FlotillaClient): Promise<number> {
-  for (const answer of await admin.statuses()) if (answer.reachable) return answer.report.replicationFactor;
+/** Drops what a file has behind the mark. A stream keeps it, and its reader drops it when the part begins again. */
+async function goBack({ output }: WriteBackupOptions, writer: BackupWriter, mark: BackupMark): Promise<void> {
+  if (output.cut === undefined) return;
+  writer.rewind(mark);
+  await output.cut(mark.length);
+}
+
+function unreachableIn(answers: readonly NodeAnswer[]): string[] {
+  return answers.filter(({ reachable }) => !reachable).map(({ endpoint }) => endpoint);
+}
+
+function replicationFactorOf(answers: readonly NodeAnswer[]): number {
+  for (const answer of answers) {
+    if (answer.reachable && answer.report.clusterId !== null) return answer.report.replicationFactor;
+  }
   const reason = 'no server says how many replicas its groups have';
   throw new FlotillaError('NotReady', { message: reason, details: { reason } });
 }

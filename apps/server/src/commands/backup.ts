@@ -1,52 +1,73 @@
 import type { FlotillaClient } from '@flotilla/client';
 import { systemRuntime } from '@flotilla/runtime/system';
 import { Command, Option } from 'commander';
-import { type BackupSummary, inspectBackup } from '../backup/backup-summary.js';
-import { writeBackup } from '../backup/write-backup.js';
+import { BackupInput } from '../backup/backup-input.js';
+import { type BackupOutput, openBackupOutput } from '../backup/backup-output.js';
+import { type BackupContent, inspectBackup } from '../backup/backup-summary.js';
+import { writeBackup, type WrittenBackup } from '../backup/write-backup.js';
 import { addConnectionOptions, type ConnectionOptions, interruption, withClient } from '../cli/connection.js';
-import { AsideFile } from '../files/aside-file.js';
 import { byteSize } from '../output/byte-size.js';
-import { json, line } from '../output/print.js';
+import { errorLine, json, line } from '../output/print.js';
+import { printable, printableJson } from '../output/printable.js';
 import { progressBar } from '../output/progress.js';
 import { table } from '../output/table.js';
 
 interface BackupOptions extends ConnectionOptions {
   readonly overwrite?: boolean;
+  readonly gzip?: boolean;
   readonly consistency: 'linearizable' | 'stale';
 }
 
 /** `flotilla backup FILE`: all data of a running cluster in one file. */
 export function backupCommand(): Command {
-  return addConnectionOptions(new Command('backup').argument('<file>', 'the file to write'))
+  return addConnectionOptions(
+    new Command('backup').argument('<file>', 'the file or pipe to write; - for standard output'),
+  )
     .description('write all data of a running cluster into one file')
     .option('--overwrite', 'replace the file if it exists')
+    .option('--gzip', 'compress it (default for a name that ends in .gz)')
     .addOption(
-      new Option('--consistency <how>', 'stale: what one replica of each group has, for a cluster without its majority')
+      new Option(
+        '--consistency <how>',
+        'stale: the newest reachable replica of each group, for a cluster without its majority',
+      )
         .choices(['linearizable', 'stale'])
         .default('linearizable'),
     )
-    .action(async (path: string, options: BackupOptions) => {
-      const summary = await withClient(options, (client) => backup(client, path, options));
-      if (options.json === true) json({ file: path, ...summary });
-      else line(`${path}: ${summary.keys} keys of ${summary.groups.length} groups, ${byteSize(summary.bytes)}`);
-    })
+    .action(backup)
     .addCommand(inspectCommand());
 }
 
-async function backup(
+async function backup(path: string, options: BackupOptions): Promise<void> {
+  const { overwrite = false, gzip = /\.gz$/i.test(path) } = options;
+  const opened = await openBackupOutput(path, { overwrite, gzip });
+  await using output = opened.output;
+  // Only a file needs cleaning up. A write to a pipe may block, so there the signal itself ends the process.
+  const signal = opened.kind === 'file' ? interruption() : new AbortController().signal;
+  const { summary, unreachable } = await withClient(options, (client) => copy(client, output, signal, options));
+  await output.publish();
+  const { keys, groups, bytes } = summary;
+  const print = opened.kind === 'stdout' ? errorLine : line;
+  const result = { file: path, ...summary, unreachable };
+  if (options.json !== true) {
+    print(`${path}: ${keys} keys of ${groups.length} groups, ${byteSize(bytes)}`);
+    if (unreachable.length === 0) return;
+    errorLine(`flotilla: warning: could not ask ${unreachable.join(', ')}. Writes that only they have are missing`);
+  } else if (opened.kind === 'stdout') process.stderr.write(`${printableJson(result)}\n`);
+  else json(result);
+}
+
+async function copy(
   client: FlotillaClient,
-  path: string,
-  { overwrite = false, consistency }: BackupOptions,
-): Promise<BackupSummary> {
-  const signal = interruption();
-  await using file = await AsideFile.create(path, overwrite);
-  const total = await keysIn(client);
+  output: BackupOutput,
+  signal: AbortSignal,
+  { consistency, timeoutMs }: BackupOptions,
+): Promise<WrittenBackup> {
+  const total = process.stderr.isTTY ? await keysIn(client) : 0;
   const bar = progressBar('keys');
   try {
     const written = (keys: number): void => bar.at(keys, Math.max(keys, total));
-    const summary = await writeBackup({ client, file, time: systemRuntime.wallClock(), signal, consistency, written });
-    await file.publish();
-    return summary;
+    return await writeBackup({ client, output, runtime: systemRuntime, timeoutMs, signal, consistency, written });
   } finally {
     bar.end();
   }
@@ -67,23 +88,27 @@ async function keysIn({ admin }: FlotillaClient): Promise<number> {
 
 function inspectCommand(): Command {
   return new Command('inspect')
-    .argument('<file>', 'a backup')
+    .argument('<file>', 'a backup, plain or gzip; - for standard input')
     .description('check every byte of a backup and show what is in it')
     .option('--json', 'print JSON')
     .action(async (path: string, _: unknown, command: Command) => {
-      const { summary } = await inspectBackup(path);
+      await using input = await BackupInput.open(path);
+      const content = await inspectBackup(input.parts());
+      const { summary, keysWithLeases } = content;
       // `backup` has the same option, and takes it wherever it stands.
-      if (command.optsWithGlobals<{ readonly json?: boolean }>().json === true) json(summary);
-      else process.stdout.write(summaryText(summary));
+      if (command.optsWithGlobals<{ readonly json?: boolean }>().json === true) json({ ...summary, keysWithLeases });
+      else process.stdout.write(summaryText(content));
     });
 }
 
-function summaryText({ clusterId, time, software, keys, bytes, groups }: BackupSummary): string {
+function summaryText({ summary, keysWithLeases }: BackupContent): string {
+  const { clusterId, time, software, keys, bytes, groups } = summary;
   const rows = groups.map((group) => [group.group, group.revision, group.keys, byteSize(group.bytes)]);
   return [
     `Backup of cluster ${clusterId}\n`,
-    `begun at ${time} by Flotilla ${software}\n`,
-    `${keys} keys, ${byteSize(bytes)}; every checksum is right\n\n`,
+    `begun at ${time} by Flotilla ${printable(software)}\n`,
+    `${keys} keys, ${byteSize(bytes)}; every checksum is right\n`,
+    keysWithLeases === 0 ? '\n' : `${keysWithLeases} of them have leases, and are not restored\n\n`,
     table(['GROUP', 'REVISION', 'KEYS', 'SIZE'], rows),
   ].join('');
 }

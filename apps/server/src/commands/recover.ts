@@ -1,14 +1,14 @@
 import { appendFile } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { ClusterRecovery, type ClusterRecoveryReport } from '@flotilla/cluster';
-import { SKIPPED_REVISIONS } from '@flotilla/kv';
+import { revisionAfterLoss, revisionFloor } from '@flotilla/kv';
 import { groupsWithSessions } from '@flotilla/kv/endpoint';
 import { systemRuntime } from '@flotilla/runtime/system';
 import { Command } from 'commander';
 import { ExitCode } from '../errors/exit-code.js';
 import { confirmed } from '../output/confirm.js';
-import { json, line } from '../output/print.js';
-import { recoveryText } from '../recovery/recovery-text.js';
+import { errorLine, json, line } from '../output/print.js';
+import { CLOCK_BEHIND, recoveryText } from '../recovery/recovery-text.js';
 import { openStoppedStorage } from '../recovery/stopped-storage.js';
 
 /** In the data folder: a line of JSON for each recovery. */
@@ -40,9 +40,13 @@ async function recover(options: RecoverCommandOptions): Promise<ExitCode> {
   const groups = groupsWithSessions();
   const recovery = await ClusterRecovery.open({ storage, runtime: systemRuntime, stateMachine: groups.stateMachine });
   const { report } = recovery;
-  if (recovery.isAlone) {
+  // With --yes it goes on: the folder may be an older copy of a cluster of one.
+  if (recovery.isAlone && options.yes !== true) {
     if (options.json === true) json({ recovered: false, clusterId: report.clusterId, node: report.node.id });
-    else line(`Node ${report.node.id} is the whole cluster already; there is nothing to do.`);
+    else {
+      line(`Node ${report.node.id} is the whole cluster already; there is nothing to do.`);
+      line('If this folder is an older copy, add --yes, so that no revision or fencing token is used twice.');
+    }
     return ExitCode.ok;
   }
   if (options.json !== true) process.stdout.write(`${recoveryText(report, dataFolder)}\n`);
@@ -51,22 +55,27 @@ async function recover(options: RecoverCommandOptions): Promise<ExitCode> {
     process.stderr.write('flotilla: nothing was changed. Add --yes to go on.\n');
     return ExitCode.refused;
   }
+  const floor = revisionFloor(systemRuntime.wallClock());
+  let highest = 0;
   const clusterId = await recovery.recover({
     startLostGroupsEmpty,
     replayed: (group) => {
       const store = groups.machine(group)?.store;
-      store?.skipTo(store.revision + SKIPPED_REVISIONS);
+      highest = Math.max(highest, store?.revision ?? 0);
+      store?.skipTo(revisionAfterLoss(store.revision, floor));
       // Its state is written down next; the other groups need the memory.
       groups.drop(group);
     },
   });
+  const isClockBehind = highest >= floor;
+  if (isClockBehind) errorLine(CLOCK_BEHIND);
   const entry = {
     time: new Date(systemRuntime.wallClock()).toISOString(),
     recoveredAs: clusterId,
     ...reportJson(report),
   };
   await appendFile(join(dataFolder, LOG_FILE), `${JSON.stringify(entry)}\n`);
-  if (options.json === true) json({ recovered: true, recoveredAs: clusterId, ...reportJson(report) });
+  if (options.json === true) json({ recovered: true, recoveredAs: clusterId, isClockBehind, ...reportJson(report) });
   else {
     line(`Node ${report.node.id} is the whole cluster now; its id is ${clusterId}.`);
     line('Start the server as before. Then start others with empty data folders and this one among their seeds.');

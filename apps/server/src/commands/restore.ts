@@ -1,12 +1,23 @@
 import { resolve } from 'node:path';
-import { Command } from 'commander';
-import { restoreBackup } from '../backup/restore-backup.js';
+import { SERVERS_MAX } from '@flotilla/cluster';
+import { FlotillaError } from '@flotilla/errors';
+import { quotaBounds } from '@flotilla/kv/backup';
+import { canonicalAddress } from '@flotilla/routing';
+import { systemRuntime } from '@flotilla/runtime/system';
+import { Command, Option } from 'commander';
+import { sum } from '../backup/backup-summary.js';
+import { restoreBackup, type Restored } from '../backup/restore-backup.js';
+import { interruption } from '../cli/connection.js';
 import { wholeNumber } from '../cli/whole-number.js';
 import { byteSize } from '../output/byte-size.js';
-import { json, line } from '../output/print.js';
+import { errorLine, json, line } from '../output/print.js';
+import { table } from '../output/table.js';
+import { CLOCK_BEHIND } from '../recovery/recovery-text.js';
 
 interface RestoreOptions {
   readonly dataFolder: string;
+  readonly servers?: string;
+  readonly quotaBytes?: number;
   readonly nodeId?: number;
   readonly nodeName?: string;
   readonly replicationFactor?: number;
@@ -14,12 +25,23 @@ interface RestoreOptions {
   readonly json?: boolean;
 }
 
-/** `flotilla restore FILE`: the data folder of a new cluster's first server, with the data of a backup. */
+/** `flotilla restore FILE`: the data folders of a new cluster, with the data of a backup. */
 export function restoreCommand(): Command {
   return new Command('restore')
-    .argument('<file>', 'a backup')
+    .argument('<file>', 'a backup, plain or gzip; - for standard input')
     .description("make the data folder of a new cluster's first server from a backup")
     .requiredOption('--data-folder <folder>', 'the folder to fill; it must be empty or missing')
+    .addOption(
+      new Option(
+        '--servers <a,b,…>',
+        'addresses of servers that each get a share of the data, in the subfolders 1, 2, …',
+      ).conflicts(['nodeId', 'nodeName']),
+    )
+    .option(
+      '--quota-bytes <size>',
+      'memory that the data of each server may take (default: by the memory of this machine; 0: no quota)',
+      wholeNumber(0, Number.MAX_SAFE_INTEGER),
+    )
     .option('--node-id <id>', 'id of the server (default: 1)', wholeNumber(1, Number.MAX_SAFE_INTEGER))
     .option('--node-name <name>', 'name of the server, for people')
     .option('--replication-factor <count>', 'voters of each group (default: as in the backup)', wholeNumber(1, 9))
@@ -27,14 +49,69 @@ export function restoreCommand(): Command {
     .option('--json', 'print JSON')
     .action(async (file: string, options: RestoreOptions) => {
       const dataFolder = resolve(options.dataFolder);
-      const replacesCluster = options.replacesCluster === true;
-      const { clusterId, summary } = await restoreBackup({ ...options, file, dataFolder, replacesCluster });
-      if (options.json === true) json({ clusterId, dataFolder, keys: summary.keys, bytes: summary.bytes });
-      else {
-        line(`${dataFolder}: ${summary.keys} keys of ${summary.groups.length} groups, ${byteSize(summary.bytes)}`);
-        line(
-          `Start the first server of cluster ${clusterId} with it, then others with empty folders and this one as seed.`,
-        );
-      }
+      const restored = await restoreBackup({
+        ...options,
+        file,
+        dataFolder,
+        servers: options.servers === undefined ? undefined : addressesIn(options.servers),
+        quotaBytes: (options.quotaBytes ?? localQuota('memory')) || Infinity,
+        replacesCluster: options.replacesCluster === true,
+        runtime: systemRuntime,
+        interruption,
+      });
+      report(restored, dataFolder, options);
     });
+}
+
+/** @throws InvalidArgument */
+function addressesIn(list: string): string[] {
+  const addresses = list.split(',').map((address) => canonicalAddress(address.trim()));
+  const twice = addresses.find((address, at) => addresses.indexOf(address) !== at);
+  if (twice === undefined && addresses.length <= SERVERS_MAX) return addresses;
+  const reason =
+    twice === undefined
+      ? `--servers takes at most ${SERVERS_MAX} addresses, got ${addresses.length}`
+      : `--servers names ${twice} twice`;
+  throw new FlotillaError('InvalidArgument', { message: reason, details: { argument: 'servers', reason } });
+}
+
+/** The quota that a server would have in place of this process, in bytes. */
+function localQuota(name: 'heap' | 'memory'): number {
+  return quotaBounds(systemRuntime.memory?.(), undefined).find(({ quota }) => quota === name)?.limit ?? Infinity;
+}
+
+function report(restored: Restored, dataFolder: string, options: RestoreOptions): void {
+  const { clusterId, content, servers, isClockBehind } = restored;
+  const { groups, keysWithLeases } = content;
+  const keys = sum(groups, (group) => group.restored.keys);
+  const bytes = sum(groups, (group) => group.restored.keyBytes + group.restored.valueBytes);
+  if (isClockBehind) errorLine(CLOCK_BEHIND);
+  const heapBytes = Math.max(...servers.map((server) => server.heapBytes));
+  // Not refused: the server may have another heap than this process, and enlarges it to load its data.
+  if (heapBytes > localQuota('heap')) {
+    errorLine(
+      `flotilla: warning: the keys of a server take about ${byteSize(heapBytes)} of heap, and the heap of this process ` +
+        `allows ${byteSize(localQuota('heap'))}. A server with such a heap refuses writes: raise --max-old-space-size`,
+    );
+  }
+  if (options.json === true) {
+    return json({ clusterId, dataFolder, keys, bytes, leftOut: { keysWithLeases }, isClockBehind, servers });
+  }
+  line(`${dataFolder}: ${keys} keys of ${groups.length} groups, ${byteSize(bytes)}`);
+  if (keysWithLeases > 0) {
+    line(
+      `Left out: ${keysWithLeases} keys with leases, such as locks and registrations. Their owners create them again.`,
+    );
+  }
+  if (options.servers === undefined) {
+    line(
+      `Start the first server of cluster ${clusterId} with it, then others with empty folders and this one as seed.`,
+    );
+    return;
+  }
+  const rows = servers.map((server) => {
+    return [server.nodeId, server.address ?? '', server.groups.length, byteSize(server.memoryBytes), server.dataFolder];
+  });
+  process.stdout.write(table(['NODE', 'ADDRESS', 'GROUPS', 'MEMORY', 'FOLDER'], rows));
+  line(`Move each folder to its server, and start them all at these addresses. They are cluster ${clusterId}.`);
 }

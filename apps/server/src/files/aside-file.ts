@@ -24,14 +24,12 @@ export class AsideFile implements AsyncDisposable {
     this.#file = file;
   }
 
-  /** @throws InvalidArgument where the file exists and is not to be overwritten; StorageFailed */
+  /** @throws InvalidArgument where the file exists and is not to be overwritten; the system's error if it cannot be created */
   static async create(path: string, overwrite: boolean): Promise<AsideFile> {
     const full = resolve(path);
     if (!overwrite && (await isThere(full))) throw exists(full);
     const aside = join(dirname(full), `.${basename(full)}.${process.pid}.new`);
-    return await storing('create', full, async () => {
-      return new AsideFile(full, aside, overwrite, await open(aside, 'w', MODE));
-    });
+    return new AsideFile(full, aside, overwrite, await open(aside, 'w', MODE));
   }
 
   /** Appends. @throws StorageFull, StorageFailed */

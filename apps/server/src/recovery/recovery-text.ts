@@ -9,6 +9,11 @@ const ROLES: Readonly<Record<ReplicaRecovery['role'], string>> = {
   none: 'NOTHING',
 };
 
+/** The warning of `restore` and `recover` where the revision floor cannot be relied on. */
+export const CLOCK_BEHIND: string =
+  'flotilla: warning: the clock of this machine is behind the data. Revisions and fencing tokens are above those in ' +
+  'the data, but perhaps not above those of an earlier restore or recovery. If the clock is wrong, set it and repeat this';
+
 /** What a recovery of a data folder will do and what may be lost by it, for the person who decides on it. */
 export function recoveryText(report: ClusterRecoveryReport, folder: string): string {
   const { clusterId, node, others, groups } = report;
@@ -61,7 +66,7 @@ function losses(groups: readonly ReplicaRecovery[]): string[] {
   }
   lines.push(
     'The cluster gets a new id. Members that come back with the old one are refused: remove their data, and they can join.',
-    'Revisions of every group go up by 1,000,000,000, so that none comes twice. Watches end with Compacted: read anew.',
+    'Revisions of every group jump ahead, so that none comes twice. Watches end with Compacted: read anew.',
   );
   return lines;
 }

@@ -1,10 +1,11 @@
-import { FlotillaError, toFlotillaError } from '@flotilla/errors';
+import { FlotillaError, isFlotillaError, toFlotillaError } from '@flotilla/errors';
 import {
   decodeExportPage,
   decodeReply,
   encodeExportRequest,
   type ExportPage,
   type ExportRequest,
+  STORED_KEY_BYTES_MAX,
 } from '@flotilla/kv/protocol';
 import { METADATA_GROUP } from '@flotilla/routing';
 import { delay, type Runtime, withDeadline } from '@flotilla/runtime';
@@ -31,6 +32,20 @@ export interface ClusterLayout {
   /** The group of each vShard. */
   readonly vshards: readonly number[];
 }
+
+/** A replica of a data group, and how far it has got. */
+export interface GroupReplica {
+  readonly node: number;
+  readonly group: number;
+  readonly revision: number;
+  /** The groups that it has split off, oldest first. */
+  readonly children: readonly number[];
+  /** The groups whose keys it still holds, because it has not applied their splits. */
+  readonly includes: readonly number[];
+}
+
+/** The one replica to read. */
+type Source = Pick<GroupReplica, 'node' | 'children'>;
 
 /** A page of a group's content. */
 export interface GroupPage {
@@ -60,7 +75,8 @@ const ATTEMPT_DOUBLINGS_MAX = 4;
 const FROM_START = new Uint8Array(0);
 
 /**
- * Reads a whole group at one revision, page by page. If its replica stops answering, it continues at another.
+ * Reads a whole group at one revision, page by page. If its replica stops answering, it continues at another, unless
+ * `source` names one.
  *
  * Throws GroupNotFound, WrongOwner if the group was split meanwhile, or Timeout if a page exceeds the request timeout.
  */
@@ -68,9 +84,10 @@ export async function* exportGroup(
   parts: GroupExportParts,
   group: number,
   options: ExportOptions = {},
+  source?: Source,
 ): AsyncGenerator<GroupPage, void, undefined> {
   if (parts.view.routing?.groups.has(group) !== true || group === METADATA_GROUP) throw noSuchGroup(group);
-  const replicas = new Replicas(parts, group, options);
+  const replicas = new Replicas(parts, group, options, source);
   let revision = 0;
   let from: Uint8Array = FROM_START;
   do {
@@ -85,20 +102,66 @@ export async function* exportGroup(
   } while (revision === 0 || from.length > 0);
 }
 
+/**
+ * Asks each node how far its replicas of these groups have got, without a majority. The view learns the map of each.
+ *
+ * Throws Timeout if a node does not say.
+ */
+export async function findReplicas(
+  parts: GroupExportParts,
+  groupsByNode: ReadonlyMap<number, readonly number[]>,
+  options: CallOptions = {},
+): Promise<GroupReplica[]> {
+  const { view } = parts;
+  const asked = [...groupsByNode].map(async ([node, groups]) => {
+    const found = [];
+    for (const group of groups) found.push({ node, group, ...(await progressOf(parts, node, group, options)) });
+    const link = view.linkOf(node);
+    if (link !== undefined) view.learn(await view.fetch(link, options.signal));
+    return found;
+  });
+  return (await Promise.all(asked)).flat().map((replica) => {
+    const later = splitOff(view, { group: replica.group, splits: replica.children.length });
+    return { ...replica, includes: later.map(({ group }) => group) };
+  });
+}
+
+/** Asks for an empty page. A replica refuses it with the first of its splits that the request does not know. */
+async function progressOf(
+  parts: GroupExportParts,
+  node: number,
+  group: number,
+  options: CallOptions,
+): Promise<Pick<GroupReplica, 'revision' | 'children'>> {
+  const afterAllKeys = new Uint8Array(STORED_KEY_BYTES_MAX).fill(0xff);
+  for (const children: number[] = []; ;) {
+    try {
+      const replica = new Replicas(parts, group, { ...options, consistency: 'stale' }, { node, children });
+      const page = await replica.page(0, afterAllKeys);
+      if (page !== 'compacted') return { revision: page.revision, children };
+    } catch (error) {
+      if (!isFlotillaError(error, 'WrongOwner') || error.details.hint === undefined) throw error;
+      children.push(error.details.hint);
+    }
+  }
+}
+
 /** The replicas of a group, as an export asks them. */
 class Replicas {
   readonly #parts: GroupExportParts;
   readonly #group: number;
   readonly #options: ExportOptions;
   readonly #splits: number;
+  readonly #node: number | undefined;
   /** The one that answered last. */
   #link: NodeLink | undefined;
 
-  constructor(parts: GroupExportParts, group: number, options: ExportOptions) {
+  constructor(parts: GroupExportParts, group: number, options: ExportOptions, source: Source | undefined) {
     this.#parts = parts;
     this.#group = group;
     this.#options = options;
-    this.#splits = parts.view.childrenOf(group).length;
+    this.#splits = (source?.children ?? parts.view.childrenOf(group)).length;
+    this.#node = source?.node;
   }
 
   /** A page, from whichever replica has it. */
@@ -107,7 +170,8 @@ class Replicas {
     const request = { group: this.#group, revision, from, stale: this.#isStale, splits: this.#splits };
     const { signal, timeoutMs: ms = requestTimeoutMs } = this.#options;
     let last: FlotillaError | undefined;
-    const expired = (): FlotillaError => timedOut(`reading group ${this.#group}`, ms, 'definite', last);
+    const where = this.#node === undefined ? '' : ` from node ${this.#node}`;
+    const expired = (): FlotillaError => timedOut(`reading group ${this.#group}${where}`, ms, 'definite', last);
     return withDeadline(runtime, { ms, signal, expired }, async (inner) => {
       for (let round = 1; ; round++) {
         const link = this.#next();
@@ -119,7 +183,8 @@ class Replicas {
           }
         } catch (error) {
           last = toFlotillaError(error);
-          const isSplit = last.code === 'WrongOwner' && splitOff(this.#parts.view, request).length > 0;
+          const isSplit =
+            last.code === 'WrongOwner' && (this.#node !== undefined || splitOff(this.#parts.view, request).length > 0);
           if (inner.aborted || isSplit) throw last;
           if (last.code === 'Compacted') return 'compacted';
           if (last.code === 'MalformedFrame') last = tooOld(last);
@@ -137,6 +202,7 @@ class Replicas {
   }
 
   #next(): NodeLink | undefined {
+    if (this.#node !== undefined) return this.#parts.view.linkOf(this.#node);
     if (this.#link?.isOpen !== true) this.#link = this.#parts.view.replicaLink(this.#group, this.#isStale);
     return this.#link;
   }

@@ -145,6 +145,7 @@ export const SELECTORS: Readonly<Record<'prefix' | 'from' | 'key', KnownOptions>
 export const COMPACT_RULES: CallRules = callRules('compact', CALL_RULES, PLACE, DRY_RUN, 'group');
 /** The fields of a compaction's target. */
 export const COMPACT_TARGET_RULES: Rules = { group: WHOLE, revision: POSITIVE, keyspace: KEYSPACE, cursor: TEXT };
+export const REPLICA_RULES: CallRules = callRules('reading a replica', CALL_RULES, 'consistency', ...RANGE_REFUSES);
 export const EXPORT_RULES: CallRules = callRules(
   'exportGroup',
   { ...CALL_RULES, consistency: oneOf('linearizable', 'stale') },

@@ -14,7 +14,10 @@ import {
   preambleChecksum,
 } from './backup-format.js';
 
-/** A part of a backup, in the order in which they come: one head, then for each group its beginning and its pairs. */
+/**
+ * A part of a backup, in the order in which they come: the head, then for each group its beginning and its pairs. In a
+ * backup that was written as a stream, the head or the present group may come again, and replaces all since its first time.
+ */
 export type BackupPart =
   | { readonly kind: 'head'; readonly head: BackupHead }
   | { readonly kind: 'group'; readonly group: number; readonly revision: number }
@@ -52,27 +55,35 @@ export async function* readBackup(
 }
 
 async function* parts(bytes: BackupBytes): AsyncGenerator<BackupPart, void, undefined> {
-  const head = decodeHead(await bytes.block(BlockKind.Cluster));
-  yield { kind: 'head', head };
-  for (const group of head.groups) {
-    const [number, revision = 0] = decodeNumbers(await bytes.block(BlockKind.Group), 2);
-    if (number !== group) throw bytes.damaged(`group ${number} stands where group ${group} belongs`);
-    yield { kind: 'group', group, revision };
-    let last: Uint8Array = new Uint8Array(0);
-    for (;;) {
-      const block = await bytes.next();
-      if (block.kind === BlockKind.GroupEnd) break;
-      if (block.kind !== BlockKind.Pairs) throw bytes.damaged(`unexpected block ${block.kind}`);
-      const pairs = [...readStoredPairs(block.content)];
+  /** Groups that have not ended yet, the next one last; undefined before the head. */
+  let due: number[] | undefined;
+  /** The group that has begun, and its last key. */
+  let open: { readonly revision: number; last: Uint8Array } | undefined;
+  for (;;) {
+    const { kind, content } = await bytes.next();
+    if (kind === BlockKind.Cluster) {
+      const head = decodeHead(content);
+      [due, open] = [head.groups.toReversed(), undefined];
+      yield { kind: 'head', head };
+    } else if (kind === BlockKind.Group && due !== undefined) {
+      const [group = 0, revision = 0] = decodeNumbers(content, 2);
+      if (group !== due.at(-1)) throw bytes.damaged(`unexpected group ${group}`);
+      open = { revision, last: new Uint8Array(0) };
+      yield { kind: 'group', group, revision };
+    } else if (kind === BlockKind.Pairs && open !== undefined) {
+      const pairs = [...readStoredPairs(content)];
       for (const pair of pairs) {
-        if (compare(pair.key, last) <= 0 || !isPossible(pair, revision)) throw bytes.damaged('impossible pair');
-        last = pair.key;
+        if (compare(pair.key, open.last) <= 0 || !isPossible(pair, open.revision))
+          throw bytes.damaged('impossible pair');
+        open.last = pair.key;
       }
       yield { kind: 'pairs', pairs };
-    }
+    } else if (kind === BlockKind.GroupEnd && open !== undefined) {
+      due?.pop();
+      open = undefined;
+    } else if (kind === BlockKind.End && due?.length === 0) return await bytes.end();
+    else throw bytes.damaged(`unexpected block ${kind}`);
   }
-  await bytes.block(BlockKind.End);
-  await bytes.end();
 }
 
 function isPossible({ createRevision, modRevision, version }: StoredPair, revision: number): boolean {
@@ -96,7 +107,7 @@ class BackupBytes {
   async preamble(): Promise<void> {
     const bytes = await this.#peek(PREAMBLE_BYTES);
     const isOurs = [...BACKUP_MAGIC].every((character, at) => bytes[at] === character.charCodeAt(0));
-    if (!isOurs) throw foreign(this.#name);
+    if (!isOurs) throw foreign(this.#name, bytes.length === 0);
     if (bytes.length < PREAMBLE_BYTES) throw this.damaged('it ends in the middle');
     const reader = new ByteReader(bytes, BACKUP_MAGIC.length);
     const version = reader.u32();
@@ -105,13 +116,6 @@ class BackupBytes {
     if (version > BACKUP_VERSION) throw later(this.#name, version);
     if (version === 0) throw this.damaged('version 0');
     this.#take(PREAMBLE_BYTES);
-  }
-
-  /** The content of the next block, which must be of this kind. */
-  async block(kind: number): Promise<Uint8Array> {
-    const block = await this.next();
-    if (block.kind !== kind) throw this.damaged(`block ${block.kind} stands where block ${kind} belongs`);
-    return block.content;
   }
 
   async next(): Promise<Block> {
@@ -181,8 +185,8 @@ function joined(chunks: readonly Uint8Array[], length: number): Uint8Array {
   return bytes;
 }
 
-function foreign(name: string): FlotillaError<'InvalidArgument'> {
-  const reason = `${name} is not a backup of Flotilla: it does not begin with ${BACKUP_MAGIC}`;
+function foreign(name: string, isEmpty: boolean): FlotillaError<'InvalidArgument'> {
+  const reason = `${name} is not a backup of Flotilla: ${isEmpty ? 'it is empty' : `it does not begin with ${BACKUP_MAGIC}`}`;
   return new FlotillaError('InvalidArgument', { message: reason, details: { argument: 'file', reason } });
 }
 

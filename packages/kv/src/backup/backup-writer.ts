@@ -35,7 +35,9 @@ export class BackupWriter {
     this.#checksum = checksum;
   }
 
+  /** A second head makes readers drop all that came before it. */
   head(head: BackupHead): Uint8Array {
+    if (this.#length > 0) return this.#block(BlockKind.Cluster, encodeHead(head));
     const preamble = encodePreamble();
     this.#checksum = preambleChecksum(preamble);
     this.#length = preamble.length;
@@ -46,6 +48,7 @@ export class BackupWriter {
     return bytes;
   }
 
+  /** Before the end of the same group, this makes readers drop the pairs that the group had so far. */
   group(group: number, revision: number): Uint8Array {
     return this.#block(BlockKind.Group, encodeNumbers(group, revision));
   }

@@ -90,6 +90,41 @@ describe('a backup', () => {
     expect(writer.mark.length).toBe(mark.length + first.length);
   });
 
+  test('in a stream begins a group or the whole again with the same blocks as at first', async () => {
+    const writer = new BackupWriter();
+    const again = [writer.head(head), writer.group(1, 5), writer.group(1, 6), writer.head(head)];
+    expect([...again[2]!.subarray(0, 7)]).toEqual([2, 2, 0, 0, 0, 1, 6]);
+    expect(again[3]!.subarray(0, -4)).toEqual(again[0]!.subarray(16, -4));
+    const rest = [writer.group(1, 7), writer.groupEnd(), writer.group(2, 1), writer.groupEnd(), writer.end()];
+    const parts = await read(whole([...again, ...rest]));
+    expect(parts.map((part) => (part.kind === 'group' ? part.revision : part.kind))).toEqual([
+      'head',
+      5,
+      6,
+      'head',
+      7,
+      1,
+    ]);
+  });
+
+  test('is refused with any order of blocks in which a group is missing or comes after its end', async () => {
+    const step = fc.constantFrom('H', '1', '2', 'p', 'e');
+    await fc.assert(
+      fc.asyncProperty(fc.array(step, { maxLength: 4 }), fc.constantFrom('', '2e', '1e2e'), async (steps, last) => {
+        const order = `H${steps.join('')}${last}`;
+        const writer = new BackupWriter();
+        const made = [...order].map((each) => {
+          if (each === 'H') return writer.head(head);
+          if (each === 'p') return writer.pairs(new Uint8Array(0));
+          return each === 'e' ? writer.groupEnd() : writer.group(Number(each), 1);
+        });
+        const isValid = /^(H((1p*)+(e((2p*)+e?)?)?)?)*H(1p*)+e(2p*)+e$/.test(order);
+        expect(await refusal(whole([...made, writer.end()])), order).toBe(isValid ? 'read' : 'StorageCorrupt');
+      }),
+      { numRuns: 300 },
+    );
+  });
+
   test('is refused with any bit flipped, any end cut off, and anything behind it', async () => {
     const bytes = whole(blocks());
     for (let at = 0; at < bytes.length; at++) {

@@ -1,8 +1,23 @@
 import type { PinnedSnapshot, StateMachine } from '@flotilla/cluster';
 import { FlotillaError } from '@flotilla/errors';
 import type { StoredPair } from '../protocol/group-export.js';
-import { SKIPPED_REVISIONS } from '../store/kv-store.js';
+import { KEY_BYTES } from '../store/key-index.js';
+import type { KvStoreMemory } from '../store/kv-store.js';
+import { revisionAfterLoss } from '../store/revision-floor.js';
 import { SnapshotWriter } from '../store/snapshot-codec.js';
+import { VERSION_BYTES } from '../store/version.js';
+
+/** The number of some pairs, and their bytes. */
+export interface PairCount {
+  readonly keys: number;
+  readonly keyBytes: number;
+  readonly valueBytes: number;
+}
+
+/** The memory of a store that was restored with these pairs; an estimate. */
+export function restoredMemory({ keys, keyBytes, valueBytes }: PairCount): KvStoreMemory {
+  return { heapBytes: keys * (KEY_BYTES + VERSION_BYTES) + keyBytes, valueBytes };
+}
 
 /**
  * The state of a key-value group with these pairs, streamed without a store in between. Keys keep their revisions and
@@ -15,9 +30,13 @@ export class RestoredState implements StateMachine {
   readonly #revision: number;
   readonly #pairs: AsyncIterable<readonly StoredPair[]>;
 
-  /** @param revision - Of the group in the backup. @param pairs - In the order of stored keys */
-  constructor(revision: number, pairs: AsyncIterable<readonly StoredPair[]>) {
-    this.#revision = revision + SKIPPED_REVISIONS;
+  /**
+   * @param revision - Of the group in the backup
+   * @param pairs - In the order of stored keys
+   * @param floor - See `revisionFloor`
+   */
+  constructor(revision: number, pairs: AsyncIterable<readonly StoredPair[]>, floor: number = 0) {
+    this.#revision = revisionAfterLoss(revision, floor);
     this.#pairs = pairs;
   }
 

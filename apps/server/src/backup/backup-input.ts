@@ -1,0 +1,124 @@
+import { type FileHandle, open, rm } from 'node:fs/promises';
+import { join } from 'node:path';
+import { pipeline, Readable } from 'node:stream';
+import { isatty } from 'node:tty';
+import { createGunzip } from 'node:zlib';
+import { FlotillaError } from '@flotilla/errors';
+import { type BackupPart, readBackup } from '@flotilla/kv/backup';
+import { storageError } from '@flotilla/storage-node';
+import { openError, transferError, unusable } from './file-errors.js';
+
+type Chunks = AsyncGenerator<Uint8Array, void, undefined>;
+
+const STDIN_PATH = /^(-|\/dev\/stdin|\/dev\/fd\/0|\/proc\/self\/fd\/0)$/;
+const CHUNK_BYTES = 1_048_576;
+const TERMINAL = 'it is a terminal. Redirect a backup into it, or give the name of a file';
+
+/** A backup in a file, a pipe or standard input, with or without gzip. */
+export class BackupInput implements AsyncDisposable {
+  readonly #name: string;
+  /** Undefined for standard input. */
+  #handle: FileHandle | undefined;
+  #isFile: boolean;
+
+  private constructor(name: string, handle: FileHandle | undefined, isFile: boolean) {
+    this.#name = name;
+    this.#handle = handle;
+    this.#isFile = isFile;
+  }
+
+  /** `-` is standard input. @throws InvalidArgument if the name is unusable; StorageFailed */
+  static async open(path: string): Promise<BackupInput> {
+    if (STDIN_PATH.test(path)) {
+      if (isatty(0)) throw unusable('read', 'standard input', TERMINAL);
+      return new BackupInput('standard input', undefined, false);
+    }
+    let handle: FileHandle | undefined;
+    try {
+      handle = await open(path, 'r');
+      const found = await handle.stat();
+      if (found.isDirectory()) throw unusable('read', path, 'it is a folder. Give the name of a file');
+      if (isatty(handle.fd)) throw unusable('read', path, TERMINAL);
+      return new BackupInput(path, handle, found.isFile());
+    } catch (error) {
+      await handle?.close();
+      throw openError('read', path, error);
+    }
+  }
+
+  /**
+   * The parts of the backup. Rejects as `readBackup` does, and with StorageFailed.
+   *
+   * @param spoolFolder Where a stream is copied while it is read, so that it can be read again
+   */
+  parts(spoolFolder?: string): AsyncGenerator<BackupPart, void, undefined> {
+    const chunks = this.#isFile || spoolFolder === undefined ? this.#chunks() : this.#spooled(spoolFolder);
+    return readBackup(gunzipped(chunks, this.#name), this.#name);
+  }
+
+  async *#chunks(): Chunks {
+    try {
+      if (this.#handle === undefined) return yield* process.stdin;
+      for (let position = 0; ;) {
+        const chunk = new Uint8Array(this.#isFile ? CHUNK_BYTES : CHUNK_BYTES / 16);
+        const { bytesRead } = await this.#handle.read(chunk, 0, chunk.length, this.#isFile ? position : null);
+        if (bytesRead === 0) return;
+        position += bytesRead;
+        yield chunk.subarray(0, bytesRead);
+      }
+    } catch (error) {
+      throw transferError('read', this.#name, error);
+    }
+  }
+
+  async *#spooled(folder: string): Chunks {
+    const path = join(folder, `.backup.${process.pid}`);
+    let spool: FileHandle | undefined;
+    try {
+      spool = await open(path, 'wx+', 0o600);
+      // Without a name, it disappears however the process ends.
+      await rm(path);
+      for await (const chunk of this.#chunks()) {
+        await spool.writeFile(chunk);
+        yield chunk;
+      }
+      [this.#handle, spool] = [spool, this.#handle];
+      this.#isFile = true;
+    } catch (error) {
+      throw storageError('write', folder, error);
+    } finally {
+      await spool?.close();
+    }
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.#handle?.close();
+  }
+}
+
+/** Decompresses what begins as gzip does, and passes anything else on. */
+async function* gunzipped(chunks: Chunks, name: string): Chunks {
+  const first = await chunks.next();
+  if (first.done === true) return;
+  const all = async function* (): Chunks {
+    yield first.value;
+    yield* chunks;
+  };
+  try {
+    // The first chunk of a pipe may be one byte.
+    const isGzip = first.value[0] === 0x1f && (first.value[1] ?? 0x8b) === 0x8b;
+    if (!isGzip) return yield* all();
+    // A failure destroys the last stream, whose reader gets it.
+    yield* pipeline(Readable.from(all(), { objectMode: false }), createGunzip({ chunkSize: 262_144 }), () => undefined);
+  } catch (cause) {
+    if (cause instanceof FlotillaError) throw cause;
+    const reason = `gzip: ${(cause as Error).message}`;
+    throw new FlotillaError('StorageCorrupt', {
+      message: `the backup ${name} is damaged or incomplete: ${reason}. Use another one`,
+      details: { path: name, offset: 0, reason },
+      cause,
+    });
+  } finally {
+    await chunks.return();
+  }
+}

@@ -1,0 +1,147 @@
+import { ByteWriter } from '@flotilla/bytes';
+import type { ClusterLayout, FlotillaClient, GroupPage, GroupReplica, NodeAnswer } from '@flotilla/client';
+import { FlotillaError } from '@flotilla/errors';
+import { readStoredPairs, writeStoredPair } from '@flotilla/kv/protocol';
+import { METADATA_GROUP, vshardOfKey } from '@flotilla/routing';
+import { delay, type Runtime } from '@flotilla/runtime';
+
+/** Options for `newestReplicas`. */
+export interface NewestReplicasOptions {
+  readonly client: FlotillaClient;
+  readonly runtime: Runtime;
+  /** How long a server may take to answer, or to load its groups (ms). */
+  readonly timeoutMs: number;
+  readonly signal: AbortSignal;
+}
+
+/** Where a stale backup reads each group. */
+export interface NewestReplicas {
+  /** Includes groups that were split off, although group 0 does not route to them yet. */
+  readonly layout: ClusterLayout;
+  /** By group. It is a replica of an ancestor if only one from before the split is left. */
+  readonly sources: ReadonlyMap<number, GroupReplica>;
+  readonly answers: readonly NodeAnswer[];
+}
+
+/** Pause before the servers are asked again (ms). */
+const ASK_AGAIN_MS = 250;
+
+/**
+ * Asks all servers what they hold, and chooses the newest replica for each group.
+ *
+ * @throws Unreachable if the keys of a group are on no reachable server; Timeout if a server does not hand out a group
+ */
+export async function newestReplicas(options: NewestReplicasOptions): Promise<NewestReplicas> {
+  const { runtime, timeoutMs, signal } = options;
+  for (const deadline = runtime.now() + timeoutMs; ; await delay(runtime, ASK_AGAIN_MS, signal)) {
+    const found = await survey(options);
+    if (!(found instanceof FlotillaError)) return found;
+    if (runtime.now() >= deadline) throw found;
+  }
+}
+
+/** Resolves to an error if asking again may help: a server is loading its groups, or about to open a child. */
+async function survey(options: NewestReplicasOptions): Promise<NewestReplicas | FlotillaError> {
+  const { client, timeoutMs, signal } = options;
+  const answers = await client.admin.statuses({ timeoutMs, signal });
+  const held = new Map<number, number[]>();
+  for (const answer of answers) {
+    if (!answer.reachable) continue;
+    if (isLoading(answer.report)) return stillLoading(answer.endpoint, timeoutMs);
+    if (answer.report.clusterId !== client.clusterId) continue;
+    // A replica that waits for its first snapshot would pass for an empty group.
+    const filled = answer.report.groups.filter(({ group, commitIndex }) => group !== METADATA_GROUP && commitIndex > 0);
+    held.set(
+      answer.report.id,
+      filled.map(({ group }) => group),
+    );
+  }
+  // A group's id is higher than its ancestors', and a split does not raise the revision.
+  const replicas = (await client.findReplicas(held, { signal })).sort(
+    (a, b) => b.group - a.group || b.children.length - a.children.length || b.revision - a.revision,
+  );
+  const routed = client.layout;
+  const wanted = new Set([...routed.groups, ...replicas.flatMap(({ group, children }) => [group, ...children])]);
+  const vshards = [...routed.vshards];
+  const sources = new Map<number, GroupReplica>();
+  const lost: number[] = [];
+  for (const group of [...wanted].sort((a, b) => a - b)) {
+    // A replica that has applied the split proves that those from before it are out of date.
+    const isSplitOff = replicas.some(({ children }) => children.includes(group));
+    const source = replicas.find((each) => each.group === group || (!isSplitOff && each.includes.includes(group)));
+    if (source === undefined) {
+      lost.push(group);
+      continue;
+    }
+    sources.set(group, source);
+    if (!routed.groups.includes(group)) await claimVshards(options, source, vshards);
+  }
+  if (lost.length > 0) return groupsLost(lost, answers);
+  return { layout: { groups: [...new Set(vshards)].sort((a, b) => a - b), vshards }, sources, answers };
+}
+
+/** The pages of a group, without the keys that its source still holds for other groups. */
+export async function* pagesOf(
+  group: number,
+  { layout, sources }: NewestReplicas,
+  { client, signal }: NewestReplicasOptions,
+): AsyncGenerator<GroupPage, void, undefined> {
+  const source = sources.get(group) as GroupReplica;
+  for await (const page of client.exportReplica(source, { signal })) {
+    const writer = new ByteWriter(page.pairs.length);
+    for (const pair of readStoredPairs(page.pairs)) {
+      const vshard = vshardOfStoredKey(pair.key);
+      if ((vshard === undefined ? source.group : layout.vshards[vshard]) === group) writeStoredPair(writer, pair);
+    }
+    yield { ...page, pairs: writer.view() };
+  }
+}
+
+/** A server that restarts without a majority may never become ready, so its groups decide. */
+function isLoading({
+  lifecycle,
+  groups,
+}: {
+  readonly lifecycle: string;
+  readonly groups: readonly unknown[];
+}): boolean {
+  return lifecycle === 'starting' || (lifecycle === 'restarting' && groups.length === 0);
+}
+
+/** No routing table says which vShards an unrouted group has. Its keys do, and the empty vShards do not matter. */
+async function claimVshards(
+  { client, signal }: NewestReplicasOptions,
+  source: GroupReplica,
+  vshards: number[],
+): Promise<void> {
+  for await (const { pairs } of client.exportReplica(source, { signal })) {
+    for (const { key } of readStoredPairs(pairs)) {
+      const vshard = vshardOfStoredKey(key);
+      if (vshard !== undefined) vshards[vshard] = source.group;
+    }
+  }
+}
+
+/** Undefined for a key of a pinned keyspace. The prefix of the sharded keyspace is one zero byte. */
+function vshardOfStoredKey(key: Uint8Array): number | undefined {
+  return key[0] === 0 ? vshardOfKey(key.subarray(1)) : undefined;
+}
+
+function stillLoading(endpoint: string, ms: number): FlotillaError<'Timeout'> {
+  return new FlotillaError('Timeout', {
+    message: `${endpoint} is still loading its groups. Try again, or stop that server to do without it`,
+    details: { operation: 'backup', ms },
+    outcome: 'definite',
+  });
+}
+
+function groupsLost(groups: readonly number[], answers: readonly NodeAnswer[]): FlotillaError<'Unreachable'> {
+  const silent = answers.filter(({ reachable }) => !reachable).map(({ endpoint }) => endpoint);
+  return new FlotillaError('Unreachable', {
+    message:
+      `no reachable server has the keys of group${groups.length === 1 ? '' : 's'} ${groups.join(', ')}, so there is ` +
+      `no backup. No answer came from ${silent.join(', ') || 'unknown servers'}. Start one that has them, or see flotilla recover`,
+    details: { address: silent.join(' ') },
+    outcome: 'definite',
+  });
+}

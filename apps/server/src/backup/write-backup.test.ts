@@ -1,0 +1,140 @@
+import { readBackup } from '@flotilla/kv/backup';
+import { vshardOfKey } from '@flotilla/routing';
+import { VirtualWorld } from '@flotilla/runtime/virtual';
+import { LocalCluster, type LocalClusterOptions } from '@flotilla/testing';
+import { describe, expect, test } from 'vitest';
+import { inspectBackup } from './backup-summary.js';
+import { writeBackup, type WriteBackupOptions } from './write-backup.js';
+
+const KEYS = 20;
+
+/** A cluster in virtual time, and backups of it as streams. */
+class Fixture implements AsyncDisposable {
+  readonly world: VirtualWorld;
+  readonly cluster: LocalCluster;
+
+  private constructor(world: VirtualWorld, cluster: LocalCluster) {
+    this.world = world;
+    this.cluster = cluster;
+  }
+
+  static async start(config: LocalClusterOptions['config'] = {}): Promise<Fixture> {
+    const world = new VirtualWorld({ seed: 1 });
+    const started = LocalCluster.start({ runtime: world.createRuntime(), config: { numGroups: 1, ...config } });
+    const fixture = new Fixture(world, await world.settle(started));
+    fixture.cluster.network.setLatency(2);
+    await fixture.put('first');
+    return fixture;
+  }
+
+  async put(prefix: string): Promise<void> {
+    const puts = Array.from({ length: KEYS }, (_, at) => this.cluster.client.put(`${prefix} ${at}`, 'value'));
+    await this.world.settle(Promise.all(puts));
+    // Followers learn of the commit.
+    await this.world.advance(1_000);
+  }
+
+  /** Cuts the nodes off from each other. The client still reaches them. */
+  separate(...names: string[]): void {
+    for (const name of names) {
+      for (const other of this.cluster.names) if (other !== name) this.cluster.network.disconnect(name, other);
+    }
+  }
+
+  /** Makes a backup, and checks that each key is in the group of its vShard. */
+  async backup(options: Partial<WriteBackupOptions> = {}, onWrite?: (count: number) => Promise<unknown>) {
+    const chunks: Uint8Array[] = [];
+    const write = async (bytes: Uint8Array): Promise<void> => {
+      chunks.push(bytes);
+      await onWrite?.(chunks.length);
+    };
+    const { summary, unreachable } = await this.world.settle(
+      writeBackup({
+        client: this.cluster.client,
+        runtime: this.world.createRuntime(),
+        output: { write },
+        consistency: 'stale',
+        timeoutMs: 10_000,
+        signal: new AbortController().signal,
+        written: () => undefined,
+        ...options,
+      }),
+    );
+    async function* bytes(): AsyncGenerator<Uint8Array> {
+      yield* chunks;
+    }
+    expect((await inspectBackup(readBackup(bytes(), 'test'))).summary).toEqual(summary);
+    let [vshards, group]: [readonly number[], number] = [[], 0];
+    for await (const part of readBackup(bytes(), 'test')) {
+      if (part.kind === 'head') vshards = part.head.vshards;
+      else if (part.kind === 'group') group = part.group;
+      else for (const { key } of part.pairs) expect(vshards[vshardOfKey(key.subarray(1))]).toBe(group);
+    }
+    return { keys: summary.keys, groups: summary.groups.length, unreachable };
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.world.settle(this.cluster.stop());
+  }
+}
+
+describe('a stale backup', () => {
+  test('takes the newest replica of each group, and names the servers that it could not ask', async () => {
+    await using fixture = await Fixture.start({ numGroups: 8 });
+    fixture.separate('n1');
+    await fixture.put('second');
+    await fixture.world.settle(fixture.cluster.crash('n2'));
+    const unreachable = [expect.stringContaining('n2')];
+    expect(await fixture.backup()).toEqual({ keys: 2 * KEYS, groups: 8, unreachable });
+  });
+
+  test('has all keys once if only some replicas have applied a split', async () => {
+    await using fixture = await Fixture.start();
+    const { world, cluster } = fixture;
+    fixture.separate('n1');
+    await world.advance(5_000);
+    await world.settle(cluster.client.admin.split(1));
+    await fixture.put('second');
+    await world.settle(cluster.crash('n2'));
+    expect(await fixture.backup()).toMatchObject({ keys: 2 * KEYS, groups: 2 });
+    // The replica from before the split is all that is left of both groups.
+    await world.settle(cluster.crash('n3'));
+    expect(await fixture.backup()).toMatchObject({ keys: KEYS, groups: 2 });
+  });
+
+  test('has the keys of a group that was split off and is not routed yet', async () => {
+    await using fixture = await Fixture.start();
+    const { world, cluster } = fixture;
+    const nodes = cluster.names.map((name) => cluster.node(name));
+    cluster.client.admin.split(1).catch(() => undefined);
+    while (!nodes.some((node) => node.groupStatuses().some(({ group }) => group === 2))) await world.advance(1);
+    fixture.separate(...cluster.names);
+    expect(await fixture.backup()).toMatchObject({ keys: KEYS, groups: 2 });
+    expect(cluster.client.layout.groups).toEqual([1]);
+  });
+
+  test('starts again without a server that stops meanwhile', async () => {
+    await using fixture = await Fixture.start();
+    const crash = async (count: number): Promise<void> => {
+      if (count === 1) for (const name of ['n1', 'n2']) await fixture.cluster.crash(name);
+    };
+    expect(await fixture.backup({}, crash)).toMatchObject({ keys: KEYS, unreachable: { length: 2 } });
+  });
+
+  test('fails if no reachable server has a group', async () => {
+    await using fixture = await Fixture.start({ replicationFactor: 1 });
+    const { world, cluster } = fixture;
+    await world.settle(cluster.crash((await world.settle(cluster.leader('key')))!));
+    await expect(fixture.backup()).rejects.toThrow(/no reachable server has the keys of group 1/);
+  });
+});
+
+test('a backup into a stream starts again if a group splits meanwhile', async () => {
+  await using fixture = await Fixture.start();
+  const split = async (count: number): Promise<unknown> => count === 1 && (await fixture.cluster.client.admin.split(1));
+  expect(await fixture.backup({ consistency: 'linearizable' }, split)).toEqual({
+    keys: KEYS,
+    groups: 2,
+    unreachable: [],
+  });
+});

@@ -51,6 +51,7 @@ export type {
   MemberReport,
   MigrationReport,
   RebalanceReport,
+  RepairReport,
   SplitReport,
   StoreReport,
   VshardReport,

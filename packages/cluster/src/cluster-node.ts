@@ -1,4 +1,15 @@
-import { check, checkOptions, FLAG, FlotillaError, FUNCTION, LIST, record, SIGNAL, WHOLE } from '@flotilla/errors';
+import {
+  check,
+  checkOptionNames,
+  checkOptions,
+  FLAG,
+  FlotillaError,
+  FUNCTION,
+  LIST,
+  record,
+  SIGNAL,
+  WHOLE,
+} from '@flotilla/errors';
 import {
   canonicalAddress,
   type ClusterTopology,
@@ -40,6 +51,7 @@ import type {
 } from './rebalancer/manual-moves.js';
 import type { SweepOptions } from './rebalancer/rebalancer-loop.js';
 import type { SweepReport } from './rebalancer/sweep-report.js';
+import type { RepairOptions, RepairResult } from './repair/repair-commands.js';
 import type { StateMachine } from './state-machine.js';
 
 /** Where a group's leader is, as far as this node knows. */
@@ -415,6 +427,18 @@ export class ClusterNode implements AsyncDisposable {
   async setReplicationFactor(factor: number, options: ReplicationFactorOptions = {}): Promise<void> {
     checkOptions(options, { signal: SIGNAL, wait: FLAG });
     return this.#life.requireMember().control.moves.setReplicationFactor(factor, options);
+  }
+
+  /**
+   * Continues each data group that lost its majority from its newest surviving replica, and takes the lost nodes out of
+   * the cluster. Acknowledged writes may be lost. Resolves when the groups serve. Rejects with UnsafeMembershipChange if
+   * a named group has a majority or a group has no replica left, with QuorumLost if group 0 has no majority, and with
+   * IncompatibleVersion below cluster level 3.
+   */
+  async repair(options: RepairOptions = {}): Promise<RepairResult> {
+    checkOptionNames(options, ['signal', 'groups', 'dryRun', 'startLostGroupsEmpty', 'lostNodes']);
+    checkOptions(options, { signal: SIGNAL, groups: LIST, dryRun: FLAG, startLostGroupsEmpty: FLAG, lostNodes: LIST });
+    return this.#life.requireMember().control.repairs.repair(options);
   }
 
   /**

@@ -35,6 +35,8 @@ import { confChangeEvent } from './observability/conf-change-event.js';
 import type { FirstSnapshots } from './raft-loop/first-snapshots.js';
 import type { ClientTraffic } from './rebalancer/client-traffic.js';
 import { ManualMoves, type MigrationResult } from './rebalancer/manual-moves.js';
+import { GroupRebuilder } from './repair/group-rebuilder.js';
+import { RepairCommands } from './repair/repair-commands.js';
 import { SplitDriver } from './split/split-driver.js';
 
 /** Election timeouts between two looks at the cluster levels that the members understand. */
@@ -79,6 +81,7 @@ export class ControlPlane implements GroupObserver {
   readonly placement: PlacementDriver;
   readonly rebalancer: Rebalancer;
   readonly moves: ManualMoves;
+  readonly repairs: RepairCommands;
   readonly announcements: LeaderAnnouncements;
   /** Members without memory for more data. */
   readonly fullMembers: FullMembers;
@@ -90,6 +93,7 @@ export class ControlPlane implements GroupObserver {
   readonly #levels: LevelRaiser;
   readonly #strays: StrayRemoval;
   readonly #splits: SplitDriver;
+  readonly #rebuilder: GroupRebuilder;
   readonly #introduction: Introduction;
   #handingOver = false;
 
@@ -163,6 +167,8 @@ export class ControlPlane implements GroupObserver {
     this.members = new MemberCommands({ view, leaders, decisions });
     this.moves = new ManualMoves({ view, metadata, leaders, loads: this.rebalancer.loads, stopping });
     this.#splits = new SplitDriver({ ...options, metadata, commands });
+    this.repairs = new RepairCommands({ ...options, metadata, loads: this.rebalancer.loads });
+    this.#rebuilder = new GroupRebuilder({ ...options, metadata });
     this.#reports = new MembershipReports(runtime, groups, metadata);
     this.announcements = new LeaderAnnouncements({
       runtime,
@@ -192,6 +198,7 @@ export class ControlPlane implements GroupObserver {
     this.#levels.start();
     this.announcements.start();
     this.#splits.start();
+    this.#rebuilder.start();
   }
 
   stop(): void {
@@ -273,6 +280,7 @@ export class ControlPlane implements GroupObserver {
   changed(): void {
     for (const { group } of this.#options.groups.led()) this.#reports.report(group);
     this.#demoteVoters();
+    this.#rebuilder.changed();
     this.placement.kick();
     this.#balancer.changed();
     this.rebalancer.changed();

@@ -70,6 +70,7 @@ export type {
   SplitOptions,
   SplitResult,
 } from './rebalancer/manual-moves.js';
+export type { RepairOptions, RepairResult } from './repair/repair-commands.js';
 export type { MoveDispatcher } from './rebalancer/move-dispatcher.js';
 export type { GroupTotals, NodeLoad } from './rebalancer/node-load.js';
 export {

@@ -14,6 +14,7 @@ import {
 } from './membership/membership-requests.js';
 import { QUOTA_REPORT } from './membership/quota-report.js';
 import { redirect, throughLeader } from './metadata/through-leader.js';
+import { REPLICA_SURVEY, surveyReplicas } from './repair/replica-survey.js';
 
 /** Answers the requests of other nodes to a member, from now on. */
 export function answerRequests(member: ClusterMember, options: ClusterMemberOptions): void {
@@ -43,6 +44,7 @@ export function answerRequests(member: ClusterMember, options: ClusterMemberOpti
     await replicas.open(replica);
     return undefined;
   });
+  requests.handle(REPLICA_SURVEY, async (asked) => surveyReplicas(groups, asked));
   requests.handle(CATCH_UP, async (group, _from, signal) => {
     await groups.readIndex(group, { signal });
     return undefined;

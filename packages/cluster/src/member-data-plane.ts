@@ -9,6 +9,7 @@ import { mayVote } from './membership/reopened-replica.js';
 import type { MetadataReplica } from './metadata/metadata-replica.js';
 import { HostedGroups } from './multi-raft/hosted-groups.js';
 import type { ClusterEvent } from './observability/cluster-event.js';
+import { RestartFence } from './repair/restart-fence.js';
 import type { SnapshotOptions } from './snapshot/snapshot-options.js';
 
 /** The data plane of a member of a cluster, as its configuration says. */
@@ -32,6 +33,7 @@ export function memberDataPlane(options: ClusterMemberOptions, peers: Peers, met
 
 function hostedGroups(options: ClusterMemberOptions, peers: Peers, metadata: MetadataReplica): HostedGroups {
   const { runtime, config, view, trace } = options;
+  const fence = new RestartFence(runtime, view, peers, config.electionTimeoutMs);
   return new HostedGroups({
     nodeId: peers.nodeId,
     runtime,
@@ -45,7 +47,8 @@ function hostedGroups(options: ClusterMemberOptions, peers: Peers, metadata: Met
     tickMs: config.tickMs,
     vshardCount: (group) => vshardCounts(view.state.routing).get(group) ?? 0,
     keepsVotes: true,
-    mayVote: (group, lastIndex) => mayVote(view.state.routing.groups.get(group), peers.nodeId, lastIndex),
+    mayVote: (group, lastIndex) =>
+      fence.mayVote(group) && mayVote(view.state.routing.groups.get(group), peers.nodeId, lastIndex),
     addresses: peers,
     hosts: peers,
     ...(trace === undefined ? {} : { trace }),

@@ -60,6 +60,14 @@ export interface StateMachine {
   prepareFork?(split: Split): boolean;
   /** Whether this node lacks the memory for a second copy of the state, which a split may need. Optional. */
   readonly isShortOfMemory?: boolean;
+  /**
+   * The group lost its majority and is being repaired, so commands that were acknowledged may be missing. Called once
+   * after the last surviving command, on one replica only; the others get a snapshot of the result. Use it to move
+   * counters beyond all values that clients may have seen. Optional.
+   *
+   * @param wallClockMs The time on that replica, in ms since 1970
+   */
+  repaired?(wallClockMs: number): void;
   /** Builds the state of a snapshot aside and swaps it in when the stream has ended; a throw leaves the old state. */
   restore(chunks: AsyncIterable<Uint8Array>): Promise<void>;
   /**

@@ -15,6 +15,7 @@ export {
   type MemberReport,
   type MigrationReport,
   type RebalanceReport,
+  type RepairReport,
   type SplitReport,
   type StoreReport,
   type VshardReport,

@@ -34,6 +34,7 @@ const CLUSTER_FOLDERS = [
   'refounding',
   'split',
   'rebalancer',
+  'repair',
   'observability',
 ];
 

@@ -26,6 +26,7 @@ const LOADERS: ReadonlyMap<string, Loader> = new Map<string, Loader>([
   ['cert', async () => (await import('../commands/cert.js')).certCommand()],
   ['backup', async () => (await import('../commands/backup.js')).backupCommand()],
   ['restore', async () => (await import('../commands/restore.js')).restoreCommand()],
+  ['repair', async () => (await import('../commands/repair.js')).repairCommand()],
   ['recover', async () => (await import('../commands/recover.js')).recoverCommand()],
   ['completion', async (program) => (await import('../commands/completion.js')).completionCommand(program)],
 ]);

@@ -55,7 +55,7 @@ export function replicationFactorCommand(): Command {
 async function factorOf({ admin }: FlotillaClient): Promise<{ replicationFactor: number; movingGroups: number }> {
   const answers = await admin.statuses();
   const report = newestReport(answers) ?? answers.find((answer) => answer.reachable)?.report;
-  if (report === undefined) throw answers.find((answer) => !answer.reachable)?.error;
+  if (report === undefined) throw answers.find((answer) => !answer.reachable)?.error ?? new Error('no server answers');
   return { replicationFactor: report.replicationFactor, movingGroups: report.moves?.length ?? 0 };
 }
 

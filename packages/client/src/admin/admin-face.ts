@@ -4,6 +4,7 @@ import type {
   MemberReport,
   MigrationReport,
   RebalanceReport,
+  RepairReport,
   SplitReport,
   StoreReport,
   VshardReport,
@@ -45,6 +46,18 @@ export interface MembersAdmin {
   ): Promise<void>;
 }
 
+/** Options for `repair`. */
+export interface RepairOptions extends CallOptions {
+  /** Default: all groups that have no majority. */
+  readonly groups?: readonly number[];
+  /** Only report the plan (default false). */
+  readonly dryRun?: boolean;
+  /** Groups without any replica start again without data. Otherwise such a group refuses the repair. */
+  readonly startLostGroupsEmpty?: boolean;
+  /** The nodes that may be taken out of the cluster, as a dry run listed them. Default: any. */
+  readonly lostNodes?: readonly number[];
+}
+
 /** Administrative operations. For membership changes, `timeoutMs` defaults to 10 minutes. */
 export interface AdminClient {
   readonly members: MembersAdmin;
@@ -69,6 +82,11 @@ export interface AdminClient {
    * replica at a time; with `wait`, the call resolves when all have.
    */
   setReplicationFactor(factor: number, options?: CallOptions & { readonly wait?: boolean }): Promise<void>;
+  /**
+   * Continues each data group that lost its majority from its newest surviving replica, and takes the lost nodes out of
+   * the cluster for good. Acknowledged writes may be lost. Resolves when the groups serve.
+   */
+  repair(options?: RepairOptions): Promise<RepairReport>;
   /** Sizes and revisions of the stores of the node at one endpoint. */
   stores(endpoint: string, options?: CallOptions): Promise<readonly StoreReport[]>;
   /**

@@ -3,6 +3,7 @@ import type {
   MemberReport,
   MigrationReport,
   RebalanceReport,
+  RepairReport,
   SplitReport,
   StoreReport,
   VshardReport,
@@ -92,6 +93,19 @@ export function migrationReport(from: string, value: unknown): MigrationReport {
   number(from, fields, 'group');
   list(from, fields, 'voters');
   return value as MigrationReport;
+}
+
+/** @throws {FlotillaError} UnexpectedResponse */
+export function repairReport(from: string, value: unknown): RepairReport {
+  const fields = record(from, value);
+  list(from, fields, 'lostNodes');
+  for (const group of list(from, fields, 'groups')) {
+    const parts = record(from, group);
+    number(from, parts, 'group');
+    number(from, parts, 'node');
+    text(from, parts, 'source');
+  }
+  return value as RepairReport;
 }
 
 /** The stores of a node. @throws {FlotillaError} UnexpectedResponse */

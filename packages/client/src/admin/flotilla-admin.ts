@@ -7,6 +7,7 @@ import {
   type MemberReport,
   type MigrationReport,
   type RebalanceReport,
+  type RepairReport,
   type SplitReport,
   type StoreReport,
   type VshardReport,
@@ -23,7 +24,7 @@ import { CALL_RULES, check, FLAG, LIST, record, TEXT, WHOLE } from '../data/argu
 import { callRules, checkCall, DRY_RUN } from '../data/option-rules.js';
 import type { CallOptions } from '../data/requests.js';
 import { failureKind } from '../request/retry-rules.js';
-import type { AdminClient, MembersAdmin, NodeAnswer } from './admin-face.js';
+import type { AdminClient, MembersAdmin, NodeAnswer, RepairOptions } from './admin-face.js';
 import {
   addedMember,
   memberReports,
@@ -31,6 +32,7 @@ import {
   nodeReport,
   rebalanceReport,
   rebalanceReports,
+  repairReport,
   splitReport,
   storeReports,
   vshardReports,
@@ -240,6 +242,22 @@ export class FlotillaAdmin implements AdminClient, AsyncDisposable {
     const { wait = false, ...call } = record('options', options) as typeof options;
     check('wait', wait, FLAG);
     await this.#change('changing the replication factor', { op: 'setReplicationFactor', factor, wait }, call, nothing);
+  }
+
+  async repair(options: RepairOptions = {}): Promise<RepairReport> {
+    const rules = { ...CALL_RULES, groups: LIST, dryRun: FLAG, startLostGroupsEmpty: FLAG, lostNodes: LIST };
+    checkCall(options, callRules('repair', rules, '.*'));
+    const { groups, dryRun = false, startLostGroupsEmpty = false, lostNodes, ...call } = options;
+    const request: AdminRequest = { op: 'repair', dryRun, startLostGroupsEmpty, groups, lostNodes };
+    const question = this.#question(dryRun ? 'planning a repair' : 'repairing', request, call, repairReport);
+    if (dryRun) return this.#ask(question);
+    // A second attempt would take a survivor for lost that only restarts.
+    return this.#ask({
+      ...question,
+      harmless: false,
+      repeatable: false,
+      timeoutMs: call.timeoutMs ?? MEMBERS_TIMEOUT_MS,
+    });
   }
 
   /** Closes the connections. Do not call this on `client.admin`: close the client instead. */

@@ -29,6 +29,7 @@ export function foundCluster(options: FoundingOptions): MetadataState {
     routing,
     targets: targetsOf(routing),
     splits: [],
+    repairs: [],
     level: EMPTY_METADATA.level,
   };
 }

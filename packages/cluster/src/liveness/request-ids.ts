@@ -18,4 +18,5 @@ export const RequestId = {
   Rebalance: 16,
   ForwardRebalance: 17,
   CatchUp: 18,
+  ReplicaSurvey: 19,
 } as const;

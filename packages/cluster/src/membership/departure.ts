@@ -1,5 +1,5 @@
 import { FlotillaError, isFlotillaError } from '@flotilla/errors';
-import { type GroupTarget, planDeparture } from '@flotilla/routing';
+import { type GroupTarget, METADATA_GROUP, planDeparture } from '@flotilla/routing';
 import type { MetadataState } from '../metadata/metadata-state.js';
 import { reachableNodes, redirectDrain } from './drain-changes.js';
 import type { WaitOptions } from '../multi-raft/hosted-groups.js';
@@ -30,6 +30,7 @@ export async function decideDeparture(
   const { topology, index } = metadata.state;
   const present = topology.nodes.get(node)?.state;
   if (present === 'decommissioned') return { node: 0, index };
+  checkMajorities(node, leader);
   const replacement = command.kind === 'replace' ? command.replacement : 0;
   if (present === 'draining' && replacement !== 0) return redirectDrain(node, replacement, leader, wait);
   const reachable = reachableNodes(leader);
@@ -52,6 +53,22 @@ export async function decideDeparture(
   const { version } = metadata.state.topology;
   const entry = { kind: 'departure' as const, node, topologyVersion: version, targets };
   return decisionOf(await metadata.proposeAsLeader(entry, wait));
+}
+
+/** A group without a majority cannot let a voter go. Only a repair helps it. */
+function checkMajorities(node: number, leader: DecidingLeader): void {
+  const alive = reachableNodes(leader);
+  for (const { group, voters } of leader.metadata.state.routing.groups.values()) {
+    const reachable = voters.filter((voter) => alive.includes(voter)).length;
+    if (group === METADATA_GROUP || !voters.includes(node) || reachable * 2 > voters.length) continue;
+    throw new FlotillaError('QuorumLost', {
+      message:
+        `group ${group} has no majority to take node ${node} out: ${reachable} of its ${voters.length} voters can be ` +
+        'reached. Nothing was changed; bring voters back, or run "flotilla repair" if they are lost for good',
+      details: { group, reachable, voters: voters.length },
+      outcome: 'definite',
+    });
+  }
 }
 
 type TooFewVoters = FlotillaError<'UnsafeMembershipChange'> | FlotillaError<'QuorumLost'>;

@@ -1,5 +1,6 @@
 import { METADATA_GROUP } from '@flotilla/routing';
 import type { MetadataState } from '../metadata/metadata-state.js';
+import { repairOf } from '../metadata/repair-changes.js';
 import { isSplitting } from '../metadata/split-changes.js';
 import { mayLeave } from './promotion-policy.js';
 
@@ -20,7 +21,7 @@ export function placementSteps(state: MetadataState, group: number): readonly Pl
   const actual = state.routing.groups.get(group);
   const target = state.targets.get(group);
   if (actual === undefined || target === undefined || actual.incarnation !== target.incarnation) return [];
-  if (isSplitting(state, group)) return [];
+  if (isSplitting(state, group) || repairOf(state, group) !== undefined) return [];
   const steps: PlacementStep[] = [];
   for (const node of [...target.voters, ...target.learners]) {
     const info = state.topology.nodes.get(node);

@@ -89,6 +89,13 @@ export class ReplicaKeeper {
     });
   }
 
+  /** Lists a replica whose snapshot is on the disk, unless it is listed. The caller opens it. */
+  list(spec: GroupSpec): Promise<void> {
+    return this.#serially(async () => {
+      if (!this.#held.has(spec.group)) await this.#change(spec.group, { ...spec, established: false });
+    });
+  }
+
   /** A replica's log holds something. */
   established(group: number): void {
     const known = this.#held.get(group);

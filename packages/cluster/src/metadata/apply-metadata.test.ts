@@ -215,6 +215,25 @@ describe('reports of memberships', () => {
   });
 });
 
+test('a repair takes the lost nodes out, ignores their late reports, and is in the state until it ends', () => {
+  const log = founded();
+  log.admit(2);
+  const repair = { group: 1, node: 1, learners: [], source: 'replica' as const, index: 100, term: 9 };
+  const seen = { topologyVersion: log.state.topology.version, routingVersion: log.state.routing.version };
+  const begin: MetadataEntry = { kind: 'repair-begin', ...seen, targets: [], lostNodes: [2], repairs: [repair] };
+  log.apply(begin);
+  expect(log.apply(begin)).toMatchObject({ code: 'InvalidArgument' });
+  log.report(1, 50, [2]);
+  log.apply({ kind: 'repair-end', group: 1, index: 99 });
+  expect(log.state.topology.nodes.get(2)?.state).toBe('decommissioned');
+  expect(log.state.routing.groups.get(1)?.voters).toEqual([1]);
+  const bytes = encodeMetadataState(log.state);
+  expect([bytes[0], ...bytes.subarray(-7)]).toEqual([3, 1, 1, 1, 0, 0, 100, 9]);
+  expect(decodeMetadataState(bytes)).toEqual({ ...log.state, repairs: [repair] });
+  log.apply({ kind: 'repair-end', group: 1, index: 100 });
+  expect(log.state.repairs).toEqual([]);
+});
+
 describe('draining', () => {
   function five(): Log {
     const log = founded();

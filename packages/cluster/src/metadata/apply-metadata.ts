@@ -5,6 +5,7 @@ import type { MetadataEntry } from './metadata-entry.js';
 import { APPLIED, type MetadataResult } from './metadata-result.js';
 import type { MetadataState } from './metadata-state.js';
 import { notReady } from '../refusals.js';
+import { applyRepairEntry } from './repair-changes.js';
 import { applySplitEntry } from './split-changes.js';
 
 /** A command's position in group 0's log. */
@@ -55,6 +56,10 @@ function applied(state: MetadataState, entry: MetadataEntry, place: EntryPlace):
       const next = placed(state, { ...entry, kind: 'placement', kept: 0 });
       return { state: { ...next, replicationFactor: entry.replicationFactor }, result: APPLIED };
     }
+    case 'repair-begin':
+    case 'repair-end':
+      mustBeFounded(state);
+      return { state: applyRepairEntry(state, entry), result: APPLIED };
     case 'split-begin':
     case 'split-route':
     case 'split-end':

@@ -22,6 +22,8 @@ export function entryRefusal(entry: MetadataEntry): FlotillaError | undefined {
       return factorRefusal(entry.replicationFactor);
     case 'departure':
     case 'placement':
+    case 'repair-begin':
+    case 'repair-end':
     case 'split-begin':
     case 'split-route':
     case 'split-end':

@@ -86,6 +86,25 @@ const entry: fc.Arbitrary<MetadataEntry> = fc.oneof(
     routingVersion: index,
     targets: fc.array(fc.record({ group: fc.nat(), voters: ids, learners: ids }), { maxLength: 4 }),
   }),
+  fc.record({
+    kind: fc.constant('repair-begin' as const),
+    topologyVersion: index,
+    routingVersion: index,
+    targets: fc.array(fc.record({ group: fc.nat(), voters: ids, learners: ids }), { maxLength: 4 }),
+    lostNodes: ids,
+    repairs: fc.array(
+      fc.record({
+        group: id,
+        node: id,
+        learners: ids,
+        source: fc.constantFrom('replica', 'parent', 'none'),
+        index,
+        term: index,
+      }),
+      { maxLength: 4 },
+    ),
+  }),
+  fc.record({ kind: fc.constant('repair-end' as const), group: id, index }),
   fc.record({ kind: fc.constant('user' as const), command: fc.uint8Array({ maxLength: 50 }) }),
   fc.record({ kind: fc.constant('batch' as const), changes: fc.array(change, { maxLength: 5 }) }),
   hex(16).map((clusterId) => ({
@@ -155,6 +174,14 @@ describe('commands of group 0', () => {
     const seen = { topologyVersion: 6, routingVersion: 7 };
     const bytes = encodeMetadataEntry({ kind: 'replication-factor', replicationFactor: 2, ...seen, targets });
     expect([...bytes]).toEqual([3, 13, 2, 6, 7, 1, 1, 2, 2, 4, 0]);
+  });
+
+  test('the bytes of a repair are stable', () => {
+    const repairs = [{ group: 1, node: 2, learners: [3], source: 'parent' as const, index: 8, term: 9 }];
+    const seen = { topologyVersion: 6, routingVersion: 7 };
+    const begin = encodeMetadataEntry({ kind: 'repair-begin', ...seen, targets: [], lostNodes: [4, 5], repairs });
+    expect([...begin]).toEqual([3, 14, 6, 7, 0, 2, 4, 5, 1, 1, 2, 1, 3, 1, 8, 9]);
+    expect([...encodeMetadataEntry({ kind: 'repair-end', group: 1, index: 8 })]).toEqual([3, 15, 1, 8]);
   });
 
   test('a batch holds changes only: neither batches nor commands for the applier', () => {

@@ -13,6 +13,7 @@ import {
 } from '@flotilla/routing';
 import { laterVersion } from './later-version.js';
 import { readIds, writeIds } from './id-list.js';
+import { readRepairs, type RepairEntry, writeRepairs } from './repair-changes.js';
 import type { SplitEntry } from './split-changes.js';
 
 /** A change of the nodes. */
@@ -60,6 +61,7 @@ export type ClusterChange =
 export type MetadataEntry =
   | ClusterChange
   | SplitEntry
+  | RepairEntry
   /** The first command of a cluster after its first epoch bump: what its founder starts with. */
   | {
       readonly kind: 'found';
@@ -129,6 +131,8 @@ const Kind = {
   SplitRoute: 11,
   SplitEnd: 12,
   ReplicationFactor: 13,
+  RepairBegin: 14,
+  RepairEnd: 15,
 } as const;
 const Topology = { Admit: 1, Activate: 2, Reserve: 3, Drain: 4, Decommission: 5, Pin: 6 } as const;
 const Routing = { MoveVshard: 1 } as const;
@@ -188,6 +192,19 @@ export function encodeMetadataEntry(entry: MetadataEntry): Uint8Array {
       writer.varint(entry.routingVersion);
       writeTargets(writer, entry.targets);
       break;
+    case 'repair-begin':
+      writer.u8(Kind.RepairBegin);
+      writer.varint(entry.topologyVersion);
+      writer.varint(entry.routingVersion);
+      writeTargets(writer, entry.targets);
+      writeIds(writer, entry.lostNodes);
+      writeRepairs(writer, entry.repairs);
+      break;
+    case 'repair-end':
+      writer.u8(Kind.RepairEnd);
+      writer.varint(entry.group);
+      writer.varint(entry.index);
+      break;
     case 'split-begin':
       writer.u8(Kind.SplitBegin);
       writer.varint(entry.parent);
@@ -236,7 +253,7 @@ export function decodeMetadataEntry(bytes: Uint8Array): MetadataEntry {
 }
 
 function versionOf({ kind }: MetadataEntry): number {
-  if (kind === 'replication-factor') return 3;
+  if (kind === 'replication-factor' || kind.startsWith('repair-')) return 3;
   return kind === 'departure' || kind === 'placement' || kind.startsWith('split-') ? 2 : 1;
 }
 
@@ -284,6 +301,17 @@ function readEntry(reader: ByteReader): MetadataEntry {
         routingVersion: reader.varint(),
         targets: readTargets(reader),
       };
+    case Kind.RepairBegin:
+      return {
+        kind: 'repair-begin',
+        topologyVersion: reader.varint(),
+        routingVersion: reader.varint(),
+        targets: readTargets(reader),
+        lostNodes: readIds(reader),
+        repairs: readRepairs(reader),
+      };
+    case Kind.RepairEnd:
+      return { kind: 'repair-end', group: reader.varint(), index: reader.varint() };
     default:
       return levelOr(readChange(reader, kind));
   }

@@ -16,6 +16,7 @@ import {
 } from '@flotilla/routing';
 import { laterVersion } from './later-version.js';
 import { ascends, readIds, writeIds } from './id-list.js';
+import { type GroupRepair, readRepairs, writeRepairs } from './repair-changes.js';
 
 /** A split that has begun and not ended. It cannot be cancelled. */
 export interface PendingSplit extends Split {
@@ -45,6 +46,8 @@ export interface MetadataState {
   readonly level: number;
   /** Oldest first. A group takes part in at most one. */
   readonly splits: readonly PendingSplit[];
+  /** Repairs that have begun and not ended, at most one for each group. */
+  readonly repairs: readonly GroupRepair[];
 }
 
 /** The state before the first command. */
@@ -59,6 +62,7 @@ export const EMPTY_METADATA: MetadataState = {
   targets: new Map(),
   level: 1,
   splits: [],
+  repairs: [],
 };
 
 /**
@@ -67,14 +71,16 @@ export const EMPTY_METADATA: MetadataState = {
  */
 const FIRST_VERSION = 1;
 /** Version 1, followed by the level and the pending splits. */
-const VERSION = 2;
+const SECOND_VERSION = 2;
+/** Version 2, followed by the pending repairs. It is written only while there are some. */
+const VERSION = 3;
 const CLUSTER_ID_BYTES = 16;
 const TARGET_BYTES_MIN = 4;
 
 /** The byte form of the state: in snapshots, in the catalog, and in what is pushed to nodes outside of group 0. */
 export function encodeMetadataState(state: MetadataState): Uint8Array {
   const writer = new ByteWriter(2048);
-  const version = state.level === EMPTY_METADATA.level && state.splits.length === 0 ? FIRST_VERSION : VERSION;
+  const version = versionOf(state);
   writer.u8(version);
   writer.varint(state.index);
   writer.boolean(state.clusterId !== undefined);
@@ -98,7 +104,13 @@ export function encodeMetadataState(state: MetadataState): Uint8Array {
     writer.varint(split.parent);
     writeSplit(writer, split);
   }
+  if (version === VERSION) writeRepairs(writer, state.repairs);
   return writer.take();
+}
+
+function versionOf({ level, splits, repairs }: MetadataState): number {
+  if (repairs.length > 0) return VERSION;
+  return level === EMPTY_METADATA.level && splits.length === 0 ? FIRST_VERSION : SECOND_VERSION;
 }
 
 /** Reads a state; a malformed part refuses the whole. @throws {FlotillaError} MalformedFrame, IncompatibleVersion */
@@ -106,7 +118,7 @@ export function decodeMetadataState(bytes: Uint8Array): MetadataState {
   try {
     const reader = new ByteReader(bytes);
     const version = reader.u8();
-    if (version !== FIRST_VERSION && version !== VERSION) throw laterVersion('the state', version, VERSION);
+    if (version < FIRST_VERSION || version > VERSION) throw laterVersion('the state', version, VERSION);
     const index = reader.varint();
     const clusterId = reader.boolean() ? toHex(reader.raw(CLUSTER_ID_BYTES)) : undefined;
     const replicationFactor = reader.varint();
@@ -117,8 +129,21 @@ export function decodeMetadataState(bytes: Uint8Array): MetadataState {
     const targets = readTargets(reader, routing);
     const level = version === FIRST_VERSION ? EMPTY_METADATA.level : reader.varint();
     const splits = version === FIRST_VERSION ? [] : readPendingSplits(reader);
+    const repairs = version === VERSION ? readRepairs(reader) : [];
     reader.end();
-    return { index, clusterId, replicationFactor, epoch, epochTerm, topology, routing, targets, level, splits };
+    return {
+      index,
+      clusterId,
+      replicationFactor,
+      epoch,
+      epochTerm,
+      topology,
+      routing,
+      targets,
+      level,
+      splits,
+      repairs,
+    };
   } catch (error) {
     if (!(error instanceof MalformedBytes)) throw error;
     const reason = `state of group 0: ${error.message}`;

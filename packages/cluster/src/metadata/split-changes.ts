@@ -10,6 +10,7 @@ import { badRequest, notReady } from '../refusals.js';
 import type { Changed } from './metadata-changes.js';
 import { APPLIED } from './metadata-result.js';
 import type { MetadataState, PendingSplit } from './metadata-state.js';
+import { repairOf } from './repair-changes.js';
 
 /** Splits that may be pending at one time. Each holds a second copy of the leaving data in memory. */
 const PENDING_SPLITS_MAX = 4;
@@ -79,11 +80,12 @@ export function targetOf(state: MetadataState, group: number): GroupPlacement {
   throw badRequest('group', `group must be the id of a data group, got ${String(group)}`);
 }
 
-/** Whether a data group has no pending split and no leaving voter. */
+/** Whether a data group has no pending split or repair, and no leaving voter. */
 export function isAtRest(state: MetadataState, group: number): boolean {
   const wanted = targetOf(state, group).voters;
   const voters = state.routing.groups.get(group)?.voters ?? [];
-  return !isSplitting(state, group) && voters.every((voter) => wanted.includes(voter));
+  const isPending = isSplitting(state, group) || repairOf(state, group) !== undefined;
+  return !isPending && voters.every((voter) => wanted.includes(voter));
 }
 
 /** Whether a group is parent or child in a pending split. Its members stay: the child starts on the parent's voters. */

@@ -117,16 +117,23 @@ export class GroupSet {
     return group;
   }
 
-  /** Closes a replica and drops it from the disk; resolves when the disk has it. */
-  async remove(id: number): Promise<void> {
+  /** Closes a replica, and leaves its data on the disk. Undefined: it was not open. */
+  close(id: number): Group | undefined {
     const group = this.#groups.get(id);
-    if (group === undefined) return;
+    if (group === undefined) return undefined;
     this.#groups.delete(id);
     group.log.countInto(undefined);
     this.#withLearners.delete(group);
     this.#ticking.delete(group);
     group.close('removed');
     this.observers.groupRemoved(id);
+    return group;
+  }
+
+  /** Closes a replica and drops it from the disk; resolves when the disk has it. */
+  async remove(id: number): Promise<void> {
+    const group = this.close(id);
+    if (group === undefined) return;
     this.#removing.add(id);
     try {
       await this.#driver?.drop(group);

@@ -5,6 +5,7 @@ import type { PeerEvent } from '../liveness/peer-event.js';
 import type { MembershipEvent } from '../membership/membership-event.js';
 import type { RebalancerEvent } from '../rebalancer/rebalancer-event.js';
 import type { EpochEvent } from '../metadata/epoch-event.js';
+import type { RepairEvent } from '../repair/group-rebuilder.js';
 import type { SplitEvent } from '../split/split-event.js';
 
 /** What happens to the groups of this node. */
@@ -45,6 +46,7 @@ export type ClusterEvent =
   | MembershipEvent
   | RebalancerEvent
   | SplitEvent
+  | RepairEvent
   | EpochEvent
   | JoinEvent
   | FoundingEvent;

@@ -36,8 +36,17 @@ export class FirstSnapshots {
     return this.#options.snapshots.replace(group, mark, state);
   }
 
+  /**
+   * Writes a snapshot beyond the log of a closed replica. Once it is durable it replaces the log, also at a restart.
+   * The caller releases the state.
+   */
+  async writeBeyondLog(group: number, { mark, state }: FirstSnapshot): Promise<StoredSnapshot> {
+    this.#checkRunning();
+    return this.#options.snapshots.add(group, mark, state);
+  }
+
   /** Fills the state machine, makes the mark durable in the log, and opens the replica. `stored` holds `state`. */
-  async open(spec: GroupSpec, stored: StoredSnapshot, state: ForkedState): Promise<void> {
+  async open(spec: GroupSpec, stored: StoredSnapshot, state?: ForkedState): Promise<void> {
     const { appends, groups, loop } = this.#options;
     this.#checkRunning();
     const opening = await prepareOpening(spec, groups.keptVotes?.logOf(spec.group), stored, this.#options, state);
@@ -51,6 +60,7 @@ export class FirstSnapshots {
       this.#checkRunning();
     }
     openPrepared(opening, this.#options);
+    if (opening.plan !== undefined) this.#options.snapshots.inUse(stored);
   }
 
   #checkRunning(): void {

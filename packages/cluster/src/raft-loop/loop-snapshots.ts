@@ -110,6 +110,13 @@ export class LoopSnapshots {
     });
   }
 
+  /** Writes a further snapshot of a group that is not open; resolves when it is durable. Until then the older ones count. */
+  add(group: number, mark: SnapshotMark, state: PinnedSnapshot): Promise<StoredSnapshot> {
+    const { keeper } = this.#options;
+    keeper.abortTransfers(group);
+    return this.#exclusive.run(group, () => keeper.write(group, mark, state, 'urgent', () => true));
+  }
+
   // Sending
 
   /** A leader's MsgSnap: sends the snapshot, then tells the core and the observers how that ended. */

@@ -68,7 +68,7 @@ function withoutQuorum({ routing }: MetadataState, group: number, nodes: Readonl
   return new FlotillaError('QuorumLost', {
     message:
       `group ${group} cannot change its replicas: ${reachable} of ${voters.length} voters can be reached. Nothing ` +
-      'was changed; bring voters back first',
+      'was changed; bring voters back, or run "flotilla repair" if they are lost for good',
     details: { group, reachable, voters: voters.length },
     outcome: 'definite',
   });

@@ -26,6 +26,7 @@ export function soleMemberState(state: MetadataState, options: SoleMemberOptions
     ...state,
     index,
     clusterId,
+    repairs: [],
     topology: {
       version: topology.version + 1,
       lastNodeId: Math.max(topology.lastNodeId, node.id),

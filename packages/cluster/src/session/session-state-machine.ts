@@ -236,6 +236,12 @@ export class SessionStateMachine implements StateMachine {
     }
   }
 
+  /** All sessions end: a lost command may have been answered, and its retry must not be applied a second time. */
+  repaired(wallClockMs: number): void {
+    this.#table = new SessionTable(this.#table.limits);
+    this.inner.repaired?.(wallClockMs);
+  }
+
   snapshot(): PinnedSnapshot {
     const sessions = [...this.#table.all()];
     const state = { lastIndex: this.#lastIndex, sessions, splits: this.#splits, fork: this.#fork };

@@ -2,6 +2,7 @@ import { type GroupPlacement, parentOf } from '@flotilla/routing';
 import { delay, type Runtime } from '@flotilla/runtime';
 import type { ReplicaKeeper } from '../membership/replica-keeper.js';
 import type { MetadataState } from '../metadata/metadata-state.js';
+import { repairOf } from '../metadata/repair-changes.js';
 import { isRouted } from '../metadata/split-changes.js';
 import type { HostedGroups } from '../multi-raft/hosted-groups.js';
 import type { FirstSnapshots } from '../raft-loop/first-snapshots.js';
@@ -44,6 +45,7 @@ export class ChildReplicas {
     const { group: child, voters } = placement;
     const parent = parentOf(state.routing, child);
     if (parent === undefined || !voters.includes(groups.nodeId) || groups.hasGroup(child)) return undefined;
+    if (repairOf(state, child) !== undefined) return undefined;
     const source = groups.set.get(parent);
     const fork = source !== undefined && canFork(source.machine) ? source.machine.heldFork : undefined;
     // After the split, the voters in the routing may differ from the founders.

@@ -34,6 +34,7 @@ export type EndpointNode = Pick<
       | 'mayUse'
       | 'split'
       | 'migrate'
+      | 'repair'
       | 'setReplicationFactor'
       | 'pendingSplits'
       | 'countRequest'

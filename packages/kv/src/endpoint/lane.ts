@@ -115,6 +115,11 @@ function serveAdmin(services: LaneServices, request: AdminRequest, signal: Abort
       return node.setReplicationFactor?.(request.factor, { wait: request.wait, signal }) ?? unsupported(request);
     case 'vshards':
       return vshardReports(services, request.groups, signal);
+    case 'repair': {
+      // It explains by itself what to do if group 0 has no majority.
+      const { op: _op, ...options } = request;
+      return node.repair?.({ ...options, signal }) ?? unsupported(request);
+    }
     case 'stores':
       return storeReports(services);
   }

@@ -55,6 +55,14 @@ export type AdminRequest =
   | { readonly op: 'setReplicationFactor'; readonly factor: number; readonly wait: boolean }
   /** A list of {@link VshardReport}, with sizes for these groups. Nodes before 0.3.0 answer with MalformedFrame. */
   | { readonly op: 'vshards'; readonly groups: readonly number[] }
+  /** Repairs groups that lost their majority; answered with a {@link RepairReport} when they serve. */
+  | {
+      readonly op: 'repair';
+      readonly dryRun: boolean;
+      readonly startLostGroupsEmpty: boolean;
+      readonly groups?: readonly number[] | undefined;
+      readonly lostNodes?: readonly number[] | undefined;
+    }
   /** Size and revisions of the key-value store of each group that the asked node holds. */
   | { readonly op: 'stores' };
 
@@ -131,6 +139,28 @@ export interface MigrationReport {
   /** The group that owns this vShard and no other. */
   readonly group: number;
   readonly voters: readonly number[];
+}
+
+/** What a repair did, or would do. Both lists are empty if every group has a majority. */
+export interface RepairReport {
+  /** The nodes that it takes out of the cluster for good. */
+  readonly lostNodes: readonly number[];
+  readonly groups: readonly {
+    readonly group: number;
+    /** The number of its vShards. */
+    readonly vshards: number;
+    /** The node that continues the group. */
+    readonly node: number;
+    /**
+     * Where the data comes from: the replica of a `voter`, that of a `learner`, the `parent` that the group was split
+     * from, or `none`: the group starts empty.
+     */
+    readonly source: string;
+    /** The end of that replica's log; later writes are lost. 0 without a replica. */
+    readonly lastIndex: number;
+    /** Entries at the end of the log that the replica does not know to be committed. They are kept. */
+    readonly uncertainEntries: number;
+  }[];
 }
 
 /** The store of one group: the answer to `stores` is a list of them, ascending by group. */
@@ -234,6 +264,14 @@ function checkedAdminRequest(value: unknown): AdminRequest {
       return { op, vshard: id(fields, 'vshard'), node: id(fields, 'node') };
     case 'setReplicationFactor':
       return { op, factor: id(fields, 'factor'), wait: fields['wait'] === true };
+    case 'repair':
+      return {
+        op,
+        dryRun: fields['dryRun'] === true,
+        startLostGroupsEmpty: fields['startLostGroupsEmpty'] === true,
+        groups: fields['groups'] === undefined ? undefined : ids(fields, 'groups'),
+        lostNodes: fields['lostNodes'] === undefined ? undefined : ids(fields, 'lostNodes'),
+      };
     case 'transfer':
       return { op, group: id(fields, 'group'), to: id(fields, 'to') };
     default:

@@ -206,6 +206,7 @@ describe('the request lane', () => {
     { op: 'membersKeep', node: 2 },
     { op: 'rebalance', dryRun: true },
     { op: 'rebalanceLog' },
+    { op: 'repair', dryRun: true, startLostGroupsEmpty: false, groups: [2], lostNodes: [4, 5] },
     { op: 'setReplicationFactor', factor: 5, wait: true },
     { op: 'membersPin', node: 2, add: ['ab'.repeat(32)], remove: [] },
     { op: 'transfer', group: 3, to: 2 },

@@ -2,6 +2,7 @@ import type { Command, ForkedState, PinnedSnapshot, StateMachine } from '@flotil
 import { type FlotillaError, isFlotillaError } from '@flotilla/errors';
 import { crc32c } from '@flotilla/bytes';
 import type { Split } from '@flotilla/routing';
+import { expireLeases } from '../lease/lease-commands.js';
 import { encodeAnswer, encodeErrorAnswer } from '../protocol/answer-codec.js';
 import { checkCommand, invalidArgument } from '../protocol/command-check.js';
 import { decodeCommand, isKnownVersion, unknownCommandVersion } from '../protocol/command-codec.js';
@@ -9,6 +10,7 @@ import { ChildStore } from '../split/child-store.js';
 import { checkOwnership } from '../split/ownership.js';
 import { executeCommand } from '../store/command-execution.js';
 import { KvStore, type KvStoreMemory } from '../store/kv-store.js';
+import { revisionAfterLoss, revisionFloor } from '../store/revision-floor.js';
 import { encodeSnapshot, SnapshotDecoder } from '../store/snapshot-codec.js';
 import type { StoreContents } from '../store/store-contents.js';
 
@@ -126,6 +128,17 @@ export class KvStateMachine implements StateMachine {
     const version = command[0];
     if (version !== undefined && !isKnownVersion(version)) return unknownCommandVersion(version);
     return this.#guard?.refusal(command);
+  }
+
+  /** Leases end, since a lost write may have revoked them. Revisions jump above all that the lost writes had. */
+  repaired(wallClockMs: number): void {
+    const store = this.#store;
+    const floor = revisionFloor(wallClockMs);
+    expireLeases(
+      store,
+      store.leases.pinned().map(({ keyspace, id }) => ({ keyspace, lease: id })),
+    );
+    store.skipTo(revisionAfterLoss(store.revision, floor));
   }
 
   snapshot(): PinnedSnapshot {

@@ -1,0 +1,74 @@
+import { expect, test } from 'vitest';
+import type { FlotillaClient } from '../src/index.js';
+import { RealCluster } from './real-cluster.js';
+
+/** Five nodes, all voters of group 0. The one data group has 20 keys, and n1, n2 and n3 as its voters. */
+async function started(seed: number): Promise<{ cluster: RealCluster; client: FlotillaClient }> {
+  const cluster = await RealCluster.start({ seed, config: { numGroups: 1, rebalanceIntervalMs: 0 } });
+  for (const name of ['n4', 'n5']) await cluster.add(name);
+  await cluster.world.runUntil(() => cluster.leader(0)?.node?.groupStatus(0).members.length === 5);
+  await cluster.world.runUntil(() => cluster.nodes.every(({ node }) => node?.mayUse(3) === true));
+  const client = await cluster.connect({ requestTimeoutMs: 60_000 });
+  await cluster.settle(Promise.all(Array.from({ length: 20 }, (_, key) => client.put(`key/${key}`, 'kept'))));
+  await cluster.world.advance(1_000);
+  return { cluster, client };
+}
+
+/** n1 and n2 are lost, and n3 runs. */
+async function loseMajority(cluster: RealCluster): Promise<void> {
+  for (const name of ['n1', 'n2']) cluster.named(name).crash();
+  if (cluster.named('n3').node === undefined) await cluster.settle(cluster.named('n3').start());
+  await cluster.world.advance(5_000);
+}
+
+test('after a repair that lost writes, tokens rise, locks and watches end, and waiting writes go on', async () => {
+  const { cluster, client } = await started(1);
+  const kept = await cluster.settle(client.lock('kept', { ttlMs: 600_000 }));
+  const watch = client.watch({ prefix: 'key/' });
+  const watched = (async () => {
+    for await (const _ of watch);
+  })().catch((error: unknown) => error);
+  await cluster.world.advance(1_000);
+  cluster.named('n3').crash();
+  const lost = await cluster.settle(client.lock('lost', { ttlMs: 600_000 }));
+  const { revision } = await cluster.settle(client.put('key/lost', 'lost'));
+  await loseMajority(cluster);
+  const waiting = client.put('key/waiting', 'once');
+
+  await cluster.settle(client.admin.repair());
+  expect((await cluster.settle(waiting)).revision).toBeGreaterThan(revision);
+  expect(await cluster.settle(client.get('key/waiting'))).toMatchObject({ version: 1 });
+  expect(await cluster.settle(client.get('key/lost'))).toBeUndefined();
+  expect(await cluster.settle(watched)).toMatchObject({ code: 'Compacted' });
+  await cluster.world.runUntil(() => kept.signal.aborted && lost.signal.aborted, { deadlineMs: 300_000 });
+  for (const name of ['kept', 'lost']) {
+    expect((await cluster.settle(client.lock(name), 5_000)).token).toBeGreaterThan(lost.token);
+  }
+});
+
+test('a repair finishes a split that its survivor missed', async () => {
+  const { cluster, client } = await started(2);
+  cluster.named('n3').crash();
+  await cluster.settle(client.admin.split(1));
+  await loseMajority(cluster);
+  await expect(cluster.settle(client.admin.repair({ groups: [1] }))).rejects.toThrow('repair them together');
+  const { groups } = await cluster.settle(client.admin.repair());
+  expect(groups.map(({ source }) => source)).toEqual(['voter', 'parent']);
+  expect(await cluster.settle(client.range({ prefix: 'key/' }))).toMatchObject({ count: 20 });
+  await cluster.settled();
+});
+
+test('a repair finishes a split at whatever step the majority was lost', async () => {
+  for (let ms = 0, isSplit = false; !isSplit; ms += 4) {
+    const { cluster, client } = await started(ms);
+    const { node } = cluster.named('n4');
+    client.admin.split(1).catch(() => undefined);
+    await cluster.world.runUntil(() => node?.pendingSplits().length === 1);
+    await cluster.world.advance(ms);
+    await loseMajority(cluster);
+    isSplit = node?.pendingSplits().length === 0;
+    await cluster.settle(client.admin.repair());
+    expect(await cluster.settle(client.range({ prefix: 'key/' }))).toMatchObject({ count: 20 });
+    await cluster.settled();
+  }
+});

@@ -40,7 +40,7 @@ test('after a repair that lost writes, tokens rise, locks and watches end, and w
   expect(await cluster.settle(client.get('key/waiting'))).toMatchObject({ version: 1 });
   expect(await cluster.settle(client.get('key/lost'))).toBeUndefined();
   expect(await cluster.settle(watched)).toMatchObject({ code: 'Compacted' });
-  await cluster.world.runUntil(() => kept.signal.aborted && lost.signal.aborted, { deadlineMs: 300_000 });
+  await cluster.world.runUntil(() => kept.signal.aborted && lost.signal.aborted, { deadlineMs: 20_000 });
   for (const name of ['kept', 'lost']) {
     expect((await cluster.settle(client.lock(name), 5_000)).token).toBeGreaterThan(lost.token);
   }

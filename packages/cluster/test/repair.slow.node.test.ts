@@ -128,7 +128,7 @@ describe('a group that lost its majority', () => {
     await world.allReady(f, g);
     await world.until(() => world.settled(4));
     await lose(world, a, b);
-    const [{ node: first = 0 } = {}] = (await world.settle(e.node.repair({ dryRun: true }))).groups;
+    const first = (await world.settle(e.node.repair({ dryRun: true }))).groups[0]?.node;
     const [chosen, other] = c.node.nodeId === first ? [c, d] : [d, c];
     // The new history never reaches its disk, while it goes on voting in group 0.
     (chosen.machines.get(1) as { snapshot(): unknown }).snapshot = () => expect.unreachable('no snapshot');

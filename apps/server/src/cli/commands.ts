@@ -8,6 +8,7 @@ const LOADERS: ReadonlyMap<string, Loader> = new Map<string, Loader>([
   ['dev', async () => (await import('../commands/dev.js')).devCommand()],
   ['kv', async () => (await import('../commands/kv.js')).kvCommand()],
   ['lock', async () => (await import('../commands/lock.js')).lockCommand()],
+  ['locks', async () => (await import('../commands/locks.js')).locksCommand()],
   ['elect', async () => (await import('../commands/elect.js')).electCommand()],
   ['lease', async () => (await import('../commands/lease.js')).leaseCommand()],
   ['status', async () => (await import('../commands/status.js')).statusCommand()],

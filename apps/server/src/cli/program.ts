@@ -6,9 +6,10 @@ import { VERSION } from '../serve/version.js';
 import { commandsFor, sendsChanges } from './commands.js';
 import { readValuesAlike } from './flag-values.js';
 import { reportError } from './report-error.js';
+import { separateCommand } from './trailing-command.js';
 
 /** Runs the flotilla command with its arguments; resolves with the exit code. */
-export async function runProgram(args: readonly string[]): Promise<ExitCode> {
+export async function runProgram(args: readonly string[]): Promise<number> {
   const program = new Command('flotilla')
     .description('Multi-Raft: many replicated state machines, one cluster')
     .version(VERSION)
@@ -17,21 +18,22 @@ export async function runProgram(args: readonly string[]): Promise<ExitCode> {
       '\nExit codes: 0 ok, 1 failure, 2 usage, 3 not found, 4 unavailable, 5 outcome unknown, 6 refused, 7 storage.',
     );
   for (const command of await commandsFor(args[0], program)) program.addCommand(command);
+  const words = separateCommand(args, program);
   // With --json, a command that fails prints one JSON object on standard error and nothing else.
   const heldWarnings: string[] = [];
-  strict(program, wantsJson(args) ? { ...PATH_HOST, warn: (message) => void heldWarnings.push(message) } : PATH_HOST);
+  strict(program, wantsJson(words) ? { ...PATH_HOST, warn: (message) => void heldWarnings.push(message) } : PATH_HOST);
   // The commands set it; nothing else does.
   process.exitCode = ExitCode.ok;
   endWithTheReader(args[0]);
   try {
-    await program.parseAsync([...args], { from: 'user' });
+    await program.parseAsync([...words], { from: 'user' });
     for (const message of heldWarnings) PATH_HOST.warn(message);
-    return process.exitCode as ExitCode;
+    return Number(process.exitCode);
   } catch (error) {
     return reportError(
       error,
       (text) => void process.stderr.write(text),
-      wantsJson(args) ? 'json' : 'text',
+      wantsJson(words) ? 'json' : 'text',
       sendsChanges(args),
     );
   }

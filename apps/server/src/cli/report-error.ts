@@ -1,7 +1,7 @@
 import { FlotillaError, isFlotillaError, toFlotillaError } from '@flotilla/errors';
 import { CommanderError } from 'commander';
 import { isNotCapable } from '../deno/deno.js';
-import { ExitCode, exitCodeOf } from '../errors/exit-code.js';
+import { ExitCode, exitCodeOf, WithExitCode } from '../errors/exit-code.js';
 import { NotFound } from '../errors/not-found.js';
 import { printable, printableJson } from '../output/printable.js';
 
@@ -13,7 +13,7 @@ interface ErrorReport {
   readonly details: Readonly<Record<string, unknown>>;
   /** `unknown`: the command may have been applied. */
   readonly outcome: 'definite' | 'unknown';
-  readonly exitCode: ExitCode;
+  readonly exitCode: number;
 }
 
 /**
@@ -26,7 +26,7 @@ export function reportError(
   write: (text: string) => void,
   form: 'text' | 'json' = 'text',
   sendsChanges: boolean = true,
-): ExitCode {
+): number {
   // Help and version were asked for and printed.
   if (error instanceof CommanderError && error.exitCode === 0) return ExitCode.ok;
   // A command group without a subcommand: its help was printed.
@@ -57,6 +57,7 @@ export function nothingApplied(error: unknown): unknown {
 }
 
 function reportOf(error: unknown): ErrorReport {
+  if (error instanceof WithExitCode) return { ...reportOf(error.cause), exitCode: error.exitCode };
   if (isFlotillaError(error)) {
     const { code, message, details, outcome } = error;
     return { code, message, details, outcome, exitCode: exitCodeOf(error) };
@@ -81,6 +82,7 @@ function isExpected(error: unknown): boolean {
     isFlotillaError(error) ||
     error instanceof CommanderError ||
     error instanceof NotFound ||
+    error instanceof WithExitCode ||
     isNotCapable(error) ||
     isOfTheSystem
   );

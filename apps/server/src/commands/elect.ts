@@ -3,7 +3,7 @@ import { Command } from 'commander';
 import { interruption, withClient } from '../cli/connection.js';
 import { hold } from '../held-command/hold.js';
 import { json, line, readerKeepsUp } from '../output/print.js';
-import { addHoldOptions, type HoldOptions, waitOf } from './hold-options.js';
+import { addHoldOptions, type HoldOptions } from './hold-options.js';
 
 interface ElectOptions extends HoldOptions {
   readonly value?: string;
@@ -19,19 +19,14 @@ export function electCommand(): Command {
     .addHelpText(
       'after',
       `
-  flotilla elect scheduler --value 10.0.0.7:8080 -- ./scheduler
+  flotilla elect scheduler --value 10.0.0.7:8080 ./scheduler
   flotilla elect scheduler --observe
 
-Exit codes are those of flotilla lock.`,
+The command runs as under flotilla lock, with the same exit codes.`,
     )
     .action(async (name: string, command: readonly string[], options: ElectOptions) => {
       if (options.observe === true) return await observe(name, options);
-      await withClient(options, async (client) => {
-        const { keyspace, ttlMs, value = '' } = options;
-        const rules = { keyspace, ttlMs, value, signal: interruption() };
-        await using office = await client.elect(name, { ...rules, ...waitOf(options) });
-        await hold(office, command, `leading ${name} (token ${office.token}); Ctrl-C resigns`, options.json === true);
-      });
+      await hold({ name, election: true, shared: false, value: options.value ?? '' }, command, options);
     });
 }
 

@@ -1,44 +1,47 @@
-import type { LockOptions } from '@flotilla/client';
-import { Command } from 'commander';
-import { interruption, withClient } from '../cli/connection.js';
-import { ExitCode } from '../errors/exit-code.js';
+import { hostname } from 'node:os';
+import { Command, Option } from 'commander';
+import { denoHere } from '../deno/deno.js';
 import { hold } from '../held-command/hold.js';
-import { addHoldOptions, type HoldOptions, waitOf } from './hold-options.js';
+import { addHoldOptions, type HoldOptions, seconds } from './hold-options.js';
+
+/** A year, in s. */
+const PERIOD_MAX_S = 31_536_000;
 
 interface LockCommandOptions extends HoldOptions {
   readonly shared?: boolean;
-  readonly try?: boolean;
 }
 
-/** `flotilla lock NAME -- COMMAND`: one at a time, across machines. */
+/** `flotilla lock NAME COMMAND`: flock(1) across machines. */
 export function lockCommand(): Command {
   return addHoldOptions(new Command('lock'))
     .description('run a command while holding a lock')
-    .option('--shared', 'share the lock with others who ask for it so: readers together, or one writer')
-    .option('--try', 'do not wait: exit with code 4 if the lock is not free')
+    .option('-s, --shared', 'share the lock with others who ask for it so: readers together, or one writer')
+    .addOption(new Option('-x, --exclusive', 'do not share the lock (the default)').conflicts('shared'))
+    .addOption(new Option('-e').hideHelp().implies({ exclusive: true }))
+    .option(
+      '--once-per <duration>',
+      'for cron: exit with 0 if any machine has already started the job in this period, such as 1m',
+      seconds(1, PERIOD_MAX_S),
+    )
     .addHelpText(
       'after',
       `
-  flotilla lock backup -- ./backup.sh --full
-  flotilla lock backup --try -- ./backup.sh            does nothing if another machine runs it
+  flotilla lock backup ./backup.sh --full
+  flotilla lock -n backup ./backup.sh                  does nothing while another machine runs it
+  flotilla lock --once-per 1m backup ./backup.sh       in each crontab: one machine runs it
+  flotilla locks backup                                shows who holds the lock and who waits
 
-The exit code is the command's; 4 if the lock was not free in time, or was lost. A lost lock stops the command.
+The exit code is the command's; 4 if the lock was busy or lost, or the cluster was unavailable.
+All processes of the command keep the lock, and are stopped before it can expire.
 The command finds its fencing token in FLOTILLA_LOCK_TOKEN. Without a command, the lock is held until interrupted.`,
     )
     .action(async (name: string, command: readonly string[], options: LockCommandOptions) => {
-      await withClient(options, async (client) => {
-        const { keyspace, ttlMs } = options;
-        const rules: LockOptions = { keyspace, ttlMs, shared: options.shared ?? false, signal: interruption() };
-        await using lock =
-          options.try === true
-            ? await client.tryLock(name, rules)
-            : await client.lock(name, { ...rules, ...waitOf(options) });
-        if (lock === undefined) {
-          process.stderr.write(`flotilla: ${name} is held by another\n`);
-          process.exitCode = ExitCode.unavailable;
-          return;
-        }
-        await hold(lock, command, `holding ${name} (token ${lock.token}); Ctrl-C releases it`, options.json === true);
-      });
+      await hold({ name, election: false, shared: options.shared === true, value: identity() }, command, options);
     });
+}
+
+/** What `flotilla locks` shows of this process. */
+function identity(): string {
+  const mayAsk = (denoHere()?.permission({ name: 'sys', kind: 'hostname' }) ?? 'granted') === 'granted';
+  return `pid ${process.pid} on ${mayAsk ? hostname() : 'unknown'}`;
 }

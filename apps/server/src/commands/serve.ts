@@ -35,7 +35,7 @@ function optionOf(setting: Setting): Option {
   );
 }
 
-async function serve(options: Record<string, string | boolean | undefined>): Promise<ExitCode> {
+async function serve(options: Record<string, string | boolean | undefined>): Promise<number> {
   const flags = new Map(
     Object.entries(options).filter((entry): entry is [string, string | boolean] => entry[1] !== undefined),
   );

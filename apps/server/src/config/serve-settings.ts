@@ -79,4 +79,10 @@ export const SERVE_SETTINGS: readonly Setting[] = [
 ];
 
 /** FLOTILLA_* variables that other parts of the program read. */
-export const OTHER_VARIABLES: readonly string[] = ['FLOTILLA_ENDPOINTS', 'FLOTILLA_CONFIG', GIVEN_HEAP_VARIABLE];
+export const OTHER_VARIABLES: readonly string[] = [
+  'FLOTILLA_ENDPOINTS',
+  'FLOTILLA_CONFIG',
+  'FLOTILLA_LOCK_TOKEN',
+  'FLOTILLA_LOCK_MARKS',
+  GIVEN_HEAP_VARIABLE,
+];

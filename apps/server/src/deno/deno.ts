@@ -3,7 +3,7 @@ export type DenoPermission =
   | { readonly name: 'read' | 'write'; readonly path: string }
   | { readonly name: 'net'; readonly host: string }
   | { readonly name: 'env'; readonly variable?: string }
-  | { readonly name: 'sys'; readonly kind: 'statfs' | 'homedir' };
+  | { readonly name: 'sys'; readonly kind: 'statfs' | 'hostname' | 'homedir' };
 
 /** The parts of Deno's API that the program uses. */
 export interface Deno {

@@ -1,4 +1,4 @@
-import { type ErrorCode, isFlotillaError } from '@flotilla/errors';
+import { type ErrorCode, type FlotillaError, isFlotillaError } from '@flotilla/errors';
 import { NotFound } from './not-found.js';
 
 /** Exit codes of the flotilla command; docs/health.md has the same table. */
@@ -63,6 +63,16 @@ const BY_CODE: Partial<Record<ErrorCode, ExitCode>> = {
   StorageCorrupt: ExitCode.storage,
   StorageFull: ExitCode.storage,
 };
+
+/** An error that is reported as its cause is, but with another exit code, such as one that the user has chosen. */
+export class WithExitCode extends Error {
+  readonly exitCode: number;
+
+  constructor(cause: FlotillaError, exitCode: number) {
+    super(cause.message, { cause });
+    this.exitCode = exitCode;
+  }
+}
 
 /** The exit code that says best what `error` was. */
 export function exitCodeOf(error: unknown): ExitCode {

@@ -1,29 +1,73 @@
 import { once } from 'node:events';
-import type { Lock } from '@flotilla/client';
+import type { FlotillaClient, Lock } from '@flotilla/client';
 import { isFlotillaError } from '@flotilla/errors';
-import { interruption } from '../cli/connection.js';
-import { ExitCode } from '../errors/exit-code.js';
-import { json, line } from '../output/print.js';
+import { interruption, withClient } from '../cli/connection.js';
+import { commandOf, type HoldOptions } from '../commands/hold-options.js';
+import { ExitCode, exitCodeOf, WithExitCode } from '../errors/exit-code.js';
+import { errorLine, json, line } from '../output/print.js';
+import { acquire, type Claim } from './acquire.js';
 import { runWhileHeld } from './run-while-held.js';
+import { claimTick } from './tick.js';
 
 /**
- * Runs a command while a lock is held, or, without a command, holds the lock until interrupted. Sets the exit code: the
- * command's, or 4 if the lock was lost.
- *
- * @param told What to print once the lock is held and there is no command
+ * Takes a lock and runs a command under it, or, without a command, holds the lock until interrupted. Sets the exit code:
+ * the command's, or the one that the options give for a busy lock, a lost lock and an unavailable cluster.
  */
-export async function hold(lock: Lock, command: readonly string[], told: string, asJson: boolean): Promise<void> {
-  if (command.length > 0) {
-    const code = await runWhileHeld(command, lock);
-    process.exitCode = lock.signal.aborted ? ExitCode.unavailable : code;
-    return;
+export async function hold(claim: Claim, words: readonly string[], options: HoldOptions): Promise<void> {
+  const command = commandOf(words, options);
+  try {
+    process.exitCode = await withClient(options, (client) => holdWith(client, claim, command, options));
+  } catch (error) {
+    const code = exitCodeOf(error);
+    const isUnavailable = code === ExitCode.unavailable || code === ExitCode.outcomeUnknown;
+    if (!isUnavailable || options.unavailableExitCode === undefined || !isFlotillaError(error)) throw error;
+    throw new WithExitCode(error, options.unavailableExitCode);
   }
-  if (asJson) json({ name: lock.name, token: lock.token, lease: lock.lease });
-  else line(told);
+}
+
+async function holdWith(
+  client: FlotillaClient,
+  claim: Claim,
+  command: readonly string[],
+  options: HoldOptions,
+): Promise<number> {
+  const { oncePer, keyspace, ttlMs } = options;
+  if (oncePer !== undefined) {
+    const tick = { name: claim.name, keyspace, periodMs: oncePer, startedAt: Date.now() - performance.now() };
+    if (!(await claimTick(client, tick))) return ExitCode.ok;
+  }
   const interrupted = interruption();
-  await once(AbortSignal.any([interrupted, lock.signal]), 'abort');
-  if (interrupted.aborted) return;
-  const { reason } = lock.signal;
-  process.stderr.write(`flotilla: ${isFlotillaError(reason) ? reason.message : String(reason)}\n`);
-  process.exitCode = ExitCode.unavailable;
+  for (;;) {
+    await using lock = await acquire(client, claim, options, interrupted);
+    if (lock === undefined) {
+      tell(`${claim.name} is held by another`);
+      return options.conflictExitCode;
+    }
+    const end =
+      command.length === 0
+        ? await holdUntilInterrupted(lock, claim, options, interrupted)
+        : await runWhileHeld(command, lock, { ttlMs, waitsForBackground: options.close !== true, interrupted, tell });
+    if (end !== 'not started') return end === 'lost' ? options.lostExitCode : end;
+  }
+}
+
+async function holdUntilInterrupted(
+  lock: Lock,
+  { election }: Claim,
+  options: HoldOptions,
+  interrupted: AbortSignal,
+): Promise<number | 'lost'> {
+  const { name, token, lease } = lock;
+  if (options.json === true) json({ name, token, lease });
+  else if (election) line(`leading ${name} (token ${token}); Ctrl-C resigns`);
+  else line(`holding ${name} (token ${token}); Ctrl-C releases it`);
+  const end = AbortSignal.any([interrupted, lock.signal]);
+  if (!end.aborted) await once(end, 'abort');
+  if (interrupted.aborted) return ExitCode.ok;
+  tell((lock.signal.reason as Error).message);
+  return 'lost';
+}
+
+function tell(text: string): void {
+  errorLine(`flotilla: ${text}`);
 }

@@ -1,95 +1,117 @@
-import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { constants } from 'node:os';
+import { setTimeout } from 'node:timers/promises';
+import type { Lock } from '@flotilla/client';
 import { FlotillaError } from '@flotilla/errors';
+import { isNotCapable } from '../deno/deno.js';
+import { WithExitCode } from '../errors/exit-code.js';
+import { CommandProcesses } from './command-processes.js';
+import { SignalRelay } from './signal-relay.js';
+import { Watchdog } from './watchdog.js';
 
-/** Signals that this process passes on to the command. */
-const PASSED_ON = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
-/** How long the command has to end after SIGTERM once the lock is lost, in s; then it gets SIGKILL. */
-const GRACE_S = 5;
-/** What a shell adds to the number of the signal that ended a command. */
+/** Exit codes of a shell: a command cannot be executed, is not found, or was ended by signal 0. */
+const NOT_EXECUTABLE = 126;
+const NOT_FOUND = 127;
 const SIGNALLED = 128;
+/** The pause between two looks for background processes grows from the first to the longest, in ms. */
+const FIRST_PAUSE_MS = 20;
+const LONGEST_PAUSE_MS = 500;
 
-/**
- * A POSIX shell script that reads the command's pid, then a line when the command has ended. If its input ends before
- * that line, `flotilla` was killed, and the command must not outlive the lock.
- */
-const GUARD = `read pid || exit; read done && exit; kill -TERM "$pid" || exit; sleep ${GRACE_S}; kill -KILL "$pid"`;
-
-/** What a command runs under. */
-export interface Held {
-  /** Aborts when it is lost. */
-  readonly signal: AbortSignal;
-  readonly token: number;
+/** Options for `runWhileHeld`. */
+export interface RunOptions {
+  readonly ttlMs: number;
+  /** Whether background processes keep the lock after the command has ended. */
+  readonly waitsForBackground: boolean;
+  /** Aborts if the user no longer wants the command to start. */
+  readonly interrupted: AbortSignal;
+  /** Prints a remark for the user. */
+  tell(text: string): void;
 }
 
 /**
- * Runs a command, and stops it if what it runs under is lost, or if this process is killed. Passes signals on. Resolves
- * to the command's exit code, which is 128 + the signal's number if a signal ended it.
+ * Runs a command, and resolves when all its processes have ended: to its exit code as a shell reports it, to `lost` if
+ * it was stopped because of the lock, or to `not started` if the lock was lost before.
  *
  * Rejects with InvalidArgument if the command cannot be started.
  */
-export async function runWhileHeld([file = '', ...args]: readonly string[], held: Held): Promise<number> {
-  // With a terminal the command stays in its foreground group, and gets Ctrl-C from there.
-  const hasTerminal = process.stdin.isTTY;
-  const ownGroup = !hasTerminal && process.platform !== 'win32';
-  const env = { ...process.env, FLOTILLA_LOCK_TOKEN: String(held.token) };
-  const send = (signal: NodeJS.Signals): void => signalTo(target, signal);
-  const passOn = (signal: NodeJS.Signals): void => {
-    if (!hasTerminal || signal !== 'SIGINT') send(signal);
-  };
-  for (const signal of PASSED_ON) process.on(signal, passOn);
-  // Before the command, which would otherwise run unguarded while the guard starts.
-  const guard = startGuard();
-  const child = spawn(file, args, { stdio: 'inherit', detached: ownGroup, env });
-  const ended = exitOf(child, file);
-  const target = child.pid === undefined ? undefined : ownGroup ? -child.pid : child.pid;
-  guard?.stdin?.write(`${target ?? ''}\n`);
-  let kill: NodeJS.Timeout | undefined;
-  const stop = (): void => {
-    process.stderr.write(`flotilla: ${(held.signal.reason as Error).message}; stopping the command\n`);
-    send('SIGTERM');
-    kill = setTimeout(() => send('SIGKILL'), GRACE_S * 1_000);
-  };
-  held.signal.addEventListener('abort', stop, { once: true });
-  try {
-    return await ended;
-  } finally {
-    clearTimeout(kill);
-    held.signal.removeEventListener('abort', stop);
-    for (const signal of PASSED_ON) process.off(signal, passOn);
-    guard?.stdin?.end('done\n');
+export async function runWhileHeld(
+  command: readonly string[],
+  lock: Pick<Lock, 'token' | 'signal' | 'remainingMs'>,
+  options: RunOptions,
+): Promise<number | 'lost' | 'not started'> {
+  const processes = new CommandProcesses();
+  using relay = new SignalRelay(processes);
+  const [running] = await Promise.all([processes.list(), relay.settled()]);
+  const canScan = running !== undefined;
+  if (!canScan && process.platform !== 'win32') {
+    options.tell('cannot list processes with sh, grep and awk; only the first process of the command is guarded');
   }
+  await using watchdog = new Watchdog(lock, options.ttlMs, processes, canScan);
+  while (!watchdog.hasTime && !lock.signal.aborted) await setTimeout(FIRST_PAUSE_MS);
+  const early = relay.received ?? (options.interrupted.aborted ? 'SIGINT' : undefined);
+  if (early !== undefined) return SIGNALLED + constants.signals[early];
+  if (lock.signal.aborted) return 'not started';
+
+  const { stopping } = watchdog;
+  stopping.addEventListener('abort', () => options.tell(`${(stopping.reason as Error).message}; stopping the command`));
+  // Before the start, so that the command never runs unguarded, and again with its process id.
+  watchdog.arm();
+  const exited = exitOf(command, processes, lock.token);
+  watchdog.arm();
+  const { code, signal } = await exited;
+  if (canScan && (options.waitsForBackground || stopping.aborted))
+    await backgroundEnds(processes, watchdog, relay, options);
+  await relay.settled();
+  if (stopping.aborted || lock.signal.aborted) return 'lost';
+  if (signal === 'SIGINT' && relay.wasCtrlC) process.once('exit', dieOfCtrlC);
+  return signal === null ? (code ?? 1) : SIGNALLED + constants.signals[signal];
 }
 
-function startGuard(): ChildProcess | undefined {
-  if (process.platform === 'win32') return undefined;
-  const guard = spawn('/bin/sh', ['-c', GUARD], {
-    stdio: ['pipe', 'ignore', 'ignore'],
-    detached: true,
-  });
-  // Without a shell the command is as safe as its fencing token makes it.
-  guard.on('error', () => undefined);
-  guard.stdin?.on('error', () => undefined);
-  guard.unref();
-  return guard;
-}
-
-function signalTo(target: number | undefined, signal: NodeJS.Signals): void {
+async function exitOf(
+  command: readonly string[],
+  processes: CommandProcesses,
+  token: number,
+): Promise<{ readonly code: number | null; readonly signal: NodeJS.Signals | null }> {
   try {
-    if (target !== undefined) process.kill(target, signal);
-  } catch {
-    // It has ended already.
-  }
-}
-
-async function exitOf(child: ChildProcess, file: string): Promise<number> {
-  try {
+    const child = processes.start(command, { FLOTILLA_LOCK_TOKEN: String(token) });
     const [code, signal] = (await once(child, 'exit')) as [number | null, NodeJS.Signals | null];
-    if (signal === null) return code ?? 1;
-    return SIGNALLED + constants.signals[signal];
+    return { code, signal };
   } catch (cause) {
-    const reason = `${file} cannot be started: ${(cause as Error).message}`;
-    throw new FlotillaError('InvalidArgument', { message: reason, details: { argument: 'command', reason }, cause });
+    if (isNotCapable(cause)) throw cause;
+    const { code, message } = cause as NodeJS.ErrnoException;
+    const why = code === 'ENOENT' ? 'command not found' : code === 'EACCES' ? 'permission denied' : message;
+    const reason = `${command[0]} cannot be started: ${why}`;
+    const details = { argument: 'command', reason };
+    const error = new FlotillaError('InvalidArgument', { message: reason, details, cause });
+    throw new WithExitCode(error, code === 'ENOENT' ? NOT_FOUND : NOT_EXECUTABLE);
   }
+}
+
+/** Waits until the processes that the command left behind have ended, or cannot be killed. */
+async function backgroundEnds(
+  processes: CommandProcesses,
+  watchdog: Watchdog,
+  relay: SignalRelay,
+  options: RunOptions,
+): Promise<void> {
+  for (let pauseMs = FIRST_PAUSE_MS; ; pauseMs = Math.min(2 * pauseMs, LONGEST_PAUSE_MS)) {
+    const { hasFinished } = watchdog;
+    const running = await processes.list();
+    if (running?.length === 0) return;
+    const pids = running?.map(({ pid }) => pid).join(', ') ?? 'unknown';
+    if (hasFinished) return options.tell(`processes of the command could not be killed: ${pids}`);
+    if (!relay.hasCommandEnded) {
+      relay.hasCommandEnded = true;
+      watchdog.arm();
+      if (process.stderr.isTTY && !watchdog.stopping.aborted) {
+        options.tell(`background processes keep the lock until they end: ${pids}; Ctrl-C stops them`);
+      }
+    }
+    await setTimeout(pauseMs);
+  }
+}
+
+/** A shell ends a loop or script after Ctrl-C only if its child died of the signal. */
+function dieOfCtrlC(): void {
+  if (process.platform !== 'win32') process.removeAllListeners('SIGINT').kill(process.pid, 'SIGINT');
 }

@@ -17,7 +17,7 @@ const LAST_LINES_MS = 1_000;
  *
  * @param serviceVariables variables that look like settings and were ignored
  */
-export async function runServer(config: ServeConfig, serviceVariables: readonly string[]): Promise<ExitCode> {
+export async function runServer(config: ServeConfig, serviceVariables: readonly string[]): Promise<number> {
   const log = new LogBuffer({
     outlet: standardError(),
     runtime: systemRuntime,
@@ -35,7 +35,7 @@ export async function runServer(config: ServeConfig, serviceVariables: readonly 
   // Without a listener this signal ends a process: a terminal that closes sends it, and so do people who want files to
   // be read again.
   process.on('SIGHUP', () => void server?.reloadCertificates());
-  let code: ExitCode = ExitCode.ok;
+  let code: number = ExitCode.ok;
   try {
     server = await startServer(config, {
       logger,

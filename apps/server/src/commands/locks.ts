@@ -1,0 +1,89 @@
+import type { FlotillaClient } from '@flotilla/client';
+import { Command } from 'commander';
+import { addConnectionOptions, type ConnectionOptions, withClient } from '../cli/connection.js';
+import { jsonField, textOf } from '../output/bytes-text.js';
+import { json, line } from '../output/print.js';
+import { type Cell, table } from '../output/table.js';
+import { keyspaceOption } from './hold-options.js';
+
+/** How many locks are read at a time. */
+const AT_ONCE = 32;
+
+interface LocksOptions extends ConnectionOptions {
+  readonly keyspace: number;
+  readonly election?: boolean;
+}
+
+/** A holder or waiter. */
+interface Entry {
+  readonly name: Uint8Array;
+  readonly holds: boolean;
+  readonly shared: boolean;
+  readonly token: number;
+  readonly lease: number;
+  readonly ttlMs: number;
+  readonly remainingMs: number;
+  readonly value: Uint8Array;
+}
+
+/** `flotilla locks [NAME]`: who holds a lock, and who waits. */
+export function locksCommand(): Command {
+  return addConnectionOptions(new Command('locks').argument('[name]', 'default: all that are held'))
+    .description('show who holds a lock or leads an election, and who waits')
+    .addOption(keyspaceOption())
+    .option('--election', 'show elections instead of locks')
+    .action(async (name: string | undefined, options: LocksOptions) => {
+      const entries = await withClient(options, async (client) => {
+        const names = name === undefined ? await namesOf(client, options) : [Buffer.from(name)];
+        const read: Entry[][] = [];
+        for (let at = 0; at < names.length; at += AT_ONCE) {
+          read.push(
+            ...(await Promise.all(names.slice(at, at + AT_ONCE).map((each) => queueOf(client, each, options)))),
+          );
+        }
+        return read.flat();
+      });
+      const isElection = options.election === true;
+      if (options.json === true) json({ contenders: entries.map(jsonOf) });
+      else if (entries.length === 0) line(isElection ? 'nobody leads' : `nobody holds ${name ?? 'a lock'}`);
+      else {
+        const rows = entries.map((entry) => rowOf(entry, isElection));
+        process.stdout.write(table(['NAME', 'STATE', 'TOKEN', 'LEASE', 'TIME TO LIVE', 'WHO'], rows));
+      }
+    });
+}
+
+/** The keys of a queue begin with `{lock/NAME}/` or `{elect/NAME}/`, with `%` and `}` in the name percent-encoded. */
+async function namesOf(client: FlotillaClient, { keyspace, election }: LocksOptions): Promise<Uint8Array[]> {
+  const prefix = election === true ? '{elect/' : '{lock/';
+  const names = new Set<string>();
+  for await (const { key } of client.scan({ prefix }, { keyspace, keysOnly: true })) {
+    const name = /^([^}]+)\}\/[rw]\//.exec(Buffer.from(key).toString('latin1', prefix.length))?.[1];
+    if (name !== undefined) names.add(name.replaceAll(/%(25|7D)/g, decodeURIComponent));
+  }
+  return [...names].map((name) => Buffer.from(name, 'latin1'));
+}
+
+async function queueOf(client: FlotillaClient, name: Uint8Array, options: LocksOptions): Promise<Entry[]> {
+  const { keyspace, election = false } = options;
+  const entries: Entry[] = [];
+  for (const { holds, shared, token, lease, bytes } of await client.contenders(name, { keyspace, election })) {
+    const info = lease === 0 ? undefined : await client.leases.get(lease, { keyspace });
+    const { ttlMs = 0, remainingMs = 0 } = info ?? {};
+    entries.push({ name, holds, shared, token, lease, ttlMs, remainingMs, value: bytes });
+  }
+  return entries;
+}
+
+function rowOf({ name, holds, shared, token, lease, ttlMs, remainingMs, value }: Entry, isElection: boolean): Cell[] {
+  const state = `${holds ? (isElection ? 'leads' : 'holds') : 'waits'}${shared ? ' (shared)' : ''}`;
+  const texts = [textOf(name), state, String(token), String(lease), `${remainingMs} of ${ttlMs} ms`, textOf(value)];
+  return texts.map((text) => ({ text }));
+}
+
+function jsonOf({ name, value, ...rest }: Entry): object {
+  // The value that `flotilla lock` gives.
+  const [, pid, host] = /^pid (\d+) on (\S+)$/.exec(textOf(value)) ?? [];
+  const identity = pid === undefined ? {} : { host, pid: Number(pid) };
+  return { ...jsonField('name', name), ...rest, ...jsonField('value', value), ...identity };
+}

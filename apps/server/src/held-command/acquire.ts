@@ -1,0 +1,68 @@
+import { setTimeout } from 'node:timers/promises';
+import type { FlotillaClient, Lock } from '@flotilla/client';
+import { FlotillaError } from '@flotilla/errors';
+import type { HoldOptions } from '../commands/hold-options.js';
+import { WithExitCode } from '../errors/exit-code.js';
+
+/** After the time to wait, how long the cluster has to grant the lock or to show that it is busy, in ms. */
+const VERDICT_MS = 3_000;
+const PAUSE_MS = 50;
+
+/** The lock or election that a command asks for. */
+export interface Claim {
+  readonly name: string;
+  readonly election: boolean;
+  readonly shared: boolean;
+  /** What others see of the holder. */
+  readonly value: string;
+}
+
+/**
+ * Takes a lock, and waits as long as the options allow. Resolves to undefined if they allow no wait and the lock is
+ * busy. Rejects with the exit code for a conflict if it was busy for the whole wait.
+ */
+export async function acquire(
+  client: FlotillaClient,
+  { name, election, shared, value }: Claim,
+  options: HoldOptions,
+  interrupted: AbortSignal,
+): Promise<Lock | undefined> {
+  const { keyspace, ttlMs } = options;
+  const waitMs = options.try === true ? 0 : (options.wait ?? options.waitMs);
+  const over = new AbortController();
+  const signal = AbortSignal.any([interrupted, over.signal]);
+  const rules = { keyspace, ttlMs, value, signal };
+  if (waitMs === 0 && !election) return await client.tryLock(name, { ...rules, shared });
+  const taking = election ? client.elect(name, rules) : client.lock(name, { ...rules, shared });
+  if (waitMs === undefined) return await taking;
+
+  // A timeout alone would call a free lock busy if the wait is short, and could not tell a busy lock from an outage.
+  const isBusy = async (): Promise<boolean> => {
+    await setTimeout(waitMs, undefined, { signal });
+    for (const end = performance.now() + VERDICT_MS; performance.now() < end;) {
+      const timeoutMs = Math.min(VERDICT_MS, options.timeoutMs);
+      const contenders = await client.contenders(name, { keyspace, election, timeoutMs, signal });
+      if (contenders.some(({ holds }) => !holds)) return true;
+      await setTimeout(PAUSE_MS, undefined, { signal });
+    }
+    return false;
+  };
+  const verdict = isBusy().finally(() => over.abort());
+  verdict.catch(() => undefined);
+  try {
+    return await taking;
+  } catch (error) {
+    if (interrupted.aborted || !over.signal.aborted) throw error;
+    if (!(await verdict)) throw timedOut(waitMs, 'the cluster did not grant it');
+    if (waitMs === 0) return undefined;
+    throw new WithExitCode(timedOut(waitMs, `${name} is held by another`), options.conflictExitCode);
+  } finally {
+    over.abort();
+  }
+}
+
+function timedOut(timeoutMs: number, cause: string): FlotillaError<'Timeout'> {
+  const operation = 'waiting for the lock';
+  const message = `${operation} did not finish within ${timeoutMs} ms: ${cause}`;
+  return new FlotillaError('Timeout', { message, details: { operation, ms: timeoutMs }, outcome: 'definite' });
+}

@@ -1,4 +1,5 @@
 import type { FlotillaError } from '@flotilla/errors';
+import type { NodeMemory } from '@flotilla/routing';
 import type { Runtime } from '@flotilla/runtime';
 import type { LogEngine, SnapshotStore } from '@flotilla/storage';
 import type { NodeCatalog } from './bootstrap/node-catalog.js';
@@ -36,6 +37,7 @@ export interface ClusterMemberOptions {
   readonly trace: GroupTraceSink | undefined;
   readonly rebalancerParts: ReplaceRebalancerParts | undefined;
   readonly traffic: ClientTraffic;
+  readonly memory: () => NodeMemory | undefined;
   readonly onEvent: ClusterEventListener;
   /**
    * This node serves: group 0 applied something here, or it holds no replica of it. Also called when the cluster

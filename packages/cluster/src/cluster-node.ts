@@ -13,7 +13,7 @@ import {
 import {
   canonicalAddress,
   type ClusterTopology,
-  groupOfVshard,
+  groupOfVshard, type NodeMemory,
   METADATA_GROUP,
   type RoutingTable,
 } from '@flotilla/routing';
@@ -44,7 +44,7 @@ import { nodeStatusOf } from './observability/node-report.js';
 import type { NodeStatus, ReadinessCheck } from './observability/node-status.js';
 import { readinessChecks } from './observability/readiness.js';
 import type {
-  MigrationResult,
+  MigrateOptions, MigrationResult,
   ReplicationFactorOptions,
   SplitOptions,
   SplitResult,
@@ -359,6 +359,15 @@ export class ClusterNode implements AsyncDisposable {
    */
   reportQuota(exceeded: QuotaReport | undefined): void {
     this.#life.member?.control.fullMembers.report(exceeded);
+    this.#life.member?.control.rebalancer.checkMemory();
+  }
+
+  /**
+   * Says how to measure this node's memory, so that it gets no more replicas than fit. `reportQuota` then also asks
+   * for replicas to be moved away when memory runs short.
+   */
+  measureMemory(measure: () => NodeMemory): void {
+    this.#life.measureMemory = measure;
   }
 
   /** A voter of a group held here that has reported to have no memory for more data. */
@@ -408,15 +417,18 @@ export class ClusterNode implements AsyncDisposable {
 
   /**
    * Splits vShards off into a new group on the same voters; resolves when the split has ended. Rejects with
-   * InvalidArgument, with NotReady while the group moves or splits, or as `rebalance` does.
+   * InvalidArgument, also while clients of release 0.1 are in use, with NotReady while the group moves or splits, or as `rebalance` does.
    */
   async split(group: number, options: SplitOptions = {}): Promise<SplitResult> {
     return this.#life.requireMember().control.moves.split(group, options);
   }
 
-  /** Gives a vShard a group of its own, and moves one of its replicas to a node. Rejects as `split` does. */
-  async migrate(vshard: number, node: number, wait: WaitOptions = {}): Promise<MigrationResult> {
-    return this.#life.requireMember().control.migrate(vshard, node, wait);
+  /**
+   * Gives a vShard a group of its own, and moves one of its replicas to a node. Rejects as `split` does, or with
+   * QuotaExceeded if it does not fit. A failure after the split has the outcome `unknown`.
+   */
+  async migrate(vshard: number, node: number, options: MigrateOptions = {}): Promise<MigrationResult> {
+    return this.#life.requireMember().control.migrate(vshard, node, options);
   }
 
   /**

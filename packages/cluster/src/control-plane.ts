@@ -1,5 +1,6 @@
+import { toFlotillaError } from '@flotilla/errors';
 import { Role } from '@flotilla/raft-core';
-import { METADATA_GROUP } from '@flotilla/routing';
+import { METADATA_GROUP, type NodeMemory } from '@flotilla/routing';
 import type { Runtime } from '@flotilla/runtime';
 import { foundingEntry } from './bootstrap/founding.js';
 import type { CheckedClusterConfig } from './cluster-config.js';
@@ -19,6 +20,7 @@ import { MembershipReports } from './membership/membership-reports.js';
 import { MetadataGroup } from './membership/metadata-group.js';
 import { MetadataPulls } from './membership/metadata-pulls.js';
 import { PlacementDriver } from './membership/placement-driver.js';
+import type { NodeFacts } from './membership/placement-input.js';
 import { ReplicaCommands } from './membership/replica-commands.js';
 import type { ReplicaKeeper } from './membership/replica-keeper.js';
 import { StrayRemoval } from './membership/stray-removal.js';
@@ -34,7 +36,8 @@ import type { ClusterEventListener } from './observability/cluster-event.js';
 import { confChangeEvent } from './observability/conf-change-event.js';
 import type { FirstSnapshots } from './raft-loop/first-snapshots.js';
 import type { ClientTraffic } from './rebalancer/client-traffic.js';
-import { ManualMoves, type MigrationResult } from './rebalancer/manual-moves.js';
+import { ManualMoves, type MigrateOptions, type MigrationResult } from './rebalancer/manual-moves.js';
+import { factsOf } from './rebalancer/node-facts.js';
 import { GroupRebuilder } from './repair/group-rebuilder.js';
 import { RepairCommands } from './repair/repair-commands.js';
 import { SplitDriver } from './split/split-driver.js';
@@ -43,6 +46,8 @@ import { SplitDriver } from './split/split-driver.js';
 const LEVEL_LOOK_ELECTIONS = 30;
 /** Election timeouts after which a node without address and process is removed. */
 const STRAY_ELECTIONS = 6;
+/** Election timeouts in which a server that started without its disk can return with it. */
+const STRAY_GRACE_ELECTIONS = 30;
 /** Election timeouts after which leaders announce themselves again. */
 const ANNOUNCE_ELECTIONS = 120;
 
@@ -59,6 +64,7 @@ export interface ControlPlaneOptions {
   readonly replicas: ReplicaKeeper;
   readonly firstSnapshots: FirstSnapshots;
   readonly traffic: ClientTraffic;
+  readonly memory: () => NodeMemory | undefined;
   readonly peers: Peers;
   readonly rebalancerParts: ReplaceRebalancerParts | undefined;
   readonly onEvent: ClusterEventListener;
@@ -145,6 +151,8 @@ export class ControlPlane implements GroupObserver {
         },
       },
       traffic: options.traffic,
+      memory: options.memory,
+      strays: () => this.#strays.due,
       replaceParts: options.rebalancerParts,
       onEvent,
     });
@@ -158,14 +166,25 @@ export class ControlPlane implements GroupObserver {
       peers,
     });
     this.#levels = levels;
-    const decisions = new MemberDecisions({ metadata, leaders, peers, levels });
+    const { loads, sizes } = this.rebalancer;
+    const facts = async (): Promise<NodeFacts> => factsOf(await loads.read());
+    const decisions = new MemberDecisions({ metadata, leaders, peers, levels, facts });
     this.decisions = decisions;
-    const patienceMs = STRAY_ELECTIONS * electionTimeoutMs;
-    this.#strays = new StrayRemoval({ runtime, patienceMs, metadata, peers, decisions, onEvent });
+    const replacesVoters = config.replaceDeadAfterMs > 0;
+    this.#strays = new StrayRemoval({
+      runtime,
+      intervalMs: STRAY_ELECTIONS * electionTimeoutMs,
+      graceMs: Math.min(STRAY_GRACE_ELECTIONS * electionTimeoutMs, replacesVoters ? config.replaceDeadAfterMs : Infinity),
+      replacesVoters,
+      metadata,
+      peers,
+      decisions,
+      onEvent,
+    });
 
     // On every node
     this.members = new MemberCommands({ view, leaders, decisions });
-    this.moves = new ManualMoves({ view, metadata, leaders, loads: this.rebalancer.loads, stopping });
+    this.moves = new ManualMoves({ view, metadata, leaders, loads, sizes, stopping });
     this.#splits = new SplitDriver({ ...options, metadata, commands });
     this.repairs = new RepairCommands({ ...options, metadata, loads: this.rebalancer.loads });
     this.#rebuilder = new GroupRebuilder({ ...options, metadata });
@@ -221,11 +240,13 @@ export class ControlPlane implements GroupObserver {
   }
 
   /** Moves a vShard to a node, then its leadership. */
-  async migrate(vshard: number, node: number, wait: WaitOptions): Promise<MigrationResult> {
-    const result = await this.moves.migrate(vshard, node, wait);
+  async migrate(vshard: number, node: number, options: MigrateOptions): Promise<MigrationResult> {
+    const result = await this.moves.migrate(vshard, node, options);
     // The data has moved even if this fails, as it may during an election. The leader balance has the last word anyway.
-    await this.transfer(result.group, node, wait).catch(() => undefined);
-    return result;
+    return this.transfer(result.group, node, options).then(
+      () => result,
+      (error: unknown) => ({ ...result, remark: `the leadership did not move: ${toFlotillaError(error).message}` }),
+    );
   }
 
   /** Moves all leadership off this node, which is about to stop. Never rejects; takes at most `timeoutMs`. */

@@ -56,7 +56,7 @@ export function answerRequests(member: ClusterMember, options: ClusterMemberOpti
 }
 
 function joinServer(member: ClusterMember, { runtime, requests, view }: ClusterMemberOptions): JoinServer {
-  const { leaders, metadata, placement } = member.control;
+  const { leaders, metadata, placement, rebalancer } = member.control;
   return new JoinServer({
     runtime,
     view,
@@ -68,6 +68,7 @@ function joinServer(member: ClusterMember, { runtime, requests, view }: ClusterM
       return { node, addresses: view.state.topology.nodes.get(node)?.addresses ?? [] };
     },
     propose: (entry, wait) => metadata.proposeAsLeader(entry, wait),
+    needsPlanning: () => rebalancer.plansJoins(),
     passOn: (join, signal) =>
       throughLeader(leaders, METADATA_GROUP, {
         here: () => Promise.reject(redirect(leaders)),

@@ -23,6 +23,7 @@ import { Observers } from './multi-raft/observers.js';
 import type { ClusterEvent } from './observability/cluster-event.js';
 import { EventCounts } from './observability/cluster-metrics.js';
 import { lifecycleDetail } from './observability/node-report.js';
+import type { NodeMemory } from '@flotilla/routing';
 import { ClientTraffic } from './rebalancer/client-traffic.js';
 import { nodeStops, notReady } from './refusals.js';
 
@@ -33,6 +34,7 @@ const INCARNATION_BYTES = 8;
 /** Runs a node from startup through membership to shutdown. */
 export class NodeLife {
   readonly traffic: ClientTraffic = new ClientTraffic();
+  measureMemory: (() => NodeMemory) | undefined;
   readonly #options: NodeParts;
   readonly config: CheckedClusterConfig;
   readonly #catalog: NodeCatalog;
@@ -247,6 +249,7 @@ export class NodeLife {
       trace: this.#options.trace,
       rebalancerParts: this.#options.rebalancerParts,
       traffic: this.traffic,
+      memory: () => this.measureMemory?.(),
       onEvent: (event) => this.#tell(event),
       ready: () => this.lifecycle.to({ phase: 'ready', nodes: memberCount(this.view.state) }),
       failed: (error) => void this.#fail(error),

@@ -45,6 +45,11 @@ export interface StateMachine {
   refusal?(command: Uint8Array): FlotillaError | undefined;
   /** Bytes that the state takes in memory. Optional; when replicas are moved, small groups go first. */
   readonly bytes?: number;
+  /**
+   * Measures the state by vShard, in short steps; commands are applied between them. Each step gives bytes by vShard,
+   * and the steps add up. Optional: with it, a large group is split by size, and not if one vShard holds it all.
+   */
+  vshardSizes?(): Iterable<ReadonlyMap<number, number>>;
   /** Pins the state as of the last applied command; streaming happens later. */
   snapshot(): PinnedSnapshot;
   /**

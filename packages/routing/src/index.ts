@@ -42,9 +42,13 @@ export {
   targetAfterStep,
 } from './placement/membership-plan.js';
 export { type LoadPiece, type PieceMove, planLoadExchange } from './placement/load-exchange.js';
-export { type ReplicaMove, targetsAfter } from './placement/replica-board.js';
+export { type Footprint, isShortOfMemory, type NodeMemory, type QuotaUse } from './placement/memory-ledger.js';
+export { hasSpareHome, planMigration } from './placement/migration-plan.js';
+export { placementObstacles } from './placement/placement-obstacles.js';
+export type { PlacementInput } from './placement/placement-rule.js';
 export { planReplicaCount } from './placement/replica-count-plan.js';
 export { planReplicaLoad, type ReplicaLoadPlanInput } from './placement/replica-load-plan.js';
+export { type ReplicaMove, targetsAfter } from './placement/replica-move.js';
 export {
   type MoveReason,
   type PlannedMove,

@@ -30,6 +30,8 @@ export interface JoinServerOptions {
   readonly propose: (entry: MetadataEntry, options: WaitOptions) => Promise<MetadataOutcome>;
   /** Passes a join on to the node that leads group 0. */
   readonly passOn: (join: ForwardedJoin, signal: AbortSignal) => Promise<JoinAnswer>;
+  /** Whether a new server must get its replicas from the rebalancer (default false: it takes all free places). */
+  readonly needsPlanning?: () => boolean;
   /** The targets have changed, so groups must add the node. */
   readonly place: () => void;
 }
@@ -86,17 +88,15 @@ export class JoinServer {
   }
 
   async #admit({ request, spkiPins }: ForwardedJoin, signal: AbortSignal): Promise<JoinAnswer> {
-    const { view, propose, place } = this.#options;
+    const { view, propose, place, needsPlanning } = this.#options;
     const joiner = { ...request.node, spkiPins };
     checkNodeLimits(view.state.topology, this.#proposed, joiner);
     this.#proposed.add(joiner);
-    const { node } = await propose(
-      {
-        kind: 'topology',
-        change: { kind: 'admit', request: joiner, learnerOf: request.learnerOf },
-      },
-      { signal },
-    ).finally(() => this.#proposed.delete(joiner));
+    const entry: MetadataEntry =
+      joiner.voter && joiner.addresses.length > 0 && needsPlanning?.() === true
+        ? { kind: 'admit-empty', request: joiner }
+        : { kind: 'topology', change: { kind: 'admit', request: joiner, learnerOf: request.learnerOf } };
+    const { node } = await propose(entry, { signal }).finally(() => this.#proposed.delete(joiner));
     place();
     await this.#untilPlaced(node, signal);
     return { node, metadata: view.state };

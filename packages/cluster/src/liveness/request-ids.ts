@@ -19,4 +19,6 @@ export const RequestId = {
   ForwardRebalance: 17,
   CatchUp: 18,
   ReplicaSurvey: 19,
+  NodeLoadWithMemory: 20,
+  VshardSizes: 21,
 } as const;

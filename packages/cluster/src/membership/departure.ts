@@ -1,38 +1,68 @@
 import { FlotillaError, isFlotillaError } from '@flotilla/errors';
 import { type GroupTarget, METADATA_GROUP, planDeparture } from '@flotilla/routing';
+import { isStalePlan } from '../metadata/metadata-changes.js';
 import type { MetadataState } from '../metadata/metadata-state.js';
-import { reachableNodes, redirectDrain } from './drain-changes.js';
+import { beforeDrain, reachableNodes } from './drain-changes.js';
 import type { WaitOptions } from '../multi-raft/hosted-groups.js';
 import type { DecidingLeader } from './member-commands.js';
 import type { MemberCommand, MemberDecision } from './membership-requests.js';
+import { placementInput } from './placement-input.js';
 import { isQuorumHeard } from './quorum-kept.js';
 
 /** The cluster level that targets decided by group 0's leader need. */
 const DEPARTURE_LEVEL = 2;
 
+type Departure = MemberCommand & { readonly kind: 'remove' | 'replace' };
+
 /**
  * Decides on group 0's leader that a node leaves; resolves once the decision is applied there. One that has left
- * already has its wish.
+ * already has its wish. The leader plans by the placement rule, and writes the decision with its targets.
  *
- * Replicas of every release can decide about a node whose groups keep their voters. Where they refuse, this leader
- * looks at the voters that the groups really have: a node may go that never came to vote, and one of two servers. Such
- * a decision is written with its targets.
- *
- * @throws {FlotillaError} InvalidArgument, UnsafeMembershipChange, QuorumLost, or what the proposal says
+ * @throws {FlotillaError} InvalidArgument, UnsafeMembershipChange, QuotaExceeded, QuorumLost, or what the proposal says
  */
 export async function decideDeparture(
-  command: MemberCommand & { readonly kind: 'remove' | 'replace' },
+  command: Departure,
   leader: DecidingLeader,
   wait: WaitOptions,
 ): Promise<MemberDecision> {
   const { node } = command;
-  const { metadata, levels } = leader;
-  const { topology, index } = metadata.state;
-  const present = topology.nodes.get(node)?.state;
-  if (present === 'decommissioned') return { node: 0, index };
-  checkMajorities(node, leader);
+  const { metadata } = leader;
   const replacement = command.kind === 'replace' ? command.replacement : 0;
-  if (present === 'draining' && replacement !== 0) return redirectDrain(node, replacement, leader, wait);
+  for (;;) {
+    metadata.checkActing();
+    const facts = metadata.state.level < DEPARTURE_LEVEL ? undefined : await leader.facts();
+    const { state } = metadata;
+    const present = state.topology.nodes.get(node)?.state;
+    const done = { node: 0, index: state.index };
+    if (present === 'decommissioned') return done;
+    checkMajorities(node, leader);
+    if (present === 'draining' && replacement === 0) return done;
+    const before = present === 'draining' ? beforeDrain(state, node, replacement) : state;
+    if (before === undefined) return done;
+    if (facts === undefined) return departAtFirstLevel(node, replacement, leader, wait);
+    try {
+      const input = placementInput(before, reachableNodes(leader), facts);
+      const targets = planDeparture({ ...input, remove: node, replacement: replacement === 0 ? undefined : replacement });
+      const entry = { kind: 'departure' as const, node, topologyVersion: state.topology.version, targets };
+      return decisionOf(await metadata.proposeAsLeader(entry, wait));
+    } catch (error) {
+      if (isFlotillaError(error, 'UnsafeMembershipChange')) throw refusedReplacement(error, replacement, leader);
+      if (!isStalePlan(error)) throw error;
+    }
+  }
+}
+
+/**
+ * At cluster level 1 every replica plans for itself, by the rule of release 0.1. Where they refuse, this leader looks at
+ * the voters that the groups really have: a node may go that never came to vote, and one of two servers.
+ */
+async function departAtFirstLevel(
+  node: number,
+  replacement: number,
+  leader: DecidingLeader,
+  wait: WaitOptions,
+): Promise<MemberDecision> {
+  const { metadata, levels } = leader;
   const reachable = reachableNodes(leader);
   const drain = (counted: readonly number[]): Promise<MemberDecision> =>
     metadata.proposeAsLeader(
@@ -112,9 +142,7 @@ function refusedReplacement(refusal: TooFewVoters, replacement: number, { metada
 }
 
 function planWithout(node: number, leader: DecidingLeader): GroupTarget[] {
-  const { topology, targets, routing, replicationFactor } = leader.metadata.state;
-  const reachable = new Set(reachableNodes(leader));
-  return planDeparture({ topology, targets, table: routing, remove: node, replicationFactor, reachable });
+  return planDeparture({ ...placementInput(leader.metadata.state, reachableNodes(leader)), remove: node });
 }
 
 function decisionOf({ node, index }: MemberDecision): MemberDecision {

@@ -1,5 +1,5 @@
 import { FlotillaError } from '@flotilla/errors';
-import { type GroupPlacement, type GroupTarget, planReplacement, planReturn, targetAfterStep } from '@flotilla/routing';
+import { type GroupTarget, planReturn } from '@flotilla/routing';
 import type { MetadataState } from '../metadata/metadata-state.js';
 import type { WaitOptions } from '../multi-raft/hosted-groups.js';
 import type { DecidingLeader } from './member-commands.js';
@@ -42,43 +42,21 @@ export async function keepNode(node: number, leader: DecidingLeader, wait: WaitO
 }
 
 /**
- * Has another node take what a draining node still has.
- * @throws {FlotillaError} as `planReplacement` does, or IncompatibleVersion below cluster level 2
+ * The state from which the removal of a draining node is planned anew, for another replacement. Undefined: nothing has
+ * to change.
+ *
+ * @throws {FlotillaError} IncompatibleVersion below cluster level 2
  */
-export async function redirectDrain(
-  node: number,
-  replacement: number,
-  leader: DecidingLeader,
-  wait: WaitOptions,
-): Promise<MemberDecision> {
-  const state = leader.metadata.state;
+export function beforeDrain(state: MetadataState, node: number, replacement: number): MetadataState | undefined {
   // A repeated command changes nothing, so it works at any level.
-  if (state.level < DRAIN_CHANGES_LEVEL && isReplacedBy(state, node, replacement))
-    return { node: 0, index: state.index };
+  if (state.level < DRAIN_CHANGES_LEVEL && isReplacedBy(state, node, replacement)) return undefined;
   checkDrainLevel(state);
-  const { topology, routing, replicationFactor } = state;
-  const groups = new Map<number, GroupPlacement>(state.targets);
-  const set = (target: GroupTarget): void => {
-    const known = groups.get(target.group);
-    if (known !== undefined) groups.set(target.group, { ...known, ...target });
-  };
-  targetsWith(state, node).forEach(set);
-  const reachable = new Set(reachableNodes(leader));
-  const steps = planReplacement({
-    topology,
-    table: { ...routing, groups },
-    remove: node,
-    add: replacement,
-    replicationFactor,
-    reachable,
-  });
-  const targets = steps.flatMap((step) => {
-    const target = groups.get(step.group);
-    return target === undefined ? [] : [targetAfterStep(target, step)];
-  });
-  const entry = { kind: 'departure' as const, node, topologyVersion: topology.version, targets };
-  const { index } = await leader.metadata.proposeAsLeader(entry, wait);
-  return { node: 0, index };
+  const targets = new Map(state.targets);
+  for (const target of targetsWith(state, node)) {
+    const known = targets.get(target.group);
+    if (known !== undefined) targets.set(target.group, { ...known, ...target });
+  }
+  return { ...state, targets };
 }
 
 function isReplacedBy({ routing, targets }: MetadataState, node: number, replacement: number): boolean {

@@ -12,6 +12,7 @@ import type { MemberDecisions } from './member-decisions.js';
 import type { AddedMember, Member, Members, PinChange } from './members.js';
 import type { MemberCommand, MemberDecision } from './membership-requests.js';
 import type { MetadataGroup } from './metadata-group.js';
+import type { NodeFacts } from './placement-input.js';
 import { aborted } from '../refusals.js';
 import { untilSeen } from '../until-seen.js';
 
@@ -20,6 +21,8 @@ export interface DecidingLeader {
   readonly metadata: MetadataGroup;
   readonly peers: Peers;
   readonly levels: LevelRaiser;
+  /** Asks the nodes. */
+  readonly facts: () => Promise<NodeFacts>;
 }
 
 /**
@@ -124,8 +127,8 @@ function checkPin(key: string): void {
 
 function calledOff(node: number): FlotillaError {
   return new FlotillaError('Aborted', {
-    message: `the removal of node ${node} was called off (members keep): it stays`,
+    message: `the removal of node ${node} was called off (members keep): it stays. Replicas that have left it stay away`,
     details: {},
-    outcome: 'definite',
+    outcome: 'unknown',
   });
 }

@@ -4,7 +4,7 @@ import type { LeaderFinder } from '../metadata/through-leader.js';
 import type { WaitOptions } from '../multi-raft/hosted-groups.js';
 import { LeaderCommand } from './leader-command.js';
 import type { LevelRaiser } from './level-raiser.js';
-import { decideMemberCommand } from './member-commands.js';
+import { decideMemberCommand, type DecidingLeader } from './member-commands.js';
 import {
   FORWARD_MEMBER_COMMAND,
   MEMBER_COMMAND,
@@ -19,6 +19,7 @@ export interface MemberDecisionsOptions {
   readonly leaders: LeaderFinder;
   readonly peers: Peers;
   readonly levels: LevelRaiser;
+  readonly facts: DecidingLeader['facts'];
 }
 
 /** Decisions about the nodes of the cluster. Group 0's leader makes them; any node can ask for them. */
@@ -45,8 +46,7 @@ export class MemberDecisions {
 
   /** Decides as the leader of group 0. Rejects with NotLeader or NotReady on any other node. */
   decideHere(command: MemberCommand, wait: WaitOptions = {}): Promise<MemberDecision> {
-    const { metadata, peers, levels } = this.#options;
-    return decideMemberCommand(command, { metadata, peers, levels }, wait);
+    return decideMemberCommand(command, this.#options, wait);
   }
 
   /** Answers commands of other members from now on. */

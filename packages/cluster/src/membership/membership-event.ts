@@ -12,5 +12,5 @@ export type MembershipEvent =
       readonly learner: number;
       readonly error: string;
     }
-  /** The leader of group 0 removed an unreachable non-voter that had lost its address to the older node `owner`. */
+  /** The leader of group 0 removed an unreachable node that had lost its address to the node `owner`. */
   | { readonly name: 'member.stray_removed'; readonly node: number; readonly owner: number };

@@ -64,8 +64,13 @@ export class MetadataGroup {
    * lead.
    */
   async proposeAsLeader(entry: MetadataEntry, wait: WaitOptions): Promise<MetadataOutcome> {
-    if (!this.acting) throw redirect(this.#options.leaders);
+    this.checkActing();
     return this.propose(entry, wait);
+  }
+
+  /** @throws {FlotillaError} NotLeader or NotReady if this node does not lead group 0 */
+  checkActing(): void {
+    if (!this.acting) throw redirect(this.#options.leaders);
   }
 
   /** Answers proposals of other members from now on. */
@@ -74,7 +79,7 @@ export class MetadataGroup {
   }
 
   async #proposeHere(command: Uint8Array, wait: WaitOptions): Promise<MetadataProposed> {
-    if (!this.acting) throw redirect(this.#options.leaders);
+    this.checkActing();
     const { index, term, result } = await this.#options.groups.proposeToGroup(METADATA_GROUP, command, wait);
     return { index, term, result };
   }

@@ -1,4 +1,5 @@
-import type { ClusterTopology } from '@flotilla/routing';
+import { isFlotillaError } from '@flotilla/errors';
+import { type ClusterTopology, type NodeInfo, nodesInState } from '@flotilla/routing';
 import type { Runtime, Timer } from '@flotilla/runtime';
 import type { MetadataState } from '../metadata/metadata-state.js';
 import type { Peers } from '../liveness/peers.js';
@@ -10,25 +11,35 @@ import type { MetadataAuthority } from './metadata-group.js';
 export interface StrayRemovalOptions {
   readonly runtime: Runtime;
   /** Interval between attempts to remove a stray (ms). */
-  readonly patienceMs: number;
+  readonly intervalMs: number;
+  /** How long a server has to come back with its disk before its newer node takes over (ms). */
+  readonly graceMs: number;
+  /** Whether a stray that votes is replaced. */
+  readonly replacesVoters: boolean;
   readonly metadata: MetadataAuthority;
   readonly peers: Peers;
   readonly decisions: MemberDecisions;
   readonly onEvent: (event: MembershipEvent) => void;
 }
 
+interface Stray {
+  /** The addresses that it had; empty if this node did not see it lose them. */
+  readonly addresses: readonly string[];
+  readonly sinceMs: number;
+  isRefused: boolean;
+}
+
 /**
- * Takes strays out of the cluster while this node leads group 0. A server that starts once without its disk joins as
- * another node at the same address. When it is back with its disk, the older node takes its address back, and the newer
- * one is a stray: it has no address, and no process.
+ * Takes strays out of the cluster while this node leads group 0. A server that starts without its disk joins as another
+ * node at the same address. Its former node is then a stray: it has no address, and no process. If the server comes
+ * back with its disk, the older node takes its address back, and the newer one is the stray.
  *
- * Only a node goes that votes in no group, so no data can be lost with it. Every member sees how a stray lost its
- * address; after a restart of all of them nobody knows, and the stray waits for `members remove`.
+ * The node at the address replaces a stray that votes. That needs a quorum of each group, so no data is lost. Every
+ * member sees how a stray lost its address. After a restart of all of them, a stray is known only by its name.
  */
 export class StrayRemoval {
   readonly #options: StrayRemovalOptions;
-  /** The node that has a stray's address, by the id of the stray. */
-  readonly #strays = new Map<number, number>();
+  readonly #strays = new Map<number, Stray>();
   #timer: Timer | undefined;
   #stopped = false;
 
@@ -36,10 +47,25 @@ export class StrayRemoval {
     this.#options = options;
   }
 
+  /** Strays that will be taken out without anybody's help, as far as is known. */
+  get due(): number[] {
+    return [...this.#strays].flatMap(([node, stray]) =>
+      !stray.isRefused && this.#successorOf(node, stray) !== undefined ? node : [],
+    );
+  }
+
   /** The cluster changed. */
   changed({ topology }: MetadataState, { topology: previous }: MetadataState): void {
-    for (const [stray, owner] of displaced(topology, previous)) this.#strays.set(stray, owner);
-    for (const stray of this.#strays.keys()) if (!isWithoutAddress(topology, stray)) this.#strays.delete(stray);
+    const sinceMs = this.#options.runtime.now();
+    for (const node of topology.nodes.values()) {
+      const { id, state } = node;
+      if (node.addresses.length > 0 || state === 'draining' || state === 'decommissioned') this.#strays.delete(id);
+      else if (!this.#strays.has(id)) {
+        const addresses = previous.nodes.get(id)?.addresses ?? [];
+        if (ownerOf(topology, node, addresses) !== undefined)
+          this.#strays.set(id, { addresses, sinceMs, isRefused: false });
+      }
+    }
     if (this.#strays.size > 0) this.#arm();
   }
 
@@ -50,41 +76,64 @@ export class StrayRemoval {
 
   #arm(): void {
     if (this.#stopped) return;
-    this.#timer ??= this.#options.runtime.setTimer(this.#options.patienceMs, () => {
+    this.#timer ??= this.#options.runtime.setTimer(this.#options.intervalMs, () => {
       this.#timer = undefined;
       void this.#look();
     });
   }
 
   async #look(): Promise<void> {
-    const { metadata, peers, decisions, onEvent } = this.#options;
-    for (const [node, owner] of this.#strays) {
-      const groups = [...metadata.state.routing.groups.values()];
-      if (!metadata.acting || peers.isReachable(node) || groups.some(({ voters }) => voters.includes(node))) continue;
+    const { runtime, graceMs, metadata, onEvent } = this.#options;
+    for (const [node, stray] of this.#strays) {
+      const owner = metadata.acting ? this.#successorOf(node, stray) : undefined;
+      const isProvisional = owner !== undefined && owner < node && !this.#votes(node);
+      if (owner === undefined || (!isProvisional && runtime.now() - stray.sinceMs < graceMs)) continue;
       try {
-        await decisions.decideHere({ kind: 'remove', node });
-        this.#strays.delete(node);
+        await this.#takeOut(node, owner);
         onEvent({ name: 'member.stray_removed', node, owner });
       } catch {
-        // The next look tries again.
+        // The next look tries again. Meanwhile the rebalancer reports the stray as unreachable.
+        stray.isRefused = true;
       }
     }
     if (this.#strays.size > 0) this.#arm();
   }
-}
 
-/** Nodes that lost their only addresses to an older node, each with that node. */
-function displaced(topology: ClusterTopology, previous: ClusterTopology): [number, number][] {
-  const pairs: [number, number][] = [];
-  for (const { id, addresses } of previous.nodes.values()) {
-    if (addresses.length === 0 || !isWithoutAddress(topology, id)) continue;
-    const owner = [...topology.nodes.values()].find((node) => node.addresses.some((each) => addresses.includes(each)));
-    if (owner !== undefined && owner.id < id) pairs.push([id, owner.id]);
+  async #takeOut(node: number, replacement: number): Promise<void> {
+    const { decisions } = this.#options;
+    if (this.#votes(node)) {
+      try {
+        await decisions.decideHere({ kind: 'replace', node, replacement });
+        return;
+      } catch (error) {
+        // The server may have come back smaller: others can have room.
+        if (!isFlotillaError(error, 'QuotaExceeded')) throw error;
+      }
+    }
+    await decisions.decideHere({ kind: 'remove', node });
   }
-  return pairs;
+
+  /** The running node that has taken over from a stray; undefined while the stray has to stay. */
+  #successorOf(node: number, { addresses }: Stray): number | undefined {
+    const { metadata, peers, replacesVoters } = this.#options;
+    const { topology } = metadata.state;
+    const info = topology.nodes.get(node);
+    const isRunning = (id: number): boolean => id === peers.nodeId || peers.isAlive(id);
+    const owner = info === undefined ? undefined : ownerOf(topology, info, addresses);
+    if (owner === undefined || !isRunning(owner) || isRunning(node) || peers.isReachable(node)) return undefined;
+    return replacesVoters || !this.#votes(node) ? owner : undefined;
+  }
+
+  #votes(node: number): boolean {
+    return [...this.#options.metadata.state.routing.groups.values()].some(({ voters }) => voters.includes(node));
+  }
 }
 
-function isWithoutAddress(topology: ClusterTopology, id: number): boolean {
-  const node = topology.nodes.get(id);
-  return node !== undefined && node.state !== 'decommissioned' && node.addresses.length === 0;
+/** The member that has the former addresses of a node, or else a newer server with the name of a voter. */
+function ownerOf(topology: ClusterTopology, stray: NodeInfo, addresses: readonly string[]): number | undefined {
+  const members = nodesInState(topology, 'joining', 'active', 'learner').filter((node) => node.addresses.length > 0);
+  const isNamesake = ({ id, name }: NodeInfo): boolean =>
+    stray.voter && name !== undefined && name === stray.name && id > stray.id;
+  const holder = members.find((node) => node.addresses.some((address) => addresses.includes(address)));
+  return (holder ?? members.findLast(isNamesake))?.id;
 }

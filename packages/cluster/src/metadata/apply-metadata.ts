@@ -1,6 +1,6 @@
 import { FlotillaError, isFlotillaError } from '@flotilla/errors';
 import type { GroupPlacement, RoutingTable } from '@flotilla/routing';
-import { applyChange, departing, placed } from './metadata-changes.js';
+import { admitEmpty, applyChange, departing, placed } from './metadata-changes.js';
 import type { MetadataEntry } from './metadata-entry.js';
 import { APPLIED, type MetadataResult } from './metadata-result.js';
 import type { MetadataState } from './metadata-state.js';
@@ -45,6 +45,9 @@ function applied(state: MetadataState, entry: MetadataEntry, place: EntryPlace):
     case 'level':
       mustBeFounded(state);
       return { state: raised(state, entry), result: APPLIED };
+    case 'admit-empty':
+      mustBeFounded(state);
+      return admitEmpty(state, entry.request);
     case 'departure':
       mustBeFounded(state);
       return { state: departing(state, entry), result: APPLIED };

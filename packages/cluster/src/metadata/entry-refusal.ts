@@ -20,6 +20,8 @@ export function entryRefusal(entry: MetadataEntry): FlotillaError | undefined {
       return entry.level > CLUSTER_LEVEL ? laterLevel(entry.level) : undefined;
     case 'replication-factor':
       return factorRefusal(entry.replicationFactor);
+    case 'admit-empty':
+      return refusalOfChange({ kind: 'topology', change: { kind: 'admit', request: entry.request, learnerOf: [] } });
     case 'departure':
     case 'placement':
     case 'repair-begin':

@@ -1,5 +1,6 @@
-import { FlotillaError } from '@flotilla/errors';
+import { FlotillaError, isFlotillaError } from '@flotilla/errors';
 import {
+  type AdmissionRequest,
   type ClusterTopology,
   decideAdmission,
   type GroupPlacement,
@@ -70,6 +71,14 @@ function admit(state: MetadataState, change: TopologyChange & { readonly kind: '
   const topology = withNode(withoutAddressesOf(state.topology, node), node);
   if (admission.kind === 'moved') return { state: { ...state, topology }, result };
   return { state: withPlacesTaken({ ...state, topology }, node.id, change.learnerOf), result };
+}
+
+/** A new node is active at once and in no group: the rebalancer gives it replicas when it knows its memory and labels. */
+export function admitEmpty(state: MetadataState, request: AdmissionRequest): Changed {
+  const { state: next, result } = admit(state, { kind: 'admit', request, learnerOf: [] });
+  if (state.topology.nodes.has(result.node)) return { state: next, result };
+  const topology = withNodeState(next.topology, result.node, request.voter ? 'active' : 'learner');
+  return { state: { ...state, topology }, result };
 }
 
 /** The node takes the places that are free: targets with room get it. */
@@ -174,6 +183,11 @@ function kept(topology: ClusterTopology, { id, state, voter }: NodeInfo): Cluste
 
 function checkSeen(argument: string, { version }: { readonly version: number }, seen: number): void {
   if (version !== seen) throw badRequest(argument, 'the cluster changed since this was decided');
+}
+
+/** Whether group 0 refused an entry only because the cluster changed since it was planned. */
+export function isStalePlan(error: unknown): boolean {
+  return isFlotillaError(error, 'InvalidArgument') && error.details.argument.endsWith('Version');
 }
 
 function withTargets(state: MetadataState, changed: readonly GroupTarget[]): Map<number, GroupPlacement> {

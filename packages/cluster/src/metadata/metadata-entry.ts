@@ -108,6 +108,8 @@ export type MetadataEntry =
       readonly routingVersion: number;
       readonly targets: readonly GroupTarget[];
     }
+  /** As `admit`, but a new node enters no group. Needs cluster level 3. */
+  | { readonly kind: 'admit-empty'; readonly request: AdmissionRequest }
   /** All of these or, where one is refused, none. */
   | { readonly kind: 'batch'; readonly changes: readonly ClusterChange[] }
   /** Opaque bytes for the applier of its own. */
@@ -133,6 +135,7 @@ const Kind = {
   ReplicationFactor: 13,
   RepairBegin: 14,
   RepairEnd: 15,
+  AdmitEmpty: 16,
 } as const;
 const Topology = { Admit: 1, Activate: 2, Reserve: 3, Drain: 4, Decommission: 5, Pin: 6 } as const;
 const Routing = { MoveVshard: 1 } as const;
@@ -205,6 +208,10 @@ export function encodeMetadataEntry(entry: MetadataEntry): Uint8Array {
       writer.varint(entry.group);
       writer.varint(entry.index);
       break;
+    case 'admit-empty':
+      writer.u8(Kind.AdmitEmpty);
+      writeAdmissionRequest(writer, entry.request);
+      break;
     case 'split-begin':
       writer.u8(Kind.SplitBegin);
       writer.varint(entry.parent);
@@ -253,7 +260,7 @@ export function decodeMetadataEntry(bytes: Uint8Array): MetadataEntry {
 }
 
 function versionOf({ kind }: MetadataEntry): number {
-  if (kind === 'replication-factor' || kind.startsWith('repair-')) return 3;
+  if (kind === 'replication-factor' || kind === 'admit-empty' || kind.startsWith('repair-')) return 3;
   return kind === 'departure' || kind === 'placement' || kind.startsWith('split-') ? 2 : 1;
 }
 
@@ -276,6 +283,8 @@ function readEntry(reader: ByteReader): MetadataEntry {
     }
     case Kind.User:
       return { kind: 'user', command: reader.bytes() };
+    case Kind.AdmitEmpty:
+      return { kind: 'admit-empty', request: readAdmissionRequest(reader) };
     case Kind.SplitBegin:
       return { kind: 'split-begin', parent: reader.varint(), vshards: readIds(reader) };
     case Kind.SplitRoute:

@@ -1,5 +1,5 @@
 import type { Peers } from '../liveness/peers.js';
-import { NODE_LOAD, type NodeLoad } from './node-load.js';
+import { MEMORY_REPORT_LEVEL, NODE_LOAD, NODE_LOAD_WITH_MEMORY, type NodeLoad } from './node-load.js';
 import type { OwnLoad } from './own-load.js';
 
 /** Where the rebalancer learns how busy the nodes are. */
@@ -23,7 +23,11 @@ export class AskedLoads implements LoadProvider {
   async read(): Promise<readonly NodeLoad[]> {
     const peers = this.#peers;
     const alive = peers.connected().filter((node) => peers.isAlive(node));
-    const answers = await Promise.allSettled(alive.map((node) => peers.call(node, NODE_LOAD, undefined)));
+    const ask = (node: number): Promise<NodeLoad> => {
+      const knowsMemory = (peers.understoodLevelOf(node) ?? 0) >= MEMORY_REPORT_LEVEL;
+      return peers.call(node, knowsMemory ? NODE_LOAD_WITH_MEMORY : NODE_LOAD, undefined);
+    };
+    const answers = await Promise.allSettled(alive.map(ask));
     return [this.#own.read(), ...answers.flatMap((answer) => (answer.status === 'fulfilled' ? [answer.value] : []))];
   }
 }

@@ -1,9 +1,9 @@
-import { FlotillaError, isFlotillaError } from '@flotilla/errors';
+import { FlotillaError, toFlotillaError } from '@flotilla/errors';
 import {
   groupOfVshard,
-  groupsOfNode,
   leavingHalf,
   METADATA_GROUP,
+  planMigration,
   type Split,
   VSHARD_COUNT,
   vshardCounts,
@@ -12,6 +12,7 @@ import {
 import type { MetadataAuthority } from '../membership/metadata-group.js';
 import { checkLevel } from '../metadata/cluster-level.js';
 import { type ClusterView, sameKnowledge } from '../metadata/cluster-view.js';
+import { isStalePlan } from '../metadata/metadata-changes.js';
 import type { MetadataEntry } from '../metadata/metadata-entry.js';
 import type { MetadataState } from '../metadata/metadata-state.js';
 import { checkSplit, isAtRest, targetOf } from '../metadata/split-changes.js';
@@ -22,12 +23,20 @@ import { cannotFork } from '../session/session-state-machine.js';
 import { untilSeen } from '../until-seen.js';
 import type { LoadProvider } from './load-provider.js';
 import { placementEntry } from './move-dispatcher.js';
+import { inputOfLoads, withShare } from './node-facts.js';
 import { type NodeLoad, totalsOn } from './node-load.js';
 import { checkRebalanceLevel } from './rebalancer-loop.js';
 import { isReplicated, REPLICATION_FACTOR_LEVEL, replicationFactorEntry } from './replication-factor.js';
+import type { VshardSizes } from './vshard-sizes.js';
+
+/** Options for `migrate`. */
+export interface MigrateOptions extends WaitOptions {
+  /** Split even though clients of release 0.1 are in use, whose ranges and watches then fail (default false). */
+  readonly force?: boolean | undefined;
+}
 
 /** Options for `split`. */
-export interface SplitOptions extends WaitOptions {
+export interface SplitOptions extends MigrateOptions {
   /** The vShards that leave (default: half of the group's). */
   readonly vshards?: readonly number[] | undefined;
 }
@@ -43,6 +52,8 @@ export interface MigrationResult {
   /** The group that owns this vShard and no other. */
   readonly group: number;
   readonly voters: readonly number[];
+  /** What was not done, although the data has moved. */
+  readonly remark?: string;
 }
 
 /** Options for `setReplicationFactor`. */
@@ -56,6 +67,7 @@ export interface ManualMovesOptions {
   readonly view: ClusterView;
   readonly metadata: MetadataAuthority;
   readonly loads: LoadProvider;
+  readonly sizes: Pick<VshardSizes, 'of'>;
   readonly leaders: Pick<LeaderFinder, 'leaderOf'>;
   /** Aborts when this node stops. */
   readonly stopping: AbortSignal;
@@ -72,21 +84,22 @@ export class ManualMoves {
     this.#options = options;
   }
 
-  async split(group: number, { vshards: wanted, ...wait }: SplitOptions): Promise<SplitResult> {
+  async split(group: number, { vshards: wanted, force = false, ...wait }: SplitOptions): Promise<SplitResult> {
     const { view, metadata } = this.#options;
     const { state } = view;
     checkRebalanceLevel(state);
     const vshards = wanted === undefined ? leavingHalf(vshardsOfGroup(state.routing, group), []) : sorted(wanted);
     checkSplit(state, group, vshards);
-    await this.#checkVoters(group);
+    const loads = await this.#options.loads.read();
+    this.#checkVoters(group, loads);
+    if (!force) checkClients(group, loads);
     const { node: child, index } = await metadata.propose({ kind: 'split-begin', parent: group, vshards }, wait);
     await this.#until(wait, (now) => now.index >= index && !now.splits.some((split) => split.child === child));
     return { group, child, vshards };
   }
 
   /** A split cannot be cancelled, so it begins only if a quorum is there to carry it out. */
-  async #checkVoters(group: number): Promise<void> {
-    const loads = await this.#options.loads.read();
+  #checkVoters(group: number, loads: readonly NodeLoad[]): void {
     const voters = this.#options.view.state.routing.groups.get(group)?.voters ?? [];
     const replicas = voters.flatMap((node) => totalsOn(loads, node, group) ?? []);
     if (replicas.some((replica) => replica.canFork !== true)) throw cannotFork();
@@ -100,30 +113,57 @@ export class ManualMoves {
   }
 
   /** Each round starts from the present state, since the rebalancer may move the same group. */
-  async migrate(vshard: number, node: number, wait: WaitOptions): Promise<MigrationResult> {
-    const { view, loads } = this.#options;
-    checkRebalanceLevel(view.state);
+  async migrate(vshard: number, node: number, options: MigrateOptions): Promise<MigrationResult> {
+    checkRebalanceLevel(this.#options.view.state);
     checkVshard(vshard);
-    for (;;) {
-      const found = await loads.read();
-      const { state } = view;
-      checkHome(state, found, node);
-      const group = groupOfVshard(state.routing, vshard) ?? METADATA_GROUP;
-      if (!isAtRest(state, group)) await this.#until(wait, (now) => isAtRest(now, group));
-      else if (vshardCounts(state.routing).get(group) !== 1) await this.split(group, { ...wait, vshards: [vshard] });
-      else if (!targetOf(state, group).voters.includes(node)) await this.#move(state, found, { group, to: node }, wait);
-      else return { vshard, group, voters: state.routing.groups.get(group)?.voters ?? [] };
+    const done: string[] = [];
+    try {
+      for (;;) {
+        const result = await this.#migrationStep(vshard, node, options, done);
+        if (result !== undefined) return result;
+      }
+    } catch (error) {
+      throw done.length === 0 ? error : partlyDone(done, toFlotillaError(error));
     }
   }
 
-  async #move(
-    state: MetadataState,
-    loads: readonly NodeLoad[],
-    { group, to }: { readonly group: number; readonly to: number },
-    wait: WaitOptions,
-  ): Promise<void> {
-    const from = this.#leavingVoter(state, loads, group, to);
-    await this.#propose(placementEntry([{ group, from, to }], state), state, wait);
+  /** Takes the next step, and adds it to `done`. Resolves to the result if none is left. */
+  async #migrationStep(
+    vshard: number,
+    node: number,
+    options: MigrateOptions,
+    done: string[],
+  ): Promise<MigrationResult | undefined> {
+    const { view, leaders } = this.#options;
+    const loads = await this.#options.loads.read();
+    const { state } = view;
+    checkHome(state, loads, node);
+    const group = groupOfVshard(state.routing, vshard) ?? METADATA_GROUP;
+    const owned = vshardCounts(state.routing).get(group) ?? 1;
+    const isThere = targetOf(state, group).voters.includes(node);
+    const input = { ...inputOfLoads(state, loads), leaders: new Map([[group, leaders.leaderOf(group) ?? 0]]) };
+    if (!isAtRest(state, group)) {
+      await this.#until(options, (now) => isAtRest(now, group));
+    } else if (owned > 1) {
+      // The split cannot be undone, so the move after it must be possible.
+      if (!isThere) planMigration(withShare(input, group, await this.#shareOf(vshard, group, owned, loads)), group, node);
+      const { child } = await this.split(group, { ...options, vshards: [vshard] });
+      done.push(`vShard ${vshard} was split off into group ${child}`);
+    } else if (!isThere) {
+      const entry = placementEntry([planMigration(input, group, node)], state);
+      if (await this.#propose(entry, state, options)) done.push(`group ${group} began to move to node ${node}`);
+    } else {
+      return { vshard, group, voters: state.routing.groups.get(group)?.voters ?? [] };
+    }
+    return undefined;
+  }
+
+  /** The part of a group's bytes that one of its `owned` vShards holds, from 0 to 1. */
+  async #shareOf(vshard: number, group: number, owned: number, loads: readonly NodeLoad[]): Promise<number> {
+    const sizes = await this.#options.sizes.of(group, loads);
+    if (sizes === undefined) return 1 / owned;
+    const total = sizes.reduce((sum, bytes) => sum + bytes, 0);
+    return (sizes[vshard] ?? 0) / Math.max(1, total);
   }
 
   async setReplicationFactor(
@@ -141,7 +181,7 @@ export class ManualMoves {
     const now = view.state.replicationFactor;
     if (now === factor) return;
     const message = `the replication factor was set to ${factor}, and then changed to ${now} by another request`;
-    throw new FlotillaError('Aborted', { message, details: {}, outcome: 'definite' });
+    throw new FlotillaError('Aborted', { message, details: {}, outcome: 'unknown' });
   }
 
   /** Commits what was planned from `state`, and waits until this node knows more. False: the plan was stale. */
@@ -150,26 +190,11 @@ export class ManualMoves {
     try {
       await this.#options.metadata.propose(entry, wait);
     } catch (error) {
-      const isStale = isFlotillaError(error, 'InvalidArgument') && error.details.argument.endsWith('Version');
-      if (!isStale) throw error;
+      if (!isStalePlan(error)) throw error;
       isApplied = false;
     }
     await this.#until(wait, (now) => !sameKnowledge(now, state));
     return isApplied;
-  }
-
-  /** The voter that makes room: one that is away, else one in the same failure domain, else the fullest follower. */
-  #leavingVoter(state: MetadataState, loads: readonly NodeLoad[], group: number, to: number): number | undefined {
-    const domains = new Map(loads.map(({ node, labels }) => [node, labels.join(',')]));
-    const leader = this.#options.leaders.leaderOf(group);
-    const held = (node: number): number => groupsOfNode(state.routing, node).length;
-    const voters = targetOf(state, group).voters.toSorted((a, b) => held(b) - held(a));
-    return (
-      voters.find((node) => !domains.has(node)) ??
-      voters.find((node) => domains.get(node) !== '' && domains.get(node) === domains.get(to)) ??
-      voters.find((node) => node !== leader) ??
-      leader
-    );
   }
 
   async #until({ signal }: WaitOptions, isDone: (state: MetadataState) => boolean): Promise<void> {
@@ -186,6 +211,22 @@ export class ManualMoves {
         }),
     });
   }
+}
+
+function checkClients(group: number, loads: readonly NodeLoad[]): void {
+  const nodes = loads.flatMap(({ node, hasOldClients }) => (hasOldClients === true ? node : []));
+  if (nodes.length === 0) return;
+  throw badRequest(
+    'force',
+    `group ${group} was not split: a client of release 0.1 has connected to node ${nodes.join(', ')} since its start. ` +
+      'A split cannot be undone, and breaks the scans and watches of such clients. Upgrade them, then use --force',
+  );
+}
+
+/** Steps that were taken stay, so the failure is not definite. */
+function partlyDone(done: readonly string[], error: FlotillaError): FlotillaError {
+  const message = `the migration was done in part: ${done.join(', and ')}. Repeat it to continue. It stopped because ${error.message}`;
+  return new FlotillaError(error.code, { message, details: error.details, outcome: 'unknown', cause: error });
 }
 
 function sorted(vshards: readonly number[]): number[] {

@@ -1,4 +1,5 @@
 import type { ByteReader, ByteWriter } from '@flotilla/bytes';
+import type { NodeMemory } from '@flotilla/routing';
 import { NOTHING, type RequestKind } from '../liveness/peer-requests.js';
 import { RequestId } from '../liveness/request-ids.js';
 import { readIds, writeIds } from '../metadata/id-list.js';
@@ -21,7 +22,7 @@ export interface GroupTotals {
 /** How busy a node is, by its own word. */
 export interface NodeLoad {
   readonly node: number;
-  /** Where the node stands, such as `zone=a`, in order. Nodes with equal labels are one failure domain. */
+  /** Where the node stands, such as `zone=a`, in order. */
   readonly labels: readonly string[];
   /** Other nodes that this one hears. */
   readonly hears: readonly number[];
@@ -33,6 +34,8 @@ export interface NodeLoad {
   readonly requests?: readonly number[];
   /** Whether a client that cannot follow a split has connected since the node was started (default false). */
   readonly hasOldClients?: boolean;
+  /** Its quotas, and what each replica counts against them (default: unknown). */
+  readonly memory?: NodeMemory;
 }
 
 /** What a node reported about its replica of a group; undefined if it has none, or did not answer. */
@@ -89,3 +92,51 @@ export const NODE_LOAD: RequestKind<undefined, NodeLoad> = {
     }),
   },
 };
+
+/** The cluster level that a node must understand to be asked for its memory. */
+export const MEMORY_REPORT_LEVEL = 3;
+const QUOTA_NAME_BYTES_MAX = 64;
+
+/** The same, followed by the node's memory if it knows it. */
+export const NODE_LOAD_WITH_MEMORY: RequestKind<undefined, NodeLoad> = {
+  ...NODE_LOAD,
+  id: RequestId.NodeLoadWithMemory,
+  answer: {
+    write: (writer, load) => {
+      NODE_LOAD.answer.write(writer, load);
+      writer.boolean(load.memory !== undefined);
+      if (load.memory !== undefined) writeMemory(writer, load.memory);
+    },
+    read: (reader) => {
+      const load = NODE_LOAD.answer.read(reader);
+      return reader.boolean() ? { ...load, memory: readMemory(reader) } : load;
+    },
+  },
+};
+
+function writeMemory(writer: ByteWriter, { quotas, replicas }: NodeMemory): void {
+  writer.varint(quotas.length);
+  for (const { quota, used, limit } of quotas) {
+    writer.string(quota);
+    writer.varint(Math.ceil(used));
+    writer.varint(Math.floor(limit));
+  }
+  writer.varint(replicas.size);
+  for (const [group, footprint] of replicas) {
+    writer.varint(group);
+    writer.varint(footprint.size);
+    for (const [quota, bytes] of footprint) {
+      writer.string(quota);
+      writer.varint(Math.ceil(bytes));
+    }
+  }
+}
+
+function readMemory(reader: ByteReader): NodeMemory {
+  const list = <T>(read: () => T): T[] => Array.from({ length: reader.count(2) }, read);
+  const name = (): string => reader.string(QUOTA_NAME_BYTES_MAX);
+  return {
+    quotas: list(() => ({ quota: name(), used: reader.varint(), limit: reader.varint() })),
+    replicas: new Map(list(() => [reader.varint(), new Map(list(() => [name(), reader.varint()]))])),
+  };
+}

@@ -1,3 +1,4 @@
+import type { NodeMemory } from '@flotilla/routing';
 import type { Runtime } from '@flotilla/runtime';
 import type { Peers } from '../liveness/peers.js';
 import type { HostedGroups } from '../multi-raft/hosted-groups.js';
@@ -13,6 +14,8 @@ export interface OwnLoadOptions {
   readonly runtime: Runtime;
   readonly labels: readonly string[];
   readonly traffic: ClientTraffic;
+  /** Undefined: the program did not say how to measure it. */
+  readonly memory: () => NodeMemory | undefined;
   readonly peers: Pick<Peers, 'nodeId' | 'connected' | 'isAlive'>;
   readonly groups: Pick<HostedGroups, 'loads' | 'status' | 'stateMachine'>;
 }
@@ -31,6 +34,7 @@ export class OwnLoad {
 
   read(): NodeLoad {
     const { labels, peers, groups, traffic } = this.#options;
+    const memory = this.#options.memory();
     return {
       node: peers.nodeId,
       labels,
@@ -39,6 +43,7 @@ export class OwnLoad {
       groups: groups.loads().map((load) => this.#totals(load)),
       requests: [...traffic.requests],
       hasOldClients: traffic.hasOldClients,
+      ...(memory === undefined ? {} : { memory }),
     };
   }
 

@@ -12,6 +12,7 @@ export type RebalancerEvent =
       readonly group: number;
       /** 0: the group gains a replica. */
       readonly from: number;
+      /** 0: the group loses a replica. */
       readonly to: number;
       readonly reason: MoveReason;
     };

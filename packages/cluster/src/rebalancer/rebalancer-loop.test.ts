@@ -64,6 +64,8 @@ class Sweeps {
       leaders: { leaderOf: () => 1 },
       balancer: { weigh: () => undefined },
       loads: { read: () => this.#loads() },
+      sizes: { of: async () => undefined },
+      strays: () => [],
       gate: { electing: () => this.electing },
       dispatcher: {
         dispatch: async (moves) => {

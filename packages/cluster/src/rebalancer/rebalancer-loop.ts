@@ -1,7 +1,8 @@
-import { FlotillaError, isFlotillaError, toFlotillaError } from '@flotilla/errors';
-import type { Runtime } from '@flotilla/runtime';
+import { FlotillaError, toFlotillaError } from '@flotilla/errors';
+import { delay, type Runtime } from '@flotilla/runtime';
 import type { LeaderBalancer } from '../membership/leader-balancer.js';
 import type { MetadataAuthority } from '../membership/metadata-group.js';
+import { isStalePlan } from '../metadata/metadata-changes.js';
 import type { MetadataState } from '../metadata/metadata-state.js';
 import type { LeaderFinder } from '../metadata/through-leader.js';
 import { Absences } from './absences.js';
@@ -10,8 +11,9 @@ import type { LoadProvider } from './load-provider.js';
 import { LoadRates, VshardRates } from './load-rates.js';
 import type { MoveDispatcher } from './move-dispatcher.js';
 import { planSplit, type SplitThresholds } from './split-plan.js';
-import { leaderLoads, planSweep, type SweepFindings } from './sweep-plan.js';
+import { leaderLoads, planSweep, planVacancies, type SweepFindings } from './sweep-plan.js';
 import type { SweepReport } from './sweep-report.js';
+import type { VshardSizes } from './vshard-sizes.js';
 
 /** The cluster level from which on group 0 takes placements. */
 const REBALANCE_LEVEL = 2;
@@ -26,6 +28,9 @@ export interface RebalancerLoopOptions extends Partial<SplitThresholds> {
   readonly loads: LoadProvider;
   readonly gate: ElectionGate;
   readonly dispatcher: MoveDispatcher;
+  readonly sizes: Pick<VshardSizes, 'of'>;
+  /** Unreachable nodes that are about to be replaced. */
+  readonly strays: () => readonly number[];
   /** From the end of a sweep to the next one (ms). */
   readonly intervalMs: number;
   /** A kick waits for this long, and all kicks of that time are one (ms). */
@@ -59,6 +64,13 @@ export interface RebalancerMetrics {
 const COOLING_INTERVALS = 10;
 /** Joins postpone a sweep at most this many times, so that repairs go on while nodes keep joining. */
 const JOIN_WAITS_MAX = 10;
+/** An unreachable node is not an obstacle if it loses its replicas within this time anyway (ms). */
+const SOON_MS = 60_000;
+/** The vShards of a large group are measured again when its size has changed by this share. */
+const REMEASURE_CHANGE = 0.1;
+
+/** What a sweep may do: everything, nothing, or only add the replicas that groups lack. */
+type SweepMode = 'all' | 'dry-run' | 'vacancies';
 
 /**
  * Looks again and again at where replicas are and how busy the nodes are, and moves replicas while its node leads group
@@ -80,6 +92,8 @@ export class RebalancerLoop {
   readonly #absences = new Absences();
   /** Until when groups that moved by load are left alone. */
   readonly #coolingUntilMs = new Map<number, number>();
+  /** The last measurement of each large group, with its size then. */
+  readonly #sizes = new Map<number, { readonly bytes: number; readonly sizes: readonly number[] }>();
   #epoch = 0;
   #kicked = false;
   #joinsEndMs = 0;
@@ -129,8 +143,21 @@ export class RebalancerLoop {
   }
 
   /** Sweeps as soon as no other sweep runs. Never rejects: failures are in the report. */
-  sweepOnce(options: SweepOptions = {}): Promise<SweepReport> {
-    const done = this.#tail.then(() => this.#measured(options));
+  sweepOnce({ dryRun = false }: SweepOptions = {}): Promise<SweepReport> {
+    return this.#queued(dryRun ? 'dry-run' : 'all');
+  }
+
+  /** Completes a join while the loop does not run: groups get the replicas that they lack, and nothing else moves. */
+  async fillVacancies(signal: AbortSignal): Promise<void> {
+    const { runtime, metadata, kickDelayMs, joinDelayMs = 0 } = this.#options;
+    for (let waitMs = joinDelayMs; metadata.acting; waitMs = kickDelayMs) {
+      await delay(runtime, waitMs, signal).catch(() => undefined);
+      if (signal.aborted || (await this.#queued('vacancies')).outcome === 'nothing') return;
+    }
+  }
+
+  #queued(mode: SweepMode): Promise<SweepReport> {
+    const done = this.#tail.then(() => this.#measured(mode));
     this.#tail = done;
     return done;
   }
@@ -151,21 +178,22 @@ export class RebalancerLoop {
     });
   }
 
-  async #measured({ dryRun = false }: SweepOptions): Promise<SweepReport> {
+  async #measured(mode: SweepMode): Promise<SweepReport> {
     const { runtime, swept } = this.#options;
     const startMs = runtime.now();
-    const report = await this.#sweep(dryRun).catch((error: unknown) => this.#failed(toFlotillaError(error)));
+    const report = await this.#sweep(mode).catch((error: unknown) => this.#failed(toFlotillaError(error)));
     const { metrics } = this;
     metrics.lastSweepDurationSeconds = (runtime.now() - startMs) / 1000;
     metrics.sweeps += 1;
     if (report.outcome === 'failed') metrics.failures += 1;
     if (report.outcome === 'moved') metrics.moves += report.moves.length;
     if (report.outcome === 'moved' && report.split !== undefined) metrics.splits += 1;
-    if (!dryRun) swept(report);
+    if (mode !== 'dry-run') swept(report);
     return report;
   }
 
-  async #sweep(dryRun: boolean): Promise<SweepReport> {
+  async #sweep(mode: SweepMode): Promise<SweepReport> {
+    const dryRun = mode === 'dry-run';
     const { runtime, metadata, leaders, balancer, loads, dispatcher } = this.#options;
     const early = this.#refusal();
     if (early !== undefined) return this.#report('skipped', early);
@@ -184,30 +212,51 @@ export class RebalancerLoop {
       loads: answers,
       rates: this.#rates.rates,
       leaders: leadersOf(state, leaders),
-      dead: this.#dead(nowMs),
+      dead: this.#deadAt(nowMs),
+      leaving: new Set([...this.#options.strays(), ...this.#deadSoon(nowMs)]),
       cooling: new Set([...this.#coolingUntilMs].filter(([, untilMs]) => untilMs > nowMs).map(([group]) => group)),
     };
-    const { moves, remark } = planSweep(findings);
+    const { moves, remark, placement } = mode === 'vacancies' ? planVacancies(findings) : planSweep(findings);
     if (!dryRun) balancer.weigh(leaderLoads(this.#rates.rates));
-    if (moves.length === 0) return (await this.#split(findings, dryRun)) ?? this.#report('nothing', remark);
-    if (dryRun) return this.#report('planned', remark, moves);
+    if (moves.length === 0) {
+      const idle = { ...this.#report('nothing', remark), placement };
+      return mode === 'vacancies' ? idle : this.#split(findings, idle, dryRun);
+    }
+    if (dryRun) return { ...this.#report('planned', remark, moves), placement };
     await dispatcher.dispatch(moves, state);
     for (const { group, reason } of moves) if (reason === 'load') this.#cool(group, nowMs);
-    return this.#report('moved', remark, moves);
+    return { ...this.#report('moved', remark, moves), placement };
   }
 
-  /** The last resort, if no replica has to move. Undefined: no split is due. */
-  async #split(findings: SweepFindings, dryRun: boolean): Promise<SweepReport | undefined> {
+  /** The last resort, if no replica has to move. Returns `idle` if no split is due. */
+  async #split(findings: SweepFindings, idle: SweepReport, dryRun: boolean): Promise<SweepReport> {
     const { dispatcher, runtime, splitBytes = 0, splitRequestsPerSecond = 0 } = this.#options;
-    const split = planSplit({ ...findings, requests: this.#requests.rates, splitBytes, splitRequestsPerSecond });
-    if (split === undefined || dispatcher.split === undefined) return undefined;
-    if (findings.loads.some(({ hasOldClients }) => hasOldClients === true)) {
-      return this.#report('nothing', `group ${split.group} is not split while clients of release 0.1 are in use`);
+    const { loads } = findings;
+    const split = await planSplit({
+      ...findings,
+      requests: this.#requests.rates,
+      splitBytes,
+      splitRequestsPerSecond,
+      sizesOf: (group, bytes) => this.#sizesOf(group, bytes, loads),
+    });
+    if (split === undefined || dispatcher.split === undefined) return idle;
+    if (loads.some(({ hasOldClients }) => hasOldClients === true)) {
+      const remark = `${idle.remark}; group ${split.group} is not split while clients of release 0.1 are in use`;
+      return { ...idle, remark };
     }
-    if (dryRun) return { ...this.#report('planned', ''), split };
+    if (dryRun) return { ...this.#report('planned', ''), placement: 'moving', split };
     await dispatcher.split(split);
+    this.#sizes.delete(split.group);
     this.#cool(split.group, runtime.now());
-    return { ...this.#report('moved', ''), split };
+    return { ...this.#report('moved', ''), placement: 'moving', split };
+  }
+
+  async #sizesOf(group: number, bytes: number, loads: Loads): Promise<readonly number[] | undefined> {
+    const last = this.#sizes.get(group);
+    if (last !== undefined && Math.abs(bytes - last.bytes) < REMEASURE_CHANGE * last.bytes) return last.sizes;
+    const sizes = await this.#options.sizes.of(group, loads);
+    if (sizes !== undefined) this.#sizes.set(group, { bytes, sizes });
+    return sizes;
   }
 
   /** Why there is no sweep now; undefined: there may be one. */
@@ -228,9 +277,15 @@ export class RebalancerLoop {
     this.#requests.clear();
     this.#absences.clear();
     this.#coolingUntilMs.clear();
+    this.#sizes.clear();
   }
 
-  #dead(nowMs: number): ReadonlySet<number> {
+  #deadSoon(nowMs: number): number[] {
+    const dead = this.#deadAt(nowMs);
+    return [...this.#deadAt(nowMs + SOON_MS)].filter((node) => !dead.has(node));
+  }
+
+  #deadAt(nowMs: number): ReadonlySet<number> {
     const { replaceDeadAfterMs } = this.#options;
     return replaceDeadAfterMs === 0 ? new Set() : this.#absences.longerThan(replaceDeadAfterMs, nowMs);
   }
@@ -241,8 +296,7 @@ export class RebalancerLoop {
 
   #failed(error: FlotillaError): SweepReport {
     // Every step of an earlier move makes a plan stale, and kicks the next sweep. That is not a failure.
-    const isStale = isFlotillaError(error, 'InvalidArgument') && error.details.argument.endsWith('Version');
-    return isStale
+    return isStalePlan(error)
       ? this.#report('skipped', 'the cluster changed during the sweep')
       : this.#report('failed', error.message);
   }

@@ -4,8 +4,8 @@ import { factorRefusal } from '../metadata/entry-refusal.js';
 import type { MetadataEntry } from '../metadata/metadata-entry.js';
 import type { MetadataState } from '../metadata/metadata-state.js';
 import { badRequest } from '../refusals.js';
+import { inputOfLoads } from './node-facts.js';
 import type { NodeLoad } from './node-load.js';
-import { replicaPlanInput } from './sweep-plan.js';
 
 /** The cluster level that a change of the replication factor needs. */
 export const REPLICATION_FACTOR_LEVEL = 3;
@@ -14,7 +14,7 @@ export const REPLICATION_FACTOR_LEVEL = 3;
  * The entry that sets the replication factor, and gives every data group a target with that many voters.
  *
  * @throws {FlotillaError} InvalidArgument if there are too few servers; QuorumLost if a group could not follow;
- * UnsafeMembershipChange if the additional replicas have no place
+ * UnsafeMembershipChange if the additional replicas have no place; QuotaExceeded if they do not fit
  */
 export function replicationFactorEntry(
   state: MetadataState,
@@ -23,9 +23,8 @@ export function replicationFactorEntry(
 ): MetadataEntry {
   const refusal = factorRefusal(factor) ?? tooFewServers(state, factor);
   if (refusal !== undefined) throw refusal;
-  const findings = { state, loads, leaders: new Map<number, number>(), dead: new Set<number>() };
-  const input = { ...replicaPlanInput(findings, 0), replicationFactor: factor };
-  const targets = planReplicaCount(input);
+  const input = { ...inputOfLoads(state, loads), replicationFactor: factor };
+  const targets = planReplicaCount(input, factor > state.replicationFactor);
   const planned = new Map(targets.map(({ group, voters }) => [group, voters]));
   for (const [group, target] of state.targets) {
     if (group === METADATA_GROUP || factor === state.replicationFactor) continue;

@@ -1,14 +1,19 @@
 import {
   isOnItsWay,
   METADATA_GROUP,
+  nodesInState,
+  placementObstacles,
   type PlannedMove,
   planReplicaLoad,
   planReplicaMoves,
   type ReplicaPlanInput,
 } from '@flotilla/routing';
+import { dataGroups } from '../membership/placement-step.js';
 import type { MetadataState } from '../metadata/metadata-state.js';
 import type { GroupRates } from './load-rates.js';
+import { inputOfLoads } from './node-facts.js';
 import type { NodeLoad } from './node-load.js';
+import type { SweepReport } from './sweep-report.js';
 
 /** What a sweep found. */
 export interface SweepFindings {
@@ -19,6 +24,8 @@ export interface SweepFindings {
   readonly leaders: ReadonlyMap<number, number>;
   /** Nodes whose replicas get other homes. */
   readonly dead: ReadonlySet<number>;
+  /** Nodes that will soon be replaced if they stay away. */
+  readonly leaving: ReadonlySet<number>;
   /** Groups that moved by load lately. */
   readonly cooling: ReadonlySet<number>;
 }
@@ -28,6 +35,7 @@ export interface SweepPlan {
   readonly moves: readonly PlannedMove[];
   /** Why nothing moves, or what holds moves back; empty: nothing does. */
   readonly remark: string;
+  readonly placement: NonNullable<SweepReport['placement']>;
 }
 
 /** Groups that are on their way to their targets at one time: what moves competes with what is served. */
@@ -39,44 +47,58 @@ const MOVING_GROUPS_MAX = 4;
 const CPU_MAX = 0.8;
 
 /**
- * Which replicas move now. First those that heal a group, then those that spread over failure domains, then those that
- * even out how many replicas the nodes hold, and at last, if all groups are at rest, busy ones off the node that writes
+ * Which replicas move now: those of `planReplicaMoves` or, if all groups are at rest, busy ones off the node that writes
  * the most. Equal findings give equal plans.
  */
 export function planSweep(findings: SweepFindings): SweepPlan {
-  const { state, loads, rates, cooling } = findings;
+  const { loads, rates, cooling } = findings;
   const busy = loads.filter(({ cpu }) => cpu > CPU_MAX).map(({ node }) => node);
   const input = replicaPlanInput(findings, busy.length > 0 ? 1 : MOVING_GROUPS_MAX);
-  const moves = planReplicaMoves(input);
+  const writes = new Map([...rates].map(([group, rate]) => [group, rate.writes]));
+  const needed = planReplicaMoves(input);
+  const moves = needed.length > 0 ? needed : planReplicaLoad({ ...input, writes, cooling });
+  if (moves.length === 0) return withoutMoves(findings, input);
   const remark =
     busy.length === 0
       ? ''
       : `node ${busy.join(', ')} uses more than ${CPU_MAX * 100} % of its processor, so one group moves at a time`;
-  if (moves.length > 0) return { moves, remark };
-  const writes = new Map([...rates].map(([group, rate]) => [group, rate.writes]));
-  const byLoad = planReplicaLoad({ ...input, writes, cooling });
-  if (byLoad.length > 0) return { moves: byLoad, remark };
-  const isMoving = [...state.targets.values()].some((target) => isOnItsWay(input, target));
-  return { moves: [], remark: isMoving ? 'the groups that move now have to arrive first' : 'placement is even' };
+  return { moves, remark, placement: 'moving' };
 }
 
-/** What a plan of replicas reads. */
-export function replicaPlanInput(
-  { state, loads, leaders, dead }: Omit<SweepFindings, 'rates' | 'cooling'>,
-  movingMax: number,
-): ReplicaPlanInput {
-  return {
-    topology: state.topology,
-    targets: state.targets,
-    table: state.routing,
-    replicationFactor: state.replicationFactor,
-    reachable: new Set(loads.map(({ node }) => node)),
-    dead,
-    domains: new Map(loads.flatMap(({ node, labels }) => (labels.length === 0 ? [] : [[node, labels.join(',')]]))),
-    leaders,
-    sizes: sizesOf(loads),
-    movingMax,
-  };
+/** Only the replicas that groups lack. */
+export function planVacancies(findings: SweepFindings): SweepPlan {
+  const input = replicaPlanInput({ ...findings, dead: new Set() }, Infinity);
+  const moves = planReplicaMoves(input).filter(({ from }) => from === undefined);
+  return { moves, remark: moves.length > 0 ? '' : 'no group can get a further replica', placement: 'moving' };
+}
+
+/** Why nothing moves. */
+function withoutMoves({ state, leaving }: SweepFindings, input: ReplicaPlanInput): SweepPlan {
+  const { topology, targets, splits } = state;
+  const plan = (placement: SweepPlan['placement'], remark: string): SweepPlan => ({ moves: [], placement, remark });
+  const moving = [...targets.values()].filter((target) => isOnItsWay(input, target)).map(({ group }) => group);
+  if (moving.length > 0) return plan('moving', `the groups that move now have to arrive first: ${moving.join(', ')}`);
+  const servers = nodesInState(topology, 'joining', 'active', 'draining').filter(({ voter }) => voter);
+  const away = servers.map(({ id }) => id).filter((id) => !input.reachable.has(id));
+  const due = away.filter((node) => leaving.has(node));
+  if (due.length > 0) return plan('moving', `node ${due.join(', ')} is unreachable, and will soon be replaced`);
+  const obstacles = placementObstacles(input);
+  if (obstacles.length > 0) return plan('blocked', obstacles.join('; '));
+  const splitting = splits.map(({ parent }) => parent);
+  if (splitting.length > 0) return plan('moving', `the split of group ${splitting.join(', ')} has to end first`);
+  const counts = servers
+    .filter(({ id, state: own, addresses }) => own === 'active' && addresses.length > 0 && !away.includes(id))
+    .map(({ id }) => dataGroups(state).filter((group) => targets.get(group)?.voters.includes(id)).length);
+  const isEven = Math.max(...counts) - Math.min(...counts) <= 1;
+  const remark = isEven ? 'placement is even' : 'placement is as even as memory and failure domains allow';
+  return plan(
+    'settled',
+    away.length === 0 ? remark : `node ${away.join(', ')} is unreachable and holds nothing; without it, ${remark}`,
+  );
+}
+
+function replicaPlanInput({ state, loads, leaders, dead }: SweepFindings, movingMax: number): ReplicaPlanInput {
+  return { ...inputOfLoads(state, loads), dead, leaders, sizes: sizesOf(loads), movingMax };
 }
 
 function sizesOf(loads: readonly NodeLoad[]): Map<number, number> {

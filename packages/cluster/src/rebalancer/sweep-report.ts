@@ -9,6 +9,11 @@ export interface SweepReport {
   readonly outcome: 'moved' | 'planned' | 'nothing' | 'skipped' | 'failed';
   /** One sentence, or empty if the moves need no explanation. */
   readonly remark: string;
+  /**
+   * `settled`: no move could improve it. `moving`: it will improve by itself. `blocked`: it needs an operator, for the
+   * reasons in `remark`. Missing if the sweep did not look, or an earlier release made it.
+   */
+  readonly placement?: 'settled' | 'moving' | 'blocked';
   readonly moves: readonly PlannedMove[];
   /** The split that the sweep began, or would begin. */
   readonly split?: PlannedSplit;

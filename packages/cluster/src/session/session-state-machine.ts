@@ -68,6 +68,10 @@ export class SessionStateMachine implements StateMachine {
     return this.inner.bytes ?? 0;
   }
 
+  vshardSizes(): Iterable<ReadonlyMap<number, number>> {
+    return this.inner.vshardSizes?.() ?? [];
+  }
+
   get isShortOfMemory(): boolean {
     return this.inner.isShortOfMemory === true;
   }

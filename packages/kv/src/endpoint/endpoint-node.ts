@@ -30,6 +30,7 @@ export type EndpointNode = Pick<
       | 'reachableVoters'
       | 'isDiskStuck'
       | 'reportQuota'
+      | 'measureMemory'
       | 'fullVoterOf'
       | 'mayUse'
       | 'split'

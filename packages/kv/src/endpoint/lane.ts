@@ -108,9 +108,9 @@ function serveAdmin(services: LaneServices, request: AdminRequest, signal: Abort
     case 'rebalanceLog':
       return node.rebalanceLog({ signal });
     case 'split':
-      return node.split?.(request.group, { vshards: request.vshards, signal }) ?? unsupported(request);
+      return node.split?.(request.group, { vshards: request.vshards, force: request.force, signal }) ?? unsupported(request);
     case 'migrate':
-      return node.migrate?.(request.vshard, request.node, { signal }) ?? unsupported(request);
+      return node.migrate?.(request.vshard, request.node, { force: request.force, signal }) ?? unsupported(request);
     case 'setReplicationFactor':
       return node.setReplicationFactor?.(request.factor, { wait: request.wait, signal }) ?? unsupported(request);
     case 'vshards':

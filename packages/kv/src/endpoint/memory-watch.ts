@@ -1,5 +1,6 @@
+import { type Footprint, METADATA_GROUP, type NodeMemory } from '@flotilla/routing';
 import type { Runtime, Timer } from '@flotilla/runtime';
-import { quotaBounds } from '../quota/quota-bounds.js';
+import { quotaBounds, type QuotaName } from '../quota/quota-bounds.js';
 import type { KvGroups } from '../state-machine/kv-groups.js';
 import type { KvStoreMemory } from '../store/kv-store.js';
 import type { EndpointNode } from './endpoint-node.js';
@@ -35,6 +36,7 @@ export class MemoryWatch {
     const bounds = quotaBounds(runtime.memory?.(), quotaBytes);
     groups.quota.limit(bounds);
     groups.quota.respect((group) => node.fullVoterOf?.(group));
+    node.measureMemory?.(() => this.#measure());
     if (bounds.length > 0 || node.fullVoterOf !== undefined) this.#countLater();
   }
 
@@ -46,6 +48,23 @@ export class MemoryWatch {
       this.#counted();
       this.#countLater();
     });
+  }
+
+  /** All quotas are given for each replica: another node may have one that this node lacks. */
+  #measure(): NodeMemory {
+    const { quota } = this.#groups;
+    quota.keptBeside(this.#keptBeside());
+    const replicas = new Map<number, Footprint>();
+    for (const { group, logHeapBytes, logBytes } of this.#node.groupLoads?.() ?? []) {
+      const { heapBytes, valueBytes } = quota.stores.get(group) ?? { heapBytes: 0, valueBytes: 0 };
+      const footprint: Record<QuotaName, number> = {
+        data: heapBytes + valueBytes,
+        heap: heapBytes + logHeapBytes,
+        memory: heapBytes + valueBytes + logHeapBytes + logBytes,
+      };
+      if (group !== METADATA_GROUP) replicas.set(group, new Map(Object.entries(footprint)));
+    }
+    return { quotas: quota.uses, replicas };
   }
 
   #keptBeside(): KvStoreMemory {

@@ -46,11 +46,11 @@ export type AdminRequest =
   /**
    * Splits vShards off into a new group, by default half of them; answered with a {@link SplitReport} when it is done.
    */
-  | { readonly op: 'split'; readonly group: number; readonly vshards?: readonly number[] }
+  | { readonly op: 'split'; readonly group: number; readonly vshards?: readonly number[]; readonly force?: true }
   /**
    * Gives a vShard its own group with a replica on a node; answered with a {@link MigrationReport} when it is there.
    */
-  | { readonly op: 'migrate'; readonly vshard: number; readonly node: number }
+  | { readonly op: 'migrate'; readonly vshard: number; readonly node: number; readonly force?: true }
   /** Sets the replication factor; answered when it is set, or with `wait` when all groups have followed. */
   | { readonly op: 'setReplicationFactor'; readonly factor: number; readonly wait: boolean }
   /** A list of {@link VshardReport}, with sizes for these groups. Nodes before 0.3.0 answer with MalformedFrame. */
@@ -110,12 +110,18 @@ export interface RebalanceReport {
   readonly outcome: string;
   /** Why nothing moved, or what holds moves back; may be empty. */
   readonly remark: string;
+  /**
+   * `settled`: no move could improve it. `moving`: it will improve by itself. `blocked`: it needs an operator, for the
+   * reasons in `remark`. Missing if the sweep did not look, or an earlier release made it.
+   */
+  readonly placement?: string;
   readonly moves: readonly {
     readonly group: number;
     /** The node that gives its replica up; left out: the group gains one. */
     readonly from?: number | undefined;
+    /** The node that gets the replica; 0: the group loses one. */
     readonly to: number;
-    /** `repair`, `spread`, `even` or `load`. */
+    /** `repair`, `memory`, `spread`, `even` or `load`. */
     readonly reason: string;
   }[];
   /** The split that the sweep began, or would begin. `reason` is `size` or `load`. */
@@ -139,6 +145,8 @@ export interface MigrationReport {
   /** The group that owns this vShard and no other. */
   readonly group: number;
   readonly voters: readonly number[];
+  /** What was not done, although the data has moved. */
+  readonly remark?: string;
 }
 
 /** What a repair did, or would do. Both lists are empty if every group has a majority. */
@@ -237,6 +245,7 @@ function checkedAdminRequest(value: unknown): AdminRequest {
   if (typeof value !== 'object' || value === null) throw malformed('the request must be an object');
   const fields = value as Readonly<Record<string, unknown>>;
   const { op } = fields;
+  const forced = fields['force'] === true ? { force: true as const } : {};
   switch (op) {
     case 'nodeStatus':
     case 'membersList':
@@ -256,12 +265,12 @@ function checkedAdminRequest(value: unknown): AdminRequest {
       return { op, node: id(fields, 'node'), add: pins(fields, 'add'), remove: pins(fields, 'remove') };
     case 'split': {
       const group = id(fields, 'group');
-      return fields['vshards'] === undefined ? { op, group } : { op, group, vshards: ids(fields, 'vshards') };
+      return fields['vshards'] === undefined ? { op, group, ...forced } : { op, group, vshards: ids(fields, 'vshards'), ...forced };
     }
     case 'vshards':
       return { op, groups: ids(fields, 'groups') };
     case 'migrate':
-      return { op, vshard: id(fields, 'vshard'), node: id(fields, 'node') };
+      return { op, vshard: id(fields, 'vshard'), node: id(fields, 'node'), ...forced };
     case 'setReplicationFactor':
       return { op, factor: id(fields, 'factor'), wait: fields['wait'] === true };
     case 'repair':

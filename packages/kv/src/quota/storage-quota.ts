@@ -112,6 +112,11 @@ export class StorageQuota {
     return this.uses.every(({ quota, used, limit }) => used + heapBytes + (quota === 'heap' ? 0 : valueBytes) < limit);
   }
 
+  /** What the store of each group takes, with a snapshot that is being read. */
+  get stores(): ReadonlyMap<number, KvStoreMemory> {
+    return this.#stores;
+  }
+
   /** The group left this node. */
   forget(group: number): void {
     this.stored(group, NOTHING);

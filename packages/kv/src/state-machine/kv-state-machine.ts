@@ -9,6 +9,7 @@ import { decodeCommand, isKnownVersion, unknownCommandVersion } from '../protoco
 import { ChildStore } from '../split/child-store.js';
 import { checkOwnership } from '../split/ownership.js';
 import { executeCommand } from '../store/command-execution.js';
+import { vshardSizes } from '../split/vshard-sizes.js';
 import { KvStore, type KvStoreMemory } from '../store/kv-store.js';
 import { revisionAfterLoss, revisionFloor } from '../store/revision-floor.js';
 import { encodeSnapshot, SnapshotDecoder } from '../store/snapshot-codec.js';
@@ -77,6 +78,10 @@ export class KvStateMachine implements StateMachine {
 
   get bytes(): number {
     return this.#store.stats.bytes;
+  }
+
+  vshardSizes(): Iterable<ReadonlyMap<number, number>> {
+    return vshardSizes(this.#store);
   }
 
   /** Subscribes to changes. Returns a function that unsubscribes. */

@@ -1,65 +1,88 @@
-import { type GroupPlacement, METADATA_GROUP, type RoutingTable } from '../routing-table/routing-table.js';
-import type { ClusterTopology } from '../topology/topology.js';
+import { type GroupPlacement, METADATA_GROUP } from '../routing-table/routing-table.js';
+import { nodesInState } from '../topology/topology.js';
 import type { GroupTarget } from './group-target.js';
 import { votersMax } from './join-placement.js';
-import { checkQuorum, tooFewVoters, votersRequired } from './membership-plan.js';
+import { checkQuorum, checkReplacement, presentNode, tooFewVoters, votersRequired } from './membership-plan.js';
+import { FILL, noRoom } from './memory-ledger.js';
+import { type PlacementInput, PlacementRule } from './placement-rule.js';
 
 /** What the plan of a departure reads. */
-export interface DeparturePlanInput {
-  readonly topology: ClusterTopology;
-  /** The current targets. */
-  readonly targets: ReadonlyMap<number, GroupPlacement>;
-  /** Where they live. */
-  readonly table: RoutingTable;
+export interface DeparturePlanInput extends PlacementInput {
   /** The node that leaves. */
   readonly remove: number;
-  readonly replicationFactor: number;
-  /** Nodes that can be reached now. */
-  readonly reachable: ReadonlySet<number>;
+  /** The node that takes its replicas, unless it holds the group already or another node spreads the group better. */
+  readonly replacement?: number | undefined;
 }
 
 /**
- * New targets for all groups that are to live on `remove`, without it. Unlike `planRemoval` it judges a group by the
- * voters that it has, not by those that it is to have. So a node can go that never came to vote, or that is away while
- * the others are a quorum, and two servers can become one.
+ * New targets for all groups that are to live on `remove`, without it. It judges a group by the voters that it has, not
+ * by those that it is to have. So a node can go that never came to vote, or that is away while the others are a quorum,
+ * and two servers can become one.
  *
- * @throws {FlotillaError} UnsafeMembershipChange if a group would lose a living one of three or more voters and no
- * other node can take its place, or if the node is the last one; QuorumLost if too few voters can be reached
+ * @throws {FlotillaError} InvalidArgument if a node cannot take part; UnsafeMembershipChange if a group would lose a
+ * living one of three or more voters and no other node can take its place, or if the node is the last one;
+ * QuotaExceeded if a replica fits nowhere; QuorumLost if too few voters can be reached
  */
 export function planDeparture(input: DeparturePlanInput): GroupTarget[] {
-  return [...input.targets.values()]
-    .filter(({ voters, learners }) => voters.includes(input.remove) || learners.includes(input.remove))
-    .map((target) => targetWithout(input, target));
+  const { topology, targets, remove, replacement } = input;
+  if (replacement === undefined) presentNode(topology, remove);
+  else checkReplacement(topology, remove, replacement);
+  const rule = new PlacementRule(input);
+  return rule
+    .largestFirst([...targets.keys()])
+    .flatMap((group) => {
+      const target = targets.get(group);
+      if (target?.voters.includes(remove) === true) return withoutVoter(input, rule, target);
+      return target?.learners.includes(remove) === true ? withoutLearner(input, target) : [];
+    })
+    .toSorted((a, b) => a.group - b.group);
 }
 
-function targetWithout(input: DeparturePlanInput, target: GroupPlacement): GroupTarget {
-  const { remove, table, reachable } = input;
+function withoutLearner({ remove, replacement }: DeparturePlanInput, target: GroupPlacement): GroupTarget {
+  const { group, voters } = target;
+  const coming = replacement === undefined || voters.includes(replacement) ? [] : [replacement];
+  const learners = new Set([...target.learners.filter((id) => id !== remove), ...coming]);
+  return { group, voters, learners: [...learners].toSorted((a, b) => a - b) };
+}
+
+function withoutVoter(input: DeparturePlanInput, rule: PlacementRule, target: GroupPlacement): GroupTarget {
+  const { remove, replacement, table, reachable, replicationFactor } = input;
   const { group } = target;
-  const learners = target.learners.filter((id) => id !== remove);
-  if (!target.voters.includes(remove)) return { group, voters: target.voters, learners };
   const present = table.groups.get(group)?.voters ?? [];
   checkQuorum(reachable, group, present, `to take node ${remove} out`);
-  const kept = target.voters.filter((id) => id !== remove);
-  const substitute = substituteFor(input, target);
-  const voters = substitute === undefined ? kept : [...kept, substitute].toSorted((a, b) => a - b);
-  // Removing an unreachable voter does not reduce the failures that the group tolerates.
-  const mayShrink = !present.includes(remove) || !reachable.has(remove) || present.length <= 2;
-  const required = mayShrink ? 1 : votersRequired(target, input.replicationFactor);
+  const to = substituteFor(input, rule, group);
+  rule.apply({ group, from: remove, to });
+  const voters = rule.votersOf(group);
+  // Removing an unreachable voter does not reduce the failures that the group tolerates. A replacement promises more.
+  const isSpare = !reachable.has(remove) || present.length <= 2;
+  const mayShrink = !present.includes(remove) || (isSpare && !present.includes(replacement ?? 0));
+  const required = mayShrink ? 1 : votersRequired(target, replicationFactor);
   if (voters.length < required) throw tooFewVoters(remove, group, voters.length, required);
   const left = present.filter((id) => id !== remove);
-  checkQuorum(reachable, group, left.length === 0 ? voters : left, `once node ${remove} is out`);
-  return { group, voters, learners };
+  const next = to === 0 || left.includes(to) ? left : [...left, to];
+  checkQuorum(reachable, group, left.length === 0 ? voters : next, `once node ${remove} is out`);
+  return { group, voters, learners: target.learners.filter((id) => id !== to) };
 }
 
-/** A node that is there and has no part in the group; undefined: none. The one with the fewest groups first. */
-function substituteFor(input: DeparturePlanInput, target: GroupPlacement): number | undefined {
-  const { topology, targets, remove, reachable, replicationFactor } = input;
-  const groupsOf = (node: number): number =>
-    [...targets.values()].filter(({ group, voters }) => group !== METADATA_GROUP && voters.includes(node)).length;
-  if (target.voters.length > votersMax(target.group, replicationFactor)) return undefined;
-  const free = [...topology.nodes.values()].filter(
-    ({ id, voter, state }) =>
-      voter && state === 'active' && id !== remove && reachable.has(id) && !target.voters.includes(id),
-  );
-  return free.toSorted((a, b) => groupsOf(a.id) - groupsOf(b.id) || a.id - b.id)[0]?.id;
+/** The node that takes the place of the leaving one; 0: none. */
+function substituteFor(input: DeparturePlanInput, rule: PlacementRule, group: number): number {
+  const { topology, remove, replacement, reachable, replicationFactor } = input;
+  const voters = rule.votersOf(group);
+  const best = rule.bestHome(group, remove);
+  const refused = `node ${remove} cannot be ${replacement === undefined ? 'removed' : 'replaced'}`;
+  if (replacement !== undefined && !voters.includes(replacement)) {
+    if (best !== undefined && rule.spreadsBetter(group, remove, best, replacement)) return best;
+    const shortage = rule.shortage(group, remove, [replacement]);
+    if (shortage !== undefined) throw noRoom(refused, shortage);
+    return replacement;
+  }
+  const left = voters.length - 1;
+  if (left >= votersMax(group, replicationFactor)) return 0;
+  if (group === METADATA_GROUP && left >= Math.max(rule.votersMin(group), rule.voterCount(group, remove))) return 0;
+  // A node without an address gets replicas only as a last resort.
+  const servers = nodesInState(topology, 'active').flatMap(({ id, voter }) => (voter && reachable.has(id) ? id : []));
+  const to = best ?? rule.bestHome(group, remove, FILL.required, servers);
+  const shortage = to === undefined && rule.votes(group, remove) ? rule.shortage(group, remove) : undefined;
+  if (shortage !== undefined) throw noRoom(refused, shortage);
+  return to ?? 0;
 }

@@ -15,7 +15,10 @@ export interface MembershipStep {
   readonly add: number | undefined;
 }
 
-/** Input of `planRemoval` and `planReplacement`. */
+/**
+ * Input of `planRemoval` and `planReplacement`. Replicas of every release run them when they apply an entry of cluster
+ * level 1, so their results must never change. They know neither memory nor failure domains: use `planDeparture`.
+ */
 export interface MembershipPlanInput {
   readonly topology: ClusterTopology;
   readonly table: RoutingTable;
@@ -37,12 +40,7 @@ export interface MembershipPlanInput {
  */
 export function planReplacement(input: MembershipPlanInput & { readonly add: number }): MembershipStep[] {
   const { topology, table, remove, add } = input;
-  const leaving = presentNode(topology, remove);
-  const coming = presentNode(topology, add);
-  if (add === remove) throw invalid('add', `node ${add} cannot replace itself`);
-  if (leaving.voter && !coming.voter)
-    throw invalid('add', `node ${add} never votes and cannot replace the voter ${remove}`);
-  if (coming.state === 'draining') throw invalid('add', `node ${add} is being drained itself`);
+  checkReplacement(topology, remove, add);
   const replicas = replicaCounts(table);
   return dataGroupsFirst(table).flatMap((placement): MembershipStep[] => {
     const role = roleOf(placement, remove);
@@ -78,6 +76,16 @@ export function planRemoval(input: MembershipPlanInput): MembershipStep[] {
     checkStep(input, placement, step);
     return [step];
   });
+}
+
+/** @throws {FlotillaError} InvalidArgument unless `add` can take the place of `remove` */
+export function checkReplacement(topology: ClusterTopology, remove: number, add: number): void {
+  const leaving = presentNode(topology, remove);
+  const coming = presentNode(topology, add);
+  if (add === remove) throw invalid('add', `node ${add} cannot replace itself`);
+  if (leaving.voter && !coming.voter)
+    throw invalid('add', `node ${add} never votes and cannot replace the voter ${remove}`);
+  if (coming.state === 'draining') throw invalid('add', `node ${add} is being drained itself`);
 }
 
 /** The target that a step leads to. */
@@ -186,7 +194,8 @@ function roleOf(placement: GroupPlacement, node: number): 'voter' | 'learner' | 
   return placement.learners.includes(node) ? 'learner' : undefined;
 }
 
-function presentNode(topology: ClusterTopology, id: number): NodeInfo {
+/** @throws {FlotillaError} InvalidArgument unless the node is a member */
+export function presentNode(topology: ClusterTopology, id: number): NodeInfo {
   const node = topology.nodes.get(id);
   if (node === undefined) throw invalid('node', `there is no node ${id}`);
   if (node.state === 'decommissioned') throw invalid('node', `node ${id} is decommissioned`);

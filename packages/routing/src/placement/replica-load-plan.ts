@@ -1,7 +1,7 @@
 import { METADATA_GROUP } from '../routing-table/routing-table.js';
-import { homesOf, isOnItsWay, isWhole } from './group-progress.js';
+import { isOnItsWay, isWhole } from './group-progress.js';
 import { type LoadPiece, planLoadExchange } from './load-exchange.js';
-import { ReplicaBoard } from './replica-board.js';
+import { PlacementRule } from './placement-rule.js';
 import type { PlannedMove, ReplicaPlanInput } from './replica-plan.js';
 
 /** What a plan of replicas by load reads. */
@@ -14,13 +14,12 @@ export interface ReplicaLoadPlanInput extends ReplicaPlanInput {
 
 /**
  * One move or one exchange of followers that takes writes off the node that has the most; empty while any group moves.
- * Nodes keep holding equally many replicas, and no group gets two more into one failure domain.
+ * Nodes keep holding equally many replicas, and the placement rule holds.
  */
 export function planReplicaLoad(input: ReplicaLoadPlanInput): PlannedMove[] {
-  const { topology, targets, reachable, domains, leaders, writes, cooling } = input;
+  const { targets, leaders, writes, cooling } = input;
   if ([...targets.values()].some((target) => isOnItsWay(input, target))) return [];
-  const board = new ReplicaBoard(targets, domains);
-  const homes = homesOf(topology, reachable);
+  const rule = new PlacementRule(input);
   const pieces = [...targets.values()].flatMap((target): LoadPiece[] => {
     const { group, voters } = target;
     if (group === METADATA_GROUP) return [];
@@ -29,12 +28,8 @@ export function planReplicaLoad(input: ReplicaLoadPlanInput): PlannedMove[] {
       group,
       node,
       load: writes.get(group) ?? 0,
-      mayGoTo: (to) =>
-        mayMove &&
-        leaders.get(group) !== node &&
-        !voters.includes(to) &&
-        board.neighbours(group, to, node) <= board.neighbours(group, node),
+      mayGoTo: (to) => mayMove && leaders?.get(group) !== node && rule.isHarmless({ group, from: node, to }),
     }));
   });
-  return planLoadExchange(pieces, homes).map((move) => ({ ...move, reason: 'load' }));
+  return planLoadExchange(pieces, rule.homes).map((move) => ({ ...move, reason: 'load' }));
 }

@@ -1,25 +1,14 @@
-import type { GroupPlacement, RoutingTable } from '../routing-table/routing-table.js';
-import type { ClusterTopology } from '../topology/topology.js';
-import { hasQuorum, homesOf, isOnItsWay, isWhole } from './group-progress.js';
-import { votersMax } from './join-placement.js';
-import { ReplicaBoard, type ReplicaMove } from './replica-board.js';
+import { type GroupPlacement, METADATA_GROUP } from '../routing-table/routing-table.js';
+import { nodesInState } from '../topology/topology.js';
+import { hasQuorum, isOnItsWay, isWhole } from './group-progress.js';
+import { FILL, shareOf } from './memory-ledger.js';
+import { least, type PlacementInput, PlacementRule } from './placement-rule.js';
+import type { ReplicaMove } from './replica-move.js';
 
 /** What a plan of replicas reads. */
-export interface ReplicaPlanInput {
-  readonly topology: ClusterTopology;
-  /** The current targets. */
-  readonly targets: ReadonlyMap<number, GroupPlacement>;
-  /** Where they live. */
-  readonly table: RoutingTable;
-  readonly replicationFactor: number;
-  /** Nodes that can be reached now. */
-  readonly reachable: ReadonlySet<number>;
+export interface ReplicaPlanInput extends PlacementInput {
   /** Nodes that were away for so long that others take their replicas. */
   readonly dead: ReadonlySet<number>;
-  /** The failure domain of each node that names one, such as its zone. */
-  readonly domains: ReadonlyMap<number, string>;
-  /** The leader of each group, as far as it is known: a follower is moved rather than a leader. */
-  readonly leaders: ReadonlyMap<number, number>;
   /** Bytes of each group, as far as they are known: a small group is moved rather than a large one. */
   readonly sizes: ReadonlyMap<number, number>;
   /** Groups that may be on their way to their targets at one time; those that are on it already count. */
@@ -27,24 +16,25 @@ export interface ReplicaPlanInput {
 }
 
 /**
- * Why a replica moves: its group has too few living ones; two share a failure domain; its node holds more than others,
- * or writes more.
+ * Why a replica moves: its group has too few living ones; its node is short of memory; too many share a failure domain;
+ * its node holds more than others, or writes more.
  */
-export type MoveReason = 'repair' | 'spread' | 'even' | 'load';
+export type MoveReason = 'repair' | 'memory' | 'spread' | 'even' | 'load';
 
 /** A move, and why. */
 export interface PlannedMove extends ReplicaMove {
   readonly reason: MoveReason;
 }
 
+/** A move for memory must leave its new home emptier than the old one was, by this share of a quota. */
+const RELIEF_MIN = 0.1;
+
 /**
- * Moves of replicas that heal groups, spread them over failure domains, and make the nodes hold equally many, in this
- * order. At most one for each group; plan again when they are done.
+ * Moves of replicas that heal groups, relieve nodes that are short of memory, spread groups over failure domains, and
+ * make the nodes hold equally many, in this order. A group gets at most one new replica; plan again when they are done.
  *
- * A replica whose node is there stays, unless its move separates two replicas of one failure domain or brings two nodes
- * closer to holding equally many. No move takes a group below the voters that it has. Nodes that drain, never vote,
- * have no address or are away get nothing. Equal inputs give equal plans, and a plan that was carried out is followed
- * by an empty one.
+ * Nodes that drain, never vote, have no address or are away get nothing. Equal inputs give equal plans, and plans that
+ * are carried out lead to an empty one.
  */
 export function planReplicaMoves(input: ReplicaPlanInput): PlannedMove[] {
   return new ReplicaPlan(input).moves();
@@ -52,80 +42,109 @@ export function planReplicaMoves(input: ReplicaPlanInput): PlannedMove[] {
 
 class ReplicaPlan {
   readonly #input: ReplicaPlanInput;
-  readonly #board: ReplicaBoard;
-  /** Nodes that may get replicas, ascending. */
-  readonly #homes: readonly number[];
+  readonly #rule: PlacementRule;
   /** Groups that are at rest, so that one of their replicas may move for the sake of order. */
   readonly #atRest: Set<number>;
   readonly #moves: PlannedMove[] = [];
   #room: number;
 
   constructor(input: ReplicaPlanInput) {
-    const { topology, targets, domains, reachable, movingMax } = input;
     this.#input = input;
-    this.#board = new ReplicaBoard(targets, domains);
-    this.#homes = homesOf(topology, reachable);
-    const groups = [...targets.values()];
-    this.#room = movingMax - groups.filter((target) => isOnItsWay(input, target)).length;
+    this.#rule = new PlacementRule(input);
+    const groups = [...input.targets.values()];
+    this.#room = input.movingMax - groups.filter((target) => isOnItsWay(input, target)).length;
     this.#atRest = new Set(groups.filter((target) => isWhole(input, target)).map(({ group }) => group));
   }
 
   moves(): PlannedMove[] {
-    for (const target of this.#input.targets.values()) this.#repair(target);
+    const { topology, targets, reachable, dead } = this.#input;
+    for (const target of targets.values()) this.#repair(target);
+    for (const node of reachable) while (this.#relieve(node));
+    // A node that is away has unknown labels, and may be the one that lets a larger group survive.
+    const isAllKnown = nodesInState(topology, 'active').every(({ id }) => reachable.has(id) || dead.has(id));
+    if (isAllKnown) for (const group of this.#atRest) this.#shrink(group);
     for (const group of this.#atRest) this.#spread(group);
     while (this.#room > 0 && this.#even());
     return this.#moves;
   }
 
-  #add(reason: MoveReason, group: number, from: number | undefined, to: number): void {
-    const move = { group, from, to, reason };
-    this.#board.apply(move);
-    this.#moves.push(move);
-    this.#atRest.delete(group);
+  #add(reason: MoveReason, move: ReplicaMove): void {
+    this.#rule.apply(move);
+    this.#moves.push({ ...move, reason });
+    this.#atRest.delete(move.group);
   }
 
   #repair(target: GroupPlacement): void {
-    const { dead, replicationFactor } = this.#input;
     const { group, voters } = target;
-    if (!hasQuorum(this.#input, group)) return;
-    const gone = voters.find((voter) => dead.has(voter));
-    if (gone === undefined && voters.length >= votersMax(group, replicationFactor)) return;
-    const to = this.#bestHome(group, gone);
     const isUnderWay = isOnItsWay(this.#input, target);
-    if (to === undefined || (!isUnderWay && this.#room <= 0)) return;
+    if (!hasQuorum(this.#input, group) || (!isUnderWay && this.#room <= 0)) return;
+    const from = voters.find((voter) => this.#isLost(group, voter));
+    const to = from === undefined ? this.#addition(group) : this.#substitute(group, from);
+    if (to === undefined) return;
     if (!isUnderWay) this.#room--;
-    this.#add('repair', group, gone, to);
+    this.#add('repair', { group, from, to });
   }
 
-  /** The home for one more replica: away from the others' failure domains first, then the one that holds the fewest. */
-  #bestHome(group: number, without: number | undefined): number | undefined {
-    const voters = this.#board.votersOf(group);
-    const free = this.#homes.filter((home) => !voters.includes(home));
-    const rank = (home: number): readonly number[] => [
-      this.#board.neighbours(group, home, without),
-      this.#board.loadOf(home),
-      home,
-    ];
-    return free.toSorted((a, b) => compare(rank(a), rank(b)))[0];
+  /** Whether a target voter will never serve: it is dead, it leaves, or it would be full before it votes. */
+  #isLost(group: number, node: number): boolean {
+    const rule = this.#rule;
+    if (this.#input.dead.has(node) || this.#input.topology.nodes.get(node)?.state === 'draining') return true;
+    return group !== METADATA_GROUP && !rule.votes(group, node) && shareOf(rule.memory.atRest(node)) > FILL.critical;
+  }
+
+  #addition(group: number): number | undefined {
+    const rule = this.#rule;
+    const voters = rule.votersOf(group);
+    const isAllKnown = voters.every((voter) => this.#input.reachable.has(voter));
+    const wanted = isAllKnown ? rule.voterCount(group) : rule.votersMin(group);
+    return voters.length < wanted ? rule.bestHome(group, undefined) : undefined;
+  }
+
+  /** The node that takes the place of a lost one. 0: the group does without; undefined: it has to wait. */
+  #substitute(group: number, lost: number): number | undefined {
+    const rule = this.#rule;
+    const left = rule.votersOf(group).length - 1;
+    const voting = this.#input.table.groups.get(group)?.voters.length ?? 0;
+    if (left < Math.min(voting, rule.votersMin(group))) return rule.bestHome(group, lost);
+    return left < rule.voterCount(group, lost) ? (rule.bestHome(group, lost) ?? 0) : 0;
+  }
+
+  /** Takes the largest replica that has another home off a node that is short of memory. Returns whether there was one. */
+  #relieve(from: number): boolean {
+    const rule = this.#rule;
+    const use = rule.memory.atRest(from);
+    const share = shareOf(use);
+    // A node that will soon refuse writes does not wait for other moves.
+    if (share <= (this.#room > 0 ? FILL.high : FILL.required)) return false;
+    const sizeOf = (group: number): number => rule.memory.sizeOf(group, use.quota);
+    const movable = [...rule.groupsOf(from)].filter((group) => this.#atRest.has(group) && sizeOf(group) > 0);
+    const fill = Math.min(FILL.required, share - RELIEF_MIN);
+    for (const group of movable.toSorted((a, b) => sizeOf(b) - sizeOf(a) || a - b)) {
+      const to = rule.bestHome(group, from, fill);
+      if (to === undefined || (share <= FILL.critical && rule.spreadChange({ group, from, to }) > 0)) continue;
+      this.#room--;
+      this.#add('memory', { group, from, to });
+      return true;
+    }
+    return false;
+  }
+
+  /** All surplus voters go at once, so that the group does not pick the ones that stay. */
+  #shrink(group: number): void {
+    const rule = this.#rule;
+    const count = rule.voterCount(group);
+    if (this.#room <= 0 || rule.votersOf(group).length <= count) return;
+    this.#room--;
+    while (rule.votersOf(group).length > count) {
+      this.#add('spread', { group, from: rule.bestLeaver(group, 0, count), to: 0 });
+    }
   }
 
   #spread(group: number): void {
-    if (this.#room <= 0) return;
-    const { leaders } = this.#input;
-    const board = this.#board;
-    const crowded = board.votersOf(group).filter((voter) => board.neighbours(group, voter) > 0);
-    const rank = (voter: number): readonly number[] => [
-      -board.neighbours(group, voter),
-      leaders.get(group) === voter ? 1 : 0,
-      -board.loadOf(voter),
-      voter,
-    ];
-    const [from] = crowded.toSorted((a, b) => compare(rank(a), rank(b)));
-    if (from === undefined) return;
-    const to = this.#bestHome(group, from);
-    if (to === undefined || board.neighbours(group, to, from) >= board.neighbours(group, from)) return;
+    const move = this.#room > 0 ? this.#rule.bestSpread(group) : undefined;
+    if (move === undefined) return;
     this.#room--;
-    this.#add('spread', group, from, to);
+    this.#add('spread', move);
   }
 
   /**
@@ -133,49 +152,29 @@ class ReplicaPlan {
    * whether there was one.
    */
   #even(): boolean {
-    const load = (node: number): number => this.#board.loadOf(node);
-    const fullest = this.#homes.toSorted((a, b) => load(b) - load(a) || a - b);
-    const emptiest = this.#homes.toSorted((a, b) => load(a) - load(b) || a - b);
-    for (const from of fullest) {
+    const { homes } = this.#rule;
+    const load = (node: number): number => this.#rule.groupsOf(node).size;
+    const emptiest = homes.toSorted((a, b) => load(a) - load(b) || a - b);
+    for (const from of homes.toSorted((a, b) => load(b) - load(a) || a - b)) {
       for (const to of emptiest) {
         if (load(from) - load(to) < 2) break;
         const group = this.#groupToMove(from, to);
         if (group === undefined) continue;
         this.#room--;
-        this.#add('even', group, from, to);
+        this.#add('even', { group, from, to });
         return true;
       }
     }
     return false;
   }
 
-  /**
-   * Of the groups that can move without two replicas in one failure domain more than now: one that `from` does not
-   * lead, and a small one.
-   */
+  /** Of the groups that can move without harm: one that `from` does not lead, and a small one. */
   #groupToMove(from: number, to: number): number | undefined {
     const { leaders, sizes } = this.#input;
-    const board = this.#board;
-    const movable = [...board.groupsOf(from)].filter(
-      (group) =>
-        this.#atRest.has(group) &&
-        !board.votersOf(group).includes(to) &&
-        board.neighbours(group, to, from) <= board.neighbours(group, from),
+    const rule = this.#rule;
+    return least(
+      [...rule.groupsOf(from)].filter((group) => this.#atRest.has(group) && rule.isHarmless({ group, from, to })),
+      (group) => [Number(leaders?.get(group) === from), sizes.get(group) ?? 0, group],
     );
-    const rank = (group: number): readonly number[] => [
-      leaders.get(group) === from ? 1 : 0,
-      sizes.get(group) ?? 0,
-      group,
-    ];
-    return movable.toSorted((a, b) => compare(rank(a), rank(b)))[0];
   }
-}
-
-/** By the first place that differs. */
-function compare(a: readonly number[], b: readonly number[]): number {
-  for (const [place, value] of a.entries()) {
-    const difference = value - (b[place] ?? 0);
-    if (difference !== 0) return difference;
-  }
-  return 0;
 }

@@ -1,0 +1,40 @@
+import type { NodeMemory, PlacementInput } from '@flotilla/routing';
+import { type NodeFacts, placementInput } from '../membership/placement-input.js';
+import type { MetadataState } from '../metadata/metadata-state.js';
+import type { NodeLoad } from './node-load.js';
+
+/** The labels and the memory of the nodes that answered. */
+export function factsOf(loads: readonly NodeLoad[]): NodeFacts {
+  return {
+    labels: new Map(loads.map(({ node, labels }) => [node, labels])),
+    memory: new Map(loads.map((load) => [load.node, load.memory ?? estimatedMemory(load)])),
+  };
+}
+
+/** The input of the placement rule. A node that did not answer counts as unreachable. */
+export function inputOfLoads(state: MetadataState, loads: readonly NodeLoad[]): PlacementInput {
+  const answered = loads.map(({ node }) => node);
+  return placementInput(state, answered, factsOf(loads));
+}
+
+/** The same input for only a share of a group, from 0 to 1: the part that a split would take off. */
+export function withShare(input: PlacementInput, group: number, share: number): PlacementInput {
+  const shrunk = ({ quotas, replicas }: NodeMemory): NodeMemory => {
+    const footprint = [...(replicas.get(group) ?? [])].map(([quota, bytes]) => [quota, share * bytes] as const);
+    return { quotas, replicas: new Map(replicas).set(group, new Map(footprint)) };
+  };
+  return { ...input, memory: new Map([...(input.memory ?? [])].map(([node, memory]) => [node, shrunk(memory)])) };
+}
+
+/**
+ * A node of release 0.2 reports no quotas, only the groups of which a second copy would not fit. Its free memory is
+ * then below the smallest of these.
+ */
+function estimatedMemory({ groups }: NodeLoad): NodeMemory {
+  const free = Math.min(...groups.flatMap(({ bytes, isShortOfMemory }) => (isShortOfMemory === true ? bytes : [])));
+  const footprint = (bytes: number): Map<string, number> => new Map(['data', 'memory'].map((quota) => [quota, bytes]));
+  return {
+    quotas: free === Infinity ? [] : [{ quota: 'data', used: 0, limit: free }],
+    replicas: new Map(groups.map(({ group, bytes }) => [group, footprint(bytes)])),
+  };
+}

@@ -1,0 +1,54 @@
+import { hasQuorum } from './group-progress.js';
+import { FILL, shareOf, type Shortage, shortageText, useText } from './memory-ledger.js';
+import { PlacementRule } from './placement-rule.js';
+import type { ReplicaPlanInput } from './replica-plan.js';
+
+/** Groups that a sentence names. */
+const NAMED_MAX = 8;
+
+/** What no move can mend, one sentence each. Ask when no move is planned or under way. */
+export function placementObstacles(input: ReplicaPlanInput): string[] {
+  const { topology, targets, reachable, replicationFactor } = input;
+  const rule = new PlacementRule(input);
+  const groups = [...targets.keys()];
+  const stopped = groups.filter((group) => !hasQuorum(input, group));
+  const away = [...topology.nodes.keys()].flatMap((node) => {
+    const held = reachable.has(node) ? [] : groups.filter((group) => rule.votersOf(group).includes(node));
+    const advice = `start it, or run "flotilla members remove ${node}"`;
+    return held.length === 0 ? [] : `node ${node} is unreachable and belongs to ${groupsText(held)}: ${advice}`;
+  });
+  const lacking = groups.flatMap((group) => repairShortage(input, rule, group) ?? []);
+  const crowded = groups.flatMap((group) => spreadShortage(rule, group) ?? []);
+  const full = rule.homes.filter((node) => shareOf(rule.memory.atRest(node)) > FILL.critical);
+  return [
+    ...(stopped.length === 0 ? [] : [`no quorum in ${groupsText(stopped)}`]),
+    ...shortagesText('a replica is missing in', lacking),
+    ...shortagesText('replicas share a failure domain in', crowded),
+    ...away,
+    ...(rule.homes.length > replicationFactor ? full : []).map(
+      (node) => `node ${node} uses ${useText(rule.memory.atRest(node))}, and no other node can take its replicas`,
+    ),
+  ];
+}
+
+function repairShortage({ dead }: ReplicaPlanInput, rule: PlacementRule, group: number): Shortage | undefined {
+  const voters = rule.votersOf(group);
+  const lost = voters.find((voter) => dead.has(voter));
+  return lost !== undefined || voters.length < rule.voterCount(group) ? rule.shortage(group, lost) : undefined;
+}
+
+function spreadShortage(rule: PlacementRule, group: number): Shortage | undefined {
+  const move = rule.bestSpread(group, Infinity);
+  return move === undefined ? undefined : rule.shortage(group, move.from);
+}
+
+function shortagesText(what: string, shortages: readonly Shortage[]): string[] {
+  const [first] = shortages;
+  if (first === undefined) return [];
+  return [`${what} ${groupsText(shortages.map(({ group }) => group))}, since ${shortageText(first)}`];
+}
+
+function groupsText(groups: readonly number[]): string {
+  const more = groups.length > NAMED_MAX ? ` and ${groups.length - NAMED_MAX} more` : '';
+  return `group${groups.length === 1 ? '' : 's'} ${groups.slice(0, NAMED_MAX).join(', ')}${more}`;
+}

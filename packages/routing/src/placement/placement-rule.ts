@@ -1,0 +1,252 @@
+import { type GroupPlacement, METADATA_GROUP, type RoutingTable } from '../routing-table/routing-table.js';
+import type { ClusterTopology } from '../topology/topology.js';
+import { type DomainLevel, failureDomains } from './failure-domains.js';
+import { homesOf } from './group-progress.js';
+import { votersAtRest, votersMax } from './join-placement.js';
+import { FILL, MemoryLedger, type NodeMemory, shareOf, type Shortage } from './memory-ledger.js';
+import { type ReplicaMove, votersAfter } from './replica-move.js';
+
+/** What every decision about replicas reads. */
+export interface PlacementInput {
+  readonly topology: ClusterTopology;
+  /** The current targets. */
+  readonly targets: ReadonlyMap<number, GroupPlacement>;
+  /** Where they live. */
+  readonly table: RoutingTable;
+  readonly replicationFactor: number;
+  /** Nodes that can be reached now. */
+  readonly reachable: ReadonlySet<number>;
+  /** The labels of the nodes, such as `zone=a` (default: none). */
+  readonly labels?: ReadonlyMap<number, readonly string[]>;
+  /** The memory of the nodes, as far as it is known (default: unlimited). */
+  readonly memory?: ReadonlyMap<number, NodeMemory>;
+  /** The leader of each group, as far as it is known: a follower is moved rather than a leader. */
+  readonly leaders?: ReadonlyMap<number, number>;
+  /** @deprecated Use `labels`. The zone of each node that names one. */
+  readonly domains?: ReadonlyMap<number, string>;
+}
+
+/** Fewer voters tolerate no failure. */
+const TOLERANT_VOTERS = 3;
+
+/**
+ * The one rule for where a replica belongs. In this order:
+ *
+ * 1. It fits into the node's memory, with the moves in flight and room for growth.
+ * 2. No failure domain holds so many voters that its loss stops the group, widest first.
+ * 3. Voters share as few failure domains as possible, widest first.
+ * 4. Nodes that have memory to spare hold equally many replicas.
+ *
+ * An instance is the state of one plan: each move that is applied affects the later answers. Equal inputs give equal
+ * answers.
+ */
+export class PlacementRule {
+  /** Nodes that may get replicas, ascending. */
+  readonly homes: readonly number[];
+  readonly memory: MemoryLedger;
+  readonly #input: PlacementInput;
+  readonly #levels: readonly DomainLevel[];
+  readonly #voters: Map<number, readonly number[]>;
+  /** Data groups by their target voters. */
+  readonly #groups = new Map<number, Set<number>>();
+
+  constructor(input: PlacementInput) {
+    // oxlint-disable-next-line typescript/no-deprecated -- Callers of release 0.2 give it.
+    const { topology, targets, reachable, labels, memory = new Map<number, NodeMemory>(), domains } = input;
+    this.#input = input;
+    this.homes = homesOf(topology, reachable);
+    this.memory = new MemoryLedger(memory, targets);
+    this.#levels = domains === undefined ? failureDomains(labels ?? new Map()) : [{ name: 'zone', domains }];
+    this.#voters = new Map([...targets].map(([group, { voters }]) => [group, voters]));
+    for (const [group, voters] of this.#voters) for (const voter of voters) this.#count(voter, group);
+  }
+
+  votersOf(group: number): readonly number[] {
+    return this.#voters.get(group) ?? [];
+  }
+
+  /** Data groups that have a node as a target voter. */
+  groupsOf(node: number): ReadonlySet<number> {
+    return this.#groups.get(node) ?? new Set();
+  }
+
+  /** Whether a node votes in the group already, and is not only meant to. */
+  votes(group: number, node: number): boolean {
+    return this.#input.table.groups.get(group)?.voters.includes(node) === true;
+  }
+
+  apply(move: ReplicaMove): void {
+    const { group, from, to } = move;
+    this.#voters.set(group, votersAfter(this.votersOf(group), move));
+    if (from !== undefined) {
+      this.#groups.get(from)?.delete(group);
+      this.memory.leave(from, group);
+    }
+    if (to === 0) return;
+    this.#count(to, group);
+    this.memory.enter(to, group);
+  }
+
+  #count(node: number, group: number): void {
+    if (group !== METADATA_GROUP) this.#groups.set(node, (this.#groups.get(node) ?? new Set<number>()).add(group));
+  }
+
+  /** Whether a node stays within this share of its quotas if it takes the group. Group 0 holds no data. */
+  fits(group: number, node: number, fill: number = FILL.required): boolean {
+    return group === METADATA_GROUP || shareOf(this.memory.withGroup(node, group)) <= fill;
+  }
+
+  /** Whether a move may be made only to even out counts or load. */
+  isHarmless(move: ReplicaMove): boolean {
+    const { group, to } = move;
+    return !this.votersOf(group).includes(to) && this.fits(group, to, FILL.optional) && this.spreadChange(move) <= 0;
+  }
+
+  /** Negative if a move spreads its group better, positive if it spreads it worse. */
+  spreadChange(move: ReplicaMove): number {
+    const voters = this.votersOf(move.group);
+    return compare(this.#exposure(votersAfter(voters, move)), this.#exposure(voters));
+  }
+
+  /** Whether the group is better spread if the replica of `from` goes to `one` than if it goes to `other`. */
+  spreadsBetter(group: number, from: number, one: number, other: number): boolean {
+    const exposureWith = (to: number): number[] => this.#exposure(votersAfter(this.votersOf(group), { from, to }));
+    return compare(exposureWith(one), exposureWith(other)) < 0;
+  }
+
+  /** The order in which to place many groups at once: small ones fill the gaps that large ones leave. */
+  largestFirst(groups: readonly number[]): number[] {
+    const sizeOf = (group: number): number => (group === METADATA_GROUP ? -1 : this.memory.sizeOf(group));
+    return groups.toSorted((a, b) => sizeOf(b) - sizeOf(a) || a - b);
+  }
+
+  /** The best home for one more replica, or for that of `from`; undefined if none has room. */
+  bestHome(
+    group: number,
+    from: number | undefined,
+    fill: number = FILL.required,
+    among: readonly number[] = this.homes,
+  ): number | undefined {
+    const voters = this.votersOf(group);
+    return least(
+      among.filter((home) => !voters.includes(home) && this.fits(group, home, fill)),
+      (to) => [
+        ...this.#exposure(votersAfter(voters, { from, to })),
+        Math.max(FILL.optional, shareOf(this.memory.withGroup(to, group))),
+        this.groupsOf(to).size,
+      ],
+    );
+  }
+
+  /** Why the home that would be best with unlimited memory cannot take the replica; undefined: it can, or there is none. */
+  shortage(group: number, from: number | undefined, among: readonly number[] = this.homes): Shortage | undefined {
+    const node = this.bestHome(group, from, Infinity, among);
+    return node === undefined || this.fits(group, node)
+      ? undefined
+      : { node, group, ...this.memory.withGroup(node, group) };
+  }
+
+  /**
+   * The voter that should go: one that is unreachable, else the one whose absence spreads the group best.
+   *
+   * @param to The node that takes its place; 0: none
+   * @param count The number of voters that the group will have in the end
+   */
+  bestLeaver(group: number, to: number, count: number = this.votersOf(group).length): number | undefined {
+    const { reachable, leaders } = this.#input;
+    const voters = this.votersOf(group);
+    return least(voters, (from) => [
+      Number(reachable.has(from)),
+      ...this.#exposure(votersAfter(voters, { from, to }), count),
+      Number(this.votes(group, from)),
+      -Math.max(FILL.optional, shareOf(this.memory.atRest(from))),
+      Number(leaders?.get(group) === from),
+      -this.groupsOf(from).size,
+    ]);
+  }
+
+  /** The move that spreads a group best over failure domains; undefined if none helps. */
+  bestSpread(group: number, fill: number = FILL.required): ReplicaMove | undefined {
+    const voters = this.votersOf(group);
+    if (this.#exposure(voters, Infinity).every((shared) => shared === 0)) return undefined;
+    const moves = voters.flatMap((from) => {
+      const to = this.bestHome(group, from, fill);
+      return to === undefined || this.spreadChange({ group, from, to }) >= 0 ? [] : { group, from, to };
+    });
+    return least(moves, (move) => [
+      ...this.#exposure(votersAfter(voters, move)),
+      Number(this.#input.leaders?.get(group) === move.from),
+      -this.groupsOf(move.from).size,
+    ]);
+  }
+
+  /** The voters that a group keeps whatever the failure domains are. */
+  votersMin(group: number): number {
+    const { replicationFactor } = this.#input;
+    return Math.min(votersMax(group, replicationFactor), Math.max(TOLERANT_VOTERS, replicationFactor));
+  }
+
+  /**
+   * The size of a group's target: as many as the reachable nodes allow, but fewer if only fewer survive the loss of a
+   * domain. With three nodes in one zone and two in two others, group 0 has three voters and not five.
+   *
+   * @param without A node that is leaving
+   */
+  voterCount(group: number, without?: number): number {
+    const { replicationFactor, reachable } = this.#input;
+    const nodes = [...new Set([...this.homes, ...this.votersOf(group)])].filter(
+      (node) => node !== without && reachable.has(node),
+    );
+    const most = Math.min(votersMax(group, replicationFactor), nodes.length);
+    const fewest = Math.min(this.votersMin(group), votersAtRest(group, most, replicationFactor));
+    if (fewest === most || fewest < TOLERANT_VOTERS) return most;
+    const counts = Array.from({ length: most - fewest + 1 }, (_, at) => most - at);
+    return least(counts, (count) => this.#outages(nodes, count)) ?? most;
+  }
+
+  /** For each level, 1 if the loss of a domain stops even the best choice of `count` of these nodes, else 0. */
+  #outages(nodes: readonly number[], count: number): number[] {
+    const chosen: number[] = [];
+    while (chosen.length < count) {
+      const free = nodes.filter((node) => !chosen.includes(node));
+      chosen.push(least(free, (node) => this.#exposure([...chosen, node], count)) ?? 0);
+    }
+    return this.#exposure(chosen).slice(0, this.#levels.length).map(Math.sign);
+  }
+
+  /**
+   * How badly voters are spread; the lower list is the better one. First, for each level, the voters that domains hold
+   * beyond the number that a group of `count` may lose. Then, for each level, the pairs that share a domain.
+   */
+  #exposure(voters: readonly number[], count: number = voters.length): number[] {
+    const tolerated = Math.floor((count - 1) / 2);
+    const levels = this.#levels.map(({ domains }) => {
+      const own = voters.map((voter) => domains.get(voter) ?? voter);
+      // For each voter, the earlier voters in its domain.
+      return own.map((domain, at) => own.filter((other, before) => before < at && other === domain).length);
+    });
+    return [
+      ...levels.map((earlier) => earlier.filter((neighbours) => neighbours >= tolerated).length),
+      ...levels.map((earlier) => earlier.reduce((sum, neighbours) => sum + neighbours, 0)),
+    ];
+  }
+}
+
+/** The item with the lowest rank; of equal ones, the first. */
+export function least<T>(items: Iterable<T>, rankOf: (item: T) => readonly number[]): T | undefined {
+  let best: { readonly item: T; readonly rank: readonly number[] } | undefined;
+  for (const item of items) {
+    const rank = rankOf(item);
+    if (best === undefined || compare(rank, best.rank) < 0) best = { item, rank };
+  }
+  return best?.item;
+}
+
+/** By the first place that differs. */
+function compare(a: readonly number[], b: readonly number[]): number {
+  for (const [place, value] of a.entries()) {
+    const difference = value - (b[place] ?? 0);
+    if (difference !== 0) return difference;
+  }
+  return 0;
+}

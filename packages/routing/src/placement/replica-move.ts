@@ -1,0 +1,31 @@
+import type { GroupPlacement } from '../routing-table/routing-table.js';
+import type { GroupTarget } from './group-target.js';
+
+/** One replica that gets another home. */
+export interface ReplicaMove {
+  readonly group: number;
+  /** The node that gives the replica up; undefined: the group gains one. */
+  readonly from: number | undefined;
+  /** The node that gets the replica; 0: the group loses one. */
+  readonly to: number;
+}
+
+/** The voters after a move, ascending. */
+export function votersAfter(voters: readonly number[], { from, to }: Omit<ReplicaMove, 'group'>): number[] {
+  return [...voters, to].filter((voter) => voter !== from && voter !== 0).toSorted((a, b) => a - b);
+}
+
+/** The targets that moves lead to: of the groups that they touch only, ascending. */
+export function targetsAfter(
+  targets: ReadonlyMap<number, GroupPlacement>,
+  moves: readonly ReplicaMove[],
+): GroupTarget[] {
+  const changed = new Map<number, GroupTarget>();
+  for (const move of moves) {
+    const { group } = move;
+    const before = changed.get(group) ?? targets.get(group);
+    const voters = votersAfter(before?.voters ?? [], move);
+    changed.set(group, { group, voters, learners: (before?.learners ?? []).filter((id) => id !== move.to) });
+  }
+  return [...changed.values()].toSorted((a, b) => a.group - b.group);
+}

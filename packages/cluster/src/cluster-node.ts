@@ -13,7 +13,8 @@ import {
 import {
   canonicalAddress,
   type ClusterTopology,
-  groupOfVshard, type NodeMemory,
+  groupOfVshard,
+  type NodeMemory,
   METADATA_GROUP,
   type RoutingTable,
 } from '@flotilla/routing';
@@ -44,7 +45,8 @@ import { nodeStatusOf } from './observability/node-report.js';
 import type { NodeStatus, ReadinessCheck } from './observability/node-status.js';
 import { readinessChecks } from './observability/readiness.js';
 import type {
-  MigrateOptions, MigrationResult,
+  MigrateOptions,
+  MigrationResult,
   ReplicationFactorOptions,
   SplitOptions,
   SplitResult,

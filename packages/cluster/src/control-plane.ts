@@ -174,7 +174,10 @@ export class ControlPlane implements GroupObserver {
     this.#strays = new StrayRemoval({
       runtime,
       intervalMs: STRAY_ELECTIONS * electionTimeoutMs,
-      graceMs: Math.min(STRAY_GRACE_ELECTIONS * electionTimeoutMs, replacesVoters ? config.replaceDeadAfterMs : Infinity),
+      graceMs: Math.min(
+        STRAY_GRACE_ELECTIONS * electionTimeoutMs,
+        replacesVoters ? config.replaceDeadAfterMs : Infinity,
+      ),
       replacesVoters,
       metadata,
       peers,

@@ -65,7 +65,8 @@ export { decodeSplitCommand, type SplitCommand } from './session/split-command.j
 export type { ElectionGate } from './rebalancer/election-gate.js';
 export type { LoadProvider } from './rebalancer/load-provider.js';
 export type {
-  MigrateOptions, MigrationResult,
+  MigrateOptions,
+  MigrationResult,
   ReplicationFactorOptions,
   SplitOptions,
   SplitResult,

@@ -155,14 +155,20 @@ async function pinOf(text: string): Promise<string> {
  */
 export async function memberOf({ admin }: FlotillaClient, idOrName: string): Promise<MemberReport> {
   const members = await admin.members.list();
-  const found = members.filter((member) => String(member.id) === idOrName || member.name === idOrName);
+  const matching = members.filter((member) => String(member.id) === idOrName || member.name === idOrName);
+  // A server that came back empty has the name of the nodes that it was before.
+  const present = matching.filter(({ state }) => state !== 'decommissioned');
+  const found = present.length > 0 ? present : matching.slice(-1);
   const [only] = found;
   if (only !== undefined && found.length === 1) return only;
   const known = members
     .map((member) => (member.name === '' ? String(member.id) : `${member.id} (${member.name})`))
     .join(', ');
   if (found.length === 0) throw new NotFound(`there is no node "${idOrName}"; there are ${known}`);
-  throw invalid('node', `"${idOrName}" names ${found.length} nodes; give the id`);
+  throw invalid(
+    'node',
+    `"${idOrName}" names ${found.length} nodes; give the id: ${found.map(({ id }) => id).join(' or ')}`,
+  );
 }
 
 function invalid(argument: string, reason: string): FlotillaError<'InvalidArgument'> {

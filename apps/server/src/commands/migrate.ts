@@ -15,16 +15,25 @@ export function migrateCommand(): Command {
       .argument('<node>', 'id or name'),
   )
     .description('give a vShard its own group and move it to a node; waits until it is there')
-    .action(async (vshard: number, node: string, options: ConnectionOptions, command: Command) => {
-      await withClient(options, async (client) => {
-        const { id } = await memberOf(client, node);
-        const work = client.admin.migrate(vshard, id, givenTimeout(command));
-        const stepsLeft = migrationSteps(id);
-        const report = await withProgress(`moving vShard ${vshard}`, work, async () =>
-          stepsLeft(await client.admin.statuses()),
-        );
-        if (options.json === true) json(report);
-        else line(`vShard ${vshard} is in group ${report.group}, on nodes ${report.voters.join(', ')}`);
-      });
-    });
+    .option('--force', 'split even though clients of release 0.1 are in use')
+    .action(
+      async (
+        vshard: number,
+        node: string,
+        options: ConnectionOptions & { readonly force?: true },
+        command: Command,
+      ) => {
+        await withClient(options, async (client) => {
+          const { id } = await memberOf(client, node);
+          const work = client.admin.migrate(vshard, id, { ...givenTimeout(command), force: options.force === true });
+          const stepsLeft = migrationSteps(id);
+          const report = await withProgress(`moving vShard ${vshard}`, work, async () =>
+            stepsLeft(await client.admin.statuses()),
+          );
+          const but = report.remark === undefined ? '' : `, but ${report.remark}`;
+          if (options.json === true) json(report);
+          else line(`vShard ${vshard} is in group ${report.group}, on nodes ${report.voters.join(', ')}${but}`);
+        });
+      },
+    );
 }

@@ -12,7 +12,11 @@ export function rebalanceCommand(): Command {
       'look now at how data and load are spread over the nodes, and move copies; they go on moving afterwards',
     )
     .option('--dry-run', 'only say what would move')
-    .addOption(new Option('--wait', 'go on until placement is even, with a progress bar').conflicts('dryRun'))
+    .addOption(
+      new Option('--wait', 'go on until placement is even, or say what is in the way and exit with 1').conflicts(
+        'dryRun',
+      ),
+    )
     .action(async (options: ConnectionOptions & { readonly dryRun?: true; readonly wait?: true }, command: Command) => {
       const { dryRun = false, timeoutMs } = options;
       const report = await withClient(options, async (client) =>
@@ -22,7 +26,8 @@ export function rebalanceCommand(): Command {
       );
       if (options.json === true) json(report);
       else for (const text of textsOf(report)) line(text);
-      if (report.outcome === 'failed') process.exitCode = 1;
+      const isBlocked = options.wait === true && report.placement === 'blocked';
+      if (report.outcome === 'failed' || isBlocked) process.exitCode = 1;
     })
     .addCommand(logCommand());
 }
@@ -52,7 +57,8 @@ function logCommand(): Command {
 
 const REASONS: Readonly<Record<string, string>> = {
   repair: 'the group lacks a living copy',
-  spread: 'two copies are in one place',
+  memory: 'the node is short of memory',
+  spread: 'too many copies are in one failure domain',
   even: 'the nodes hold unequally many copies',
   load: 'the node has too much to write',
 };
@@ -65,8 +71,11 @@ function textsOf({ outcome, remark, moves, split }: RebalanceReport): readonly s
   }
   const verb = outcome === 'planned' ? 'would go' : 'goes';
   const moved = moves.map(({ group, from, to, reason }) => {
-    const way = from === undefined ? `to node ${to}` : `from node ${from} to node ${to}`;
-    return `a copy of group ${group} ${verb} ${way}: ${REASONS[reason] ?? reason}`;
+    const way = [...(from === undefined ? [] : [`from node ${from}`]), ...(to === 0 ? [] : [`to node ${to}`])].join(
+      ' ',
+    );
+    const why = to === 0 && reason === 'repair' ? 'the node cannot serve it' : (REASONS[reason] ?? reason);
+    return `a copy of group ${group} ${verb} ${way}: ${why}`;
   });
   if (remark === '') return moved;
   if (moves.length > 0) return [...moved, remark];

@@ -14,11 +14,23 @@ export function splitCommand(): Command {
       .argument('[vshards...]', 'the vShards that leave (default: half of them)', collect),
   )
     .description('split a group in two; waits until the new group serves')
-    .action(async (group: number, vshards: readonly number[], options: ConnectionOptions, command: Command) => {
-      const call = { ...givenTimeout(command), ...(vshards.length === 0 ? {} : { vshards }) };
-      const report = await withClient(options, async ({ admin }) => await admin.split(group, call));
-      const { length } = report.vshards;
-      if (options.json === true) json(report);
-      else line(`group ${group} gave ${length} vShard${length === 1 ? '' : 's'} to the new group ${report.child}`);
-    });
+    .option('--force', 'split even though clients of release 0.1 are in use')
+    .action(
+      async (
+        group: number,
+        vshards: readonly number[],
+        options: ConnectionOptions & { readonly force?: true },
+        command: Command,
+      ) => {
+        const call = {
+          ...givenTimeout(command),
+          force: options.force === true,
+          ...(vshards.length === 0 ? {} : { vshards }),
+        };
+        const report = await withClient(options, async ({ admin }) => await admin.split(group, call));
+        const { length } = report.vshards;
+        if (options.json === true) json(report);
+        else line(`group ${group} gave ${length} vShard${length === 1 ? '' : 's'} to the new group ${report.child}`);
+      },
+    );
 }

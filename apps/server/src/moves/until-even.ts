@@ -8,21 +8,24 @@ import { movesLeft, newestReport } from './moves.js';
 const SWEEP_EVERY_MS = 1_000;
 /** A single sweep fails when group 0 changes its leader. */
 const FAILURES_MAX = 3;
+/** A node may miss a sweep or two without being away. */
+const BLOCKED_MAX = 3;
 /** As long as `members remove` waits. */
 const TIMEOUT_MS = 600_000;
 
 /**
- * Sweeps until nothing moves and nothing is left to move, or sweeps keep failing. Resolves to the last report, with the moves
- * of all these sweeps.
+ * Sweeps until nothing moves and nothing is left to move, or sweeps keep failing or finding an obstacle. Resolves to
+ * the last report, with the moves of all these sweeps.
  */
 export async function untilEven(
   { admin }: FlotillaClient,
   { timeoutMs: ms = TIMEOUT_MS }: { readonly timeoutMs?: number },
 ): Promise<RebalanceReport> {
   const moves: RebalanceReport['moves'][number][] = [];
+  let lastRemark = '';
   const expired = (): Error =>
     new FlotillaError('Timeout', {
-      message: `placement is not even after ${ms} ms. The moves go on: see "flotilla top" and "flotilla rebalance log"`,
+      message: `placement is not even after ${ms} ms${lastRemark}. The moves go on: see "flotilla top" and "flotilla rebalance log"`,
       details: { operation: 'rebalancing', ms },
     });
   const work = withDeadline(systemRuntime, { ms, expired }, async (signal): Promise<RebalanceReport> => {
@@ -30,14 +33,17 @@ export async function untilEven(
       const report = newestReport(await admin.statuses({ signal }));
       return report?.moves?.length === 0 && report.splits?.length === 0;
     };
-    for (let failures = 0; ;) {
+    for (let failures = 0, blocked = 0; ;) {
       // A sweep also does nothing while earlier moves hold it back, so it only counts between two looks at rest.
       const wasAtRest = await isAtRest();
       const report = await admin.rebalance({ signal });
       moves.push(...report.moves);
       failures = report.outcome === 'failed' ? failures + 1 : 0;
+      blocked = report.placement === 'blocked' ? blocked + 1 : 0;
+      lastRemark = report.remark === '' ? '' : ` (${report.remark})`;
       if (failures === FAILURES_MAX) return { ...report, moves };
-      if (report.outcome === 'nothing' && wasAtRest && (await isAtRest())) {
+      const isSettled = report.outcome === 'nothing' && (report.placement ?? 'settled') === 'settled';
+      if (blocked === BLOCKED_MAX || (isSettled && wasAtRest && (await isAtRest()))) {
         return moves.length === 0 ? report : { ...report, outcome: 'moved', moves };
       }
       await delay(systemRuntime, SWEEP_EVERY_MS, signal);

@@ -90,8 +90,8 @@ interface Wait {
   reason: FlotillaError | undefined;
   /** A node is asked, and may be doing it. */
   isAsked: boolean;
-  /** A node that was asked before may have done it. */
-  isUncertain: boolean;
+  /** The first failure after which a node may have done it, or a part of it. */
+  uncertain: FlotillaError | undefined;
 }
 
 /** The admin client. It works as far as possible while nodes are down or groups have no leader. */
@@ -226,16 +226,26 @@ export class FlotillaAdmin implements AdminClient, AsyncDisposable {
 
   async split(
     group: number,
-    options: CallOptions & { readonly vshards?: readonly number[] } = {},
+    options: CallOptions & { readonly vshards?: readonly number[]; readonly force?: boolean } = {},
   ): Promise<SplitReport> {
-    const { vshards, ...call } = record('options', options) as typeof options;
+    const { vshards, force = false, ...call } = record('options', options) as typeof options;
     if (vshards !== undefined) check('vshards', vshards, LIST);
-    const request: AdminRequest = vshards === undefined ? { op: 'split', group } : { op: 'split', group, vshards };
+    const request: AdminRequest = {
+      op: 'split',
+      group,
+      ...(vshards === undefined ? {} : { vshards }),
+      ...forced(force),
+    };
     return this.#change('splitting a group', request, call, splitReport);
   }
 
-  migrate(vshard: number, node: number, options?: CallOptions): Promise<MigrationReport> {
-    return this.#change('migrating a vShard', { op: 'migrate', vshard, node }, options, migrationReport);
+  async migrate(
+    vshard: number,
+    node: number,
+    options: CallOptions & { readonly force?: boolean } = {},
+  ): Promise<MigrationReport> {
+    const { force = false, ...call } = record('options', options) as typeof options;
+    return this.#change('migrating a vShard', { op: 'migrate', vshard, node, ...forced(force) }, call, migrationReport);
   }
 
   async setReplicationFactor(factor: number, options: CallOptions & { readonly wait?: boolean } = {}): Promise<void> {
@@ -325,7 +335,7 @@ export class FlotillaAdmin implements AdminClient, AsyncDisposable {
             return await this.#exchange(link, question, signal);
           } catch (error) {
             const refusal = toFlotillaError(error);
-            if (signal.aborted || failureKind(refusal) === 'refused') throw refusal;
+            if (signal.aborted || failureKind(refusal) === 'refused') throw afterUncertain(refusal, wait);
             const isUnknown = refusal.outcome === 'unknown' && !question.harmless;
             if (isUnknown && question.leaving !== undefined) {
               await this.#untilOut(question.leaving, refusal, link.address, signal);
@@ -333,8 +343,10 @@ export class FlotillaAdmin implements AdminClient, AsyncDisposable {
             }
             if (isUnknown && !question.repeatable) throw refusal;
             wait.isAsked = false;
-            wait.isUncertain ||= isUnknown;
-            if (wait.reason?.code !== 'QuorumLost' || refusal.code === 'QuorumLost') wait.reason = refusal;
+            if (isUnknown) wait.uncertain ??= refusal;
+            if (wait.reason?.code !== 'QuorumLost' || refusal.code === 'QuorumLost') {
+              wait.reason = afterUncertain(refusal, wait);
+            }
             this.#redirect(refusal);
           }
         }
@@ -372,7 +384,7 @@ export class FlotillaAdmin implements AdminClient, AsyncDisposable {
 
   async #within<T>(question: Question<T>, work: (signal: AbortSignal, wait: Wait) => Promise<T>): Promise<T> {
     const { name, signal, harmless, timeoutMs: ms } = question;
-    const wait: Wait = { reason: undefined, isAsked: false, isUncertain: false };
+    const wait: Wait = { reason: undefined, isAsked: false, uncertain: undefined };
     const outcome = (): Outcome => (harmless ? 'definite' : outcomeOf(wait));
     const expired = (): FlotillaError => timedOut(name, ms, outcome(), wait.reason);
     this.#waits.add(wait);
@@ -423,15 +435,27 @@ function silence(error: FlotillaError, ms: number): FlotillaError {
   });
 }
 
-function outcomeOf({ isAsked, isUncertain }: Wait): Outcome {
-  return isAsked || isUncertain ? 'unknown' : 'definite';
+/** A refusal is not definite if an earlier attempt may have done something. */
+function afterUncertain(refusal: FlotillaError, { uncertain }: Wait): FlotillaError {
+  if (uncertain === undefined || refusal.outcome === 'unknown') return refusal;
+  const message = `${refusal.message}; an earlier attempt: ${uncertain.message}`;
+  return new FlotillaError(refusal.code, { message, details: refusal.details, outcome: 'unknown', cause: refusal });
+}
+
+function forced(force: boolean): { readonly force?: true } {
+  check('force', force, FLAG);
+  return force ? { force } : {};
+}
+
+function outcomeOf({ isAsked, uncertain }: Wait): Outcome {
+  return isAsked || uncertain !== undefined ? 'unknown' : 'definite';
 }
 
 function nothing(): void {
   return undefined;
 }
 
-const NOT_IDS: ReadonlySet<string> = new Set(['op', 'dryRun', 'wait']);
+const NOT_IDS: ReadonlySet<string> = new Set(['op', 'dryRun', 'wait', 'force']);
 
 function checkIds(request: AdminRequest): void {
   for (const [name, value] of Object.entries(request)) {

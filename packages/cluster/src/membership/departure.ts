@@ -42,7 +42,11 @@ export async function decideDeparture(
     if (facts === undefined) return departAtFirstLevel(node, replacement, leader, wait);
     try {
       const input = placementInput(before, reachableNodes(leader), facts);
-      const targets = planDeparture({ ...input, remove: node, replacement: replacement === 0 ? undefined : replacement });
+      const targets = planDeparture({
+        ...input,
+        remove: node,
+        replacement: replacement === 0 ? undefined : replacement,
+      });
       const entry = { kind: 'departure' as const, node, topologyVersion: state.topology.version, targets };
       return decisionOf(await metadata.proposeAsLeader(entry, wait));
     } catch (error) {

@@ -146,7 +146,8 @@ export class ManualMoves {
       await this.#until(options, (now) => isAtRest(now, group));
     } else if (owned > 1) {
       // The split cannot be undone, so the move after it must be possible.
-      if (!isThere) planMigration(withShare(input, group, await this.#shareOf(vshard, group, owned, loads)), group, node);
+      if (!isThere)
+        planMigration(withShare(input, group, await this.#shareOf(vshard, group, owned, loads)), group, node);
       const { child } = await this.split(group, { ...options, vshards: [vshard] });
       done.push(`vShard ${vshard} was split off into group ${child}`);
     } else if (!isThere) {

@@ -206,14 +206,17 @@ export class RebalancerLoop {
     this.#forgetEarlierEpochs(state);
     this.#rates.add(answers, nowMs);
     this.#requests.add(answers, nowMs);
-    this.#absences.look(state.topology.nodes.keys(), heardOf(answers), nowMs);
+    const heard = heardOf(answers);
+    this.#absences.look(state.topology.nodes.keys(), heard, nowMs);
+    const dead = this.#deadAt(nowMs);
+    const dying = [...this.#deadAt(nowMs + SOON_MS)].filter((node) => !dead.has(node) && !heard.has(node));
     const findings = {
       state,
       loads: answers,
       rates: this.#rates.rates,
       leaders: leadersOf(state, leaders),
-      dead: this.#deadAt(nowMs),
-      leaving: new Set([...this.#options.strays(), ...this.#deadSoon(nowMs)]),
+      dead,
+      leaving: new Set([...this.#options.strays(), ...dying]),
       cooling: new Set([...this.#coolingUntilMs].filter(([, untilMs]) => untilMs > nowMs).map(([group]) => group)),
     };
     const { moves, remark, placement } = mode === 'vacancies' ? planVacancies(findings) : planSweep(findings);
@@ -278,11 +281,6 @@ export class RebalancerLoop {
     this.#absences.clear();
     this.#coolingUntilMs.clear();
     this.#sizes.clear();
-  }
-
-  #deadSoon(nowMs: number): number[] {
-    const dead = this.#deadAt(nowMs);
-    return [...this.#deadAt(nowMs + SOON_MS)].filter((node) => !dead.has(node));
   }
 
   #deadAt(nowMs: number): ReadonlySet<number> {

@@ -72,7 +72,8 @@ export class Rebalancer {
   #stopping: AbortSignal | undefined;
 
   constructor(options: RebalancerOptions) {
-    const { runtime, config, metadata, leaders, peers, groups, balancer, traffic, memory, strays, replaceParts } = options;
+    const { runtime, config, metadata, leaders, peers, groups, balancer, traffic, memory, strays, replaceParts } =
+      options;
     this.#options = options;
     const own = new OwnLoad({ runtime, labels: config.label, peers, groups, traffic, memory });
     this.#own = own;
@@ -141,7 +142,9 @@ export class Rebalancer {
    */
   plansJoins(): boolean {
     const { level, targets, replicationFactor } = this.#options.metadata.state;
-    const free = [...targets.values()].filter(({ group, voters }) => voters.length < votersMax(group, replicationFactor));
+    const free = [...targets.values()].filter(
+      ({ group, voters }) => voters.length < votersMax(group, replicationFactor),
+    );
     if (level < MEMORY_REPORT_LEVEL || free.length === 0) return false;
     const { labels, groups } = this.#own.read();
     const held = new Map(groups.map(({ group, bytes }) => [group, bytes]));
@@ -183,7 +186,8 @@ export class Rebalancer {
   answer(requests: PeerRequests): void {
     this.#questions.answer(requests);
     this.sizes.answer(requests);
-    for (const kind of [NODE_LOAD, NODE_LOAD_WITH_MEMORY]) requests.handle(kind, () => Promise.resolve(this.#own.read()));
+    for (const kind of [NODE_LOAD, NODE_LOAD_WITH_MEMORY])
+      requests.handle(kind, () => Promise.resolve(this.#own.read()));
   }
 
   async #answerHere(question: RebalanceQuestion): Promise<readonly SweepReport[]> {

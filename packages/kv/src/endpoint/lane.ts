@@ -108,7 +108,9 @@ function serveAdmin(services: LaneServices, request: AdminRequest, signal: Abort
     case 'rebalanceLog':
       return node.rebalanceLog({ signal });
     case 'split':
-      return node.split?.(request.group, { vshards: request.vshards, force: request.force, signal }) ?? unsupported(request);
+      return (
+        node.split?.(request.group, { vshards: request.vshards, force: request.force, signal }) ?? unsupported(request)
+      );
     case 'migrate':
       return node.migrate?.(request.vshard, request.node, { force: request.force, signal }) ?? unsupported(request);
     case 'setReplicationFactor':

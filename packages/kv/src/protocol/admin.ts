@@ -265,7 +265,9 @@ function checkedAdminRequest(value: unknown): AdminRequest {
       return { op, node: id(fields, 'node'), add: pins(fields, 'add'), remove: pins(fields, 'remove') };
     case 'split': {
       const group = id(fields, 'group');
-      return fields['vshards'] === undefined ? { op, group, ...forced } : { op, group, vshards: ids(fields, 'vshards'), ...forced };
+      return fields['vshards'] === undefined
+        ? { op, group, ...forced }
+        : { op, group, vshards: ids(fields, 'vshards'), ...forced };
     }
     case 'vshards':
       return { op, groups: ids(fields, 'groups') };

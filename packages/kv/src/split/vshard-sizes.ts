@@ -11,7 +11,7 @@ const STEP_KEYS = 2_048;
  * out, since it ends by itself, and so are pinned keyspaces, which never leave.
  */
 export function* vshardSizes(store: KvStore): Generator<ReadonlyMap<number, number>, void, undefined> {
-  for (let low: string | undefined = ''; low !== undefined; ) {
+  for (let low: string | undefined = ''; low !== undefined;) {
     const sizes = new Map<number, number>();
     const entries = store.ascending(low, 'live');
     let left = STEP_KEYS;

@@ -189,7 +189,7 @@ export class ControlPlane implements GroupObserver {
     this.members = new MemberCommands({ view, leaders, decisions });
     this.moves = new ManualMoves({ view, metadata, leaders, loads, sizes, stopping });
     this.#splits = new SplitDriver({ ...options, metadata, commands });
-    this.repairs = new RepairCommands({ ...options, metadata, loads: this.rebalancer.loads });
+    this.repairs = new RepairCommands({ ...options, metadata, loads });
     this.#rebuilder = new GroupRebuilder({ ...options, metadata });
     this.#reports = new MembershipReports(runtime, groups, metadata);
     this.announcements = new LeaderAnnouncements({

@@ -6,7 +6,7 @@ import type { DecidingLeader } from './member-commands.js';
 import type { MemberDecision } from './membership-requests.js';
 
 /** The cluster level that calling off or redirecting a drain needs. */
-const DRAIN_CHANGES_LEVEL = 2;
+export const DRAIN_CHANGES_LEVEL = 2;
 
 /** Nodes that group 0's leader can reach, itself included. */
 export function reachableNodes({ metadata, peers }: DecidingLeader): number[] {

@@ -3,6 +3,7 @@ import { type ClusterTopology, type NodeInfo, nodesInState } from '@flotilla/rou
 import type { Runtime, Timer } from '@flotilla/runtime';
 import type { MetadataState } from '../metadata/metadata-state.js';
 import type { Peers } from '../liveness/peers.js';
+import { DRAIN_CHANGES_LEVEL } from './drain-changes.js';
 import type { MemberDecisions } from './member-decisions.js';
 import type { MembershipEvent } from './membership-event.js';
 import type { MetadataAuthority } from './metadata-group.js';
@@ -100,7 +101,11 @@ export class StrayRemoval {
   }
 
   async #takeOut(node: number, replacement: number): Promise<void> {
-    const { decisions } = this.#options;
+    const { decisions, metadata } = this.#options;
+    const { level, topology } = metadata.state;
+    // The server came back with its disk while the stray was replacing it.
+    const isBack = replacement < node && topology.nodes.get(replacement)?.state === 'draining';
+    if (isBack && level >= DRAIN_CHANGES_LEVEL) await decisions.decideHere({ kind: 'keep', node: replacement });
     if (this.#votes(node)) {
       try {
         await decisions.decideHere({ kind: 'replace', node, replacement });
@@ -131,7 +136,9 @@ export class StrayRemoval {
 
 /** The member that has the former addresses of a node, or else a newer server with the name of a voter. */
 function ownerOf(topology: ClusterTopology, stray: NodeInfo, addresses: readonly string[]): number | undefined {
-  const members = nodesInState(topology, 'joining', 'active', 'learner').filter((node) => node.addresses.length > 0);
+  const members = nodesInState(topology, 'joining', 'active', 'learner', 'draining').filter(
+    (node) => node.addresses.length > 0,
+  );
   const isNamesake = ({ id, name }: NodeInfo): boolean =>
     stray.voter && name !== undefined && name === stray.name && id > stray.id;
   const holder = members.find((node) => node.addresses.some((address) => addresses.includes(address)));

@@ -1,8 +1,8 @@
 import { type GroupPlacement, planReplicaCount, withNodeState } from '@flotilla/routing';
 import type { MetadataState } from '../metadata/metadata-state.js';
 import type { RepairEntry } from '../metadata/repair-changes.js';
+import { inputOfLoads } from '../rebalancer/node-facts.js';
 import type { NodeLoad } from '../rebalancer/node-load.js';
-import { replicaPlanInput } from '../rebalancer/sweep-plan.js';
 import type { RepairPlan } from './repair-plan.js';
 
 /**
@@ -28,8 +28,7 @@ export function repairEntry(
   }
   const topology = lostNodes.reduce((nodes, id) => withNodeState(nodes, id, 'decommissioned'), state.topology);
   const after = { ...state, topology, targets, routing: { ...state.routing, groups } };
-  const input = replicaPlanInput({ state: after, loads, leaders: new Map(), dead: new Set() }, 0);
-  for (const target of planReplicaCount(input)) {
+  for (const target of planReplicaCount(inputOfLoads(after, loads), false)) {
     targets.set(target.group, { ...(targets.get(target.group) as GroupPlacement), ...target });
   }
   // A group that has no place elsewhere stays on the voters that it has.

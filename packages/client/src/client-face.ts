@@ -27,7 +27,10 @@ export interface KeyValueClient extends AsyncDisposable {
   put(key: BytesLike, value: BytesLike, options?: PutOptions): Promise<PutResult>;
   /** Reads a key. Resolves to undefined if it does not exist. */
   get(key: BytesLike, options?: GetOptions): Promise<KeyValuePair | undefined>;
-  /** Deletes a key or a range. A range across several groups is deleted atomically per group, but not as a whole. */
+  /**
+   * Deletes a key or a range of any size. Each group deletes up to 100,000 keys atomically, and more in steps. If the
+   * call fails after a part, its outcome is `unknown`, and `details.deleted` of the error counts that part.
+   */
   delete(selector: KeySelector, options?: DeleteOptions): Promise<DeleteResult>;
   /** Reads one sorted page of a range, across all groups. */
   range(selector: KeySelector, options?: RangeOptions): Promise<RangeResult>;

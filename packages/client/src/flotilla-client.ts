@@ -1,11 +1,9 @@
-import { compare } from '@flotilla/bytes';
 import { type FlotillaError, toFlotillaError } from '@flotilla/errors';
 import { canonicalAddress, vshardOfKey } from '@flotilla/routing';
 import {
   type Command,
   cursorScope,
   decodeCursor,
-  deleteRangeOperation,
   groupOfKeyspace,
   GROUP_WIDE_VSHARD,
   putOperation,
@@ -23,7 +21,7 @@ import { ClusterView } from './cluster-view/cluster-view.js';
 import { Coordination } from './coordination.js';
 import { reachCluster } from './cluster-view/reach-cluster.js';
 import { NodeLinks } from './connection/node-links.js';
-import { readCompact, readDelete, readGet, readPut, readTxn, type GroupDelete } from './data/answers.js';
+import { readCompact, readGet, readPut, readTxn } from './data/answers.js';
 import { Caller, type Destination } from './data/call.js';
 import { txnOperationOf } from './data/commands.js';
 import { badArgument, type BytesLike, bytesOf, check, checkOptions, POSITIVE, record } from './data/arguments.js';
@@ -48,7 +46,8 @@ import {
   REPLICA_RULES,
   TXN_RULES,
 } from './data/option-rules.js';
-import { KeyValuePair } from './data/key-value-pair.js';
+import type { KeyValuePair } from './data/key-value-pair.js';
+import { explainLargeTxn, RangeDelete } from './data/range-delete.js';
 import { RangeReader } from './data/range-reader.js';
 import type {
   CallOptions,
@@ -62,7 +61,6 @@ import type {
   TxnSpec,
 } from './data/requests.js';
 import type { DeleteResult, PutResult, RangeResult, TxnResult, WriteResult } from './data/results.js';
-import { acrossSplits, spreadOf } from './data/spread.js';
 import { TxnBuilder } from './data/txn-builder.js';
 import type { Lease, LeaseOptions, Leases } from './lease/lease-face.js';
 import type {
@@ -226,19 +224,7 @@ export class FlotillaClient implements KeyValueClient {
 
   async delete(selector: KeySelector, options?: DeleteOptions): Promise<DeleteResult> {
     checkCall(options, DELETE_RULES);
-    const range = rangeOf(selector);
-    const keyspace = options?.keyspace ?? 0;
-    const command: Command = { keyspace, operation: deleteRangeOperation(range, options) };
-    const { destinations } = spreadOf(this.#parts.view, keyspace, range);
-    const send = (to: Destination): Promise<GroupDelete> =>
-      this.#caller.write('delete', command, to, options, readDelete);
-    const parts = await acrossSplits(this.#parts.view, destinations, send, all);
-    const prevKvs = parts.flatMap(({ answer }) => answer.prevKvs.map((kv) => new KeyValuePair(kv)));
-    return {
-      deleted: parts.reduce((sum, { answer }) => sum + answer.deleted, 0),
-      prevKvs: parts.length === 1 ? prevKvs : prevKvs.sort((a, b) => compare(a.key, b.key)),
-      writes: parts.map(({ group, revision }) => ({ group, revision })).sort((a, b) => a.group - b.group),
-    };
+    return new RangeDelete(this.#parts.view, this.#caller, rangeOf(selector), options ?? {}).run();
   }
 
   range(selector: KeySelector, options?: RangeOptions): Promise<RangeResult> {
@@ -265,7 +251,7 @@ export class FlotillaClient implements KeyValueClient {
       const vshard = vshardOfCommand(command);
       if (pinned === undefined && vshard === undefined) throw badArgument('txn', 'have an operation', spec);
       const to = pinned === undefined ? { vshard: vshard as number, group: 0 } : groupWide(pinned);
-      return this.#caller.write('txn', command, to, options, readTxn);
+      return this.#caller.write<TxnResult>('txn', command, to, options, readTxn).catch(explainLargeTxn);
     });
   }
 
@@ -440,7 +426,7 @@ async function all<T>(parts: readonly Promise<T>[]): Promise<T[]> {
   let failed: PromiseRejectedResult | undefined;
   for (const part of settled) {
     if (part.status === 'fulfilled') done.push(part.value);
-    else failed ??= part;
+    else if (failed === undefined || toFlotillaError(part.reason).outcome === 'unknown') failed = part;
   }
   if (failed === undefined) return done;
   const error = toFlotillaError(failed.reason);

@@ -43,7 +43,7 @@ export interface StateMachine {
    * each proposal. It must not depend on the state; such checks belong in `apply`.
    */
   refusal?(command: Uint8Array): FlotillaError | undefined;
-  /** Bytes that the state takes in memory. Optional; when replicas are moved, small groups go first. */
+  /** Bytes that the state takes in memory. Optional. Small groups are moved first, and one that shrinks frees its disk. */
   readonly bytes?: number;
   /**
    * Measures the state by vShard, in short steps; commands are applied between them. Each step gives bytes by vShard,

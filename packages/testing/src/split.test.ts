@@ -52,6 +52,15 @@ const byKey = (events: string[]) => events.toSorted((a, b) => a.slice(0, 6).loca
 const eventsOf = (...values: string[]) => KEYS.flatMap((key) => values.map((value) => `${key}=${value}`));
 
 describe('a split', () => {
+  it('does not start the time of a lease again', () =>
+    withCluster(async (cluster, wait) => {
+      const { leases } = cluster.client;
+      const { id } = await leases.grant({ key: 'k', ttlMs: 3_600_000 });
+      await wait(15_000);
+      await splitOut(cluster, 'k');
+      expect((await leases.get(id))?.remainingMs).toBeLessThan(3_600_000 - 14_900);
+    }));
+
   it('keeps values, revisions and history, also through a restart of all nodes', () =>
     withCluster(async (cluster) => {
       const { client } = cluster;

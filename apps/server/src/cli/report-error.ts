@@ -39,7 +39,8 @@ export function reportError(
     return report.exitCode;
   }
   write(`flotilla: ${printableMessage(isExpected(error) ? report.message : stackOf(error))}\n`);
-  if (report.outcome === 'unknown') write('It may or may not have been applied.\n');
+  // A delete that is partly done says so itself.
+  if (report.outcome === 'unknown' && !('deleted' in report.details)) write('It may or may not have been applied.\n');
   if (error instanceof CommanderError) write('(see --help)\n');
   return report.exitCode;
 }

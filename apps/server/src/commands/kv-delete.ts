@@ -1,5 +1,5 @@
 import { Command } from 'commander';
-import { withClient } from '../cli/connection.js';
+import { interruption, withClient } from '../cli/connection.js';
 import { pairJson } from '../output/pair.js';
 import { json, line } from '../output/print.js';
 import { selectorOf } from './kv-arguments.js';
@@ -20,7 +20,8 @@ export function kvDeleteCommand(): Command {
     .action(async (key: string | undefined, end: string | undefined, options: DeleteOptions) => {
       const selector = selectorOf({ ...options, key, end });
       const { deleted, prevKvs } = await withClient(options, async (client) => {
-        return await client.delete(selector, { keyspace: options.keyspace, prevKv: options.prevKv ?? false });
+        const { keyspace, prevKv = false } = options;
+        return await client.delete(selector, { keyspace, prevKv, signal: interruption() });
       });
       if (options.json === true)
         json({ deleted, ...(options.prevKv === true ? { prevKvs: prevKvs.map(pairJson) } : {}) });

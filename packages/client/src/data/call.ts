@@ -24,11 +24,18 @@ export class Caller {
   readonly #engine: RequestEngine;
   readonly #runtime: Runtime;
   readonly #timeoutMs: number;
+  readonly #deadline: number | undefined;
 
-  constructor(engine: RequestEngine, runtime: Runtime, timeoutMs: number) {
+  constructor(engine: RequestEngine, runtime: Runtime, timeoutMs: number, deadline?: number) {
     this.#engine = engine;
     this.#runtime = runtime;
     this.#timeoutMs = timeoutMs;
+    this.#deadline = deadline;
+  }
+
+  /** A caller whose commands share one timeout, which starts now. */
+  within(timeoutMs: number): Caller {
+    return new Caller(this.#engine, this.#runtime, timeoutMs, this.#runtime.now() + timeoutMs);
   }
 
   /** Runs a write. @throws {FlotillaError} if `checkCommand` refuses it */
@@ -77,7 +84,7 @@ export class Caller {
         near,
         splits,
         read,
-        deadline: this.#runtime.now() + timeoutMs,
+        deadline: this.#deadline ?? this.#runtime.now() + timeoutMs,
         timeoutMs,
         signal: options?.signal,
         // `read` determines the type of the result.

@@ -19,7 +19,7 @@ export interface DeleteResult {
   readonly deleted: number;
   /** Ascending by key; empty unless asked for. */
   readonly prevKvs: readonly KeyValuePair[];
-  /** One entry per group involved, ascending. */
+  /** The last write of each group involved, ascending. */
   readonly writes: readonly WriteResult[];
 }
 

@@ -16,10 +16,10 @@ export class ApplyRound {
   }
 
   /**
-   * Delivers until all had their share or `isOver`; calls `applied` after each group that applied entries. Those with
-   * more left come last in the next round.
+   * Delivers until all had their share or `isOver`; calls `applying` before each group, and `applied` after it if it
+   * applied entries. Those with more left come last in the next round.
    */
-  run(isOver: () => boolean, applied: (group: Group, entries: number) => void): void {
+  run(isOver: () => boolean, applying: (group: Group) => void, applied: (group: Group, entries: number) => void): void {
     if (this.#waiting.size === 0) return;
     const round = [...this.#waiting];
     const first = round.findIndex((group) => group.id === 0);
@@ -28,6 +28,7 @@ export class ApplyRound {
     for (const group of round) {
       if (dataGroups > 0 && isOver()) return;
       this.#waiting.delete(group);
+      applying(group);
       const entries = group.apply(isOver);
       if (group.hasApplies) this.#waiting.add(group);
       if (entries > 0) applied(group, entries);

@@ -1,5 +1,6 @@
 import type { FlotillaError } from '@flotilla/errors';
 import { createMessage, type Message, MessageType, type Snapshot } from '@flotilla/raft-core';
+import type { Runtime } from '@flotilla/runtime';
 import type { SnapshotMark, StoredSnapshot } from '@flotilla/storage';
 import type { IncomingStream } from '@flotilla/transport';
 import type { Group } from '../group/group.js';
@@ -15,6 +16,7 @@ import { SnapshotTaking } from './snapshot-taking.js';
 
 /** Options for `LoopSnapshots`. */
 export interface LoopSnapshotsOptions {
+  readonly runtime: Runtime;
   readonly groups: GroupSet;
   readonly keeper: SnapshotKeeper;
   readonly appends: AppendQueue;
@@ -81,6 +83,11 @@ export class LoopSnapshots {
   }
 
   // Taking
+
+  /** The group is about to apply entries. */
+  applying(group: Group): void {
+    this.#taking.shrunk.measure(group);
+  }
 
   /** The group applied entries: takes a snapshot if the policy says so. */
   consider(group: Group): void {

@@ -110,6 +110,7 @@ export class RaftLoop implements AsyncDisposable {
     this.#outbox = new Outbox(this.groups.nodeId, this.#peers, this.#metrics, this.groups.set.observers, lingering);
     this.#learners = new LearnerWatch(options.promotion ?? NO_PROMOTION);
     this.#snapshots = new LoopSnapshots({
+      runtime: options.runtime,
       groups: this.groups.set,
       keeper: options.snapshots,
       appends: this.#appends,
@@ -341,7 +342,8 @@ export class RaftLoop implements AsyncDisposable {
     // Applying has its own budget, so that a flood of messages cannot starve it.
     const applyingSince = this.#runtime.now();
     const isOver = (): boolean => this.#runtime.now() - applyingSince >= budget;
-    this.#applies.run(isOver, (group, entries) => {
+    const applying = (group: Group): void => this.#snapshots.applying(group);
+    this.#applies.run(isOver, applying, (group, entries) => {
       this.#metrics.appliedEntries += entries;
       this.#snapshots.consider(group);
     });

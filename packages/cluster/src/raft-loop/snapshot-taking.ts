@@ -1,15 +1,21 @@
 import { FlotillaError, invariant } from '@flotilla/errors';
+import type { Runtime } from '@flotilla/runtime';
 import type { SnapshotMark } from '@flotilla/storage';
 import type { Group } from '../group/group.js';
 import { pinChecked } from '../group/machine-checks.js';
 import { type Exclusive, Lanes } from '../snapshot/exclusive.js';
+import { ShrunkStates } from '../snapshot/shrunk-states.js';
 import { snapshotAborted, type SnapshotKeeper } from '../snapshot/snapshot-keeper.js';
 import { cutBehind, isSnapshotDue, sharedPolicy, type SnapshotPolicy } from '../snapshot/snapshot-policy.js';
 import type { PinnedSnapshot } from '../state-machine.js';
 import type { AppendQueue } from './append-queue.js';
 
+/** Bytes of commands that stay in the log when it is released. */
+const RELEASED_LOG_BYTES = 65_536;
+
 /** Options for `SnapshotTaking`. */
 export interface SnapshotTakingOptions {
+  readonly runtime: Runtime;
   readonly keeper: SnapshotKeeper;
   readonly exclusive: Exclusive;
   readonly appends: AppendQueue;
@@ -25,6 +31,7 @@ export interface SnapshotTakingOptions {
  * durable in the log, and with it cut the log, then remove older snapshots.
  */
 export class SnapshotTaking {
+  readonly shrunk: ShrunkStates;
   readonly #options: SnapshotTakingOptions;
   readonly #lanes: Lanes;
   readonly #running = new Map<number, Promise<SnapshotMark>>();
@@ -33,6 +40,7 @@ export class SnapshotTaking {
   constructor(options: SnapshotTakingOptions) {
     this.#options = options;
     this.#lanes = new Lanes(options.keeper.options.takesMax);
+    this.shrunk = new ShrunkStates(options.runtime, (group) => this.#release(group));
   }
 
   /** The group applied entries: takes a snapshot if the policy says so. */
@@ -60,6 +68,20 @@ export class SnapshotTaking {
 
   stop(): void {
     this.#stopped = true;
+    this.shrunk.stop();
+  }
+
+  /** Replaces the snapshot of a state that has shrunk, and drops the log that the policy would keep behind it. */
+  async #release(group: Group): Promise<void> {
+    // A snapshot that is being written may be of the large state.
+    await this.#running.get(group.id);
+    await this.take(group);
+    await this.#options.exclusive.run(group.id, async () => {
+      const mark = group.log.snapshotMark;
+      if (this.#stopped || group.state !== 'running' || group.isInstalling || mark === undefined) return;
+      const cut = this.#cut(group, mark.index, { ...this.#policy, keepBytes: RELEASED_LOG_BYTES });
+      if (cut >= group.log.firstIndex()) await this.#cutLog(group, mark, cut);
+    });
   }
 
   async #take(group: Group): Promise<SnapshotMark> {
@@ -82,11 +104,14 @@ export class SnapshotTaking {
 
   /** Records the snapshot in the log and cuts the log behind it; resolves when both are durable. */
   #marked(group: Group, mark: SnapshotMark): Promise<void> {
-    const { appends, wake } = this.#options;
     const newest = group.log.snapshotMark?.index ?? 0;
     if (group.state !== 'running' || mark.index <= newest) return Promise.resolve();
-    const cut = Math.min(this.#cut(group, mark.index), mark.index);
     group.log.snapshotTaken(mark);
+    return this.#cutLog(group, mark, this.#cut(group, mark.index, this.#policy));
+  }
+
+  #cutLog(group: Group, mark: SnapshotMark, cut: number): Promise<void> {
+    const { appends, wake } = this.#options;
     group.log.compact(cut);
     appends.addSnapshotMark(group.id, mark, cut);
     const durable = appends.untilDurable();
@@ -100,8 +125,7 @@ export class SnapshotTaking {
    * Where to cut the log: not behind a snapshot that is being sent to a peer, unless the log has grown far beyond the
    * policy.
    */
-  #cut(group: Group, index: number): number {
-    const policy = this.#policy;
+  #cut(group: Group, index: number, policy: SnapshotPolicy): number {
     const cut = cutBehind(group, index, policy);
     const isLong = group.log.bytes > 4 * (policy.bytesMax + policy.keepBytes);
     return isLong ? cut : Math.min(cut, this.#options.keeper.oldestSending(group.id));

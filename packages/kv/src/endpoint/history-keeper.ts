@@ -7,9 +7,13 @@ import { upkeepKeyspace } from '../protocol/keyspace.js';
 import { type Command, deleteRangeOperation, putOperation } from '../protocol/operation.js';
 import type { KvGroups } from '../state-machine/kv-groups.js';
 import type { KvStateMachine } from '../state-machine/kv-state-machine.js';
+import { DeletedData } from '../store/deleted-data.js';
 import type { KvStore } from '../store/kv-store.js';
+import { VERSION_BYTES } from '../store/version.js';
 import type { EndpointNode } from './endpoint-node.js';
+import type { HistoryReaders } from './history-readers.js';
 import type { Leadership } from './leadership.js';
+import type { Watches } from './watches.js';
 
 /** How much history each group keeps for readers of old revisions and for watches that were away. */
 export interface HistoryPolicy {
@@ -35,10 +39,35 @@ const QUOTA_SHARE = 1 / 8;
 const EXCEEDED_SHARE = 1 / 64;
 /** Rest between two steps that drop versions, in ms. Without it, a compaction or a purge would fill a core. */
 const DROP_REST_MS = 4;
+/** The history may keep this many bytes of deleted data, or this part of the live data, within the policy. */
+const DELETED_BYTES = 1_048_576;
+const DELETED_SHARE = 1 / 8;
+/**
+ * More deleted data is kept until the deletes have paused, in ms: a program may be deleting what it scans. It is never
+ * kept longer than the maximum, and only briefly, for watches, while writes are refused.
+ */
+const DELETED_PAUSE_MS = 10_000;
+const DELETED_MS_MAX = 300_000;
+const DELETED_EXCEEDED_MS = 2_000;
+/** Interval between compactions that follow a slow reader, in ms. */
+const HELD_MS = 500;
+/** Above this part of a memory quota, no reader is waited for: each delete takes memory until it is compacted. */
+const CRITICAL_USE = 1.1;
+
+/** Options for a `HistoryKeeper`. */
+export interface HistoryKeeperOptions {
+  readonly node: EndpointNode;
+  readonly groups: KvGroups;
+  readonly leadership: Leadership;
+  readonly watches: Watches;
+  readonly readers: HistoryReaders;
+  readonly runtime: Runtime;
+  readonly policy: HistoryPolicy;
+}
 
 /**
- * Proposes compactions to keep the history of led groups within the policy. The state machine never compacts by itself,
- * because replicas may be configured differently.
+ * Proposes compactions to keep the history of led groups within the policy, and to free deleted data. The state machine
+ * never compacts by itself, because replicas may be configured differently.
  *
  * On every replica, it also frees compacted versions in the background.
  */
@@ -46,6 +75,8 @@ export class HistoryKeeper implements ProposalSink {
   readonly #node: EndpointNode;
   readonly #groups: KvGroups;
   readonly #leadership: Leadership;
+  readonly #watches: Watches;
+  readonly #readers: HistoryReaders;
   readonly #policy: HistoryPolicy;
   readonly #runtime: Runtime;
   /**
@@ -54,13 +85,16 @@ export class HistoryKeeper implements ProposalSink {
   readonly #busy = new Map<number, Command[]>();
   /** Groups whose compacted versions are being dropped. */
   readonly #dropping = new Set<number>();
+  readonly #deleted = new WeakMap<KvStore, DeletedData>();
   readonly #ends: readonly (() => void)[];
   #stopped = false;
 
-  constructor(node: EndpointNode, groups: KvGroups, leadership: Leadership, runtime: Runtime, policy: HistoryPolicy) {
+  constructor({ node, groups, leadership, watches, readers, runtime, policy }: HistoryKeeperOptions) {
     this.#node = node;
     this.#groups = groups;
     this.#leadership = leadership;
+    this.#watches = watches;
+    this.#readers = readers;
     this.#runtime = runtime;
     this.#policy = policy;
     const watch = (group: number, machine: KvStateMachine): void => {
@@ -78,17 +112,22 @@ export class HistoryKeeper implements ProposalSink {
     }
   }
 
-  /** Checks all groups. Writes usually trigger the check, but a full store refuses them. */
+  /** Checks all groups. Writes trigger the check too, but none may follow a delete. */
   look(): void {
     this.#eachGroup((group, machine) => this.#look(group, machine));
   }
 
   #look(group: number, machine: KvStateMachine): void {
     if (this.#stopped) return;
-    if (machine.store.compactionPending) this.#dropLater(group, machine);
-    if (this.#busy.has(group) || !this.#excessive(group, machine.store) || !this.#leadership.leads(group)) return;
+    const { store } = machine;
+    if (store.compactionPending) this.#dropLater(group, machine);
+    const allowed = this.#allowed(group);
+    const deleted = this.#deletedIn(store);
+    deleted.measure(deletedBytesAllowed(store, allowed), this.#runtime.now());
+    if (this.#busy.has(group) || !this.#leadership.leads(group)) return;
+    if (!isExcessive(store, allowed, deleted) && !this.#mayFree(group, deleted)) return;
     this.#busy.set(group, []);
-    this.#runtime.nextTurn(() => this.#compact(group, machine));
+    this.#runtime.nextTurn(() => this.#compact(group, machine.store));
   }
 
   #dropLater(group: number, machine: KvStateMachine): void {
@@ -100,10 +139,28 @@ export class HistoryKeeper implements ProposalSink {
     });
   }
 
-  #excessive(group: number, store: KvStore): boolean {
-    const { versions, bytes } = this.#allowed(group);
-    const { historyVersions, historyBytes } = store.stats;
-    return historyVersions > EXCESS * versions || historyBytes > EXCESS * bytes;
+  #deletedIn(store: KvStore): DeletedData {
+    let deleted = this.#deleted.get(store);
+    if (deleted === undefined) this.#deleted.set(store, (deleted = new DeletedData(store)));
+    return deleted;
+  }
+
+  /** Whether deleted data has been kept for long enough. */
+  #mayFree(group: number, { since, shrunkAt, heldUntil }: DeletedData): boolean {
+    if (since === Infinity) return false;
+    const now = this.#runtime.now();
+    if (now < heldUntil) return false;
+    if (this.#groups.quota.exceeded(group) === undefined) {
+      return now - shrunkAt >= DELETED_PAUSE_MS || now - since >= DELETED_MS_MAX;
+    }
+    return now - since >= DELETED_EXCEEDED_MS || this.#oldestRead(group) === undefined;
+  }
+
+  /** The oldest revision that readers still need. Undefined if there are none to wait for. */
+  #oldestRead(group: number): number | undefined {
+    const { uses } = this.#groups.quota;
+    if (uses.some(({ quota, used, limit }) => quota !== 'data' && used >= limit * CRITICAL_USE)) return undefined;
+    return this.#readers.oldest(group) ?? (this.#watches.count(group) > 0 ? Infinity : undefined);
   }
 
   /** What a group may keep now. */
@@ -116,20 +173,22 @@ export class HistoryKeeper implements ProposalSink {
     return { versions: this.#policy.versions * share, bytes: bytes * share };
   }
 
-  #compact(group: number, machine: KvStateMachine): void {
-    const revision = this.#stopped ? undefined : compactionPoint(machine.store, this.#allowed(group));
-    if (revision !== undefined) this.#propose(group, [{ keyspace: 0, operation: { kind: 'compact', revision } }]);
-    else if (!this.#stopped && this.#isStuck(group, machine.store)) this.#propose(group, ownRevisions(group));
-    else this.#busy.delete(group);
+  #compact(group: number, store: KvStore): void {
+    const revision = this.#stopped ? 0 : this.#compactionPoint(group, store);
+    if (revision <= store.compactRevision) return void this.#busy.delete(group);
+    const compact: Command = { keyspace: 0, operation: { kind: 'compact', revision } };
+    this.#propose(group, revision > store.revision ? [...ownRevisions(group), compact] : [compact]);
   }
 
-  /**
-   * Whether deletes that were to make room are all of the last revision, and stay in the history until there is a later
-   * one: none will come while writes are refused.
-   */
-  #isStuck(group: number, { history, revision }: KvStore): boolean {
-    const isLast = history.end - history.first > 2 && history.at(history.first).mod === revision;
-    return isLast && this.#groups.quota.exceeded(group) !== undefined;
+  #compactionPoint(group: number, store: KvStore): number {
+    const allowed = this.#allowed(group);
+    const deleted = this.#deletedIn(store);
+    const byPolicy = isExcessive(store, allowed, deleted) ? policyPoint(store, allowed) : 0;
+    if (!this.#mayFree(group, deleted)) return byPolicy;
+    const byDeletes = deleted.compactionPoint(deletedBytesAllowed(store, allowed)) ?? 0;
+    const oldestRead = this.#oldestRead(group) ?? Infinity;
+    if (oldestRead < byDeletes) deleted.heldUntil = this.#runtime.now() + HELD_MS;
+    return Math.max(byPolicy, Math.min(byDeletes, oldestRead));
   }
 
   #propose(group: number, [next, ...later]: Command[]): void {
@@ -159,7 +218,19 @@ export class HistoryKeeper implements ProposalSink {
   }
 }
 
-/** Two revisions that leave nothing behind. */
+/** Deletes do not count, so that watches can follow a large one. Each has freed more than it takes. */
+function isExcessive({ stats }: KvStore, { versions, bytes }: HistoryPolicy, deleted: DeletedData): boolean {
+  return (
+    stats.historyVersions - deleted.bytes / VERSION_BYTES > EXCESS * versions ||
+    stats.historyBytes - deleted.bytes > EXCESS * bytes
+  );
+}
+
+function deletedBytesAllowed({ liveBytes }: KvStore, { bytes }: HistoryPolicy): number {
+  return Math.min(bytes, Math.max(DELETED_BYTES, liveBytes * DELETED_SHARE));
+}
+
+/** Two revisions that leave nothing behind. The last revision cannot be compacted until there is a later one. */
 function ownRevisions(group: number): Command[] {
   const keyspace = upkeepKeyspace(group);
   const key = Uint8Array.of(0);
@@ -169,16 +240,16 @@ function ownRevisions(group: number): Command[] {
   ];
 }
 
-/** The revision to compact to so that the history meets the policy. Undefined if that frees nothing. */
-function compactionPoint({ history, revision, compactRevision }: KvStore, policy: HistoryPolicy): number | undefined {
+/** The revision to compact to so that the history meets the policy. */
+function policyPoint({ history, revision }: KvStore, policy: HistoryPolicy): number {
   const first = Math.max(history.first, history.end - Math.floor(policy.versions));
   let position = history.end;
   for (let bytes = 0; position > first; position--) {
     bytes += history.at(position - 1).bytes;
     if (bytes > policy.bytes) break;
   }
-  let point = position < history.end ? history.at(position).mod : revision;
+  const point = position < history.end ? history.at(position).mod : revision;
   // Compaction keeps the revision itself as a whole: one that is cut in two goes.
-  if (position > history.first && history.at(position - 1).mod === point) point = Math.min(point + 1, revision);
-  return point > compactRevision ? point : undefined;
+  const isCut = position > history.first && history.at(position - 1).mod === point;
+  return isCut ? Math.min(point + 1, revision) : point;
 }

@@ -9,6 +9,7 @@ import { DEFAULT_ENDPOINT_LIMITS, type EndpointLimits } from './endpoint-limits.
 import type { EndpointNode } from './endpoint-node.js';
 import { GroupExports } from './group-exports.js';
 import { DEFAULT_HISTORY_POLICY, HistoryKeeper, type HistoryPolicy } from './history-keeper.js';
+import { HistoryReaders } from './history-readers.js';
 import { serveLane } from './lane.js';
 import { Leadership } from './leadership.js';
 import { LeaseKeeper } from './lease-keeper.js';
@@ -79,19 +80,26 @@ export class KvEndpoint implements AsyncDisposable {
     this.#leases = new LeaseKeeper(node, groups, runtime);
     this.#meter = new RequestMeter(runtime);
     this.#proposals = new Proposals(node, this.#meter);
+    const readers = new HistoryReaders(runtime);
     this.#reads = new Reads({
       node,
       groups,
       leadership: this.#leadership,
       leases: this.#leases,
+      readers,
       runtime,
       limits,
       meter: this.#meter,
     });
-    this.#watches = new Watches({ node, groups, leadership: this.#leadership, runtime, limits });
-    this.#keeper = new HistoryKeeper(node, groups, this.#leadership, runtime, {
-      ...DEFAULT_HISTORY_POLICY,
-      ...options.history,
+    this.#watches = new Watches({ node, groups, leadership: this.#leadership, readers, runtime, limits });
+    this.#keeper = new HistoryKeeper({
+      node,
+      groups,
+      leadership: this.#leadership,
+      watches: this.#watches,
+      readers,
+      runtime,
+      policy: { ...DEFAULT_HISTORY_POLICY, ...options.history },
     });
     this.#exports = new GroupExports({ node, groups, runtime, limits, reads: this.#reads });
     const lane = {

@@ -17,6 +17,7 @@ import type { Pin } from '../store/store-contents.js';
 import { RangeScan } from '../store/range-scan.js';
 import type { EndpointLimits } from './endpoint-limits.js';
 import type { EndpointNode } from './endpoint-node.js';
+import type { HistoryReaders } from './history-readers.js';
 import type { LeaseKeeper } from './lease-keeper.js';
 import type { Leadership } from './leadership.js';
 import { checkOwner, diskStuck, explained, groupNotFound, overloaded, quorumLost } from './refusals.js';
@@ -55,6 +56,7 @@ export interface ReadsOptions {
   readonly limits: EndpointLimits;
   readonly meter: RequestMeter;
   readonly leases: LeaseKeeper;
+  readonly readers: HistoryReaders;
 }
 
 /**
@@ -206,8 +208,9 @@ export class Reads implements ReadSink {
   }
 
   #serveRange(read: Read, store: KvStore, range: RangeOperation): void {
-    const { limits } = this.#options;
+    const { limits, readers } = this.#options;
     const revision = store.readableRevision(range.revision);
+    if (range.revision !== 0 && range.end !== undefined) readers.read(read.group, revision);
     const scan = new RangeScan(store, compositeRange(read.command.keyspace, range), range, revision, RANGE_PAGE_BYTES);
     if (scan.advance(limits.scanStepKeys)) {
       this.#answer(read, { revision: store.revision, answer: scan.answer() });

@@ -10,6 +10,7 @@ import type { Watcher } from '../watch/watch-hub.js';
 import type { EndpointLimits } from './endpoint-limits.js';
 import type { EndpointNode } from './endpoint-node.js';
 import { GroupWatches, type GroupWatchSink } from './group-watches.js';
+import type { HistoryReaders } from './history-readers.js';
 import type { Leadership } from './leadership.js';
 import { checkOwner, diskStuck, explained, groupNotFound, notLeader } from './refusals.js';
 import { SlotTable } from './slot-table.js';
@@ -35,6 +36,7 @@ export interface WatchesOptions {
   readonly node: EndpointNode;
   readonly groups: KvGroups;
   readonly leadership: Leadership;
+  readonly readers: HistoryReaders;
   readonly runtime: Runtime;
   readonly limits: EndpointLimits;
 }
@@ -94,6 +96,7 @@ export class Watches implements ReadSink {
       if (machine === undefined) throw groupNotFound(message.group);
       const watches = this.#ofGroup(message.group);
       const watcher = watches.add(message, requester);
+      if (watcher.state === 'behind') this.#options.readers.read(message.group, watcher.minRevision);
       requester.started(watcher, watcher.minRevision);
     } catch (error) {
       requester.ended(error as FlotillaError);
@@ -136,6 +139,7 @@ export class Watches implements ReadSink {
     const watches = this.#groups.get(group);
     if (watches === undefined) return;
     watches.remove(watcher);
+    this.#options.readers.read(group, Infinity);
     if (watches.size > 0) return;
     watches.end(groupNotFound(group));
     this.#groups.delete(group);
@@ -143,6 +147,7 @@ export class Watches implements ReadSink {
 
   /** The owner of a watch that refused events has room again. */
   resume(group: number, watcher: Watcher, requester: WatchRequester): void {
+    if (watcher.state === 'paused') this.#options.readers.read(group, watcher.through + 1);
     this.#groups.get(group)?.resume(watcher, requester);
   }
 

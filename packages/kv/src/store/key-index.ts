@@ -17,6 +17,11 @@ export const KEY_BYTES = 145;
 
 type KeyTree = SortedBTree<string, KeyEntry>;
 
+/** Memory that a key takes while this is its only version, in bytes; 0 for a delete. */
+export function liveBytesOf(version: Version | undefined): number {
+  return version === undefined || version.deleted ? 0 : KEY_BYTES + version.key.length + version.bytes;
+}
+
 function compareKeys(a: string, b: string): number {
   return a < b ? -1 : a > b ? 1 : 0;
 }
@@ -33,6 +38,7 @@ export class KeyIndex {
   readonly #live: KeyTree = new BTree(undefined, compareKeys);
   readonly #deleted: KeyTree = new BTree(undefined, compareKeys);
   #bytes = 0;
+  #liveBytes = 0;
 
   /** Keys held, deleted ones that compaction has not dropped yet included. */
   get size(): number {
@@ -44,12 +50,18 @@ export class KeyIndex {
     return this.#bytes;
   }
 
+  /** The sum of `liveBytesOf` over the newest versions. */
+  get liveBytes(): number {
+    return this.#liveBytes;
+  }
+
   get(key: string): Version | undefined {
     return this.#byKey.get(key)?.newest;
   }
 
   set(key: string, newest: Version): void {
     const entry = this.#byKey.get(key);
+    this.#liveBytes += liveBytesOf(newest) - liveBytesOf(entry?.newest);
     if (entry !== undefined) {
       if (entry.newest.deleted !== newest.deleted) {
         this.#treeOf(entry.newest).delete(key);
@@ -67,6 +79,7 @@ export class KeyIndex {
   delete(key: string): void {
     const newest = this.get(key);
     if (newest === undefined) return;
+    this.#liveBytes -= liveBytesOf(newest);
     this.#byKey.delete(key);
     this.#treeOf(newest).delete(key);
     this.#bytes -= KEY_BYTES + key.length;

@@ -110,6 +110,11 @@ export class KvStore {
     return { heapBytes: this.#heapBytes, valueBytes: this.#arena.bytes };
   }
 
+  /** Bytes that the keys would take without any history; an estimate. */
+  get liveBytes(): number {
+    return this.#index.liveBytes;
+  }
+
   get #heapBytes(): number {
     return this.#versions * VERSION_BYTES + this.#index.bytes + this.leases.bytes;
   }

@@ -40,6 +40,17 @@ function busyRound(round: number): LogBatch {
 }
 
 describe('compaction', () => {
+  test('a log whose entries are all dropped removes its free segments, except the reserve', async () => {
+    const engine = await open(new MemoryFiles());
+    await engine.recover();
+    for (let first = 1; first < 400; first += 4) await engine.append([{ group: 1, entries: entriesOf(first, 4, 1, 400) }]);
+    expect(engine.stats().segments).toBeGreaterThan(10);
+    await engine.append([{ group: 1, snapshotMark: markAt(400, 1), compactTo: 400 }]);
+    await engine.idle();
+    expect(engine.stats().segments).toBeLessThanOrEqual(4);
+    await engine.close();
+  });
+
   test('a log that is compacted by its caller stays small, however long it runs, and keeps idle groups', async () => {
     const files = new MemoryFiles();
     const model = new MemoryLogEngine();

@@ -401,6 +401,7 @@ export class FileLogEngine implements LogEngine {
         if (this.#state !== 'open' || this.#failure !== undefined) break;
         if (!(await log.compactor.run(plan))) break;
       }
+      await log.supply.trim(log.chain.reduce((bytes, { liveBytes }) => bytes + liveBytes, 0));
     } catch (error) {
       if (!isFlotillaError(error, 'StorageFull')) this.#die('compaction', error);
     }

@@ -75,6 +75,12 @@ export class SegmentSupply {
     await this.keep(segment);
   }
 
+  /** Removes the free segments that a log with so little live data will not need soon. The reserve stays. */
+  async trim(liveBytes: number): Promise<void> {
+    const wanted = 1 + Math.floor((FREE_MAX * liveBytes) / this.#segmentBytes);
+    for (const segment of this.free.splice(wanted)) await this.#files.remove(segment);
+  }
+
   /** A free segment of at least this size for compaction, with undefined content. @throws StorageFull */
   async takeTarget(capacityBytes: number): Promise<Segment> {
     const reserve = capacityBytes <= this.#segmentBytes ? this.free.pop() : undefined;

@@ -1,0 +1,142 @@
+import { compare } from '@flotilla/bytes';
+import { FlotillaError, isFlotillaError, toFlotillaError } from '@flotilla/errors';
+import { deleteRangeOperation, type KeyRange, rangeOperation, vshardOfRange } from '@flotilla/kv/protocol';
+import { reasonOf } from '../client-errors.js';
+import type { ClusterView } from '../cluster-view/cluster-view.js';
+import { type GroupDelete, type GroupRange, readDelete, readRange } from './answers.js';
+import type { Caller, Destination } from './call.js';
+import { KeyValuePair } from './key-value-pair.js';
+import type { DeleteOptions } from './requests.js';
+import type { DeleteResult, WriteResult } from './results.js';
+import { acrossSplits, spreadOf } from './spread.js';
+
+/** Keys that one step deletes. Other requests have their turn between steps. */
+const STEP_KEYS = 5_000;
+
+/** The limits that depend on how many keys a range has, and how large they are. */
+const RANGE_LIMITS: ReadonlySet<string> = new Set([
+  'keys read by one command',
+  'keys written by one command',
+  'bytes in one answer',
+]);
+
+/** Whether a group refused a command because its ranges hold too much. */
+function exceedsRangeLimit(error: unknown): error is FlotillaError<'LimitExceeded'> {
+  return isFlotillaError(error, 'LimitExceeded') && RANGE_LIMITS.has(error.details.limit);
+}
+
+/** Adds the way out to the refusal of a transaction whose ranges hold too much. */
+export function explainLargeTxn(error: unknown): never {
+  if (!exceedsRangeLimit(error)) throw error;
+  const message = `${reasonOf(error)}. Use smaller ranges, or call delete() or scan() outside the transaction: they work in steps`;
+  throw new FlotillaError(error.code, { message, details: error.details, outcome: error.outcome, cause: error });
+}
+
+/** One call of `delete`. Each group deletes its keys in one revision, or, if they are too many for that, in steps. */
+export class RangeDelete {
+  readonly #view: ClusterView;
+  readonly #caller: Caller;
+  readonly #range: KeyRange;
+  readonly #keyspace: number;
+  readonly #options: DeleteOptions;
+  readonly #prevKvs: KeyValuePair[] = [];
+  /** The last write in each group. */
+  readonly #writes = new Map<number, WriteResult>();
+  readonly #failures: FlotillaError[] = [];
+  #deleted = 0;
+
+  constructor(view: ClusterView, caller: Caller, range: KeyRange, options: DeleteOptions) {
+    this.#view = view;
+    // A timeout that was given is for the whole call; the default is for each step.
+    this.#caller = options.timeoutMs === undefined ? caller : caller.within(options.timeoutMs);
+    this.#range = range;
+    this.#keyspace = options.keyspace ?? 0;
+    this.#options = options;
+  }
+
+  /** Settles when every group is done or has failed, so that an error has the whole count. */
+  async run(): Promise<DeleteResult> {
+    const { destinations } = spreadOf(this.#view, this.#keyspace, this.#range);
+    await acrossSplits(
+      this.#view,
+      destinations,
+      (to) => this.#deleteIn(to),
+      (calls) => Promise.all(calls.map((call) => call.catch((error: unknown) => this.#failed(error)))),
+    );
+    const failure = this.#failures.find(({ outcome }) => outcome === 'unknown') ?? this.#failures[0];
+    if (failure !== undefined) throw this.#deleted === 0 ? failure : partlyDeleted(failure, this.#deleted);
+    return {
+      deleted: this.#deleted,
+      prevKvs: this.#prevKvs.sort((a, b) => compare(a.key, b.key)),
+      writes: [...this.#writes.values()].sort((a, b) => a.group - b.group),
+    };
+  }
+
+  #failed(error: unknown): [] {
+    this.#failures.push(toFlotillaError(error));
+    return [];
+  }
+
+  /** After a split it is called again for each part, and finds only the keys that are left. */
+  async #deleteIn(to: Destination): Promise<void> {
+    const { end } = this.#range;
+    let { key } = this.#range;
+    if (await this.#tryDelete(this.#range, to)) return;
+    for (;;) {
+      const { kvs, more } = await this.#nextKeys({ key, end }, to);
+      const last = more ? kvs.at(-1)?.key : undefined;
+      // A page of one large pair has no later key that could end the step.
+      const step = last !== undefined && kvs.length === 1 ? { key: last, end: undefined } : { key, end: last ?? end };
+      // The step is refused only if others have filled its range since it was read.
+      if (!(await this.#tryDelete(step, to))) continue;
+      if (last === undefined) return;
+      key = last;
+    }
+  }
+
+  /** With `prevKv`, the page has the values too. So it ends before the answer of the step would be too large. */
+  async #nextKeys(range: KeyRange, to: Destination): Promise<GroupRange['answer']> {
+    const keysOnly = this.#options.prevKv !== true;
+    const operation = rangeOperation(range, { limit: STEP_KEYS, keysOnly, count: 'returned' });
+    const command = { keyspace: this.#keyspace, operation };
+    const at = this.#destinationOf(range, to);
+    return (await this.#caller.read<GroupRange>('delete', command, at, 'linearizable', this.#options, readRange)).answer;
+  }
+
+  /** Resolves to false if the range holds too much for one command. */
+  async #tryDelete(range: KeyRange, to: Destination): Promise<boolean> {
+    const command = { keyspace: this.#keyspace, operation: deleteRangeOperation(range, this.#options) };
+    const at = this.#destinationOf(range, to);
+    try {
+      this.#count(await this.#caller.write<GroupDelete>('delete', command, at, this.#options, readDelete));
+      return true;
+    } catch (error) {
+      if (exceedsRangeLimit(error)) return false;
+      throw error;
+    }
+  }
+
+  #count({ group, revision, answer }: GroupDelete): void {
+    this.#deleted += answer.deleted;
+    for (const kv of answer.prevKvs) this.#prevKvs.push(new KeyValuePair(kv));
+    this.#writes.set(group, { group, revision });
+  }
+
+  /** A part of the range that lies within one hash tag must be sent to the tag's vShard. */
+  #destinationOf(range: KeyRange, to: Destination): Destination {
+    const vshard = this.#keyspace === 0 ? vshardOfRange(range) : undefined;
+    return vshard === undefined ? to : { vshard, group: 0 };
+  }
+}
+
+function partlyDeleted(failure: FlotillaError, deleted: number): FlotillaError {
+  const count = `${failure.outcome === 'unknown' ? 'at least ' : ''}${deleted} ${deleted === 1 ? 'key was' : 'keys were'}`;
+  const reason = reasonOf(failure).replace(/; nothing was \w+/, '');
+  const details = Object.assign({ deleted }, failure.details);
+  return new FlotillaError(failure.code, {
+    message: `the delete is partly done: ${count} deleted. Repeat it to delete the rest. It stopped because: ${reason}`,
+    details,
+    outcome: 'unknown',
+    cause: failure,
+  });
+}

@@ -1,0 +1,130 @@
+import { type FlotillaClient, op } from '@flotilla/client';
+import { isFlotillaError } from '@flotilla/errors';
+import { delay } from '@flotilla/runtime';
+import { VirtualWorld } from '@flotilla/runtime/virtual';
+import { openStorage } from '@flotilla/storage';
+import { MemoryFiles } from '@flotilla/storage/memory';
+import { describe, expect, it } from 'vitest';
+import { LocalCluster } from './local-cluster.js';
+
+const MIB = 1_048_576;
+const OLD = { prefix: 'old/' };
+/** With their values, these keys are too much for the answer of one command. Some share a hash tag. */
+const KEYS = Array.from({ length: 60 }, (_, at) => (at % 2 === 0 ? `old/${at}` : `old/{tag}/${at}`)).toSorted();
+const VALUE = new Uint8Array(100_000);
+
+interface Scene {
+  readonly cluster: LocalCluster;
+  readonly client: FlotillaClient;
+  readonly wait: (ms: number) => Promise<void>;
+  /** The most that a node keeps of group 1 in its log and its snapshot, in bytes. */
+  readonly storedBytes: () => Promise<number>;
+}
+
+/** Runs a test in virtual time, on one data group that holds `KEYS` and the key `other`. */
+async function withKeys(test: (scene: Scene) => Promise<void>, nodes: number = 1): Promise<void> {
+  const world = new VirtualWorld({ seed: 1 });
+  const runtime = world.createRuntime();
+  const storages = new Map<string, Awaited<ReturnType<typeof openStorage>>>();
+  const disk = (name: string) => {
+    const files = new MemoryFiles();
+    const open = async () => storages.set(name, await openStorage({ files, runtime })).get(name)!;
+    return { open, close: () => storages.get(name)!.close(), crash: () => undefined, wipe: () => Promise.resolve() };
+  };
+  const run = async () => {
+    const cluster = await LocalCluster.start({ nodes, runtime, disk, config: { numGroups: 1 } });
+    const { client } = cluster;
+    const bytesOf = async (name: string) => {
+      const snapshot = (await storages.get(name)!.snapshots.list()).find(({ group }) => group === 1);
+      const load = [...cluster.node(name).groupLoads()].find(({ group }) => group === 1);
+      return (snapshot?.size ?? 0) + (load?.logBytes ?? 0);
+    };
+    const storedBytes = async () => Math.max(...(await Promise.all(cluster.names.map(bytesOf))));
+    for (const key of [...KEYS, 'other']) await client.put(key, VALUE);
+    await test({ cluster, client, wait: (ms) => delay(runtime, ms), storedBytes });
+    await cluster.stop();
+  };
+  await world.settle(run(), { deadlineMs: 600_000 });
+}
+
+const count = async (client: FlotillaClient) => (await client.range({ prefix: '' }, { countOnly: true })).count;
+
+/** Resolves after the first step of a delete. */
+async function firstStep(client: FlotillaClient): Promise<void> {
+  const { cursor } = await client.range(OLD, { keysOnly: true });
+  for await (const { events } of client.watch(OLD, { cursor: cursor! })) if (events.length > 0) return;
+}
+
+describe('a delete that is too large for one command', () => {
+  it('takes steps, and reports each key once, also if the group is split meanwhile', () =>
+    withKeys(async ({ cluster, client }) => {
+      await client.put('old/5', new Uint8Array(MIB));
+      const split = firstStep(client).then(() => cluster.node('n1').split(1));
+      const { deleted, prevKvs } = await client.delete(OLD, { prevKv: true });
+      await split;
+      expect(prevKvs.map((pair) => pair.keyText())).toEqual([...KEYS, 'old/5'].toSorted());
+      expect([deleted, await count(client)]).toEqual([61, 1]);
+    }));
+
+  it('says how much it deleted if it is aborted', () =>
+    withKeys(async ({ client }) => {
+      const abort = new AbortController();
+      void firstStep(client).then(() => abort.abort());
+      const error = await client.delete(OLD, { prevKv: true, signal: abort.signal }).catch((cause: unknown) => cause);
+      const deleted = 61 - (await count(client));
+      expect(error).toMatchObject({ code: 'Aborted', outcome: 'unknown', details: { deleted } });
+      expect(String(error)).toContain(`partly done: ${deleted} keys were deleted`);
+    }, 3));
+
+  it('is refused in a transaction, with the way out', () =>
+    withKeys(async ({ client }) => {
+      const txn = client.txn({ success: [op.delete({ prefix: 'old/{tag}' }, { prevKv: true })] });
+      await expect(txn).rejects.toThrow(/nothing was written.*call delete\(\)/);
+      expect(await count(client)).toBe(61);
+    }));
+});
+
+describe('deleted data', () => {
+  it.each([
+    ['by prefix', (client: FlotillaClient) => client.delete(OLD)],
+    ['by small values', (client: FlotillaClient) => Promise.all(KEYS.map((key) => client.put(key, 'x')))],
+  ])('leaves history, log and snapshot, also on a follower that was down (%s)', (_how, remove) =>
+    withKeys(async ({ cluster, client, wait, storedBytes }) => {
+      const leader = await cluster.leader('other');
+      const follower = cluster.names.find((name) => name !== leader)!;
+      await cluster.node(follower).snapshotNow(1);
+      await cluster.stopNode(follower);
+      await remove(client);
+      await wait(20_000);
+      await cluster.restart(follower);
+      await wait(10_000);
+      expect(await storedBytes()).toBeLessThan(1.5 * MIB);
+      expect((await client.get('other'))?.value).toHaveLength(VALUE.length);
+    }, 3),
+  );
+
+  it('stays readable for a slow program that deletes what it scans', () =>
+    withKeys(async ({ client, wait }) => {
+      for await (const { key } of client.scan(OLD, { bufferedPairsMax: 20, keysOnly: true })) {
+        await client.delete(key);
+        await wait(1_000);
+      }
+      expect(await count(client)).toBe(1);
+    }));
+
+  it('stays in the history as long as a watch catches up', () =>
+    withKeys(async ({ client, wait }) => {
+      const { revision } = await client.put('other', '');
+      await client.delete(OLD);
+      const first = async () => {
+        for await (const { events } of client.watch({ prefix: 'old/{tag}' }, { startRevision: revision })) return events;
+        return [];
+      };
+      for (let round = 0; round < 4; round++) {
+        await wait(8_000);
+        expect(await first()).toHaveLength(30);
+      }
+      await wait(20_000);
+      await expect(first()).rejects.toSatisfy((error) => isFlotillaError(error, 'Compacted'));
+    }));
+});

@@ -117,7 +117,8 @@ describe('deleted data', () => {
       const { revision } = await client.put('other', '');
       await client.delete(OLD);
       const first = async () => {
-        for await (const { events } of client.watch({ prefix: 'old/{tag}' }, { startRevision: revision })) return events;
+        for await (const { events } of client.watch({ prefix: 'old/{tag}' }, { startRevision: revision }))
+          return events;
         return [];
       };
       for (let round = 0; round < 4; round++) {

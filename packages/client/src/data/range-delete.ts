@@ -100,7 +100,8 @@ export class RangeDelete {
     const operation = rangeOperation(range, { limit: STEP_KEYS, keysOnly, count: 'returned' });
     const command = { keyspace: this.#keyspace, operation };
     const at = this.#destinationOf(range, to);
-    return (await this.#caller.read<GroupRange>('delete', command, at, 'linearizable', this.#options, readRange)).answer;
+    return (await this.#caller.read<GroupRange>('delete', command, at, 'linearizable', this.#options, readRange))
+      .answer;
   }
 
   /** Resolves to false if the range holds too much for one command. */

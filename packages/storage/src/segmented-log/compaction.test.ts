@@ -43,7 +43,8 @@ describe('compaction', () => {
   test('a log whose entries are all dropped removes its free segments, except the reserve', async () => {
     const engine = await open(new MemoryFiles());
     await engine.recover();
-    for (let first = 1; first < 400; first += 4) await engine.append([{ group: 1, entries: entriesOf(first, 4, 1, 400) }]);
+    for (let first = 1; first < 400; first += 4)
+      await engine.append([{ group: 1, entries: entriesOf(first, 4, 1, 400) }]);
     expect(engine.stats().segments).toBeGreaterThan(10);
     await engine.append([{ group: 1, snapshotMark: markAt(400, 1), compactTo: 400 }]);
     await engine.idle();

@@ -57,6 +57,12 @@ test('docs/growing.md spreads the data of three servers over six, takes one out 
   await type(remove.replace('remove 6', `remove ${six}`));
   await until('five servers hold equally much', async () => (await replicas()) === '4,5,5,5,5');
 
+  const [factor] = await commandsOf('growing.md', 'Change the replication factor');
+  expect(await type(factor)).toMatch(/is 5 \(it was 3\).*is 3 \(it was 5\)/s);
+  expect(await shell.type('flotilla replication-factor 1 --endpoints ws://127.0.0.1:7101')).toMatchObject({ code: 6 });
+  await type('flotilla rebalance --wait');
+  expect(await replicas()).toBe('4,5,5,5,5');
+
   const [split, migrate] = await commandsOf('growing.md', 'Split a group');
   expect(await type(split)).toContain('group 3 gave 64 vShards to the new group 9');
   expect(await type(migrate)).toMatch(/vShard 17 is in group 10, on nodes .*2/);

@@ -176,7 +176,7 @@ export class LocalCluster implements AsyncDisposable {
     const nodes = this.#up().map(({ node }) => node);
     const [first] = nodes;
     if (first === undefined) return true;
-    const wanted = Math.min(this.#options.config?.replicationFactor ?? 3, nodes.length);
+    const wanted = Math.min(first.status().replicationFactor, nodes.length);
     return [...first.routing().groups.keys()].every((group) =>
       nodes.some((node) => {
         const status = node.groupStatuses().find((each) => each.group === group && each.role === 'leader');

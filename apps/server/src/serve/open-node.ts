@@ -140,6 +140,7 @@ function outgrownHeap({ quota }: KvGroups): Promise<HostMemory> {
 /** Events that a person should look at. */
 const LOUD: ReadonlySet<string> = new Set<ClusterEvent['name']>([
   'group.stopped',
+  'repair.deferred',
   'catalog.save_failed',
   'snapshot.failed',
   'peer.refused',

@@ -46,5 +46,5 @@ export function vshardsCommand(): Command {
 
 function row({ vshard, group, leader, requestsPerSecond, keys, bytes }: VshardFigure): Cell[] {
   const size = bytes === null ? '?' : byteSize(bytes);
-  return [vshard, group, leader ?? { text: 'none', tone: 'bad' }, requestsPerSecond, keys ?? '?', size];
+  return [vshard, group, leader ?? { text: 'none', tone: 'bad' }, requestsPerSecond, keys ?? '?', { text: size }];
 }

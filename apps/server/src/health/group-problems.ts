@@ -73,9 +73,8 @@ function missingVoters(groups: readonly GroupSummary[]): number[] {
 }
 
 function consequence(groups: readonly GroupSummary[]): string {
-  const data = groups.some(({ group }) => group !== METADATA_GROUP) ? ['writes and linearizable reads'] : [];
-  const metadata = groups.some(({ group }) => group === METADATA_GROUP) ? ['joins, moves and splits'] : [];
-  return `${[...data, ...metadata].join(', and ')} wait`;
+  const hasData = groups.some(({ group }) => group !== METADATA_GROUP);
+  return hasData ? 'writes and linearizable reads wait' : 'joins, moves and splits wait';
 }
 
 function repairCommand(lost: readonly GroupSummary[]): string {

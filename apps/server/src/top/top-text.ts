@@ -64,7 +64,7 @@ function groupRow(row: TopGroup): Cell[] {
 }
 
 function loadCells({ writesPerSecond, readsPerSecond, keys, bytes }: Load): Cell[] {
-  return [writesPerSecond, readsPerSecond, keys, byteSize(bytes)];
+  return [writesPerSecond, readsPerSecond, keys, { text: byteSize(bytes) }];
 }
 
 function byUrgency(a: TopGroup, b: TopGroup): number {

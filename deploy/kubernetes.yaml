@@ -41,6 +41,7 @@ spec:
     metadata:
       labels: { app.kubernetes.io/name: flotilla }
     spec:
+      automountServiceAccountToken: false
       terminationGracePeriodSeconds: 60
       securityContext: { runAsNonRoot: true, runAsUser: 1000, runAsGroup: 1000, fsGroup: 1000 }
       topologySpreadConstraints:
@@ -64,11 +65,15 @@ spec:
                 wss://flotilla-0.flotilla.$(POD_NAMESPACE).svc:7101,
                 wss://flotilla-1.flotilla.$(POD_NAMESPACE).svc:7101,
                 wss://flotilla-2.flotilla.$(POD_NAMESPACE).svc:7101
+            # Pods with empty volumes join the cluster and never found one. Only the very first start sets this to false.
+            - { name: FLOTILLA_EXISTING_CLUSTER, value: 'true' }
+            # Kubernetes keeps the volume of a pod that was scaled away, and gives it to the next pod of that name.
+            - { name: FLOTILLA_REJOIN_AFTER_REMOVAL, value: 'true' }
             - { name: FLOTILLA_HTTP, value: 'http://0.0.0.0:7201' }
             - { name: FLOTILLA_DATA_FOLDER, value: /var/lib/flotilla/data }
-            - { name: FLOTILLA_TLS_CA, value: /etc/flotilla/tls/ca.pem }
-            - { name: FLOTILLA_TLS_CERT, value: /etc/flotilla/tls/$(POD_NAME).cert.pem }
-            - { name: FLOTILLA_TLS_KEY, value: /etc/flotilla/tls/$(POD_NAME).key.pem }
+            - { name: FLOTILLA_TLS_CA, value: /etc/flotilla/certificates/ca.pem }
+            - { name: FLOTILLA_TLS_CERT, value: /etc/flotilla/certificates/$(POD_NAME).cert.pem }
+            - { name: FLOTILLA_TLS_KEY, value: /etc/flotilla/key.pem }
             - { name: FLOTILLA_LOG_FORMAT, value: json }
             # For commands that are typed in the container.
             - { name: FLOTILLA_ENDPOINTS, value: $(FLOTILLA_SEEDS) }
@@ -97,9 +102,13 @@ spec:
             limits: { memory: 2Gi }
           volumeMounts:
             - { name: data, mountPath: /var/lib/flotilla }
-            - { name: tls, mountPath: /etc/flotilla/tls, readOnly: true }
+            - { name: certificates, mountPath: /etc/flotilla/certificates, readOnly: true }
+            # Of the secret, the container sees its own key only.
+            - { name: keys, mountPath: /etc/flotilla/key.pem, subPathExpr: $(POD_NAME).key.pem, readOnly: true }
       volumes:
-        - name: tls
+        - name: certificates
+          configMap: { name: flotilla-certificates }
+        - name: keys
           secret: { secretName: flotilla-tls, defaultMode: 288 } # 0440
   volumeClaimTemplates:
     - metadata: { name: data }

@@ -130,6 +130,7 @@ describe('a server on Deno needs the published permissions, and no more', () => 
       await until('it serves again', async () => await answersOk(`${member(0).http}/readyz`));
       await using connected = await connect(members.map((one) => one.listen));
       expect(await connected.client.range({ prefix: 'key/' }, { countOnly: true })).toMatchObject({ count: KEYS });
+      expect(await (await fetch(`${member(0).http}/metrics`)).text()).toContain('quota="memory"');
       // What else a server is asked while it runs.
       for (const path of ['/livez', '/readyz?verbose', '/metrics', '/status']) {
         const response = await fetch(`${member(0).http}${path}`);
@@ -148,7 +149,7 @@ describe('a server on Deno needs the published permissions, and no more', () => 
           net: (value) => net.includes(value),
           read: (value) => value === data || value.startsWith(`${data}/`),
           write: (value) => value === data || value.startsWith(`${data}/`),
-          sys: (value) => value === 'statfs',
+          sys: (value) => value === 'statfs' || value === 'systemMemoryInfo',
           // The listing shows what is allowed alone.
           env: (value) => value === 'null' || value.startsWith('FLOTILLA_'),
         };
@@ -184,8 +185,10 @@ describe('a server on Deno needs the published permissions, and no more', () => 
       ];
       const ran = await run(['serve', ...flags], { on: commandLine('deno', less) });
       expect(ran).toMatchObject({ code: 2, stdout: '' });
+      // A server runs without the size of the memory.
+      const needed = permissions.find((flag) => !less.includes(flag))?.replace(',systemMemoryInfo', '');
       expect(ran.stderr.trimEnd().split('\n')).toEqual([
-        `flotilla: InvalidConfig: Deno was started without permissions that this needs; add ${permissions.find((flag) => !less.includes(flag))} to "deno run"`,
+        `flotilla: InvalidConfig: Deno was started without permissions that this needs; add ${needed} to "deno run"`,
       ]);
       expect(await readdir(data)).toEqual([]);
     },

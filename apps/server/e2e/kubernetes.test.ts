@@ -1,12 +1,12 @@
-import { chmod, mkdir, readFile, writeFile } from 'node:fs/promises';
-import { randomInt } from 'node:crypto';
+import { readdir, readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import { pathToFileURL } from 'node:url';
 import { expect, test } from 'vitest';
 import { answersOk } from './harness/http.js';
-import { environmentOf, readManifest, writeNames } from './harness/pods.js';
-import { Running, temporaryFolder } from './harness/program.js';
-import { commandLine, repository } from './harness/runtimes.js';
+import { environmentOf, readManifest } from './harness/pods.js';
+import { repository } from './harness/runtimes.js';
+import { StatefulSet } from './harness/stateful-set.js';
+import { statusAt } from './harness/status.js';
+import { step } from './harness/step.js';
 import { until } from './harness/until.js';
 
 test('the manifest agrees with itself', async () => {
@@ -45,96 +45,53 @@ test('the manifest agrees with itself', async () => {
   expect(recipe).toMatch(/^ENTRYPOINT \["flotilla"\]$/m);
 });
 
-test('what docs/kubernetes.md says is typed as it stands, and the container’s command serves with the manifest’s environment', async () => {
+test('the commands of docs/kubernetes.md start one cluster, which survives scaling and lost volumes', async () => {
   const page = await readFile(join(repository, 'docs/kubernetes.md'), 'utf8');
-  const [prepare = '', ask = ''] = [...page.matchAll(/```sh\n([\s\S]*?)```/g)].map(([, commands]) => commands);
-  const { StatefulSet: set } = await readManifest();
-  const { containers, terminationGracePeriodSeconds } = set.spec.template.spec;
-  const [container] = containers;
-  await using folder = await temporaryFolder();
-  const bin = join(folder.path, 'bin');
-  await mkdir(bin);
-  const { command, args } = commandLine('node');
-  const program = [command, ...args].map((word) => `'${word}'`).join(' ');
-  const commands = {
-    flotilla: `exec ${program} "$@"`,
-    // A secret is a folder with its files, an image is this repository, and a command in a pod has the pod's
-    // environment.
-    kubectl: `case "$1 $2" in
-  'create secret')
-    secret=$4; mkdir "$secret"; shift 4
-    for file; do pair=\${file#--from-file=}; cp "\${pair#*=}" "$secret/\${pair%%=*}"; done ;;
-  exec*) . "./$2.env"; shift 3; exec "$@" ;;
-esac`,
-  };
-  for (const [name, script] of Object.entries(commands)) {
-    await writeFile(join(bin, name), `#!/bin/sh\nset -e\n${script}\n`);
-    await chmod(join(bin, name), 0o755);
-  }
-  const PATH = `${bin}:${process.env['PATH'] ?? ''}`;
-  const type = async (typed: string): Promise<string> => {
-    const ran = await new Running('sh', ['-eu', '-c', typed], { cwd: folder.path, env: { PATH } }).ended;
-    expect(ran.code, `${typed}\n${ran.stdout}${ran.stderr}`).toBe(0);
-    return ran.stdout;
-  };
-  await type(prepare);
+  const [prepare = '', found = '', ask = ''] = [...page.matchAll(/```sh\n([\s\S]*?)```/g)].map(([, text]) => text);
+  await using set = await StatefulSet.create();
+  const flotilla = (args: string): Promise<string> => set.type(ask.replace('flotilla status', `flotilla ${args}`));
 
-  // All of 127.0.0.0/8 is this machine: each pod has an address of its own, and the ports of the manifest.
-  const network = `127.${randomInt(16, 250)}.${randomInt(1, 250)}`;
-  const pods = Array.from({ length: set.spec.replicas }, (_, place) => ({
-    name: `${set.metadata.name}-${place}`,
-    address: `${network}.${place + 1}`,
-  }));
-  const names = join(folder.path, 'names.mjs');
-  const hostOf = (pod: string): string => `${pod}.${set.spec.serviceName}.default.svc`;
-  await writeNames(names, Object.fromEntries(pods.map(({ name, address }) => [hostOf(name), address])));
-  const running: Running[] = [];
-  for (const { name, address } of pods) {
-    const folderOf = (volume: string): string => {
-      const secret = set.spec.template.spec.volumes.find((candidate) => candidate.name === volume)?.secret.secretName;
-      return secret === undefined ? join(folder.path, name, volume) : join(folder.path, secret);
-    };
-    const place = (text: string): string =>
-      container.volumeMounts
-        .reduce((path, mount) => path.replace(mount.mountPath, folderOf(mount.name)), text)
-        .replace('0.0.0.0', address);
-    const own = Object.entries(environmentOf(container, name)).map(([key, text]) => [key, place(text)] as const);
-    const env = {
-      ...Object.fromEntries(own),
-      NODE_OPTIONS: `--import=${pathToFileURL(names).href}`,
-      PATH,
-      // What Kubernetes adds for a service that applications might have in front of the servers.
-      FLOTILLA_CLIENTS_SERVICE_HOST: '10.96.0.7',
-      FLOTILLA_CLIENTS_PORT: 'tcp://10.96.0.7:7101',
-    };
-    await writeFile(
-      join(folder.path, `${name}.env`),
-      Object.entries(env)
-        .map(([key, text]) => `export ${key}='${text}'\n`)
-        .join(''),
-    );
-    running.push(new Running('flotilla', container.args, { cwd: folder.path, env }));
-  }
-  try {
-    const portNamed = (name: string): number | undefined =>
-      container.ports.find((port) => port.name === name)?.containerPort;
-    for (const { httpGet } of [container.startupProbe, container.livenessProbe, container.readinessProbe]) {
-      for (const [place, { address }] of pods.entries()) {
-        await until(
-          `${httpGet.path} of ${address}`,
-          async () => await answersOk(`http://${address}:${portNamed(httpGet.port)}${httpGet.path}`),
-          60_000,
-          () => running[place]?.isRunning !== true,
-        ).catch((error: unknown) => {
-          throw new Error(`${String(error)}\n${running[place]?.stderr.slice(-4_000)}`);
-        });
-      }
-    }
-    expect(await type(ask)).toMatch(/3 of 3 nodes reachable/);
-    const begun = performance.now();
-    for (const pod of running) expect(await pod.end('SIGTERM')).toMatchObject({ code: 0 });
-    expect(performance.now() - begun).toBeLessThan(terminationGracePeriodSeconds * 1_000);
-  } finally {
-    await Promise.all(running.map((pod) => pod.end('SIGKILL')));
-  }
-});
+  await step('the first start founds the cluster, and no container sees the key of another', async () => {
+    await set.type(prepare.replace('flotilla-2;', 'flotilla-2 flotilla-3 flotilla-4 flotilla-5;'));
+    const [founding = ''] = found.split('\n');
+    await set.type(founding);
+    await set.start(0, 1, 2);
+    await set.ready(0, 1, 2);
+    expect(await set.type(ask)).toMatch(/3 of 3 nodes reachable/);
+    expect(await set.keysSeenBy(1)).toEqual([await readFile(join(set.folder, 'tls/flotilla-1/key.pem'), 'utf8')]);
+    await flotilla('kv put greeting hello');
+    await set.type(found);
+  });
+  const { clusterId } = await statusAt(set.httpOf(0));
+
+  await step('three more pods join at once', async () => {
+    await set.start(3, 4, 5);
+    await set.ready(3, 4, 5);
+  });
+
+  await step('a removed pod stays alive without joining again', async () => {
+    await flotilla('members remove flotilla-5');
+    await until('it knows', () => set.logOf(5).includes('member.removed'));
+    expect(await answersOk(`${set.httpOf(5)}/livez`)).toBe(true);
+    expect(await answersOk(`${set.httpOf(5)}/readyz`)).toBe(false);
+    await set.stop(5, 4);
+    await flotilla('members remove flotilla-4');
+  });
+
+  await step('pods join with the volumes of removed members, whether these know of their removal or not', async () => {
+    await set.start(4, 5);
+    for (const pod of [4, 5]) await until('it joins', () => set.logOf(pod).includes('join.joined'));
+    await set.ready(4, 5);
+    expect((await readdir(set.volumeOf(4))).toSorted()).toEqual(['data', expect.stringMatching(/^data\.removed-/)]);
+    for (const pod of [3, 4, 5]) expect(await statusAt(set.httpOf(pod))).toMatchObject({ clusterId });
+    expect(await flotilla('kv get greeting')).toContain('hello');
+  });
+
+  await step('a majority of the seeds that starts empty while the rest is down founds nothing', async () => {
+    await set.stop(0, 1, 2, 3, 4, 5);
+    for (const pod of [0, 1]) await rm(set.volumeOf(pod), { recursive: true });
+    await set.start(0, 1);
+    await until('pod 0 tries to join', () => set.logOf(0).includes('join.attempt_failed'));
+    expect(set.logOf(0) + set.logOf(1)).not.toContain('founding.');
+  });
+}, 240_000);

@@ -1,3 +1,4 @@
+import { totalmem } from 'node:os';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { connect, pipelined } from './harness/client.js';
 import { temporaryFolder } from './harness/program.js';
@@ -65,7 +66,9 @@ describe('a server with a heap of 64 MiB', () => {
     await server.ready();
     expect(await fill(16_000)).toBeUndefined();
     await server.stop();
-    server.nodeFlags = heapOf(64);
+    // This flag wins over the --max-old-space-size of a restart, unless the server drops it.
+    const memory = Math.min(totalmem(), process.constrainedMemory() || Infinity);
+    server.nodeFlags = [`--max-old-space-size-percentage=${((100 * 64 * 2 ** 20) / memory).toFixed(6)}`];
     await server.start();
     // A server is ready once its groups have leaders, which may be before they have applied their logs.
     await until('it runs with a larger heap', () => /heap\.too_small.*server\.started/s.test(server.running.stderr));

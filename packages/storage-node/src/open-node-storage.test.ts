@@ -1,10 +1,10 @@
 import { execFileSync, spawn } from 'node:child_process';
-import { mkdtemp, rm } from 'node:fs/promises';
+import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { createRequire } from 'node:module';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test } from 'vitest';
 import { openNodeStorage } from './index.js';
 
 const runtime = { now: () => 0, randomBytes: (length: number) => new Uint8Array(length).fill(7) };
@@ -42,4 +42,16 @@ test('a process killed in the middle of an append loses nothing acknowledged and
   expect(group?.entries.every(({ index, data }) => data.every((byte) => byte === (index & 0xff)))).toBe(true);
   await storage.close();
   await rm(root, { recursive: true });
+});
+
+test('git ignores the files of a data folder, and no others in it', async () => {
+  const folder = await mkdtemp(join(tmpdir(), 'flotilla-'));
+  onTestFinished(() => rm(folder, { recursive: true }));
+  await writeFile(join(folder, 'notes.txt'), '');
+  await using storage = await openNodeStorage({ folder, runtime });
+  await (await storage.log(0)).recover();
+  const git = (...args: string[]): string =>
+    execFileSync('git', args, { cwd: folder, encoding: 'utf8', stdio: 'pipe' });
+  git('init');
+  expect(git('ls-files', '--others', '--exclude-standard')).toBe('notes.txt\n');
 });

@@ -1,5 +1,5 @@
-import { statfs } from 'node:fs/promises';
-import { resolve } from 'node:path';
+import { statfs, writeFile } from 'node:fs/promises';
+import { join, resolve } from 'node:path';
 import { check, checkUnknownOptions, record, TEXT } from '@flotilla/errors';
 import type { Runtime } from '@flotilla/runtime';
 import { systemRuntime } from '@flotilla/runtime/system';
@@ -9,6 +9,9 @@ import { nodeFiles, type NodeFilesOptions } from './node-files.js';
 
 /** File systems in memory, by their numbers in Linux: tmpfs and ramfs. */
 const MEMORY_FILE_SYSTEMS: ReadonlySet<number> = new Set([0x0102_1994, 0x8584_58f6]);
+
+/** Names each part instead of `*`, because the folder may hold other files of a project. */
+const GITIGNORE = '/.gitignore\n/lock\n/lock.*\n/identity/\n/catalog/\n/log-*/\n/snapshots/\n/recoveries.log\n';
 
 /** Options for `openNodeStorage`. */
 export interface OpenNodeStorageOptions {
@@ -43,7 +46,10 @@ export async function openNodeStorage(options: OpenNodeStorageOptions): Promise<
     ...(options.dataSync === undefined ? {} : { dataSync: options.dataSync }),
   });
   const { runtime = systemRuntime, segmentBytes } = options;
-  return openStorage({ files, runtime, ...(segmentBytes === undefined ? {} : { segmentBytes }) });
+  const storage = await openStorage({ files, runtime, ...(segmentBytes === undefined ? {} : { segmentBytes }) });
+  // A node runs without this file, so one that exists or cannot be written is no error.
+  await writeFile(join(folder, '.gitignore'), GITIGNORE, { flag: 'wx', mode: 0o600 }).catch(() => undefined);
+  return storage;
 }
 
 async function durabilityOf(folder: string): Promise<Durability> {

@@ -20,7 +20,11 @@ export interface Container {
   readonly args: readonly string[];
   readonly env: readonly Variable[];
   readonly ports: readonly { readonly name: string; readonly containerPort: number }[];
-  readonly volumeMounts: readonly { readonly name: string; readonly mountPath: string }[];
+  readonly volumeMounts: readonly {
+    readonly name: string;
+    readonly mountPath: string;
+    readonly subPathExpr?: string;
+  }[];
   readonly startupProbe: Probe;
   readonly livenessProbe: Probe;
   readonly readinessProbe: Probe;
@@ -54,7 +58,11 @@ export interface Manifest {
         readonly spec: {
           readonly terminationGracePeriodSeconds: number;
           readonly containers: readonly [Container];
-          readonly volumes: readonly { readonly name: string; readonly secret: { readonly secretName: string } }[];
+          readonly volumes: readonly {
+            readonly name: string;
+            readonly secret?: { readonly secretName: string };
+            readonly configMap?: { readonly name: string };
+          }[];
         };
       };
       readonly volumeClaimTemplates: readonly { readonly metadata: { readonly name: string } }[];
@@ -63,8 +71,8 @@ export interface Manifest {
 }
 
 /** The manifest's objects by kind. */
-export async function readManifest(): Promise<Manifest> {
-  const text = await readFile(join(repository, 'deploy/kubernetes.yaml'), 'utf8');
+export async function readManifest(path: string = join(repository, 'deploy/kubernetes.yaml')): Promise<Manifest> {
+  const text = await readFile(path, 'utf8');
   const objects = parseAllDocuments(text).map((document) => document.toJS() as { readonly kind: string });
   return Object.fromEntries(objects.map((object) => [object.kind, object])) as unknown as Manifest;
 }

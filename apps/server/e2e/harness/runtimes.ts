@@ -81,7 +81,7 @@ export function serverPermissions({ net, read, write, quic = false }: ServerReac
     `--allow-read=${[...read, ...(quic ? [quicLibrary(), '/usr/bin/ldd'] : [])].join(',')}`,
     `--allow-write=${write.join(',')}`,
     ...(quic ? ['--unstable-net', `--allow-ffi=${quicLibrary()}`] : []),
-    '--allow-sys=statfs',
+    '--allow-sys=statfs,systemMemoryInfo',
     '--allow-env=FLOTILLA_*',
     '--ignore-env',
   ];

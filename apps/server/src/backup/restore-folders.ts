@@ -10,6 +10,7 @@ type NodeStorage = Awaited<ReturnType<typeof openNodeStorage>>;
 /** Names that a data folder may have before it is used: a file system's own, and what an interrupted restore left. */
 const HARMLESS: ReadonlySet<string> = new Set([
   'lost+found',
+  '.gitignore',
   'lock',
   'lock.owner',
   'lock.question',

@@ -1,4 +1,4 @@
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import { systemRuntime } from '@flotilla/runtime/system';
 import { Command } from 'commander';
 import { certificateFacts, readCertificates } from '../certificates/certificate-facts.js';
@@ -7,6 +7,7 @@ import { certificateHosts } from '../certificates/certificate-hosts.js';
 import { certificateJson, certificateText } from '../certificates/certificate-report.js';
 import type { LeafRequest } from '../certificates/issue.js';
 import { wholeNumber } from '../cli/whole-number.js';
+import { ignoreInProject } from '../files/ignore-files.js';
 import { json, line } from '../output/print.js';
 
 const DAYS_MAX = 36_500;
@@ -110,6 +111,8 @@ async function issueLeaf(options: LeafOptions, request: LeafRequest): Promise<vo
 /** Writes the files and says what they are; the first is the certificate. */
 async function finish(options: IssueOptions, files: readonly [CertificateFile, ...CertificateFile[]]): Promise<void> {
   await writeFiles(files, options.overwrite === true ? 'overwrite' : 'keep');
+  const key = files.find(({ access }) => access === 'secret');
+  const ignoredIn = key === undefined ? [] : await ignoreInProject(options.out, basename(key.path), process.cwd());
   const [{ path, text }] = files;
   const [certificate] = readCertificates(text, path);
   const facts = certificateFacts(certificate);
@@ -118,5 +121,6 @@ async function finish(options: IssueOptions, files: readonly [CertificateFile, .
   else {
     process.stdout.write(certificateText(facts, now));
     for (const file of files) line(`wrote       ${file.path}${file.access === 'secret' ? ' (secret)' : ''}`);
+    for (const file of ignoredIn) line(`ignored in  ${file}`);
   }
 }

@@ -13,6 +13,7 @@ import { quoted, typedCommand } from '../dev/typed-command.js';
 import { ExitCode } from '../errors/exit-code.js';
 import { clusterHealth, failures } from '../health/cluster-health.js';
 import { groupList } from '../health/problem.js';
+import { ignoreInProject } from '../files/ignore-files.js';
 import type { ServerStatus } from '../serve/host-status.js';
 import { errorLine, line } from '../output/print.js';
 import { progressBar } from '../output/progress.js';
@@ -60,6 +61,8 @@ async function dev(options: DevOptions): Promise<ExitCode> {
     program: PROGRAM,
     say: line,
   });
+  // A folder that the user named may hold other files too.
+  await ignoreInProject(folder, options.folder === undefined ? '*' : 'node-[1-9]', process.cwd());
   const deadline = AbortSignal.timeout(options.timeoutS * 1_000);
   try {
     const waiting = AbortSignal.any([interrupted.signal, deadline]);

@@ -33,6 +33,13 @@ export const SERVE_SETTINGS: readonly Setting[] = [
     description: 'mount point of the disk that holds the data folder: the server waits until it is mounted',
   },
   {
+    name: 'rejoinAfterRemoval',
+    kind: 'boolean',
+    default: false,
+    description:
+      'a server that is removed waits to be stopped; at its next start it sets its data aside and joins as a new member',
+  },
+  {
     name: 'blockingWrites',
     kind: 'boolean',
     default: false,

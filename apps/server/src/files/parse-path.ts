@@ -3,6 +3,7 @@ import { homedir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { FlotillaError } from '@flotilla/errors';
 import { denoHere } from '../deno/deno.js';
+import { errorLine } from '../output/print.js';
 
 /** What the meaning of a path depends on. */
 export interface PathHost {
@@ -10,7 +11,7 @@ export interface PathHost {
   /** Undefined if it is unknown, or Deno hides it. */
   home(): string | undefined;
   exists(path: string): boolean;
-  warn(message: string): void;
+  readonly warn: (message: string) => void;
 }
 
 /** This process. It never makes Deno prompt, and writes warnings to standard error. */
@@ -22,7 +23,7 @@ export const PATH_HOST: PathHost = {
     return deno.permission({ name: 'env', variable: 'HOME' }) === 'granted' ? process.env['HOME'] : undefined;
   },
   exists: (path) => (denoHere()?.permission({ name: 'read', path }) ?? 'granted') === 'granted' && existsSync(path),
-  warn: (message) => void process.stderr.write(`flotilla: warning: ${message}\n`),
+  warn: (message) => errorLine(`flotilla: warning: ${message}`),
 };
 
 /**

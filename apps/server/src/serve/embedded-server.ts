@@ -102,6 +102,7 @@ function embeddedConfig(options: ServeOptions): ServeConfig {
     allowedHosts: [],
     dataFolder: resolve(parsePath(folder, 'folder')),
     dataMount: undefined,
+    rejoinAfterRemoval: false,
     // The event loop belongs to the program around the server.
     blockingWrites: false,
     given: new Set(),

@@ -19,6 +19,8 @@ export interface ServeConfig {
   readonly dataFolder: string;
   /** A mount point that must be there before the data folder is touched. Absolute. */
   readonly dataMount: string | undefined;
+  /** Whether a removed member waits to be stopped, and joins as a new one at its next start. */
+  readonly rejoinAfterRemoval: boolean;
   /** Whether small writes to a fast disk are made on the event loop. */
   readonly blockingWrites: boolean;
   /** Settings that were given explicitly, from any source. */
@@ -66,12 +68,17 @@ export function serveConfig(
   if (raw !== undefined) throw invalid('listenPages', `${raw}: pages speak ws:, wss: and wt:, and no raw QUIC`);
   const dataFolder = resolve(text('dataFolder') ?? '');
   const node = nodeConfig(values);
+  const rejoinAfterRemoval = flag('rejoinAfterRemoval') ?? false;
+  if (rejoinAfterRemoval && node.nodeId !== undefined) {
+    throw invalid('rejoinAfterRemoval', 'contradicts nodeId: the id of a removed member is not used again');
+  }
   return {
     node: { ...node, listen: [...node.listen, ...listenPages] },
     http: text('http') ?? '',
     allowedHosts: parseAllowedHosts(list('allowedHosts') ?? []),
     dataFolder,
     dataMount: mountOf(dataFolder, text('dataMount')),
+    rejoinAfterRemoval,
     blockingWrites: flag('blockingWrites') ?? false,
     given: new Set([...sources].filter(([, source]) => source !== 'default').map(([name]) => name)),
     tls,

@@ -36,6 +36,8 @@ export interface OpenNode extends NodeParts, AsyncDisposable {
   readonly snapshots: SnapshotStore;
   /** Resolves with the memory of the process once the data outgrows its heap. */
   readonly outgrown: Promise<HostMemory>;
+  /** The peers that have accepted this node as a member since its start. */
+  readonly acceptedBy: ReadonlySet<number>;
 }
 
 /**
@@ -86,6 +88,7 @@ export async function openNode(
   const groups = groupsWithSessions();
   const { quotaBytes } = config;
   const outgrown = quotaBytes === 0 ? new Promise<never>(() => undefined) : outgrownHeap(groups);
+  const acceptedBy = new Set<number>();
   let keeper: IdentityKeeper | undefined;
   const { node, endpoint } = stack.use(
     await startKvNode({
@@ -95,7 +98,10 @@ export async function openNode(
       storage,
       runtime: { ...systemRuntime, memory: givenHostMemory },
       groups,
-      onEvent: (event) => logEvent(logger, event),
+      onEvent: (event) => {
+        if (event.name === 'peer.connected') acceptedBy.add(event.peer);
+        logEvent(logger, event);
+      },
       hostStatus: () => hostStatus({ keeper, groups, folder }),
       ...(quotaBytes === undefined ? {} : { quotaBytes }),
     }).catch((error: unknown) => {
@@ -118,6 +124,7 @@ export async function openNode(
     endpoint,
     snapshots,
     outgrown,
+    acceptedBy,
     [Symbol.asyncDispose]: () => kept[Symbol.asyncDispose](),
   };
 }

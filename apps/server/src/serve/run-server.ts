@@ -5,6 +5,7 @@ import { LogBuffer } from '../log/log-buffer.js';
 import { standardError } from '../log/log-outlet.js';
 import { createLogger } from '../log/logger.js';
 import type { ServeConfig } from './node-config.js';
+import { setDataAside } from './removed-member.js';
 import { type Server, startServer } from './serve.js';
 import { stopSignal } from './stop-signal.js';
 
@@ -35,9 +36,8 @@ export async function runServer(config: ServeConfig, serviceVariables: readonly 
   // Without a listener this signal ends a process: a terminal that closes sends it, and so do people who want files to
   // be read again.
   process.on('SIGHUP', () => void server?.reloadCertificates());
-  let code: number = ExitCode.ok;
-  try {
-    server = await startServer(config, {
+  const run = async (current: ServeConfig): Promise<void> => {
+    server = await startServer(current, {
       logger,
       signal,
       metrics: () => log.metrics(),
@@ -45,7 +45,12 @@ export async function runServer(config: ServeConfig, serviceVariables: readonly 
     });
     const failure = await Promise.race([server.failed, aborted(signal)]);
     await server.stop();
-    if (failure !== undefined) throw failure;
+    if (failure === 'rejoin') await run(await setDataAside(current, logger));
+    else if (failure !== undefined) throw failure;
+  };
+  let code: number = ExitCode.ok;
+  try {
+    await run(config);
   } catch (error) {
     if (!signal.aborted || error !== signal.reason) code = reportError(error, (text) => log.write(text), 'text', false);
   }

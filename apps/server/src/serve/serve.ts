@@ -16,14 +16,15 @@ import { nodeMetrics } from './node-metrics.js';
 import { type NodeParts, type OpenNode, openNode } from './open-node.js';
 import { checkOwnSeeds } from './own-seeds.js';
 import { checkAddress } from './preconditions.js';
+import { afterRemoval, isRemoved } from './removed-member.js';
 import { reportShape } from './shape-report.js';
 import { VERSION } from './version.js';
 import { whenPossible } from './when-possible.js';
 
 /** A running server. */
 export interface Server {
-  /** Resolves to the error if the node fails. */
-  readonly failed: Promise<FlotillaError>;
+  /** Resolves to the error if the node fails, or to `rejoin` if it is to start again as a new member. */
+  readonly failed: Promise<FlotillaError | 'rejoin'>;
   /** Looks for renewed certificates now; without TLS there are none. Never rejects. */
   reloadCertificates(): Promise<void>;
   /** Hands over leadership, then stops. */
@@ -95,7 +96,7 @@ export async function startServer(
     const host = httpUrl.hostname.replaceAll(/^\[|\]$/g, '');
     await checkAddress({ key: 'http', address: config.http, host, port: Number(httpUrl.port) });
     return await startHttp(config.http, config.allowedHosts, {
-      livenessProblem: () => (state.open === undefined ? undefined : livenessProblem(state.open.node)),
+      livenessProblem: () => (state.open === undefined ? undefined : livenessProblem(state.open.node, config)),
       readiness: () =>
         state.open === undefined
           ? [starting(state.waitingFor)]
@@ -124,9 +125,12 @@ export async function startServer(
     dataFolder: config.dataFolder,
   });
   reportShape(config, node, logger);
+  const failed = failureOf(node).then(async (error) =>
+    config.rejoinAfterRemoval && isRemoved(node) ? await afterRemoval(open, logger) : error,
+  );
   const kept = stack.move();
   return {
-    failed: Promise.race([failureOf(node), open.outgrown.then((memory) => startWithLargerHeap(memory, logger, flush))]),
+    failed: Promise.race([failed, open.outgrown.then((memory) => startWithLargerHeap(memory, logger, flush))]),
     reloadCertificates: async () => {
       if (keeper === undefined)
         logger.info('certificate.none', { note: 'SIGHUP reads certificates again; there are none' });
@@ -142,7 +146,9 @@ export async function startServer(
   };
 }
 
-function livenessProblem({ lifecycle }: ClusterNode): string | undefined {
+function livenessProblem(node: ClusterNode, config: ServeConfig): string | undefined {
+  if (config.rejoinAfterRemoval && isRemoved(node)) return undefined;
+  const { lifecycle } = node;
   return lifecycle.phase === 'failed' ? `the node failed: ${lifecycle.reason}` : undefined;
 }
 

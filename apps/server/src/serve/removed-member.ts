@@ -1,0 +1,45 @@
+import { rename } from 'node:fs/promises';
+import type { ClusterNode } from '@flotilla/cluster';
+import { METADATA_GROUP } from '@flotilla/routing';
+import { systemRuntime } from '@flotilla/runtime/system';
+import { storageError } from '@flotilla/storage-node';
+import type { Logger } from '../log/logger.js';
+import type { ServeConfig } from './node-config.js';
+import type { OpenNode } from './open-node.js';
+
+/** Whether the node failed because it was removed. Peers tell that from a wiped or copied disk only by the message. */
+export function isRemoved({ lifecycle }: ClusterNode): boolean {
+  return lifecycle.phase === 'failed' && lifecycle.reason.includes('was taken out of the cluster');
+}
+
+/**
+ * Resolves if the node was removed before this start. Never resolves if it was removed since: a supervisor would start
+ * the process again, and it would undo the removal by joining.
+ */
+export function afterRemoval({ node, acceptedBy }: OpenNode, logger: Logger): Promise<'rejoin'> {
+  // Removed nodes that start together accept each other, but are never a quorum of group 0.
+  const voters = node.routing().groups.get(METADATA_GROUP)?.voters ?? [];
+  const accepting = voters.filter((id) => id === node.nodeId || acceptedBy.has(id));
+  if (accepting.length <= voters.length / 2) return Promise.resolve('rejoin');
+  logger.warn('member.removed', { note: 'waiting to be stopped; the next start joins as a new member' });
+  return new Promise(() => undefined);
+}
+
+/**
+ * Renames the data folder of a removed member, which must be closed.
+ *
+ * @returns the configuration with which the server joins as a new member
+ * @throws {FlotillaError} StorageFailed, for example if the folder is a mount point
+ */
+export async function setDataAside(config: ServeConfig, logger: Logger): Promise<ServeConfig> {
+  const { dataFolder, node } = config;
+  const keptIn = `${dataFolder}.removed-${systemRuntime.wallClock()}`;
+  await rename(dataFolder, keptIn).catch((error: unknown) => {
+    throw storageError('rename', dataFolder, error);
+  });
+  logger.warn('member.rejoining', {
+    keptIn,
+    note: 'the data folder is that of a removed member; joining as a new one',
+  });
+  return { ...config, node: { ...node, existingCluster: true, forceBootstrap: false } };
+}

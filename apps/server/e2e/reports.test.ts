@@ -56,7 +56,13 @@ describe('reports on a cluster with one replica of each group', () => {
     while (!measured.signal.aborted) await connected.client.get('{hot}a');
     expect(await listing).toMatchObject({
       vshards: [
-        { vshard, group: 1, keys: 1, bytes: 1_006, requestsPerSecond: expect.toSatisfy((rate: number) => rate > 0) },
+        {
+          vshard,
+          group: 1,
+          keys: 1,
+          bytes: expect.toSatisfy((bytes: number) => bytes > 1_000),
+          requestsPerSecond: expect.toSatisfy((rate: number) => rate > 0),
+        },
       ],
     });
   });

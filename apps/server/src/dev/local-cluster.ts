@@ -77,10 +77,14 @@ export class LocalServers {
       const known = states.filter((state) => state !== undefined);
       // The factor may have been changed since the cluster was founded.
       const { replicationFactor } = known.find((state) => state.lifecycle === 'ready') ?? this.#file;
-      const settled = settledGroups(known, groups, Math.min(replicationFactor, nodes));
-      progress(settled, groups + 1);
+      // Splits and a new replication factor change what the cluster was founded with.
+      const [member] = known.filter(({ lifecycle }) => lifecycle === 'ready');
+      const groups = [...(member?.groups ?? []), ...(member?.otherGroups ?? [])].map(({ group }) => group);
+      const total = Math.max(groups.length, this.#file.groups + 1);
+      const settled = settledGroups(known, groups, Math.min(member?.replicationFactor ?? nodes, nodes));
+      progress(settled, total);
       const isReady = known.length === nodes && known.every((state) => state.lifecycle === 'ready');
-      if (isReady && settled === groups + 1 && isEven(known)) {
+      if (isReady && settled === total && isEven(known)) {
         await writeClusterFile(this.#folder, { ...this.#file, founded: true });
         return known;
       }
@@ -123,9 +127,9 @@ export class LocalServers {
 }
 
 /** How many groups, group 0 among them, have exactly one leader and all their voters. */
-function settledGroups(states: readonly ServerStatus[], groups: number, voters: number): number {
+function settledGroups(states: readonly ServerStatus[], groups: readonly number[], voters: number): number {
   let settled = 0;
-  for (let group = 0; group <= groups; group++) {
+  for (const group of groups) {
     const leaders = states.flatMap((state) =>
       state.groups.filter((one) => one.group === group && one.role === 'leader'),
     );

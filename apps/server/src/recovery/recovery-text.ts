@@ -1,5 +1,6 @@
 import type { ClusterRecoveryReport, ReplicaRecovery } from '@flotilla/cluster';
 import { METADATA_GROUP, VSHARD_COUNT } from '@flotilla/routing';
+import { printable } from '../output/printable.js';
 import { table } from '../output/table.js';
 
 const ROLES: Readonly<Record<ReplicaRecovery['role'], string>> = {
@@ -17,11 +18,13 @@ export const CLOCK_BEHIND: string =
 /** What a recovery of a data folder will do and what may be lost by it, for the person who decides on it. */
 export function recoveryText(report: ClusterRecoveryReport, folder: string): string {
   const { clusterId, node, others, groups } = report;
-  const name = node.name === undefined ? '' : ` (${node.name})`;
+  const name = node.name === undefined ? '' : ` (${printable(node.name)})`;
   return [
-    `Node ${node.id}${name} will go on alone, with what is in ${folder}.\n`,
+    `Node ${node.id}${name} will go on alone, with what is in ${printable(folder)}.\n`,
     `Cluster ${clusterId} forgets ${others.length === 0 ? 'nobody else' : 'these members, which must be stopped and stay so'}:\n`,
-    ...others.map((other) => `  node ${other.id}  ${other.name ?? '-'}  ${other.addresses[0] ?? '-'}\n`),
+    ...others.map(
+      (other) => `  node ${other.id}  ${printable(other.name ?? '-')}  ${printable(other.addresses[0] ?? '-')}\n`,
+    ),
     '\n',
     table(
       ['GROUP', 'VSHARDS', 'HERE', 'LAST ENTRY', 'TERM', 'UNCERTAIN'],

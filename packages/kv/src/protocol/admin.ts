@@ -192,7 +192,7 @@ export interface VshardReport {
   readonly requests: number;
   /** Keys that exist; 0 if its group was not asked for. */
   readonly keys: number;
-  /** Bytes of those keys and their values. */
+  /** Memory of those keys and their values, in bytes, without history; an estimate. */
   readonly bytes: number;
 }
 

@@ -6,13 +6,19 @@ import { vshardOfStoredKey } from './foreign-keys.js';
 /** Keys that one step looks at. */
 const STEP_KEYS = 2_048;
 
+/** The live keys of a vShard, and their memory in bytes. */
+interface VshardSize {
+  keys: number;
+  bytes: number;
+}
+
 /**
- * The memory of the live keys by vShard, in steps that add up. The store may change between steps. History is left
+ * The live keys by vShard, in steps that add up. The store may change between steps. History is left
  * out, since it ends by itself, and so are pinned keyspaces, which never leave.
  */
-export function* vshardSizes(store: KvStore): Generator<ReadonlyMap<number, number>, void, undefined> {
+export function* vshardSizes(store: KvStore): Generator<ReadonlyMap<number, VshardSize>, void, undefined> {
   for (let low: string | undefined = ''; low !== undefined;) {
-    const sizes = new Map<number, number>();
+    const sizes = new Map<number, VshardSize>();
     const entries = store.ascending(low, 'live');
     let left = STEP_KEYS;
     low = undefined;
@@ -22,8 +28,11 @@ export function* vshardSizes(store: KvStore): Generator<ReadonlyMap<number, numb
         break;
       }
       const vshard = newest.deleted ? undefined : vshardOfStoredKey(key);
-      const bytes = KEY_BYTES + key.length + VERSION_BYTES + newest.valueLength;
-      if (vshard !== undefined) sizes.set(vshard, (sizes.get(vshard) ?? 0) + bytes);
+      if (vshard === undefined) continue;
+      const size = sizes.get(vshard) ?? { keys: 0, bytes: 0 };
+      size.keys++;
+      size.bytes += KEY_BYTES + key.length + VERSION_BYTES + newest.valueLength;
+      sizes.set(vshard, size);
     }
     yield sizes;
   }

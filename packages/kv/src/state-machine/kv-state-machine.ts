@@ -80,8 +80,8 @@ export class KvStateMachine implements StateMachine {
     return this.#store.stats.bytes;
   }
 
-  vshardSizes(): Iterable<ReadonlyMap<number, number>> {
-    return vshardSizes(this.#store);
+  *vshardSizes(): Iterable<ReadonlyMap<number, number>> {
+    for (const step of vshardSizes(this.#store)) yield new Map([...step].map(([vshard, { bytes }]) => [vshard, bytes]));
   }
 
   /** Subscribes to changes. Returns a function that unsubscribes. */

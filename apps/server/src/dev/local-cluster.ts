@@ -68,15 +68,12 @@ export class LocalServers {
    * @throws when a server ends before that, with the place of its log; or when `signal` aborts.
    */
   async ready(signal: AbortSignal, progress: (done: number, total: number) => void): Promise<readonly ServerStatus[]> {
-    const { groups } = this.#file;
     const nodes = this.processes.length;
     for (;;) {
       signal.throwIfAborted();
       await this.#refuseEnded();
       const states = await Promise.all(this.processes.map((server) => fetchStatus(server.node)));
       const known = states.filter((state) => state !== undefined);
-      // The factor may have been changed since the cluster was founded.
-      const { replicationFactor } = known.find((state) => state.lifecycle === 'ready') ?? this.#file;
       // Splits and a new replication factor change what the cluster was founded with.
       const [member] = known.filter(({ lifecycle }) => lifecycle === 'ready');
       const groups = [...(member?.groups ?? []), ...(member?.otherGroups ?? [])].map(({ group }) => group);

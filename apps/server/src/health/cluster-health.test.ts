@@ -21,8 +21,17 @@ function answersOf({ groups = [THREE, THREE], down = [], changes = {} }: Scene =
     const error = new FlotillaError('Unreachable', { message: 'nobody answers', details: { address: endpoint } });
     if (down.includes(id)) return { reachable: false, endpoint, id, error };
     const report = {
-      ...{ id, name: `n${id}`, clusterId: 'c1', addresses: [endpoint], lifecycle: 'ready', lifecycleDetail: '' },
-      ...{ metadataIndex: 1, replicationFactor: groups[1]?.length, version: '0.3.0', clusterLevel: 3, labels: [] },
+      id,
+      name: `n${id}`,
+      clusterId: 'c1',
+      addresses: [endpoint],
+      lifecycle: 'ready',
+      lifecycleDetail: '',
+      metadataIndex: 1,
+      replicationFactor: groups[1]?.length,
+      version: '0.3.0',
+      clusterLevel: 3,
+      labels: [],
       groups: placed
         .filter(({ voters }) => voters.includes(id))
         .map((group) => ({ ...group, role: group.leader === id ? 'leader' : 'follower', term: 1, stopped: null })),
@@ -101,6 +110,11 @@ test.each<[string, Scene, readonly string[]]>([
     ['degraded', 'voters_missing', 'replica_stopped'],
   ],
   ['a disk is full', { changes: { 2: () => ({ storageProblem: 'full' }) } }, ['degraded', 'voters_missing', 'storage']],
+  [
+    'a certificate has expired',
+    { changes: { 2: () => ({ certificate: { expiresInSeconds: -1 } }) } },
+    ['degraded', 'certificate_expired'],
+  ],
   ['a node is not ready', { changes: { 2: () => ({ lifecycle: 'joining' }) } }, ['degraded', 'node_not_ready']],
   [
     'replicas are too few',

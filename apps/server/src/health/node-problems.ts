@@ -85,12 +85,9 @@ function ownProblems(report: NodeReport, name: string): readonly Problem[] {
     add('quota_exceeded', `${use.quota} quota EXCEEDED: its groups take only deletes`);
   if (use !== undefined && state === 'low')
     add('quota_low', `${Math.round((100 * use.used) / use.limit)} % of ${use.quota} quota`);
-  const { expiresInSeconds: seconds } = (report['certificate'] ?? {}) as Partial<CertificateStatus>;
-  if (seconds !== undefined && seconds <= CERTIFICATE_WARNING_SECONDS) {
-    add(
-      'certificate',
-      seconds <= 0 ? 'certificate EXPIRED' : `certificate expires in ${Math.ceil(seconds / DAY_SECONDS)} d`,
-    );
-  }
+  const { expiresInSeconds: seconds = Infinity } = (report['certificate'] ?? {}) as Partial<CertificateStatus>;
+  if (seconds <= 0) add('certificate_expired', 'certificate EXPIRED');
+  else if (seconds <= CERTIFICATE_WARNING_SECONDS)
+    add('certificate', `certificate expires in ${Math.ceil(seconds / DAY_SECONDS)} d`);
   return problems;
 }

@@ -42,6 +42,13 @@ describe('typed as it stands', () => {
       /keys of 8 groups.*checksum is right/s,
     );
     await load.verify();
+    const streams = await type(shell, (await commandsOf('backup.md', 'Streams')).join('\n'));
+    expect(streams).toMatch(/tuesday.backup.gz: \d+ keys.*checksum is right.*copy: \d+ keys/s);
+    // Descriptor 4 is a pipe whose only reader is closed.
+    const closed = await shell.type('mkfifo pipe; (exec 3<>pipe 4>pipe 3<&-; flotilla backup - >&4)');
+    expect(closed).toMatchObject({ code: 7, said: expect.stringContaining('pipe was closed') });
+    const cut = await shell.type('head -c 100 monday.backup | flotilla restore - --data-folder cut || test ! -e cut');
+    expect(cut).toMatchObject({ code: 0, said: expect.stringContaining('damaged or incomplete') });
     for (const commands of await commandsOf('backup.md', 'Restore')) {
       await type(shell, commands);
       await until('the first server serves', async () => {
@@ -54,7 +61,14 @@ describe('typed as it stands', () => {
     expect(await after.client.get('text')).toMatchObject({ modRevision, createRevision, version });
     expect((await after.client.get('text'))?.text()).toBe('second');
     expect((await after.client.get('binary', { keyspace: 3 }))?.value).toEqual(binary);
-    expect((await after.client.put('text', 'third')).revision).toBeGreaterThan(modRevision ?? 0);
+    const { revision: restoredRevision } = await after.client.put('text', 'third');
+    expect(restoredRevision).toBeGreaterThan(modRevision ?? 0);
+
+    shell.killAll();
+    await type(shell, (await commandsOf('backup.md', 'Data that exceeds one server')).join('\n'));
+    await using shared = await connect([`ws://127.0.0.1:${shell.peers}4`]);
+    expect((await shared.client.get('text'))?.text()).toBe('second');
+    expect((await shared.client.put('text', 'third')).revision).toBeGreaterThan(restoredRevision);
   });
 
   test('docs/disaster-recovery.md brings a cluster back from one of three disks', async () => {

@@ -165,6 +165,12 @@ export class NodeLife {
     return this.#record.refounding !== undefined && isAlone && this.config.seeds.length > 0;
   }
 
+  /** Why this node hides its cluster; undefined if it does not. */
+  get #unavailable(): string | undefined {
+    if (this.#clusterId !== undefined || this.#record.clusterId === undefined) return undefined;
+    return lifecycleDetail(this.lifecycle.state) || 'this node is asking its seeds for other clusters';
+  }
+
   async #restartUnrivalled(clusterId: string): Promise<void> {
     const { runtime } = this.#options;
     const { signal } = this.#abort;
@@ -285,6 +291,7 @@ export class NodeLife {
       identity: () => ({
         clusterId: this.#clusterId,
         foundingId: this.#foundingId,
+        unavailable: this.#unavailable,
         nodeId: this.#nodeId,
         incarnation: this.incarnation,
         clusterEpoch: this.epoch.current(),

@@ -31,7 +31,7 @@ export class BackupInput implements AsyncDisposable {
   static async open(path: string): Promise<BackupInput> {
     if (STDIN_PATH.test(path)) {
       if (isatty(0)) throw unusable('read', 'standard input', TERMINAL);
-      return new BackupInput('standard input', undefined, false);
+      return new BackupInput('(standard input)', undefined, false);
     }
     let handle: FileHandle | undefined;
     try {

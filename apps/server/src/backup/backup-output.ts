@@ -1,3 +1,4 @@
+import { fstatSync, type Stats } from 'node:fs';
 import { open, stat } from 'node:fs/promises';
 import { sep } from 'node:path';
 import type { Writable } from 'node:stream';
@@ -43,7 +44,8 @@ export async function openBackupOutput(
 }
 
 async function openPlain(path: string, overwrite: boolean): Promise<OpenedOutput> {
-  if (STDOUT_PATH.test(path)) {
+  const found = path === '-' ? undefined : await stat(path).catch(() => undefined);
+  if (STDOUT_PATH.test(path) || (found !== undefined && isStdout(found))) {
     if (isatty(1)) throw unusable('write', 'standard output', TERMINAL);
     // Other commands end quietly when their reader goes. Here that is a failure, which `write` reports.
     process.stdout.removeAllListeners('error').on('error', () => undefined);
@@ -54,7 +56,6 @@ async function openPlain(path: string, overwrite: boolean): Promise<OpenedOutput
       });
     return { kind: 'stdout', output: { write, publish: done, [Symbol.asyncDispose]: done } };
   }
-  const found = await stat(path).catch(() => undefined);
   if (found?.isDirectory() === true || path === '' || path.endsWith(sep) || path.endsWith('/')) {
     throw unusable('write', path || '""', 'it names a folder. Give the name of a file');
   }
@@ -62,6 +63,12 @@ async function openPlain(path: string, overwrite: boolean): Promise<OpenedOutput
   const isFile = (found === undefined || found.isFile()) && !DESCRIPTOR_PATH.test(path);
   if (isFile) return { kind: 'file', output: await AsideFile.create(path, overwrite) };
   return { kind: 'stream', output: await openStream(path) };
+}
+
+/** Standard output may have other names, such as a link to /dev/stdout. Inode 0 means that the system has none. */
+function isStdout(found: Stats): boolean {
+  const { dev, ino } = fstatSync(1);
+  return !found.isCharacterDevice() && ino > 0 && found.ino === ino && found.dev === dev;
 }
 
 async function openStream(path: string): Promise<BackupOutput> {

@@ -14,6 +14,11 @@ const NAME_PROBLEMS: Readonly<Record<string, string>> = {
   EROFS: 'the file system is read-only',
 };
 
+/** Whether an error of the system is caused by the name that the user gave. */
+export function isNameProblem(error: unknown): boolean {
+  return ((error as NodeJS.ErrnoException | undefined)?.code ?? '') in NAME_PROBLEMS;
+}
+
 /** The refusal of a file that the user named. */
 export function unusable(use: 'read' | 'write', name: string, why: string): FlotillaError<'InvalidArgument'> {
   const reason = `cannot ${use} ${name}: ${why}`;
@@ -31,11 +36,11 @@ export function openError(use: 'read' | 'write', path: string, error: unknown): 
 /** The error for a backup that could not be read or written to its end. Nothing has changed by it. */
 export function transferError(use: 'read' | 'write', name: string, cause: unknown): FlotillaError {
   const error = storageError(use, name, cause);
-  if (error.code !== 'StorageFailed') return error;
+  if (error === cause || (error.code !== 'StorageFailed' && error.code !== 'StorageFull')) return error;
   const { code, message } = cause as NodeJS.ErrnoException;
   const why = code === 'EPIPE' || code === 'ECONNRESET' ? 'the other end of the pipe was closed' : message;
-  return new FlotillaError('StorageFailed', {
-    message: `cannot ${use} ${name}: ${why}. The backup is incomplete`,
+  return new FlotillaError(error.code, {
+    message: `cannot ${use} ${name}: ${why}${use === 'write' ? '. The backup is incomplete' : ''}`,
     details: { operation: use, path: name },
     outcome: 'definite',
     cause,

@@ -1,11 +1,10 @@
-import { access, constants, mkdir, readdir, rm, rmdir } from 'node:fs/promises';
+import { mkdir, readdir, rm, rmdir } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { FlotillaError } from '@flotilla/errors';
+import { FlotillaError, isFlotillaError } from '@flotilla/errors';
 import { systemRuntime } from '@flotilla/runtime/system';
+import type { NodeStorage } from '@flotilla/storage';
 import { openNodeStorage } from '@flotilla/storage-node';
-import { openError } from './file-errors.js';
-
-type NodeStorage = Awaited<ReturnType<typeof openNodeStorage>>;
+import { isNameProblem, openError } from './file-errors.js';
 
 /** Names that a data folder may have before it is used: a file system's own, and what an interrupted restore left. */
 const HARMLESS: ReadonlySet<string> = new Set([
@@ -38,7 +37,6 @@ export class RestoreFolders implements AsyncDisposable {
     try {
       await this.#create(folder);
       before = await readdir(folder);
-      await access(folder, constants.W_OK);
     } catch (error) {
       throw openError('write', folder, error);
     }
@@ -47,7 +45,11 @@ export class RestoreFolders implements AsyncDisposable {
       const reason = `${folder} is not empty: it holds ${foreign}. Restore into an empty folder`;
       throw new FlotillaError('InvalidArgument', { message: reason, details: { argument: 'dataFolder', reason } });
     }
-    const storage = await openNodeStorage({ folder, runtime: systemRuntime });
+    const storage = await openNodeStorage({ folder, runtime: systemRuntime }).catch((error: unknown) => {
+      throw isFlotillaError(error, 'StorageFailed') && isNameProblem(error.cause)
+        ? openError('write', folder, error.cause)
+        : error;
+    });
     this.#opened.push({ folder, before, storage });
     return storage;
   }

@@ -110,7 +110,10 @@ async function goBack({ output }: WriteBackupOptions, writer: BackupWriter, mark
 }
 
 function unreachableIn(answers: readonly NodeAnswer[]): string[] {
-  return answers.filter(({ reachable }) => !reachable).map(({ endpoint }) => endpoint);
+  return answers
+    .filter(({ reachable }) => !reachable)
+    .map(({ endpoint }) => endpoint)
+    .sort();
 }
 
 function replicationFactorOf(answers: readonly NodeAnswer[]): number {

@@ -108,7 +108,7 @@ function summaryText({ summary, keysWithLeases }: BackupContent): string {
     `Backup of cluster ${clusterId}\n`,
     `begun at ${time} by Flotilla ${printable(software)}\n`,
     `${keys} keys, ${byteSize(bytes)}; every checksum is right\n`,
-    keysWithLeases === 0 ? '\n' : `${keysWithLeases} of them have leases, and are not restored\n\n`,
+    keysWithLeases === 0 ? '\n' : `keys with a lease, which a restore leaves out: ${keysWithLeases}\n\n`,
     table(['GROUP', 'REVISION', 'KEYS', 'SIZE'], rows),
   ].join('');
 }

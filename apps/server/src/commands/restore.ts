@@ -100,7 +100,7 @@ function report(restored: Restored, dataFolder: string, options: RestoreOptions)
   line(`${dataFolder}: ${keys} keys of ${groups.length} groups, ${byteSize(bytes)}`);
   if (keysWithLeases > 0) {
     line(
-      `Left out: ${keysWithLeases} keys with leases, such as locks and registrations. Their owners create them again.`,
+      `Left out: ${keysWithLeases} ${keysWithLeases === 1 ? 'key with a lease' : 'keys with leases'}. Owners of locks and registrations create them again.`,
     );
   }
   if (options.servers === undefined) {

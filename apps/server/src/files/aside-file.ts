@@ -1,4 +1,4 @@
-import { access, type FileHandle, link, open, rename, rm } from 'node:fs/promises';
+import { type FileHandle, link, open, rename, rm, stat } from 'node:fs/promises';
 import { basename, dirname, join, resolve } from 'node:path';
 import { FlotillaError } from '@flotilla/errors';
 import { nodeFiles, storageError } from '@flotilla/storage-node';
@@ -86,7 +86,7 @@ async function storing<T>(operation: string, path: string, work: () => Promise<T
 }
 
 async function isThere(path: string): Promise<boolean> {
-  return await access(path).then(
+  return await stat(path).then(
     () => true,
     () => false,
   );

@@ -1,4 +1,4 @@
-import { access } from 'node:fs/promises';
+import { stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { FlotillaError } from '@flotilla/errors';
 import { systemRuntime } from '@flotilla/runtime/system';
@@ -12,7 +12,7 @@ import { openNodeStorage } from '@flotilla/storage-node';
  */
 export async function openStoppedStorage(folder: string): ReturnType<typeof openNodeStorage> {
   try {
-    await access(join(folder, 'identity'));
+    await stat(join(folder, 'identity'));
   } catch (cause) {
     const reason = `${folder} is not the data folder of a server: ${(cause as Error).message}`;
     throw new FlotillaError('InvalidArgument', { message: reason, details: { argument: 'dataFolder', reason }, cause });

@@ -168,6 +168,11 @@ describe('the hello of a client', () => {
     expect(() => judgeClient(client, remote, recovered)).not.toThrow();
     expect(() => judgeClient({ ...client, clusterId: recovered.clusterId }, remote, local)).toThrow(/WrongCluster/);
   });
+
+  test('is refused by a restored node that does not serve yet, with the reason', () => {
+    const waiting = { ...local, clusterId: undefined, unavailable: 'found another cluster' };
+    expect(() => judgeClient({ ...hello, role: 'client' }, remote, waiting)).toThrow(/NotReady.*another cluster/);
+  });
 });
 
 describe('a cluster that was recovered without some of its members', () => {

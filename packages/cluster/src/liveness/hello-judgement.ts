@@ -14,6 +14,8 @@ export interface LocalIdentity {
    * same time.
    */
   readonly foundingId?: string | undefined;
+  /** Why clients are refused: a restored node may never serve, and its node id may be that of a rival. */
+  readonly unavailable?: string | undefined;
   /** 0 until the node has one. */
   readonly nodeId: number;
   readonly incarnation: string;
@@ -143,9 +145,10 @@ export function isStranger(hello: Hello, local: LocalIdentity, directory: NodeDi
 /**
  * Checks a client's hello. It may name no cluster, this one, or this one before a recovery.
  *
- * @throws WrongCluster
+ * @throws WrongCluster, NotReady
  */
 export function judgeClient(hello: Hello, remote: RemoteIdentity, local: LocalIdentity): void {
+  if (local.unavailable !== undefined) throw notReady(local.unavailable);
   if (hello.clusterId === undefined || local.clusterId === undefined) return;
   if (isLaterIncarnation(local.clusterId, hello.clusterId)) return;
   sameCluster(hello.clusterId, local.clusterId, remote.address);

@@ -42,10 +42,11 @@ describe('typed as it stands', () => {
       /keys of 8 groups.*checksum is right/s,
     );
     await load.verify();
-    const streams = await type(shell, (await commandsOf('backup.md', 'Streams')).join('\n'));
+    const endpoints = 'export FLOTILLA_ENDPOINTS=ws://127.0.0.1:7101';
+    const streams = await type(shell, [endpoints, ...(await commandsOf('backup.md', 'Streams'))].join('\n'));
     expect(streams).toMatch(/tuesday.backup.gz: \d+ keys.*checksum is right.*copy: \d+ keys/s);
     // Descriptor 4 is a pipe whose only reader is closed.
-    const closed = await shell.type('mkfifo pipe; (exec 3<>pipe 4>pipe 3<&-; flotilla backup - >&4)');
+    const closed = await shell.type(`${endpoints}; mkfifo pipe; exec 3<>pipe 4>pipe 3<&-; flotilla backup - >&4`);
     expect(closed).toMatchObject({ code: 7, said: expect.stringContaining('pipe was closed') });
     const cut = await shell.type('head -c 100 monday.backup | flotilla restore - --data-folder cut || test ! -e cut');
     expect(cut).toMatchObject({ code: 0, said: expect.stringContaining('damaged or incomplete') });

@@ -1,5 +1,6 @@
 import type { ClusterNode, MetricFamily, ReadinessCheck } from '@flotilla/cluster';
 import { type FlotillaError, toFlotillaError } from '@flotilla/errors';
+import type { QuotaUse } from '@flotilla/kv';
 import { systemRuntime } from '@flotilla/runtime/system';
 import { CleanupStack } from '../cleanup-stack.js';
 import { healthCheck, healthMetric, ownHealth } from '../health/own-health.js';
@@ -8,6 +9,7 @@ import type { Logger } from '../log/logger.js';
 import { memoryCheck, memoryStatus } from './data-memory.js';
 import { DiskSpace } from './disk-space.js';
 import { keepHeapHeadroom } from './heap-headroom.js';
+import { releaseHeapAfterDeletes } from './heap-release.js';
 import type { HostStatus, ServerStatus } from './host-status.js';
 import { startWithLargerHeap } from './larger-heap.js';
 import type { ServeConfig } from './node-config.js';
@@ -91,7 +93,9 @@ export async function startServer(
     },
   };
   await using stack = new CleanupStack();
-  stack.use(keepHeapHeadroom(systemRuntime, () => state.open?.groups.quota.uses ?? []));
+  const quotaUses = (): readonly QuotaUse[] => state.open?.groups.quota.uses ?? [];
+  stack.use(keepHeapHeadroom(systemRuntime, quotaUses));
+  stack.use(releaseHeapAfterDeletes(systemRuntime, quotaUses));
   const http = await whenPossible(async () => {
     const host = httpUrl.hostname.replaceAll(/^\[|\]$/g, '');
     await checkAddress({ key: 'http', address: config.http, host, port: Number(httpUrl.port) });

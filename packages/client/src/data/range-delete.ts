@@ -11,7 +11,7 @@ import type { DeleteResult, WriteResult } from './results.js';
 import { acrossSplits, spreadOf } from './spread.js';
 
 /** Keys that one step deletes. Other requests have their turn between steps. */
-const STEP_KEYS = 5_000;
+const STEP_KEYS = 2_000;
 
 /** The limits that depend on how many keys a range has, and how large they are. */
 const RANGE_LIMITS: ReadonlySet<string> = new Set([

@@ -1,0 +1,48 @@
+import v8 from 'node:v8';
+import { runInNewContext } from 'node:vm';
+import type { QuotaUse } from '@flotilla/kv';
+import type { Runtime, Timer } from '@flotilla/runtime';
+
+const MIB = 1_048_576;
+const LOOK_MS = 1_000;
+/** The size must be steady for this many looks. A busy server, whose logs grow and shrink, collects by itself. */
+const STEADY_LOOKS = 3;
+/** A collection is due when the data has shrunk by half, and by this many bytes. */
+const SHRUNK_BYTES_MIN = 32 * MIB;
+/** With more data on the heap, a collection would pause the server for long enough to cause elections. */
+const HEAP_BYTES_MAX = 128 * MIB;
+
+/** A full garbage collection that also returns the free pages of the heap. */
+function collectGarbage(): void {
+  v8.setFlagsFromString('--expose-gc');
+  const gc = runInNewContext('globalThis.gc') as ((options: object) => void) | undefined;
+  gc?.({ type: 'major', execution: 'sync', flavor: 'last-resort' });
+}
+
+/** Collects garbage once much data was deleted. V8 collects when a program allocates, so an idle server never would. */
+export function releaseHeapAfterDeletes(
+  runtime: Runtime,
+  uses: () => readonly QuotaUse[],
+  collect: () => void = collectGarbage,
+): Disposable {
+  let peakBytes = 0;
+  let lastBytes = 0;
+  let steadyLooks = 0;
+  let timer: Timer;
+  const look = (): void => {
+    const quotas = uses();
+    const bytes = Math.max(0, ...quotas.map(({ used }) => used));
+    const heapBytes = quotas.find(({ quota }) => quota === 'heap')?.used ?? bytes;
+    steadyLooks = Math.abs(lastBytes - bytes) > MIB ? 0 : steadyLooks + 1;
+    lastBytes = bytes;
+    peakBytes = Math.max(peakBytes, bytes);
+    const hasShrunk = peakBytes - bytes >= Math.max(SHRUNK_BYTES_MIN, bytes);
+    if (hasShrunk && steadyLooks >= STEADY_LOOKS && heapBytes <= HEAP_BYTES_MAX) {
+      peakBytes = bytes;
+      collect();
+    }
+    timer = runtime.setTimer(LOOK_MS, look);
+  };
+  look();
+  return { [Symbol.dispose]: () => timer.cancel() };
+}

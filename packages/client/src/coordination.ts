@@ -69,8 +69,14 @@ export class Coordination implements Leases {
     const { view, waitingFor } = options;
     const calls = new LeaseCalls(options);
     const long = new LongCalls(options);
-    const kept = new KeptLeases({ ...options, calls, long });
     const deletions = new KeyDeletions({ ...options, calls, long });
+    const kept = new KeptLeases({
+      ...options,
+      calls,
+      long,
+      renewed: () => deletions.followLeaders(),
+      mayHaveQuorum: () => view.probe() && waitingFor()?.code !== 'QuorumLost',
+    });
     const outage = (keyspace: number, key?: Uint8Array): FlotillaError | undefined => {
       const group = groupOfKeyspace(keyspace) ?? (key && view.groupOf(vshardOfKey(key)));
       return waitingFor(group) ?? deletions.waitingFor(group);

@@ -1,23 +1,9 @@
-import type { VirtualRuntime } from '@flotilla/runtime/virtual';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import type { FlotillaClient, Lock } from '../src/index.js';
 import { GroupWatch } from '../src/watch/group-watch.js';
-import { RealCluster } from './real-cluster.js';
+import { clientProcess, start } from './lock-cluster.js';
 
 const TTL_MS = 5_000;
-
-async function start(seed: number): Promise<RealCluster> {
-  const cluster = await RealCluster.start({ seed });
-  await cluster.world.runUntil(() => cluster.nodes.every(({ node }) => node?.mayUse(2) === true));
-  return cluster;
-}
-
-/** A client whose process can be paused. */
-async function pausable(cluster: RealCluster): Promise<{ client: FlotillaClient; runtime: VirtualRuntime }> {
-  const runtime = cluster.world.createRuntime();
-  const transports = [cluster.network.transport('paused', { runtime })];
-  return { client: await cluster.connect({ runtime, transports }), runtime };
-}
 
 describe('locks', () => {
   test('go to those who wait in the order in which they asked, with rising tokens', async () => {
@@ -97,7 +83,7 @@ describe('locks', () => {
 
   test('a holder that was paused for longer than the time to live knows it at its next look, and another one has the lock', async () => {
     const cluster = await start(5);
-    const { client, runtime } = await pausable(cluster);
+    const { client, runtime } = await clientProcess(cluster, 'paused');
     const other = await cluster.connect();
     const lock = await cluster.settle(client.lock('job', { ttlMs: TTL_MS }));
     const begun = cluster.world.now();
@@ -221,7 +207,7 @@ test('an election has one leader at a time, whom others observe', async () => {
 
 test('a registration is there while its process is, and again after an interruption', async () => {
   const cluster = await start(9);
-  const { client, runtime } = await pausable(cluster);
+  const { client, runtime } = await clientProcess(cluster, 'paused');
   const watcher = await cluster.connect();
   const view = watcher.follow({ prefix: 'service/' });
   let there: string[] = [];

@@ -1,5 +1,5 @@
-import type { ClusterNode, ClusterNodeConfig } from '@flotilla/cluster';
-import { type KvEndpointOptions, startKvNode } from '@flotilla/kv/endpoint';
+import { type ClusterNode, type ClusterNodeConfig, ClusterRecovery } from '@flotilla/cluster';
+import { groupsWithSessions, type KvEndpointOptions, startKvNode } from '@flotilla/kv/endpoint';
 import { type VirtualRuntime, VirtualWorld } from '@flotilla/runtime/virtual';
 import { openStorage } from '@flotilla/storage';
 import { MemoryFiles } from '@flotilla/storage/memory';
@@ -65,6 +65,22 @@ class RealNode {
     this.#cluster.network.crash(this.name);
     this.#files = this.#files.crash('none');
     this.node = undefined;
+  }
+
+  /** Makes this crashed node the whole cluster, and starts it. @param skipped Revisions that each group skips */
+  async recover(skipped: number): Promise<void> {
+    const runtime = this.#cluster.world.createRuntime();
+    const storage = await openStorage({ files: this.#files, runtime });
+    const groups = groupsWithSessions();
+    const recovery = await ClusterRecovery.open({ storage, runtime, stateMachine: groups.stateMachine });
+    await recovery.recover({
+      replayed: (group) => {
+        const store = groups.machine(group)?.store;
+        if (skipped > 0) store?.skipTo(store.revision + skipped);
+      },
+    });
+    await storage.close();
+    await this.start();
   }
 
   leads(group: number): boolean {

@@ -19,6 +19,8 @@ const ASKED_AT_ONCE = 3;
 const IDLE_REFRESH_MS = 15_000;
 /** After a connection ended the map is asked for within this long, in ms: not by all clients at the same moment. */
 const LOST_REFRESH_MS = 1_000;
+/** A map of this age shows that the cluster can be reached, in ms. */
+const PROBE_MS = 1_000;
 
 /** Where requests for a group may be sent. */
 export interface GroupLeaderHint {
@@ -54,6 +56,7 @@ export class ClusterView {
   #refreshing = false;
   #refreshNotBefore = -Infinity;
   #refreshes = 0;
+  #learnedAt = -Infinity;
   #idleTimer: Timer | undefined;
 
   constructor(options: ClusterViewOptions) {
@@ -196,6 +199,7 @@ export class ClusterView {
       if (!this.#leaders.has(group)) this.#leaders.set(group, { node, address: undefined });
     }
     links.retain(new Set(this.addresses()));
+    this.#learnedAt = this.#options.runtime.now();
     this.#options.learned();
   }
 
@@ -221,6 +225,12 @@ export class ClusterView {
       this.refresh();
       this.keepFresh();
     });
+  }
+
+  /** Whether a node has sent its map lately. Asks for another, for the next call. */
+  probe(): boolean {
+    this.refresh();
+    return this.#options.runtime.now() - this.#learnedAt < PROBE_MS;
   }
 
   /** Stops the periodic refresh. */

@@ -1,6 +1,6 @@
 import { isFlotillaError } from '@flotilla/errors';
 import { type LeaseGrantOperation, LEASES_AT_ONCE_MAX, type TxnOperation } from '@flotilla/kv/protocol';
-import type { Runtime, Timer } from '@flotilla/runtime';
+import { delay, type Runtime, type Timer } from '@flotilla/runtime';
 import type { CallOptions } from '../data/requests.js';
 import { DONE, type LongCalls } from '../request/long-calls.js';
 import { elapsedSince, HeldLease, type HeldLeaseOwner, KEY_GONE, type Moment, momentOf } from './held-lease.js';
@@ -10,6 +10,9 @@ import type { LeaseCalls, LeasedTxn } from './lease-calls.js';
 const SOON = 1 / 12;
 /** A client that closes stops waiting for the end of its leases after this long without an answer, in ms. */
 const CLOSING_MS = 1_000;
+/** The same while a group may only be electing a leader. */
+const CLOSING_ELECTION_MS = 5_000;
+const CLOSING_STEP_MS = 500;
 /** An answer that took longer may be out of date, and is checked before a lock or lease is returned, in ms. */
 const LATE_MS = 100;
 /** How long the signal of a lock whose key is gone waits for the cause, in ms. */
@@ -37,6 +40,10 @@ export interface KeptLeasesOptions {
   readonly long: LongCalls;
   readonly runtime: Runtime;
   readonly requestTimeoutMs: number;
+  /** Called when a leader has answered a keep-alive. */
+  readonly renewed: () => void;
+  /** Whether some node answers, and none reports a lost quorum. */
+  readonly mayHaveQuorum: () => boolean;
 }
 
 /** The leases of a client, from grant to revocation. All keep-alives that are due go in one message to each group. */
@@ -45,21 +52,23 @@ export class KeptLeases implements HeldLeaseOwner {
   readonly requestTimeoutMs: number;
   readonly #calls: LeaseCalls;
   readonly #long: LongCalls;
+  readonly #options: KeptLeasesOptions;
   readonly #held = new Set<HeldLease>();
-  /** Stops the revocations that `close` has waited for in vain. */
+  /** Aborts when `close` has nothing left to wait for, or has waited in vain. */
   readonly #closed = new AbortController();
   /** Grants and revocations in flight. */
   #pending = 0;
-  /** Called when one of them has ended. */
-  #onSettled: (() => void) | undefined;
+  /** Revocations that have ended. */
+  #revoked = 0;
   #timer: Timer | undefined;
   #wakeAt = Infinity;
 
-  constructor({ calls, long, runtime, requestTimeoutMs }: KeptLeasesOptions) {
-    this.#calls = calls;
-    this.#long = long;
-    this.runtime = runtime;
-    this.requestTimeoutMs = requestTimeoutMs;
+  constructor(options: KeptLeasesOptions) {
+    this.#options = options;
+    this.#calls = options.calls;
+    this.#long = options.long;
+    this.runtime = options.runtime;
+    this.requestTimeoutMs = options.requestTimeoutMs;
   }
 
   /**
@@ -177,6 +186,7 @@ export class KeptLeases implements HeldLeaseOwner {
     }
     // Without an answer in time the next attempt finds out again which group has the lease.
     const answer = await this.#calls.keepAlive(keyspace, ids, { timeoutMs }).catch(() => undefined);
+    if (answer !== undefined) this.#options.renewed();
     const now = this.runtime.now();
     for (const [at, lease] of leases.entries()) {
       lease.isAsked = false;
@@ -203,12 +213,13 @@ export class KeptLeases implements HeldLeaseOwner {
     this.#pending++;
     // If the cluster refuses, the lease has ended, or will after its time to live.
     await this.#long.retry(keyspace, signal, () => this.#calls.revoke(keyspace, id, { signal })).catch(() => undefined);
+    this.#revoked++;
     this.#settled();
   }
 
   #settled(): void {
     this.#pending--;
-    this.#onSettled?.();
+    if (this.#pending === 0 && this.#long.closing.aborted) this.#closed.abort(DONE);
   }
 
   /** Ends all leases, also those being granted, so that others need not wait for the time to live. */
@@ -217,17 +228,12 @@ export class KeptLeases implements HeldLeaseOwner {
     this.#wakeAt = -Infinity;
     this.loseAll('the client was closed');
     for (const lease of this.#held) void lease.release();
-    const { promise, resolve } = Promise.withResolvers<void>();
-    let timer: Timer | undefined;
-    this.#onSettled = () => {
-      timer?.cancel();
-      if (this.#pending === 0) resolve();
-      else timer = this.runtime.setTimer(CLOSING_MS, resolve);
-    };
-    this.#onSettled();
-    await promise;
-    this.#onSettled = undefined;
-    timer?.cancel();
+    for (let quietMs = 0; this.#pending > 0;) {
+      const before = this.#revoked;
+      await delay(this.runtime, CLOSING_STEP_MS, this.#closed.signal).catch(() => undefined);
+      quietMs = this.#revoked > before ? 0 : quietMs + CLOSING_STEP_MS;
+      if (quietMs > 0 && quietMs >= (this.#options.mayHaveQuorum() ? CLOSING_ELECTION_MS : CLOSING_MS)) break;
+    }
     this.#closed.abort(DONE);
   }
 }

@@ -107,6 +107,15 @@ export class GroupWatch implements LinkWatch {
     this.#state = 'ended';
   }
 
+  /** Moves to the leader of the group, if that is known to be another node. */
+  followLeader(): void {
+    const link = this.#link;
+    if (link === undefined || (this.#options.view.leaderLink(this.group) ?? link) === link) return;
+    this.#leave();
+    this.#failures = 0;
+    this.#open();
+  }
+
   /** Asks the group how far it is. */
   requestProgress(): void {
     this.#link?.requestProgress(this);

@@ -64,6 +64,11 @@ export class KeyDeletions {
     return undefined;
   }
 
+  /** A former leader may fall behind, and report a deletion long after another client got the lock. */
+  followLeaders(): void {
+    for (const { watch } of this.#feeds.values()) watch.followLeader();
+  }
+
   /**
    * Waits, through any outage, until a key that existed at `revision` is deleted. Resolves to a revision at or after
    * the deletion. Rejects if the signal aborts, or if no node accepts this client.

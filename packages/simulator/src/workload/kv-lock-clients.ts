@@ -1,4 +1,5 @@
 import type { FlotillaClient, Lock } from '@flotilla/client';
+import { isFlotillaError } from '@flotilla/errors';
 import { decodeCommand, vshardOfLease } from '@flotilla/kv/protocol';
 import { MessageType } from '@flotilla/raft-core';
 import { groupOfVshard } from '@flotilla/routing';
@@ -15,6 +16,8 @@ const NAME = 'job';
 const ABANDONED_MS = 5_000;
 /** Changes of leader while an abandoned lease runs out. */
 const LEADER_CHANGES = 4;
+/** What requests end with during an outage. */
+const OUTAGE_CODES = new Set(['Timeout', 'SessionExpired', 'ConnectionClosed', 'ProposalOutcomeUnknown']);
 /** Clocks that are off by more than a tenth, so that nobody can rely on them. */
 const BROKEN_CLOCK = 'clock-drift';
 
@@ -67,7 +70,7 @@ export class KvLockClients {
     const { signal } = this.#end;
     while (!signal.aborted) {
       try {
-        const lock = await client.lock(NAME, { ttlMs: this.#ttlMs, signal });
+        const lock = await this.#lock(client);
         const holder = { process, lock };
         try {
           this.#taken(holder);
@@ -94,14 +97,38 @@ export class KvLockClients {
     }
     if (prng.chance(0.2)) {
       this.#revoked.add(lock.lease);
-      await client.leases.revoke(lock.lease, { signal });
-      await delay(runtime, this.#ttlMs, signal);
-      if (!lock.signal.aborted) {
-        violated('revoked-lease-noticed', `a lock is relied on ${this.#ttlMs} ms after its lease was revoked`);
-      }
+      if (prng.chance(0.5)) await this.#revoke(lock, client, runtime);
+      else await this.#deleteKey(lock, client, runtime);
     }
     const workMs = prng.chance(0.3) ? 2 * this.#ttlMs : 200;
     await delay(runtime, prng.integer(1, workMs), signal).catch(() => undefined);
+  }
+
+  async #revoke(lock: Lock, client: FlotillaClient, runtime: VirtualRuntime): Promise<void> {
+    const { signal } = this.#end;
+    await client.leases.revoke(lock.lease, { signal });
+    await delay(runtime, this.#ttlMs, signal);
+    if (lock.signal.aborted) return;
+    violated('revoked-lease-noticed', `a lock is relied on ${this.#ttlMs} ms after its lease was revoked`);
+  }
+
+  async #deleteKey(lock: Lock, client: FlotillaClient, runtime: VirtualRuntime): Promise<void> {
+    const { signal } = this.#end;
+    const waitMs = 2 * this.#ttlMs;
+    await client.delete(`{lock/${NAME}}/w/${lock.lease}`, { signal });
+    await delay(runtime, waitMs, signal);
+    if (lock.signal.aborted) return;
+    violated('deleted-lock-noticed', `a lock is relied on ${waitMs} ms after its key was deleted`);
+  }
+
+  /** A wait without a timeout outlasts every fault. */
+  async #lock(client: FlotillaClient): Promise<Lock> {
+    try {
+      return await client.lock(NAME, { ttlMs: this.#ttlMs, signal: this.#end.signal });
+    } catch (error) {
+      if (!isFlotillaError(error) || !OUTAGE_CODES.has(error.code)) throw error;
+      violated('standby-keeps-waiting', `a wait for the lock without a timeout ended: ${error.message}`);
+    }
   }
 
   #taken(holder: Holder): void {

@@ -1,0 +1,41 @@
+import { expect, test } from 'vitest';
+import { outcomeOf, start } from './lock-cluster.js';
+
+const LONG = { ttlMs: 600_000 };
+
+test('more waiters than one client may queue are served in order, and leave the watches to the program', async () => {
+  const cluster = await start(1);
+  const client = await cluster.connect({ limits: { watchesMax: 1 } });
+  const held = await cluster.settle(client.lock('job', LONG));
+  const order: number[] = [];
+  const numbers = Array.from({ length: 1_100 }, (_, number) => number);
+  const served = numbers.map(async (number) => {
+    const lock = await client.lock('job', LONG);
+    order.push(number);
+    await lock.release();
+  });
+  const impatient = outcomeOf(client.lock('job', { timeoutMs: 500 }));
+  await cluster.world.advance(1_000);
+  expect(impatient.error).toMatchObject({ code: 'Timeout' });
+  expect(await cluster.settle(client.contenders('job'))).toHaveLength(1 + 1_024);
+  await cluster.settle(client.watch('config').started);
+  await cluster.settle(Promise.all([held.release(), ...served]));
+  expect(order).toEqual(numbers);
+});
+
+test('more locks and registrations than a node takes watches notice the deletion of their keys', async () => {
+  const cluster = await start(2);
+  const [client, other] = [await cluster.connect(), await cluster.connect()];
+  const locks = await cluster.settle(
+    Promise.all(Array.from({ length: 4_500 }, (_, at) => client.lock(`job${at}`, LONG))),
+  );
+  await cluster.settle(client.register('worker', 'a', LONG));
+  await cluster.settle(client.watch('config').started);
+  await cluster.settle(other.admin.split(1));
+  await cluster.settle(Promise.all([other.delete({ prefix: '{lock/job44' }), other.delete('worker')]));
+  await cluster.world.advance(1_000);
+  expect(locks.filter(({ signal }) => signal.aborted)).toEqual(locks.filter(({ name }) => name.startsWith('job44')));
+  expect(await cluster.settle(other.get('worker'))).toBeDefined();
+  await cluster.settle(client.close());
+  expect(await cluster.settle(other.leases.list())).toEqual([]);
+});

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import type { FlotillaClient } from '../src/index.js';
+import { reasonOf } from './lock-cluster.js';
 import { RealCluster } from './real-cluster.js';
 
 /** Five nodes, all voters of group 0. The one data group has 20 keys, and n1, n2 and n3 as its voters. */
@@ -31,6 +32,7 @@ test('after a repair that lost writes, tokens rise, locks and watches end, and w
   await cluster.world.advance(1_000);
   cluster.named('n3').crash();
   const lost = await cluster.settle(client.lock('lost', { ttlMs: 600_000 }));
+  const reasons = [kept, lost].map(({ signal }) => reasonOf(signal));
   const { revision } = await cluster.settle(client.put('key/lost', 'lost'));
   await loseMajority(cluster);
   const waiting = client.put('key/waiting', 'once');
@@ -40,7 +42,7 @@ test('after a repair that lost writes, tokens rise, locks and watches end, and w
   expect(await cluster.settle(client.get('key/waiting'))).toMatchObject({ version: 1 });
   expect(await cluster.settle(client.get('key/lost'))).toBeUndefined();
   expect(await cluster.settle(watched)).toMatchObject({ code: 'Compacted' });
-  await cluster.world.runUntil(() => kept.signal.aborted && lost.signal.aborted, { deadlineMs: 20_000 });
+  for (const reason of reasons) expect(await cluster.settle(reason, 20_000)).toContain('its group was repaired');
   for (const name of ['kept', 'lost']) {
     expect((await cluster.settle(client.lock(name), 5_000)).token).toBeGreaterThan(lost.token);
   }

@@ -32,6 +32,14 @@ describe('a simulation', () => {
     expect(run?.operations).toBeGreaterThan(10);
   });
 
+  test('of zones and a small machine ends with a placement that respects both', async () => {
+    const layout = { zones: 'aaabc', small: { machine: 'n1', replicas: 1 } };
+    const config = { numGroups: 5, replicationFactor: 3 };
+    const faults = ['disk-missing'];
+    const [run] = await runs({ seeds: { from: 1, to: 1 }, ...SHORT, nodes: 5, mode: 'safety', faults, config, layout });
+    expect(run?.violation).toBeUndefined();
+  });
+
   test('with fewer actions of its plan is a run of the same seed', async () => {
     const [all] = await runs({ seeds: { from: 4, to: 4 }, ...SHORT });
     const numbers = all?.plan.actions.map(({ number }) => number) ?? [];

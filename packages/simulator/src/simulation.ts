@@ -116,7 +116,7 @@ export class Simulation {
   }
 
   #newCluster(): SimulatedCluster {
-    const { seed, nodes, config, segmentBytes, latency, diskLatency, driftPpmMax } = this.#plan;
+    const { seed, nodes, config, layout, segmentBytes, latency, diskLatency, driftPpmMax } = this.#plan;
     const drawDisk = drawerOf(diskLatency);
     const clocks = new Prng(`${seed}/clocks`);
     return new SimulatedCluster({
@@ -124,6 +124,7 @@ export class Simulation {
       seed,
       nodes,
       config,
+      layout,
       segmentBytes,
       latency: delayOf(latency),
       diskLatencyMs:

@@ -240,9 +240,44 @@ describe('a migration', () => {
       },
       { nodes: 5 },
     ));
+
+  it('that fails after its split says so, and is not definite', () =>
+    withCluster(async (cluster) => {
+      const first = cluster.node('n1');
+      const victim =
+        cluster.names.find((name) => cluster.node(name).nodeId !== first.groupStatus(0).leader && name !== 'n1') ?? '';
+      const migration = cluster.client.admin.migrate(17, cluster.node(victim).nodeId).catch((error: unknown) => error);
+      await cluster.until('the start of the split', () => first.routing().groups.size === 4);
+      await cluster.crash(victim);
+      expect(await migration).toMatchObject({
+        outcome: 'unknown',
+        message: expect.stringContaining('vShard 17 was split off into group 3'),
+      });
+    }));
 });
 
 describe('the rebalancer', () => {
+  it('leaves a large tag alone, and sets it apart once when its neighbours are worth a group', () =>
+    withCluster(
+      async (cluster, wait) => {
+        const { client } = cluster;
+        for (let at = 0; at < 10; at++) await client.put(`{tenant}/${at}`, 'x'.repeat(20_000));
+        await wait(15_000);
+        expect(cluster.node('n1').routing().groups.size).toBe(3);
+        const group = groupOf(cluster, '{tenant}');
+        for (const key of KEYS) if (groupOf(cluster, key) === group) await client.put(key, 'x'.repeat(2_000));
+        await wait(30_000);
+        expect(cluster.node('n1').routing().groups.size).toBe(4);
+        expect(
+          cluster
+            .node('n1')
+            .routing()
+            .vshards.filter((owner) => owner === group),
+        ).toHaveLength(1);
+      },
+      { nodes: 1, config: { splitBytes: 100_000, rebalanceIntervalMs: 1_000 } },
+    ));
+
   it('splits a group that is too large', () =>
     withCluster(
       async (cluster, wait) => {

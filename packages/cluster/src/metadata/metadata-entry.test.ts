@@ -104,6 +104,7 @@ const entry: fc.Arbitrary<MetadataEntry> = fc.oneof(
       { maxLength: 4 },
     ),
   }),
+  fc.record({ kind: fc.constant('admit-empty' as const), request }),
   fc.record({ kind: fc.constant('repair-end' as const), group: id, index }),
   fc.record({ kind: fc.constant('user' as const), command: fc.uint8Array({ maxLength: 50 }) }),
   fc.record({ kind: fc.constant('batch' as const), changes: fc.array(change, { maxLength: 5 }) }),
@@ -174,6 +175,21 @@ describe('commands of group 0', () => {
     const seen = { topologyVersion: 6, routingVersion: 7 };
     const bytes = encodeMetadataEntry({ kind: 'replication-factor', replicationFactor: 2, ...seen, targets });
     expect([...bytes]).toEqual([3, 13, 2, 6, 7, 1, 1, 2, 2, 4, 0]);
+  });
+
+  test('the bytes of an admission without replicas are stable', () => {
+    const versions = { min: 1, max: 1 };
+    const request = {
+      id: 4,
+      name: 'n',
+      addresses: [],
+      incarnation: '07'.repeat(8),
+      voter: true,
+      versions,
+      spkiPins: [],
+    };
+    const bytes = encodeMetadataEntry({ kind: 'admit-empty', request });
+    expect([...bytes]).toEqual([3, 16, 4, 1, 110, 7, 7, 7, 7, 7, 7, 7, 7, 1, 1, 0, 1, 0, 0, 0]);
   });
 
   test('the bytes of a repair are stable', () => {

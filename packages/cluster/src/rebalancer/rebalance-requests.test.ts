@@ -2,7 +2,7 @@ import { ByteReader, ByteWriter } from '@flotilla/bytes';
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import type { Codec } from '../liveness/peer-requests.js';
-import { NODE_LOAD, type NodeLoad } from './node-load.js';
+import { NODE_LOAD, NODE_LOAD_WITH_MEMORY, type NodeLoad } from './node-load.js';
 import { REBALANCE } from './rebalance-request.js';
 
 function roundTrip<T>(codec: Codec<T>, value: T): T {
@@ -43,6 +43,19 @@ describe('what nodes say to the rebalancer and to each other about it', () => {
       }),
       { seed: 14 },
     );
+  });
+
+  test('so does its memory, whose bytes are stable', () => {
+    const memory = { quotas: [{ quota: 'q', used: 5, limit: 9 }], replicas: new Map([[2, new Map([['q', 4]])]]) };
+    fc.assert(
+      fc.property(load, fc.boolean(), (each, isKnown) => {
+        const sent = isKnown ? { ...each, memory } : each;
+        expect(roundTrip(NODE_LOAD_WITH_MEMORY.answer, sent)).toEqual(sent);
+      }),
+    );
+    const writer = new ByteWriter(16);
+    NODE_LOAD_WITH_MEMORY.answer.write(writer, { node: 7, labels: [], hears: [], cpu: 0, groups: [], memory });
+    expect([...writer.take()]).toEqual([7, 0, 0, 0, 0, 0, 0, 0, 1, 1, 1, 113, 5, 9, 1, 2, 1, 1, 113, 4]);
   });
 
   test('questions and reports do', () => {

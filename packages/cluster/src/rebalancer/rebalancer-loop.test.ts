@@ -1,5 +1,12 @@
 import { type VirtualRuntime, VirtualWorld } from '@flotilla/runtime/virtual';
-import { EMPTY_TOPOLOGY, initialRoutingTable, type PlannedMove, withNode } from '@flotilla/routing';
+import {
+  EMPTY_TOPOLOGY,
+  initialRoutingTable,
+  type PlannedMove,
+  withChild,
+  withNode,
+  withSplitRouted,
+} from '@flotilla/routing';
 import { describe, expect, test } from 'vitest';
 import { targetsOf } from '../metadata/apply-metadata.js';
 import { placed } from '../metadata/metadata-changes.js';
@@ -272,6 +279,14 @@ describe('a group that is too large', () => {
     expect((await sweeps.sweep()).split).toMatchObject({ group: 5, reason: 'size', vshards: { length: 64 } });
     expect((await sweeps.sweep()).outcome).toBe('nothing');
     expect(sweeps.loop.metrics.splits).toBe(1);
+  });
+
+  test('is not halved again if its replicas report no sizes by vShard, and the last half was empty', async () => {
+    const sweeps = withLargeGroup({});
+    const split = { child: 9, vshards: [4, 12] };
+    const routing = withSplitRouted(withChild(sweeps.state.routing, 5, split.child), split);
+    sweeps.state = { ...sweeps.state, routing, targets: targetsOf(routing) };
+    expect((await sweeps.sweep()).outcome).toBe('nothing');
   });
 
   test('stays whole while clients cannot follow, memory is short, or its state machine cannot fork', async () => {

@@ -1,43 +1,79 @@
 import { METADATA_GROUP, votersAtRest, votersMax } from '@flotilla/routing';
+import { rackOf, zoneOf } from '../world/machine-layout.js';
 import type { SimulatedCluster } from '../world/simulated-cluster.js';
+
+/** With fewer failure domains, one of them holds a majority of every group. */
+const DOMAINS_MIN = 3;
 
 /**
  * Why replicas are not where they should be, in words; undefined when they are: every node is an active member, and
  * every group has as many voters as its replication factor (of group 0: five) and the number of nodes allow. A node
- * that would make the number even learns. From cluster level 2 on the nodes vote in equally many data groups, within
+ * that would make the number even learns.
+ *
+ * From cluster level 2 on, no zone or rack can stop a group if that can be avoided, for which group 0 may have three
+ * voters. A small machine holds no more than fits, and the others of one rack vote in equally many data groups, within
  * one.
  */
 export function misplacement(cluster: SimulatedCluster, replicationFactor: number): string | undefined {
-  const ids: number[] = [];
+  const machines = new Map<number, string>();
   for (const { name, running } of cluster.nodes.values()) {
     const state = running?.topology().nodes.get(running.nodeId)?.state;
     if (running === undefined || state !== 'active') return `${name} is ${state ?? 'no member'}`;
-    ids.push(running.nodeId);
+    machines.set(running.nodeId, name);
   }
-  const replicas = new Map(ids.map((id) => [id, 0]));
+  const isBalanced = [...cluster.nodes.values()].every(({ running }) => running?.mayUse(2) === true);
+  const replicas = new Map([...machines.values()].map((name) => [name, 0]));
   for (const group of cluster.groups) {
     const leader = cluster.leader(group)?.running;
     if (leader === undefined) return `group ${group} has no leader`;
     const { members, learners } = leader.groupStatus(group);
-    const wanted = votersAtRest(group, ids.length, replicationFactor);
-    const waiting = Math.min(votersMax(group, replicationFactor), ids.length) - wanted;
-    const strange = members.find((id) => !ids.includes(id));
+    const wanted = votersAtRest(group, machines.size, replicationFactor);
+    const waiting = Math.min(votersMax(group, replicationFactor), machines.size) - wanted;
+    const strange = members.find((id) => !machines.has(id));
     if (strange !== undefined) return `group ${group} has the voter ${strange}, which is not a node`;
+    const mayHaveThree = group === METADATA_GROUP && cluster.layout.zones !== undefined && replicationFactor <= 3;
     // Two voters that were left of three stay two.
-    const isRight = members.length === wanted || (members.length === 2 && ids.length === 2);
+    const isRight = [wanted, machines.size === 2 ? 2 : wanted, mayHaveThree ? 3 : wanted].includes(members.length);
     if (!isRight) return `group ${group} has ${members.length} voters of ${wanted}`;
     if (learners.length > waiting) return `group ${group} has the learners ${learners.join(' ')}`;
-    if (group !== METADATA_GROUP) for (const id of members) replicas.set(id, (replicas.get(id) ?? 0) + 1);
+    const voters = members.map((id) => machines.get(id) ?? '');
+    const fewest = mayHaveThree ? Math.min(3, voters.length) : voters.length;
+    const exposed = isBalanced ? exposure(cluster, [...machines.values()], voters, fewest) : undefined;
+    if (exposed !== undefined) return `group ${group} would stop with ${exposed}`;
+    if (group !== METADATA_GROUP) for (const name of voters) replicas.set(name, (replicas.get(name) ?? 0) + 1);
   }
-  return ids.length >= replicationFactor && rebalances(cluster) ? unevenness(replicas) : undefined;
+  return machines.size >= replicationFactor && isBalanced ? unevenness(cluster, replicas) : undefined;
 }
 
-function rebalances(cluster: SimulatedCluster): boolean {
-  return [...cluster.nodes.values()].every(({ running }) => running?.mayUse(2) === true);
+/** The widest domain that holds half of the voters, although `fewest` voters could be placed without such a domain. */
+function exposure(
+  { layout }: SimulatedCluster,
+  machines: readonly string[],
+  voters: readonly string[],
+  fewest: number,
+): string | undefined {
+  if (layout.zones === undefined || fewest < DOMAINS_MIN) return undefined;
+  const roomy = machines.filter((name) => name !== layout.small?.machine);
+  for (const domainOf of [zoneOf, rackOf]) {
+    const countIn = (domain: string, names: readonly string[]): number =>
+      names.filter((name) => domainOf(layout, name) === domain).length;
+    const domains = [...new Set(machines.map((name) => domainOf(layout, name)))];
+    const tolerated = Math.floor((fewest - 1) / 2);
+    const safePlaces = domains.reduce((sum, domain) => sum + Math.min(tolerated, countIn(domain, roomy)), 0);
+    const crowded = domains.find((domain) => countIn(domain, voters) * 2 >= voters.length);
+    if (crowded !== undefined && safePlaces >= fewest) return crowded;
+  }
+  return undefined;
 }
 
-function unevenness(replicas: ReadonlyMap<number, number>): string | undefined {
-  const counts = [...replicas.values()];
-  if (Math.max(...counts) - Math.min(...counts) <= 1) return undefined;
-  return `nodes vote in unequally many data groups: ${[...replicas].map(([id, count]) => `${id} in ${count}`).join(', ')}`;
+function unevenness({ layout }: SimulatedCluster, replicas: ReadonlyMap<string, number>): string | undefined {
+  const { small } = layout;
+  const held = replicas.get(small?.machine ?? '') ?? 0;
+  if (small !== undefined && held > small.replicas) return `${small.machine} votes in ${held} data groups`;
+  const others = [...replicas].filter(([name]) => name !== small?.machine);
+  const isUneven = others.some(([name, count]) =>
+    others.some(([other, fewer]) => count - fewer > 1 && rackOf(layout, name) === rackOf(layout, other)),
+  );
+  if (!isUneven) return undefined;
+  return `nodes vote in unequally many data groups: ${others.map(([name, count]) => `${name} in ${count}`).join(', ')}`;
 }

@@ -1,6 +1,7 @@
 import { Prng } from '@flotilla/runtime/virtual';
 import { drawFaults } from '../faults/draw-faults.js';
 import type { Fault, FaultScope } from '../faults/fault.js';
+import type { MachineLayout } from '../world/machine-layout.js';
 import { burstTime, drawBursts, timeInBursts } from './bursts.js';
 import type {
   PlannedConfig,
@@ -20,6 +21,7 @@ export interface PlanOverrides {
   /** Duration of the faults, in virtual ms. */
   readonly faultsMs?: number;
   readonly config?: PlannedConfig;
+  readonly layout?: MachineLayout;
   readonly workload?: Partial<WorkloadPlan>;
 }
 
@@ -60,6 +62,7 @@ export function drawPlan(seed: number, faults: readonly Fault[], overrides: Plan
     nodes,
     starts: drawStarts(prng.fork('starts'), nodes),
     config,
+    layout: overrides.layout ?? drawLayout(prng.fork('layout'), nodes),
     segmentBytes: prng.fork('segments').pick([8_192, 16_384, 65_536]),
     latency: drawLatency(prng.fork('latency')),
     diskLatency: drawDiskLatency(prng.fork('disk')),
@@ -107,6 +110,11 @@ function drawConfig(prng: Prng, nodes: number, mode: SimulationMode): PlannedCon
     compaction: { entries: prng.pick([1, 3, 10, 50, 1_000]) },
     limits: drawLimits(prng),
   };
+}
+
+/** Zones matter only if there is a choice of machines. */
+function drawLayout(prng: Prng, nodes: number): MachineLayout {
+  return nodes > 3 && prng.chance(0.3) ? { zones: prng.pick(['abc', 'aabc', 'aaabc', 'aabb']) } : {};
 }
 
 /** Leases need leaders that step down, and clocks that run about equally: no fault strikes those in such a run. */

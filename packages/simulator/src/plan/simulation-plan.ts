@@ -1,5 +1,6 @@
 import type { ClusterNodeConfig } from '@flotilla/cluster';
 import type { FaultAction } from '../faults/fault-action.js';
+import type { MachineLayout } from '../world/machine-layout.js';
 
 /**
  * What a run is meant to show. `safety`: faults strike all machines until all is healed at the end. `liveness`: at the
@@ -68,6 +69,8 @@ export interface SimulationPlan {
   /** One for each machine; left out: all start at once. */
   readonly starts?: readonly PlannedStart[];
   readonly config: PlannedConfig;
+  /** Left out: the machines have no labels, and unlimited memory. */
+  readonly layout?: MachineLayout;
   /** Size at which a log begins a new segment, in bytes. */
   readonly segmentBytes: number;
   /** Of messages between machines. */

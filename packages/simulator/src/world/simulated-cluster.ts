@@ -9,6 +9,7 @@ import type { PlannedStart } from '../plan/simulation-plan.js';
 import type { Story } from '../story/story.js';
 import type { Application } from './application.js';
 import { ClusterAdmin } from './cluster-admin.js';
+import { type MachineLayout, measured, rackOf } from './machine-layout.js';
 import { Operator } from './operator.js';
 import { SimulatedDisk } from './simulated-disk.js';
 import { addressOf, SimulatedNode } from './simulated-node.js';
@@ -22,6 +23,7 @@ export interface SimulatedClusterOptions {
   readonly nodes: number;
   /** Configuration shared by all nodes, without addresses, seeds and names. */
   readonly config: Partial<ClusterNodeConfig>;
+  readonly layout?: MachineLayout | undefined;
   /** Size at which a log begins a new segment, in bytes. */
   readonly segmentBytes: number;
   /** Message latency, in ms. */
@@ -90,6 +92,10 @@ export class SimulatedCluster {
     for (const name of names) this.addMachine(name);
   }
 
+  get layout(): MachineLayout {
+    return this.#options.layout ?? {};
+  }
+
   /** Ids of all groups that any node knows, ascending, 0 included. */
   get groups(): readonly number[] {
     for (const { running } of this.#nodes.values()) {
@@ -146,7 +152,7 @@ export class SimulatedCluster {
       disk: new SimulatedDisk({ prng: new Prng(`${seed}/disk/${name}`), segmentBytes, latencyMs: diskLatencyMs }),
       config: () => ({ ...this.#configOf(host), ...config }),
       clock: clock(host),
-      application,
+      application: this.layout.small === undefined ? application : measured(application, this.layout, host),
       observer,
       onFailed: (failed, error) => this.#failed(failed, error),
     });
@@ -190,7 +196,15 @@ export class SimulatedCluster {
     this.startedHeldBack.delete(name);
     (this.heldBack.has(name) ? this.startedHeldBack : this.upgraded).add(name);
     const release = this.heldBack.has(name) ? { maxClusterLevel: 1 } : {};
-    return { nodeName: name, listen: [addressOf(name)], ...this.#seedsOf(name), ...this.#options.config, ...release };
+    const label = this.layout.zones === undefined ? [] : rackOf(this.layout, name).split(',');
+    return {
+      nodeName: name,
+      listen: [addressOf(name)],
+      label,
+      ...this.#seedsOf(name),
+      ...this.#options.config,
+      ...release,
+    };
   }
 
   /**

@@ -1,3 +1,5 @@
+import { utf8Encode } from '@flotilla/bytes';
+import { vshardOfKey } from '@flotilla/routing';
 import { expect, test } from 'vitest';
 import type { FlotillaClient } from '../src/index.js';
 import { reasonOf } from './lock-cluster.js';
@@ -46,6 +48,23 @@ test('after a repair that lost writes, tokens rise, locks and watches end, and w
   for (const name of ['kept', 'lost']) {
     expect((await cluster.settle(client.lock(name), 5_000)).token).toBeGreaterThan(lost.token);
   }
+});
+
+test('a group on the same survivor serves without a pause during a repair', async () => {
+  const { cluster, client } = await started(3);
+  const { group } = await cluster.settle(client.admin.migrate(vshardOfKey(utf8Encode('other')), 4));
+  const voters = (id: number) => cluster.named('n4').node?.routing().groups.get(id)?.voters ?? [];
+  const [survivor] = voters(1).filter((node) => voters(group).includes(node));
+  const lost = cluster.nodes.filter(({ node }) => node?.nodeId !== survivor && voters(1).includes(node?.nodeId ?? 0));
+  for (const node of lost) node.crash();
+  await cluster.world.advance(5_000);
+  await cluster.settle(client.put('other', 'value'));
+  const repairing = client.admin.repair();
+  // Far less than an election timeout, in virtual time.
+  while (!voters(1).includes(5)) {
+    await cluster.settle(client.put('other', 'value'), 200);
+  }
+  expect(await cluster.settle(repairing)).toMatchObject({ groups: [{ group: 1, node: survivor }] });
 });
 
 test('a repair finishes a split that its survivor missed', async () => {

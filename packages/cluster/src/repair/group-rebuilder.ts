@@ -32,6 +32,8 @@ export interface GroupRebuilderOptions {
 
 /** Wait before a step is retried (ms). */
 const RETRY_MS = 1_000;
+/** Interval between looks at an election, or at group 0 (ms). */
+const LOOK_MS = 20;
 
 /**
  * Carries out the repairs for which group 0 chose this node:
@@ -88,12 +90,12 @@ export class GroupRebuilder {
     let reported = 0;
     for (const { group, index } of repairs) {
       await this.#retried(group, async () => {
-        await groups.readIndex(group, { signal: stopping });
+        await this.#untilServing(group);
         reported = (await metadata.propose({ kind: 'repair-end', group, index }, { signal: stopping })).index;
       });
       onEvent({ name: 'repair.ended', group });
     }
-    while (metadata.state.index < reported) await delay(runtime, RETRY_MS, stopping);
+    while (metadata.state.index < reported) await delay(runtime, LOOK_MS, stopping);
   }
 
   /** Builds the first states of the new histories in memory. Each agrees with the splits in the routing. */
@@ -150,6 +152,13 @@ export class GroupRebuilder {
       await firstSnapshots.open(spec, stored);
       groups.set.get(group)?.campaign();
     });
+  }
+
+  async #untilServing(group: number): Promise<void> {
+    const { groups, runtime, stopping } = this.#options;
+    const replica = groups.set.get(group);
+    while (replica?.state === 'running' && replica.raw.leader === 0) await delay(runtime, LOOK_MS, stopping);
+    await groups.readIndex(group, { signal: stopping });
   }
 
   /** Repeats a step until it succeeds. Rejects only when the node stops. */

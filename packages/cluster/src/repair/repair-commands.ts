@@ -1,10 +1,11 @@
-import { FlotillaError, isFlotillaError } from '@flotilla/errors';
+import { FlotillaError } from '@flotilla/errors';
 import { hasQuorum, METADATA_GROUP } from '@flotilla/routing';
 import { delay, type Runtime } from '@flotilla/runtime';
 import type { Peers } from '../liveness/peers.js';
 import type { MetadataAuthority } from '../membership/metadata-group.js';
 import { dataGroups } from '../membership/placement-step.js';
 import { checkLevel } from '../metadata/cluster-level.js';
+import { isStalePlan } from '../metadata/metadata-changes.js';
 import type { MetadataState } from '../metadata/metadata-state.js';
 import { type GroupRepair, REPAIR_LEVEL, repairOf } from '../metadata/repair-changes.js';
 import type { HostedGroups, WaitOptions } from '../multi-raft/hosted-groups.js';
@@ -66,8 +67,7 @@ export class RepairCommands {
       try {
         return await this.#attempt(options, signal);
       } catch (error) {
-        const isStale = isFlotillaError(error, 'InvalidArgument') && error.details.argument.endsWith('Version');
-        if (!isStale) throw error;
+        if (!isStalePlan(error)) throw error;
         await delay(runtime, LOOK_MS, signal);
       }
     }

@@ -4,7 +4,7 @@ import { belongsTo, dataGroups } from '../membership/placement-step.js';
 import { isQuorumHeard } from '../membership/quorum-kept.js';
 import type { MetadataState } from '../metadata/metadata-state.js';
 import { type GroupRepair, repairOf } from '../metadata/repair-changes.js';
-import { targetOf } from '../metadata/split-changes.js';
+import { badRequest } from '../refusals.js';
 import type { SurveyedReplica } from './replica-survey.js';
 
 /** What a repair does to one group, and what may be lost by it. */
@@ -59,7 +59,9 @@ export function planRepair(findings: RepairFindings, named: readonly number[] | 
   const { state, alive } = findings;
   const isAlive = (node: number): boolean => alive.has(node);
   for (const group of named ?? []) {
-    targetOf(state, group);
+    if (group === METADATA_GROUP)
+      throw badRequest('groups', 'group 0 cannot be repaired online; use "flotilla recover"');
+    if (!state.routing.groups.has(group)) throw badRequest('groups', `there is no group ${String(group)}`);
     const isUnderWay = repairOf(state, group) !== undefined;
     if (!isUnderWay && hasMajority(findings, group, isAlive)) throw stillHasMajority(findings, group);
   }
@@ -152,7 +154,7 @@ function stillHasMajority(findings: RepairFindings, group: number): FlotillaErro
   const broken = alive.filter((node) => !running.includes(node));
   const advice =
     broken.length === 0
-      ? 'replace dead servers with "flotilla members replace"'
+      ? 'if a server is dead, use "flotilla members replace"'
       : `if the replica on node ${broken.join(', ')} is damaged, stop that server first`;
   return new FlotillaError('UnsafeMembershipChange', {
     message:

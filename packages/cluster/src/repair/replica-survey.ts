@@ -61,8 +61,10 @@ function readReplica(reader: ByteReader): SurveyedReplica {
   };
 }
 
-/** This node's answer to `REPLICA_SURVEY`. */
+/** This node's answer to `REPLICA_SURVEY`. @throws {FlotillaError} NotReady while its replicas are being opened */
 export function surveyReplicas({ set }: HostedGroups, groups: readonly number[]): SurveyedReplica[] {
+  const refusal = set.driver?.refusal();
+  if (refusal !== undefined) throw refusal;
   return groups.flatMap((id) => {
     const group = set.get(id);
     return group?.state === 'running' && group.log.lastIndex() > 0 ? [surveyed(group)] : [];

@@ -156,11 +156,14 @@ export class ControlPlane implements GroupObserver {
       replaceParts: options.rebalancerParts,
       onEvent,
     });
+    // Several seeds may be addresses of this node. They stand for one member.
+    const own = [...config.listen, ...(config.advertise ?? [])];
+    const ownSeed = config.seeds.find((seed) => own.includes(seed));
     const levels = new LevelRaiser({
       runtime,
       intervalMs: LEVEL_LOOK_ELECTIONS * electionTimeoutMs,
       foundingIntervalMs: electionTimeoutMs,
-      seeds: config.seeds,
+      seeds: config.seeds.filter((seed) => seed === ownSeed || !own.includes(seed)),
       levelMax: config.maxClusterLevel,
       metadata,
       peers,

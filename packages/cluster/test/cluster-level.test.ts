@@ -38,6 +38,16 @@ describe('the cluster level', () => {
     expect(world.virtual.now() - begun).toBeLessThan(5_000);
   });
 
+  test('seeds that are addresses of one node count as one member', async () => {
+    const world = new ClusterWorld();
+    const node = world.node('a');
+    const addresses = [node.address, node.address.replace(/\d+$/, '99')];
+    const begun = world.virtual.now();
+    await node.start({ listen: addresses, seeds: addresses });
+    await world.until(() => node.node?.mayUse(3) === true);
+    expect(world.virtual.now() - begun).toBeLessThan(5_000);
+  });
+
   test('rises only once the last node was upgraded, and status names those that hold it back', async () => {
     const { world, nodes, seeds } = await earlierCluster();
     for (const node of nodes) {

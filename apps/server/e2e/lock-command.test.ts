@@ -181,6 +181,13 @@ describe.skipIf(process.platform !== 'linux')('flotilla lock', () => {
     expect(await desk.lines('status')).toEqual(['4']);
   });
 
+  test('a terminal that hangs up ends the command and frees the lock', async () => {
+    const desk = await Desk.open('node');
+    desk.terminal()(`flotilla lock --ttl-ms 600000 $L -c "echo $$ >shell; exec sleep 100"\n`);
+    kill(Number(await desk.lines('shell')), 'SIGHUP');
+    expect((await desk.run('flotilla lock -w 60 $L true')).code).toBe(0);
+  });
+
   test('with --close, background processes go on without the lock', async () => {
     const desk = await Desk.open('node');
     expect((await desk.run(`flotilla lock -o $L -c 'sh work >/dev/null 2>&1 &'`)).code).toBe(0);

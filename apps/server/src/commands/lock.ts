@@ -43,5 +43,5 @@ The command finds its fencing token in FLOTILLA_LOCK_TOKEN. Without a command, t
 /** What `flotilla locks` shows of this process. */
 function identity(): string {
   const mayAsk = (denoHere()?.permission({ name: 'sys', kind: 'hostname' }) ?? 'granted') === 'granted';
-  return `pid ${process.pid} on ${mayAsk ? hostname() : 'unknown'}`;
+  return mayAsk ? `pid ${process.pid} on ${hostname()}` : `pid ${process.pid}`;
 }

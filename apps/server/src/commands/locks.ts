@@ -83,7 +83,7 @@ function rowOf({ name, holds, shared, token, lease, ttlMs, remainingMs, value }:
 
 function jsonOf({ name, value, ...rest }: Entry): object {
   // The value that `flotilla lock` gives.
-  const [, pid, host] = /^pid (\d+) on (\S+)$/.exec(textOf(value)) ?? [];
+  const [, pid, host] = /^pid (\d+)(?: on (\S+))?$/.exec(textOf(value)) ?? [];
   const identity = pid === undefined ? {} : { host, pid: Number(pid) };
   return { ...jsonField('name', name), ...rest, ...jsonField('value', value), ...identity };
 }

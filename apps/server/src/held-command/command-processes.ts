@@ -1,10 +1,13 @@
 import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
 import { randomInt } from 'node:crypto';
 import { inheritedStdio } from './inherited-descriptors.js';
-import { isRunning, sendSignal, startShell } from './shell.js';
+import { isRunning, outputOf, sendSignal } from './shell.js';
 
 /** The variable with the marks of all `flotilla lock` that a process runs under. */
 const MARKS = 'FLOTILLA_LOCK_MARKS';
+
+/** Prints the path of `prlimit` if the program `$1` can be executed and the limit `$2` can be set. */
+const FIND_PRLIMIT = `file=$(command -v -- "$1") && [ -f "$file" ] && [ -x "$file" ] && prlimit "$2" true && command -v prlimit`;
 
 /**
  * Defines `table`, which prints `PID PARENT GROUP START IS_MARKED` for each process that is not a zombie. The script
@@ -30,6 +33,7 @@ table() {
 /**
  * Defines `scan`, which sets `$known` to the processes of the command, as words `PID:START:IS_IN_OUR_GROUP`: those that
  * are marked or were known, and their descendants. The start time tells a process from a later one with the same id.
+ * Parents come first, so that a shell gets a signal before it sees its child end and starts the next one.
  * An empty result is checked again, because a process that forks and exits during a scan hides its child from it.
  */
 function scanScript(table: string): string {
@@ -46,7 +50,13 @@ scan_once() {
         grew = 0
         for (pid in parent) if (!(pid in ours) && (parent[pid] in ours)) ours[pid] = grew = 1
       } while (grew)
-      for (pid in ours) printf "%s:%s:%d ", pid, start[pid], (group[pid] == group[owner])
+      do {
+        grew = 0
+        for (pid in ours) if (!(pid in listed) && (!(parent[pid] in ours) || (parent[pid] in listed))) {
+          printf "%s:%s:%d ", pid, start[pid], (group[pid] == group[owner])
+          listed[pid] = grew = 1
+        }
+      } while (grew)
     }') && known=$found
 }
 scan() { scan_once && { [ "$known" ] || scan_once; }; }
@@ -86,26 +96,28 @@ export class CommandProcesses {
     return this.#child !== undefined && isRunning(this.#child) ? this.#child.pid : undefined;
   }
 
+  /**
+   * The command line that also sets the limit: Node has no `setrlimit`, so `prlimit` does it and replaces itself with the
+   * command. Without `prlimit`, and for a program that will fail to start, the command line stays as it is.
+   */
+  async withMarkedLimit(command: readonly string[]): Promise<readonly string[]> {
+    const limit = `--locks=${this.#mark}:`;
+    const prlimit = await outputOf(FIND_PRLIMIT, [command[0] ?? '', limit]);
+    return prlimit === undefined ? command : [prlimit, limit, '--', ...command];
+  }
+
   /** Starts the command in the process group of `flotilla`, so that the terminal and job control treat both as one. */
   start([file = '', ...args]: readonly string[], variables: Readonly<Record<string, string>>): ChildProcess {
     const outer = process.env[MARKS];
     const env = { ...process.env, ...variables, [MARKS]: outer === undefined ? this.#mark : `${outer},${this.#mark}` };
-    const stdio = inheritedStdio();
-    const isLimitSet = setOwnLocksLimit(this.#mark);
-    try {
-      return (this.#child = spawn(file, args, { stdio, env }));
-    } finally {
-      if (isLimitSet) setOwnLocksLimit('unlimited');
-    }
+    return (this.#child = spawn(file, args, { stdio: inheritedStdio(), env }));
   }
 
   /** The processes that run now; undefined if they cannot be listed. */
   async list(): Promise<readonly CommandProcess[] | undefined> {
-    const shell = startShell(`${this.scanScript}scan && echo "$known"`, this.scanArguments, 'own');
-    let output = '';
-    shell?.child.stdout.on('data', (text: string) => (output += text));
-    if ((await shell?.succeeded) !== true) return undefined;
-    this.#known = output.trim();
+    const output = await outputOf(`${this.scanScript}scan && echo "$known"`, this.scanArguments);
+    if (output === undefined) return undefined;
+    this.#known = output;
     const words = this.#known.match(/\S+/g) ?? [];
     return words.map((word) => ({ pid: Number.parseInt(word, 10), isInOurGroup: word.endsWith(':1') }));
   }
@@ -116,17 +128,5 @@ export class CommandProcesses {
     if (pid === undefined) return;
     if (process.platform === 'win32') spawnSync('taskkill', ['/pid', String(pid), '/t', '/f'], { stdio: 'ignore' });
     else sendSignal(pid, signal);
-  }
-}
-
-/** Node has no `setrlimit`, so this needs `prlimit` of util-linux. Returns whether it worked. */
-function setOwnLocksLimit(soft: string): boolean {
-  if (process.platform !== 'linux') return false;
-  try {
-    const args = [`--pid=${process.pid}`, `--locks=${soft}:unlimited`];
-    return spawnSync('prlimit', args, { stdio: 'ignore' }).status === 0;
-  } catch {
-    // Deno may be allowed to run only the command.
-    return false;
   }
 }

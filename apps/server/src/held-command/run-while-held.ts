@@ -41,7 +41,7 @@ export async function runWhileHeld(
 ): Promise<number | 'lost' | 'not started'> {
   const processes = new CommandProcesses();
   using relay = new SignalRelay(processes);
-  const [running] = await Promise.all([processes.list(), relay.settled()]);
+  const [running, marked] = await Promise.all([processes.list(), processes.withMarkedLimit(command), relay.settled()]);
   const canScan = running !== undefined;
   if (!canScan && process.platform !== 'win32') {
     options.tell('cannot list processes with sh, grep and awk; only the first process of the command is guarded');
@@ -56,7 +56,7 @@ export async function runWhileHeld(
   stopping.addEventListener('abort', () => options.tell(`${(stopping.reason as Error).message}; stopping the command`));
   // Before the start, so that the command never runs unguarded, and again with its process id.
   watchdog.arm();
-  const exited = exitOf(command, processes, lock.token);
+  const exited = exitOf(marked, processes, lock.token);
   watchdog.arm();
   const { code, signal } = await exited;
   if (canScan && (options.waitsForBackground || stopping.aborted))

@@ -36,6 +36,14 @@ export function startShell(script: string, args: readonly string[], group: 'own'
   }
 }
 
+/** Runs a script, and resolves to its trimmed output; undefined if it failed. */
+export async function outputOf(script: string, args: readonly string[]): Promise<string | undefined> {
+  const shell = startShell(script, args, 'own');
+  let output = '';
+  shell?.child.stdout.on('data', (text: string) => (output += text));
+  return (await shell?.succeeded) === true ? output.trim() : undefined;
+}
+
 /** Whether the exit of a child is still to be seen. Until then, no other process can get its id. */
 export function isRunning({ exitCode, signalCode }: ChildProcess): boolean {
   return exitCode === null && signalCode === null;

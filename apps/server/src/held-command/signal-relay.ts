@@ -27,6 +27,8 @@ export class SignalRelay implements Disposable {
   readonly #processes: CommandProcesses;
   readonly #witness: Shell | undefined = startShell(WITNESS, RELAYED, 'same');
   readonly #witnessed = new Set<string>();
+  /** Signals that are still to be passed on, oldest first. */
+  readonly #pending: NodeJS.Signals[] = [];
   readonly #listeners = RELAYED.map((signal) => [signal, () => this.#receive(signal)] as const);
   #onAnswer: (() => void) | undefined;
   #relayed: Promise<void>;
@@ -66,6 +68,7 @@ export class SignalRelay implements Disposable {
   #receive(signal: NodeJS.Signals): void {
     const { hasCommandEnded } = this;
     this.#received = signal;
+    this.#pending.push(signal);
     this.#relayed = this.#relayed.then(() => this.#relay(signal, hasCommandEnded));
   }
 
@@ -73,7 +76,10 @@ export class SignalRelay implements Disposable {
     await this.#askWitness();
     // Without a witness, a SIGINT at a terminal is taken for Ctrl-C.
     const groupGotIt =
-      this.#witness === undefined ? signal === 'SIGINT' && isAtTerminal() : this.#witnessed.delete(signal);
+      this.#witness === undefined ? signal === 'SIGINT' && isAtTerminal() : this.#witnessed.has(signal);
+    // The witness may have seen several signals of a kind as one.
+    this.#pending.shift();
+    if (!this.#pending.includes(signal)) this.#witnessed.delete(signal);
     this.#wasCtrlC ||= groupGotIt && signal === 'SIGINT';
     const running = await this.#processes.list();
     if (running === undefined) return groupGotIt ? undefined : this.#processes.signalChild(signal);

@@ -3,7 +3,7 @@ import { RaftNode, type RaftNodeOptions, type StateMachine } from '@flotilla/clu
 import { check, checkOptions, FLAG, PATH, record } from '@flotilla/errors';
 import { systemRuntime } from '@flotilla/runtime/system';
 import { transportsOf } from '@flotilla/server';
-import { denoHere, requireServePermissions } from '@flotilla/server/internal';
+import { denoHere, parsePath, requireServePermissions } from '@flotilla/server/internal';
 import { openNodeStorage } from '@flotilla/storage-node';
 import { type Credentials, readCredentials } from './credentials.js';
 
@@ -39,7 +39,8 @@ export async function replicate(options: ReplicateOptions): Promise<RaftNode> {
   checkOptions(options, { allowPlain: FLAG });
   record('members', options.members);
   record('machine', options.machine);
-  const { members, folder, machine, tls, allowPlain = false, ...rest } = options;
+  const { members, folder: givenFolder, machine, tls, allowPlain = false, ...rest } = options;
+  const folder = parsePath(givenFolder, 'folder');
   const addresses: ReadonlyMap<number, string> =
     members instanceof Map ? members : new Map(Object.entries(members).map(([id, url]) => [Number(id), url]));
   requirePermissions(addresses, folder);

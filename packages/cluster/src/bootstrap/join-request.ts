@@ -2,7 +2,7 @@ import type { AdmissionRequest } from '@flotilla/routing';
 import type { Codec, RequestKind } from '../liveness/peer-requests.js';
 import { RequestId } from '../liveness/request-ids.js';
 import { readIds, writeIds } from '../metadata/id-list.js';
-import { readAdmissionRequest, readPins, writeAdmissionRequest, writePins } from '../metadata/metadata-entry.js';
+import { readAdmissionRequest, readPins, writeAdmissionRequest, writePins } from '../metadata/cluster-change.js';
 import { decodeMetadataState, encodeMetadataState, type MetadataState } from '../metadata/metadata-state.js';
 
 /** A request to join. The incarnation makes retries idempotent. */

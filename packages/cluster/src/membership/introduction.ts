@@ -3,7 +3,7 @@ import { METADATA_GROUP, type NodeInfo } from '@flotilla/routing';
 import { delay, type Runtime } from '@flotilla/runtime';
 import type { PeerEvent } from '../liveness/peer-event.js';
 import type { Peers } from '../liveness/peers.js';
-import type { TopologyChange } from '../metadata/metadata-entry.js';
+import type { TopologyChange } from '../metadata/cluster-change.js';
 import type { MetadataGroup } from './metadata-group.js';
 
 /** Options for an `Introduction`. */

@@ -4,7 +4,7 @@ import { decideDeparture } from './departure.js';
 import { checkDrainLevel, keepNode } from './drain-changes.js';
 import type { ClusterView } from '../metadata/cluster-view.js';
 import type { Peers } from '../liveness/peers.js';
-import type { TopologyChange } from '../metadata/metadata-entry.js';
+import type { TopologyChange } from '../metadata/cluster-change.js';
 import type { WaitOptions } from '../multi-raft/hosted-groups.js';
 import type { KnownLeaders } from './known-leaders.js';
 import type { LevelRaiser } from './level-raiser.js';

@@ -2,7 +2,7 @@ import { type ByteReader, type ByteWriter } from '@flotilla/bytes';
 import { type Codec, NOTHING, type RequestKind } from '../liveness/peer-requests.js';
 import { RequestId } from '../liveness/request-ids.js';
 import { readIds, writeIds } from '../metadata/id-list.js';
-import { readPins, writePins } from '../metadata/metadata-entry.js';
+import { readPins, writePins } from '../metadata/cluster-change.js';
 import type { MetadataProposed } from '../metadata/metadata-result.js';
 import { decodeMetadataState, encodeMetadataState, type MetadataState } from '../metadata/metadata-state.js';
 

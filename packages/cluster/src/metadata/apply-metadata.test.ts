@@ -1,7 +1,8 @@
 import { type AdmissionRequest, EMPTY_TOPOLOGY, initialRoutingTable, type NodeInfo, withNode } from '@flotilla/routing';
 import { describe, expect, test } from 'vitest';
 import { applyMetadata } from './apply-metadata.js';
-import type { ClusterChange, MetadataEntry } from './metadata-entry.js';
+import type { ClusterChange } from './cluster-change.js';
+import type { MetadataEntry } from './metadata-entry.js';
 import type { MetadataResult } from './metadata-result.js';
 import { decodeMetadataState, EMPTY_METADATA, encodeMetadataState, type MetadataState } from './metadata-state.js';
 

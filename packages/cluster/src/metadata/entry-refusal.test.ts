@@ -3,7 +3,8 @@ import { EMPTY_TOPOLOGY, initialRoutingTable, type NodeInfo, withNode } from '@f
 import { describe, expect, test } from 'vitest';
 import { applyMetadata } from './apply-metadata.js';
 import { entryRefusal, NODE_ID_MAX } from './entry-refusal.js';
-import { type ClusterChange, decodeMetadataEntry, encodeMetadataEntry, type MetadataEntry } from './metadata-entry.js';
+import { type ClusterChange } from './cluster-change.js';
+import { decodeMetadataEntry, encodeMetadataEntry, type MetadataEntry } from './metadata-entry.js';
 import { decodeMetadataState, EMPTY_METADATA, encodeMetadataState } from './metadata-state.js';
 
 const moved: ClusterChange = { kind: 'routing', change: { kind: 'move-vshard', vshard: 5, group: 2 } };

@@ -1,7 +1,8 @@
 import { FlotillaError } from '@flotilla/errors';
 import { badRequest } from '../refusals.js';
 import { CLUSTER_LEVEL } from './cluster-level.js';
-import type { ClusterChange, MetadataEntry } from './metadata-entry.js';
+import type { ClusterChange } from './cluster-change.js';
+import type { MetadataEntry } from './metadata-entry.js';
 
 /** Ids are given by counting up from the highest one, so a new node must leave room above it. */
 export const NODE_ID_MAX: number = 2 ** 52;

@@ -19,7 +19,8 @@ import {
 } from '@flotilla/routing';
 import { badRequest } from '../refusals.js';
 import { ascends } from './id-list.js';
-import type { ClusterChange, MetadataEntry, TopologyChange } from './metadata-entry.js';
+import type { ClusterChange, TopologyChange } from './cluster-change.js';
+import type { MetadataEntry } from './metadata-entry.js';
 import { APPLIED, type MetadataResult } from './metadata-result.js';
 import type { MetadataState } from './metadata-state.js';
 

@@ -2,7 +2,8 @@ import { toHex } from '@flotilla/bytes';
 import { initialRoutingTable, type NodeInfo, EMPTY_TOPOLOGY, withNode } from '@flotilla/routing';
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { type ClusterChange, decodeMetadataEntry, encodeMetadataEntry, type MetadataEntry } from './metadata-entry.js';
+import { type ClusterChange } from './cluster-change.js';
+import { decodeMetadataEntry, encodeMetadataEntry, type MetadataEntry } from './metadata-entry.js';
 
 const hex = (bytes: number) => fc.uint8Array({ minLength: bytes, maxLength: bytes }).map(toHex);
 const id = fc.integer({ min: 1, max: 2 ** 40 });

@@ -3,7 +3,7 @@ import { delay, type Runtime } from '@flotilla/runtime';
 import type { MetadataAuthority } from '../membership/metadata-group.js';
 import type { ReplicaKeeper } from '../membership/replica-keeper.js';
 import type { MetadataState } from '../metadata/metadata-state.js';
-import type { GroupRepair } from '../metadata/repair-changes.js';
+import { type GroupRepair, repairOf } from '../metadata/repair-changes.js';
 import type { HostedGroups } from '../multi-raft/hosted-groups.js';
 import type { FirstSnapshots } from '../raft-loop/first-snapshots.js';
 import { RecoveredSplits } from '../refounding/recovered-splits.js';
@@ -90,7 +90,7 @@ export class GroupRebuilder {
     let reported = 0;
     for (const { group, index } of repairs) {
       await this.#retried(group, async () => {
-        await this.#untilServing(group);
+        await this.#untilLed(group, index);
         reported = (await metadata.propose({ kind: 'repair-end', group, index }, { signal: stopping })).index;
       });
       onEvent({ name: 'repair.ended', group });
@@ -154,11 +154,12 @@ export class GroupRebuilder {
     });
   }
 
-  async #untilServing(group: number): Promise<void> {
-    const { groups, runtime, stopping } = this.#options;
-    const replica = groups.set.get(group);
-    while (replica?.state === 'running' && replica.raw.leader === 0) await delay(runtime, LOOK_MS, stopping);
-    await groups.readIndex(group, { signal: stopping });
+  /** Waits until the group has a leader, or a later repair has replaced the one at `index`. */
+  async #untilLed(group: number, index: number): Promise<void> {
+    const { metadata, groups, runtime, stopping } = this.#options;
+    while (groups.status(group).leader === undefined && repairOf(metadata.state, group)?.index === index) {
+      await delay(runtime, LOOK_MS, stopping);
+    }
   }
 
   /** Repeats a step until it succeeds. Rejects only when the node stops. */

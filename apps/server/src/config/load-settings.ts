@@ -93,13 +93,13 @@ function parse(setting: Setting, text: string | boolean, where: string): Setting
     case 'boolean':
       if (text === true || text === 'true' || text === '1') return true;
       if (text === false || text === 'false' || text === '0') return false;
-      throw invalid(setting.name, `${where} must be true or false, got ${JSON.stringify(text)}`);
+      throw invalid(setting.name, `${where} must be true or false, not ${JSON.stringify(text)}`);
     case 'number': {
       const unit = unitOf(setting.name);
       const number = parseNumber(String(text), unit);
       if (Number.isFinite(number)) return number;
       const expected = unit === undefined ? 'a number' : `a number ${unit.expected}`;
-      throw invalid(setting.name, `${where} must be ${expected}, got ${JSON.stringify(text)}`);
+      throw invalid(setting.name, `${where} must be ${expected}, not ${JSON.stringify(text)}`);
     }
     case 'list':
       return typeof text === 'string' ? splitList(text) : [];
@@ -112,7 +112,8 @@ function parse(setting: Setting, text: string | boolean, where: string): Setting
 
 /** Checks the JSON type of a value from the config file. A number with a unit is a string. */
 function check(setting: Setting, value: unknown, where: string): SettingValue {
-  if (setting.kind === 'number' && typeof value === 'string') return parse(setting, value, where);
+  const hasUnit = setting.kind === 'number' && unitOf(setting.name) !== undefined;
+  if (hasUnit && typeof value === 'string') return parse(setting, value, where);
   const fits =
     setting.kind === 'list'
       ? Array.isArray(value) && value.every((part) => typeof part === 'string')

@@ -30,7 +30,7 @@ export function groupProblems(
       lost,
       (list) =>
         `no majority in ${list}: ${consequence(lost)} until enough of these voters are back: ` +
-        `${missingVoters(lost).map(nameOf).join(', ')}. If they are gone for good, see ${repairCommand(lost)}`,
+        `${missingVoters(lost).map(nameOf).join(', ')}. If they are gone for good, see ${repairCommand(lost, latest)}`,
     ),
     ...about(
       'no_leader',
@@ -77,8 +77,10 @@ function consequence(groups: readonly GroupSummary[]): string {
   return hasData ? 'writes and linearizable reads wait' : 'joins, moves and splits wait';
 }
 
-function repairCommand(lost: readonly GroupSummary[]): string {
-  return lost.some(({ group }) => group === METADATA_GROUP) ? '"flotilla recover --help"' : '"flotilla repair --help"';
+/** A repair is decided by group 0, and needs cluster level 3. */
+function repairCommand(lost: readonly GroupSummary[], { clusterLevel = 1 }: NodeReport): string {
+  const canRepair = clusterLevel >= 3 && lost.every(({ group }) => group !== METADATA_GROUP);
+  return `"flotilla ${canRepair ? 'repair' : 'recover'} --help"`;
 }
 
 /** Release 0.1.0 reports only the groups that it holds, so that a lost group shows only in the number of vShards. */

@@ -70,8 +70,8 @@ export interface ClusterNodeConfig {
    */
   readonly forceBootstrap?: boolean;
   /**
-   * Where this node stands, such as `zone=a` (default none). Replicas of a group spread over nodes with different
-   * labels; nodes with equal ones are one failure domain.
+   * Where this node stands, such as `zone=a` (default none). Replicas of a group spread over the failure domains that
+   * the labels name, widest first: region, zone, rack, host, and names of your own.
    */
   readonly label?: readonly string[];
   /**
@@ -153,7 +153,7 @@ export const CLUSTER_SETTINGS: SettingsFor<ClusterNodeConfig> = {
     'the cluster exists already: join it, and never found one, even if all disks are missing',
     false,
   ),
-  label: labels('where this node stands, such as zone=a: copies of a group spread over nodes with different labels'),
+  label: labels('where this node stands, such as zone=a,rack=1: copies of a group spread over zones, then racks'),
   replaceDeadAfterMs: integer('a node that is away for this long loses its copies to others; 0: never', {
     min: 0,
     default: 600_000,

@@ -13,6 +13,7 @@ import {
   TRANSFER,
 } from './membership/membership-requests.js';
 import { QUOTA_REPORT } from './membership/quota-report.js';
+import { transferTo } from './membership/replica-commands.js';
 import { redirect, throughLeader } from './metadata/through-leader.js';
 import { REPLICA_SURVEY, surveyReplicas } from './repair/replica-survey.js';
 
@@ -50,7 +51,7 @@ export function answerRequests(member: ClusterMember, options: ClusterMemberOpti
     return undefined;
   });
   requests.handle(TRANSFER, async ({ group, to }, _from, signal) => {
-    await groups.transferLeadership(group, to, { signal });
+    await transferTo(groups, group, to, { signal });
     return undefined;
   });
 }

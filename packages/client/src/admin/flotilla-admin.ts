@@ -15,7 +15,7 @@ import {
 import { canonicalAddress } from '@flotilla/routing';
 import { delay, type Runtime, withDeadline } from '@flotilla/runtime';
 import { basicRuntime } from '@flotilla/runtime/system';
-import { aborted, clientClosed, timedOut, withOutcome } from '../client-errors.js';
+import { aborted, clientClosed, reasonOf, timedOut, withOutcome } from '../client-errors.js';
 import { type ClientOptions, clientSettings } from '../client-options.js';
 import { backoffMs, RETRY_BACKOFF, skipLateRetry } from '../connection/backoff.js';
 import type { NodeLink } from '../connection/node-link.js';
@@ -438,7 +438,7 @@ function silence(error: FlotillaError, ms: number): FlotillaError {
 /** A refusal is not definite if an earlier attempt may have done something. */
 function afterUncertain(refusal: FlotillaError, { uncertain }: Wait): FlotillaError {
   if (uncertain === undefined || refusal.outcome === 'unknown') return refusal;
-  const message = `${refusal.message}; an earlier attempt: ${uncertain.message}`;
+  const message = `${reasonOf(refusal)}; an earlier attempt: ${reasonOf(uncertain)}`;
   return new FlotillaError(refusal.code, { message, details: refusal.details, outcome: 'unknown', cause: refusal });
 }
 

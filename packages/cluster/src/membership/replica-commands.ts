@@ -17,6 +17,26 @@ import {
 } from './membership-requests.js';
 import type { ReplicaKeeper } from './replica-keeper.js';
 
+/**
+ * Hands this node's leadership to `to`. If a third node wins the election, it rejects with NotLeader, so that the caller
+ * asks that one.
+ */
+export async function transferTo(
+  groups: Pick<GroupHost, 'transferLeadership' | 'status'>,
+  group: number,
+  to: number,
+  wait: WaitOptions,
+): Promise<void> {
+  await groups.transferLeadership(group, to, wait);
+  const { leader } = groups.status(group);
+  if (leader === undefined || leader === to) return;
+  throw new FlotillaError('NotLeader', {
+    message: `the leadership of group ${group} moved, but to node ${leader} and not to node ${to}`,
+    details: { group, leader },
+    outcome: 'unknown',
+  });
+}
+
 /** Options for `ReplicaCommands`. */
 export interface ReplicaCommandsOptions {
   readonly runtime: Runtime;
@@ -57,7 +77,7 @@ export class ReplicaCommands {
   /** Has a group's leader hand its leadership to `to`, once that has caught up. */
   async transferLeadership(leader: number, group: number, to: number, wait: WaitOptions = {}): Promise<void> {
     if (to !== leader) await this.catchUp(to, group, wait);
-    if (leader === this.#peers.nodeId) await this.#groups.transferLeadership(group, to, wait);
+    if (leader === this.#peers.nodeId) await transferTo(this.#groups, group, to, wait);
     else await this.#peers.call(leader, TRANSFER, { group, to }, { group, signal: wait.signal });
   }
 

@@ -92,9 +92,9 @@ export class StrayRemoval {
       try {
         await this.#takeOut(node, owner);
         onEvent({ name: 'member.stray_removed', node, owner });
-      } catch {
-        // The next look tries again. Meanwhile the rebalancer reports the stray as unreachable.
-        stray.isRefused = true;
+      } catch (error) {
+        // The next look tries again.
+        stray.isRefused = isFlotillaError(error) && !['NotLeader', 'NotReady'].includes(error.code);
       }
     }
     if (this.#strays.size > 0) this.#arm();

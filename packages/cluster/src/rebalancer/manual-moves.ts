@@ -226,7 +226,8 @@ function checkClients(group: number, loads: readonly NodeLoad[]): void {
 
 /** Steps that were taken stay, so the failure is not definite. */
 function partlyDone(done: readonly string[], error: FlotillaError): FlotillaError {
-  const message = `the migration was done in part: ${done.join(', and ')}. Repeat it to continue. It stopped because ${error.message}`;
+  const reason = error.message.replace(`${error.code}: `, '');
+  const message = `${done.join(', and ')}, but then: ${reason}. Repeat the migration to finish it`;
   return new FlotillaError(error.code, { message, details: error.details, outcome: 'unknown', cause: error });
 }
 

@@ -86,6 +86,8 @@ function withoutMoves({ state, leaving }: SweepFindings, input: ReplicaPlanInput
   if (obstacles.length > 0) return plan('blocked', obstacles.join('; '));
   const splitting = splits.map(({ parent }) => parent);
   if (splitting.length > 0) return plan('moving', `the split of group ${splitting.join(', ')} has to end first`);
+  const draining = nodesInState(topology, 'draining').map(({ id }) => id);
+  if (draining.length > 0) return plan('moving', `node ${draining.join(', ')} has to leave first`);
   const counts = servers
     .filter(({ id, state: own, addresses }) => own === 'active' && addresses.length > 0 && !away.includes(id))
     .map(({ id }) => dataGroups(state).filter((group) => targets.get(group)?.voters.includes(id)).length);

@@ -59,7 +59,7 @@ class ReplicaPlan {
   moves(): PlannedMove[] {
     const { topology, targets, reachable, dead } = this.#input;
     for (const target of targets.values()) this.#repair(target);
-    for (const node of reachable) while (this.#relieve(node));
+    for (const node of reachable) this.#relieve(node);
     // A node that is away has unknown labels, and may be the one that lets a larger group survive.
     const isAllKnown = nodesInState(topology, 'active').every(({ id }) => reachable.has(id) || dead.has(id));
     if (isAllKnown) for (const group of this.#atRest) this.#shrink(group);
@@ -109,13 +109,20 @@ class ReplicaPlan {
     return left < rule.voterCount(group, lost) ? (rule.bestHome(group, lost) ?? 0) : 0;
   }
 
-  /** Takes the largest replica that has another home off a node that is short of memory. Returns whether there was one. */
-  #relieve(from: number): boolean {
+  /** A node that is short of memory gives replicas away until it has room to grow again. */
+  #relieve(node: number): void {
+    const share = (): number => shareOf(this.#rule.memory.atRest(node));
+    // A node that will soon refuse writes does not wait for other moves.
+    const isUrgent = share() > FILL.required;
+    if (share() <= FILL.high) return;
+    while (share() > FILL.optional && (isUrgent || this.#room > 0) && this.#shed(node));
+  }
+
+  /** Takes the largest replica that has a better home off a node. Returns whether there was one. */
+  #shed(from: number): boolean {
     const rule = this.#rule;
     const use = rule.memory.atRest(from);
     const share = shareOf(use);
-    // A node that will soon refuse writes does not wait for other moves.
-    if (share <= (this.#room > 0 ? FILL.high : FILL.required)) return false;
     const sizeOf = (group: number): number => rule.memory.sizeOf(group, use.quota);
     const movable = [...rule.groupsOf(from)].filter((group) => this.#atRest.has(group) && sizeOf(group) > 0);
     const fill = Math.min(FILL.required, share - RELIEF_MIN);

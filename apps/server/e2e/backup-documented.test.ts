@@ -100,10 +100,11 @@ describe('typed as it stands', () => {
 
     const [look = '', recover = '', others = ''] = await commandsOf('disaster-recovery.md', 'Recover from one server');
     expect(await type(shell, look)).toMatch(/forgets these members[\s\S]*nothing was changed/);
+    const floor = Date.now() * 1_000;
     expect(await type(shell, recover)).toContain('is the whole cluster now');
     // The client of before goes on, though the cluster has another id.
     expect((await client.range({ prefix: 'key ' }, { countOnly: true })).count).toBe(50);
-    await client.put('after', 'yes');
+    expect((await client.put('after', 'yes')).revision).toBeGreaterThan(floor);
     expect(client.clusterId).not.toBe(former);
     // Its disk turns up again: it ends, with a word on what to do.
     const back = await shell.type(

@@ -37,14 +37,16 @@ export async function writeBackup(options: WriteBackupOptions): Promise<WrittenB
   const time = runtime.wallClock();
   const writer = new BackupWriter();
   const start = writer.mark;
-  for (let source = await sourceOf(options); ; await goBack(options, writer, start)) {
+  let source = await sourceOf(options);
+  for (;;) {
+    await goBack(options, writer, start);
     const { layout, answers } = source;
     const { clusterId } = client;
     const head = { clusterId, time, software: VERSION, replicationFactor: replicationFactorOf(answers), ...layout };
     try {
       const summary = await writeGroups(options, source, head, writer);
       // A split moves keys to a group that the head does not list, so the backup starts again.
-      if (client.layout.groups.length <= layout.groups.length || isStale) {
+      if (isStale || client.layout.groups.length === layout.groups.length) {
         await options.output.write(writer.end());
         return { summary, unreachable: isStale ? unreachableIn(answers) : [] };
       }

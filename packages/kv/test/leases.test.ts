@@ -200,6 +200,28 @@ describe('leases in a cluster', () => {
     expect(Math.abs(((await leases.remainingMs(7)) ?? 0) - beforeMs)).toBeLessThan(2_000);
   });
 
+  test('a leader that stops logs the time first', async () => {
+    const leases = await LeaseWorld.start(12);
+    await leases.leased(7, YEAR_MS);
+    await leases.pass(16_000);
+    await leases.world.settle(leases.leader.endpoint.stop());
+    await leases.restartAll();
+    expect(await leases.remainingMs(7)).toBeLessThan(YEAR_MS - 15_900);
+  });
+
+  test('a lease from before cluster level 3 keeps its time once the level has risen', async () => {
+    const leases = await LeaseWorld.start(13, 2);
+    await leases.leased(7, 100_000);
+    Object.assign(leases.world.options.config ?? {}, { maxClusterLevel: 3 });
+    await leases.restartAll();
+    await leases.world.until(() => leases.world.nodes.every(({ node }) => node.mayUse(3)), 90_000);
+    await leases.pass(1_000);
+    const beforeMs = (await leases.remainingMs(7)) ?? 0;
+    await leases.changeLeader('transfer');
+    expect(beforeMs).toBeLessThan(99_000);
+    expect(await leases.remainingMs(7)).toBeLessThanOrEqual(beforeMs);
+  });
+
   test('a lease ends although all nodes restart again and again', async () => {
     const leases = await LeaseWorld.start(9);
     await leases.leased(7);

@@ -66,6 +66,15 @@ describe('a delete that is too large for one command', () => {
       expect([deleted, await count(client)]).toEqual([61, 1]);
     }));
 
+  it('deletes more keys than one command may write', () =>
+    withKeys(async ({ client }) => {
+      for (let txn = 0; txn < 801; txn++) {
+        await client.txn({ success: Array.from({ length: 125 }, (_, at) => op.put(`many/{${txn}}/${at}`, '')) });
+      }
+      expect((await client.delete({ prefix: 'many/' })).deleted).toBe(100_125);
+      expect(await count(client)).toBe(61);
+    }));
+
   it('says how much it deleted if it is aborted', () =>
     withKeys(async ({ client }) => {
       const abort = new AbortController();
@@ -99,6 +108,8 @@ describe('deleted data', () => {
       await cluster.restart(follower);
       await wait(10_000);
       expect(await storedBytes()).toBeLessThan(1.5 * MIB);
+      for (const name of cluster.names) await cluster.stopNode(name);
+      for (const name of cluster.names) await cluster.restart(name);
       expect((await client.get('other'))?.value).toHaveLength(VALUE.length);
     }, 3),
   );

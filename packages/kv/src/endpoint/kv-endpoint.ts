@@ -189,11 +189,11 @@ export class KvEndpoint implements AsyncDisposable {
     this.#stopped = true;
     this.#unobserve();
     this.#keeper.stop();
-    this.#leases.stop();
+    const leasesStopped = this.#leases.stop();
     this.#exports.stop();
     this.#memory.stop();
     this.#watches.endAll(shutdown());
-    await Promise.all([...this.#connections].map((connection) => connection.close()));
+    await Promise.all([leasesStopped, ...[...this.#connections].map((connection) => connection.close())]);
   }
 
   [Symbol.asyncDispose](): Promise<void> {

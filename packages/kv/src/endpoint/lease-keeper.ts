@@ -1,6 +1,6 @@
 import type { LeaderChange, ProposalSink } from '@flotilla/cluster';
 import type { FlotillaError } from '@flotilla/errors';
-import type { Runtime } from '@flotilla/runtime';
+import { delay, type Runtime } from '@flotilla/runtime';
 import { encodeSessionEnvelope } from '@flotilla/wire';
 import type { Lease } from '../lease/lease.js';
 import { LeaseClock, type LeaseUpkeep } from '../lease/lease-clock.js';
@@ -17,6 +17,8 @@ import { RunningTime } from './running-time.js';
 
 /** Until a refused request is repeated, in ms. */
 const RETRY_MS = 200;
+/** How long a node that stops waits for its last checkpoints, in ms. */
+const STOP_MS = 250;
 
 /** Called when a keep-alive is safe from a change of leader, or with the reason why it is not. */
 type Confirmation = (error?: FlotillaError) => void;
@@ -40,6 +42,7 @@ interface LedGroup {
 export class LeaseKeeper {
   readonly #node: EndpointNode;
   readonly #groups: KvGroups;
+  readonly #runtime: Runtime;
   readonly #time: RunningTime;
   readonly #led = new Map<number, LedGroup>();
   readonly #unlisten: () => void;
@@ -47,6 +50,7 @@ export class LeaseKeeper {
   constructor(node: EndpointNode, groups: KvGroups, runtime: Runtime) {
     this.#node = node;
     this.#groups = groups;
+    this.#runtime = runtime;
     this.#time = new RunningTime(runtime, () => this.#led.forEach((led) => this.#look(led)));
     groups.mayUseLeases = () => node.mayUse?.(2) ?? true;
     for (const group of groups.groups()) {
@@ -218,9 +222,24 @@ export class LeaseKeeper {
     this.#time.tickBy(led.idleFrom);
   }
 
-  stop(): void {
+  /** Logs the time once more, so that a restart loses none. Resolves soon, even if that fails. */
+  async stop(): Promise<void> {
     this.#time.stop();
     this.#unlisten();
+    const checkpoints = [...this.#led.values()].flatMap((led) => this.#lastCheckpoint(led) ?? []);
     for (const group of this.#led.keys()) this.removed(group);
+    if (checkpoints.length === 0) return;
+    const done = new AbortController();
+    await Promise.race([Promise.all(checkpoints), delay(this.#runtime, STOP_MS, done.signal)]);
+    done.abort();
+  }
+
+  #lastCheckpoint(led: LedGroup): Promise<unknown> | undefined {
+    const { clock, idleFrom, waiting, group } = led;
+    if (clock === undefined || idleFrom === Infinity || !this.#hasLeases(group)) return undefined;
+    const logged = new Promise((resolve) => waiting.push(resolve));
+    clock.checkpointBy(-Infinity);
+    this.#propose(led, clock, clock.takeDue(this.#time.now()));
+    return logged;
   }
 }

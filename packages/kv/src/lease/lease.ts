@@ -1,7 +1,7 @@
 import { NO_DEADLINE } from '../protocol/lease-operation.js';
 
-/** Memory that a lease takes beside its keys, in bytes; measured on Node 24. */
-export const LEASE_BYTES = 235;
+/** Memory that a lease takes beside its keys, in bytes; an estimate for Node 24. */
+export const LEASE_BYTES = 280;
 /**
  * Memory that the first key of a lease takes, beside the key itself, in bytes; measured on Node 24. Further keys take
  * less.

@@ -419,7 +419,8 @@ export class ClusterNode implements AsyncDisposable {
 
   /**
    * Splits vShards off into a new group on the same voters; resolves when the split has ended. Rejects with
-   * InvalidArgument, also while clients of release 0.1 are in use, with NotReady while the group moves or splits, or as `rebalance` does.
+   * InvalidArgument, also while clients of release 0.1 are in use, with NotReady while the group moves or splits,
+   * or as `rebalance` does.
    */
   async split(group: number, options: SplitOptions = {}): Promise<SplitResult> {
     return this.#life.requireMember().control.moves.split(group, options);

@@ -14,8 +14,8 @@ const BLOCKED_MAX = 3;
 const TIMEOUT_MS = 600_000;
 
 /**
- * Sweeps until nothing moves and nothing is left to move, or sweeps keep failing or finding an obstacle. Resolves to
- * the last report, with the moves of all these sweeps.
+ * Sweeps until nothing moves and nothing is left to move, or sweeps keep failing or finding an obstacle. Resolves
+ * to the last report, with the moves of all these sweeps.
  */
 export async function untilEven(
   { admin }: FlotillaClient,

@@ -74,16 +74,16 @@ export interface AdminClient {
   /** What the last sweeps of the rebalancer did, oldest first, as the leader of group 0 remembers them. */
   rebalanceLog(options?: CallOptions): Promise<readonly RebalanceReport[]>;
   /**
-   * Splits vShards off into a new group, by default half of them; resolves when the split has ended. Without `force`, it
-   * is refused while clients of release 0.1 are in use.
+   * Splits vShards off into a new group, by default half of them; resolves when the split has ended. Without `force`,
+   * it is refused while clients of release 0.1 are in use.
    */
   split(
     group: number,
     options?: CallOptions & { readonly vshards?: readonly number[]; readonly force?: boolean },
   ): Promise<SplitReport>;
   /**
-   * Gives a vShard a group of its own, and moves one of its replicas to a node; resolves when it is there. It is refused
-   * as `split` is, and with QuotaExceeded if the replica does not fit.
+   * Gives a vShard a group of its own, and moves one of its replicas to a node; resolves when it is there. It is
+   * refused as `split` is, and with QuotaExceeded if the replica does not fit.
    */
   migrate(vshard: number, node: number, options?: CallOptions & { readonly force?: boolean }): Promise<MigrationReport>;
   /**

@@ -57,8 +57,8 @@ export async function decideDeparture(
 }
 
 /**
- * At cluster level 1 every replica plans for itself, by the rule of release 0.1. Where they refuse, this leader looks at
- * the voters that the groups really have: a node may go that never came to vote, and one of two servers.
+ * At cluster level 1 every replica plans for itself, by the rule of release 0.1. Where they refuse, this leader looks
+ * at the voters that the groups really have: a node may go that never came to vote, and one of two servers.
  */
 async function departAtFirstLevel(
   node: number,

@@ -18,8 +18,8 @@ import {
 import type { ReplicaKeeper } from './replica-keeper.js';
 
 /**
- * Hands this node's leadership to `to`. If a third node wins the election, it rejects with NotLeader, so that the caller
- * asks that one.
+ * Hands this node's leadership to `to`. If a third node wins the election, it rejects with NotLeader, so that the
+ * caller asks that one.
  */
 export async function transferTo(
   groups: Pick<GroupHost, 'transferLeadership' | 'status'>,

@@ -74,7 +74,7 @@ function admit(state: MetadataState, change: TopologyChange & { readonly kind: '
   return { state: withPlacesTaken({ ...state, topology }, node.id, change.learnerOf), result };
 }
 
-/** A new node is active at once and in no group: the rebalancer gives it replicas when it knows its memory and labels. */
+/** A new node is active at once and in no group: the rebalancer gives it replicas by its memory and labels. */
 export function admitEmpty(state: MetadataState, request: AdmissionRequest): Changed {
   const { state: next, result } = admit(state, { kind: 'admit', request, learnerOf: [] });
   if (state.topology.nodes.has(result.node)) return { state: next, result };

@@ -219,8 +219,9 @@ function checkClients(group: number, loads: readonly NodeLoad[]): void {
   if (nodes.length === 0) return;
   throw badRequest(
     'force',
-    `group ${group} was not split: a client of release 0.1 has connected to node ${nodes.join(', ')} since its start. ` +
-      'A split cannot be undone, and breaks the scans and watches of such clients. Upgrade them, then use --force',
+    `group ${group} was not split: a client of release 0.1 has connected to node ${nodes.join(', ')} since ` +
+      'its start. A split cannot be undone, and breaks the scans and watches of such clients. Upgrade them, then ' +
+      'split with --force',
   );
 }
 

@@ -47,8 +47,8 @@ const MOVING_GROUPS_MAX = 4;
 const CPU_MAX = 0.8;
 
 /**
- * Which replicas move now: those of `planReplicaMoves` or, if all groups are at rest, busy ones off the node that writes
- * the most. Equal findings give equal plans.
+ * Which replicas move now: those of `planReplicaMoves` or, if all groups are at rest, busy ones off the node that
+ * writes the most. Equal findings give equal plans.
  */
 export function planSweep(findings: SweepFindings): SweepPlan {
   const { loads, rates, cooling } = findings;

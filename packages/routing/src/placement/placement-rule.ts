@@ -46,6 +46,8 @@ export class PlacementRule {
   readonly memory: MemoryLedger;
   readonly #input: PlacementInput;
   readonly #levels: readonly DomainLevel[];
+  /** For each level, the `earlierNeighbours` of the homes, ascending: the best that any voters could have. */
+  readonly #fewestNeighbours: readonly (readonly number[])[];
   readonly #voters: Map<number, readonly number[]>;
   /** Data groups by their target voters. */
   readonly #groups = new Map<number, Set<number>>();
@@ -56,7 +58,12 @@ export class PlacementRule {
     this.#input = input;
     this.homes = homesOf(topology, reachable);
     this.memory = new MemoryLedger(memory, targets);
-    this.#levels = domains === undefined ? failureDomains(labels ?? new Map()) : [{ name: 'zone', domains }];
+    const levels = domains === undefined ? failureDomains(labels ?? new Map()) : [{ name: 'zone', domains }];
+    // A level at which no two nodes share a domain, such as `host`, cannot tell two placements apart.
+    this.#levels = levels.filter((level) => new Set(level.domains.values()).size < level.domains.size);
+    this.#fewestNeighbours = this.#levels.map((level) =>
+      earlierNeighbours(level, this.homes).toSorted((a, b) => a - b),
+    );
     this.#voters = new Map([...targets].map(([group, { voters }]) => [group, voters]));
     for (const [group, voters] of this.#voters) for (const voter of voters) this.#count(voter, group);
   }
@@ -138,7 +145,7 @@ export class PlacementRule {
     );
   }
 
-  /** Why the home that would be best with unlimited memory cannot take the replica; undefined: it can, or there is none. */
+  /** Why the home that would be best with unlimited memory has no room; undefined: it has, or there is none. */
   shortage(group: number, from: number | undefined, among: readonly number[] = this.homes): Shortage | undefined {
     const node = this.bestHome(group, from, Infinity, among);
     return node === undefined || this.fits(group, node)
@@ -168,7 +175,7 @@ export class PlacementRule {
   /** The move that spreads a group best over failure domains; undefined if none helps. */
   bestSpread(group: number, fill: number = FILL.required): ReplicaMove | undefined {
     const voters = this.votersOf(group);
-    if (this.#exposure(voters, Infinity).every((shared) => shared === 0)) return undefined;
+    if (this.#isBestSpread(voters)) return undefined;
     const moves = voters.flatMap((from) => {
       const to = this.bestHome(group, from, fill);
       return to === undefined || this.spreadChange({ group, from, to }) >= 0 ? [] : { group, from, to };
@@ -214,22 +221,44 @@ export class PlacementRule {
     return this.#exposure(chosen).slice(0, this.#levels.length).map(Math.sign);
   }
 
-  /**
-   * How badly voters are spread; the lower list is the better one. First, for each level, the voters that domains hold
-   * beyond the number that a group of `count` may lose. Then, for each level, the pairs that share a domain.
-   */
-  #exposure(voters: readonly number[], count: number = voters.length): number[] {
-    const tolerated = Math.floor((count - 1) / 2);
-    const levels = this.#levels.map(({ domains }) => {
-      const own = voters.map((voter) => domains.get(voter) ?? voter);
-      // For each voter, the earlier voters in its domain.
-      return own.map((domain, at) => own.filter((other, before) => before < at && other === domain).length);
-    });
-    return [
-      ...levels.map((earlier) => earlier.filter((neighbours) => neighbours >= tolerated).length),
-      ...levels.map((earlier) => earlier.reduce((sum, neighbours) => sum + neighbours, 0)),
-    ];
+  /** Whether no choice of homes is better at any level. It spares large clusters the search for a better one. */
+  #isBestSpread(voters: readonly number[]): boolean {
+    const { length } = voters;
+    const best = exposureOf(
+      this.#fewestNeighbours.map((neighbours) => neighbours.slice(0, length)),
+      length,
+    );
+    return voters.every((voter) => this.homes.includes(voter)) && compare(this.#exposure(voters), best) === 0;
   }
+
+  #exposure(voters: readonly number[], count: number = voters.length): number[] {
+    return exposureOf(
+      this.#levels.map((level) => earlierNeighbours(level, voters)),
+      count,
+    );
+  }
+}
+
+/** For each node, the number of nodes before it that share its domain. */
+function earlierNeighbours({ domains }: DomainLevel, nodes: readonly number[]): number[] {
+  const own = nodes.map((node) => domains.get(node) ?? node);
+  return own.map((domain, at) => {
+    let neighbours = 0;
+    for (let before = 0; before < at; before++) if (own[before] === domain) neighbours++;
+    return neighbours;
+  });
+}
+
+/**
+ * How badly voters are spread; the lower list is the better one. First, for each level, the voters that domains hold
+ * beyond the number that a group of `count` may lose. Then, for each level, the pairs that share a domain.
+ *
+ * @param levels The `earlierNeighbours` of the voters at each level
+ */
+function exposureOf(levels: readonly (readonly number[])[], count: number): number[] {
+  const tolerated = Math.floor((count - 1) / 2);
+  const excess = levels.map((earlier) => earlier.reduce((sum, each) => sum + Number(each >= tolerated), 0));
+  return excess.concat(levels.map((earlier) => earlier.reduce((sum, each) => sum + each, 0)));
 }
 
 /** The item with the lowest rank; of equal ones, the first. */

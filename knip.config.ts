@@ -56,7 +56,7 @@ const config: KnipConfig = {
   },
   // An exported function may name a type of its own file.
   ignoreExportsUsedInFile: { interface: true, type: true },
-  ignoreBinaries: ['flotilla', 'go', 'mount', 'nx', 'openssl', 'prlimit', 'umount', 'unshare'],
+  ignoreBinaries: ['flotilla', 'go', 'mount', 'nx', 'openssl', 'prlimit', 'script', 'umount', 'unshare'],
   // The native QUIC library is an optional peer that is imported on request. Two limits may have the same value.
   exclude: ['optionalPeerDependencies', 'duplicates'],
   // The projects in vitest.config.ts depend on the command line.

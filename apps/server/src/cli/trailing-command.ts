@@ -1,8 +1,8 @@
 import type { Command } from 'commander';
 
 /**
- * For `flotilla lock NAME COMMAND…` and the like: puts `--` before NAME and moves the options of `flotilla` before it,
- * so that every word from COMMAND on stays the command's. Returns other command lines as they are.
+ * For `flotilla lock NAME COMMAND…` and the like: reorders the words to `lock OPTIONS -- NAME COMMAND…`, so that every
+ * word from COMMAND on stays the command's. Returns other command lines as they are.
  */
 export function separateCommand(args: readonly string[], program: Command): readonly string[] {
   const [first = '', ...rest] = args;

@@ -7,7 +7,8 @@ import { isRunning, outputOf, sendSignal } from './shell.js';
 const MARKS = 'FLOTILLA_LOCK_MARKS';
 
 /** Prints the path of `prlimit` if the program `$1` can be executed and the limit `$2` can be set. */
-const FIND_PRLIMIT = `file=$(command -v -- "$1") && [ -f "$file" ] && [ -x "$file" ] && prlimit "$2" true && command -v prlimit`;
+const FIND_PRLIMIT = `
+file=$(command -v -- "$1") && [ -f "$file" ] && [ -x "$file" ] && prlimit "$2" true && command -v prlimit`;
 
 /**
  * Defines `table`, which prints `PID PARENT GROUP START IS_MARKED` for each process that is not a zombie. The script
@@ -97,8 +98,8 @@ export class CommandProcesses {
   }
 
   /**
-   * The command line that also sets the limit: Node has no `setrlimit`, so `prlimit` does it and replaces itself with the
-   * command. Without `prlimit`, and for a program that will fail to start, the command line stays as it is.
+   * The command line that also sets the limit: Node has no `setrlimit`, so `prlimit` does it and replaces itself with
+   * the command. Without `prlimit`, and for a program that will fail to start, the command line stays as it is.
    */
   async withMarkedLimit(command: readonly string[]): Promise<readonly string[]> {
     const limit = `--locks=${this.#mark}:`;

@@ -10,8 +10,8 @@ import { runWhileHeld } from './run-while-held.js';
 import { claimTick } from './tick.js';
 
 /**
- * Takes a lock and runs a command under it, or, without a command, holds the lock until interrupted. Sets the exit code:
- * the command's, or the one that the options give for a busy lock, a lost lock and an unavailable cluster.
+ * Takes a lock and runs a command under it, or, without a command, holds the lock until interrupted. Sets the exit
+ * code: the command's, or the one that the options give for a busy lock, a lost lock and an unavailable cluster.
  */
 export async function hold(claim: Claim, words: readonly string[], options: HoldOptions): Promise<void> {
   const command = commandOf(words, options);

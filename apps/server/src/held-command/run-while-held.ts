@@ -9,7 +9,7 @@ import { CommandProcesses } from './command-processes.js';
 import { SignalRelay } from './signal-relay.js';
 import { Watchdog } from './watchdog.js';
 
-/** Exit codes of a shell: a command cannot be executed, is not found, or was ended by signal 0. */
+/** Exit codes of a shell. It adds the number of the signal that ended a command to the last. */
 const NOT_EXECUTABLE = 126;
 const NOT_FOUND = 127;
 const SIGNALLED = 128;
@@ -59,8 +59,9 @@ export async function runWhileHeld(
   const exited = exitOf(marked, processes, lock.token);
   watchdog.arm();
   const { code, signal } = await exited;
-  if (canScan && (options.waitsForBackground || stopping.aborted))
+  if (canScan && (options.waitsForBackground || stopping.aborted)) {
     await backgroundEnds(processes, watchdog, relay, options);
+  }
   await relay.settled();
   if (stopping.aborted || lock.signal.aborted) return 'lost';
   if (signal === 'SIGINT' && relay.wasCtrlC) process.once('exit', dieOfCtrlC);

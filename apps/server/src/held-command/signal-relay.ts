@@ -18,8 +18,8 @@ done
 `;
 
 /**
- * Passes signals on to a command, unless it got them too. Ctrl-C and `kill -- -GROUP` reach the whole process group, but
- * Node does not tell where a signal came from. So a witness process in the same group says whether it also got it.
+ * Passes signals on to a command, unless it got them too. Ctrl-C and `kill -- -GROUP` reach the whole process group,
+ * but Node does not tell where a signal came from. So a witness process in the group says whether it also got it.
  */
 export class SignalRelay implements Disposable {
   /** Only background processes are left. */

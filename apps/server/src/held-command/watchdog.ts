@@ -109,8 +109,9 @@ export class Watchdog implements AsyncDisposable {
 
   #stopNow(cause: unknown): void {
     if (this.stopping.aborted) return;
-    this.#stopping.abort(cause);
     if (this.#countdown !== undefined) this.#start(0, Math.min(this.#graceMs, this.#killAt - Date.now()));
+    // Last, because a listener may block on a full pipe.
+    this.#stopping.abort(cause);
   }
 
   #start(termInMs: number, killInMs: number): void {

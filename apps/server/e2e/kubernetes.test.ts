@@ -64,21 +64,21 @@ test('the commands of docs/kubernetes.md start one cluster, which survives scali
   });
   const { clusterId } = await statusAt(set.httpOf(0));
 
-  await step('pod 0 loses its volume, and replaces its former self', async () => {
+  await step('pod 0 loses its volume and joins', async () => {
     await set.stop(0);
     await rm(set.volumeOf(0), { recursive: true });
     await set.start(0);
     await set.ready(0);
     expect(await statusAt(set.httpOf(0))).toMatchObject({ clusterId });
+  });
+
+  await step('three more pods join at once, while pod 0 replaces its former node', async () => {
+    await set.start(3, 4, 5);
+    await set.ready(3, 4, 5);
     await until(
       'one member has its name',
       async () => (await flotilla('members list')).split('flotilla-0 ').length === 2,
     );
-  });
-
-  await step('three more pods join at once', async () => {
-    await set.start(3, 4, 5);
-    await set.ready(3, 4, 5);
   });
 
   await step('a removed pod stays alive without joining again', async () => {

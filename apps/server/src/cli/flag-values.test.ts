@@ -16,7 +16,7 @@ function read(line: string): { values: Record<string, unknown>; warnings: string
     .option('--ttl-ms <ms>', '', wholeNumber(1, 60_000));
   const warnings: string[] = [];
   const warn = (message: string): void => void warnings.push(message);
-  readValuesAlike(command, { isWindows: false, home: () => '/home/ada', exists: () => false, warn });
+  readValuesAlike(command, { isWindows: false, home: () => '/ada', exists: () => false, warn });
   command.parse(line.split(' '), { from: 'user' });
   return { values: { ...command.opts(), file: command.processedArgs[0] }, warnings };
 }
@@ -36,7 +36,7 @@ test('of another flag the last value counts, with a warning if the values differ
 });
 
 test('~ is expanded in paths, and nowhere else', () => {
-  const path = join('/home/ada', 'x');
+  const path = join('/ada', 'x');
   expect(read('~/x --out=~/x --prefix=~/x --add=~/x').values).toMatchObject({
     file: path,
     out: path,

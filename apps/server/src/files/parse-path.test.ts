@@ -2,7 +2,7 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { parsePath, type PathHost } from './parse-path.js';
 
-const linux: PathHost = { isWindows: false, home: () => '/home/ada', exists: () => false, warn: expect.unreachable };
+const linux: PathHost = { isWindows: false, home: () => '/ada', exists: () => false, warn: expect.unreachable };
 const windows: PathHost = { ...linux, isWindows: true };
 
 test.each(['-', 'data', './~/data', '/srv/a\\x2db', '~draft.txt', 'a/$b', 'c:d'])('%s stays as it is', (text) => {
@@ -10,9 +10,9 @@ test.each(['-', 'data', './~/data', '/srv/a\\x2db', '~draft.txt', 'a/$b', 'c:d']
 });
 
 test('a leading ~ is the home folder', () => {
-  expect(parsePath('~', '--out', linux)).toBe(join('/home/ada'));
-  expect(parsePath('~/data', '--out', linux)).toBe(join('/home/ada', 'data'));
-  expect(parsePath('~\\data', '--out', windows)).toBe(join('/home/ada', '\\data'));
+  expect(parsePath('~', '--out', linux)).toBe(join('/ada'));
+  expect(parsePath('~/data', '--out', linux)).toBe(join('/ada', 'data'));
+  expect(parsePath('~\\data', '--out', windows)).toBe(join('/ada', '\\data'));
   expect(() => parsePath('~/data', '--out', { ...linux, home: () => undefined })).toThrow(/--allow-sys=homedir/);
 });
 

@@ -14,11 +14,6 @@ const NAME_PROBLEMS: Readonly<Record<string, string>> = {
   EROFS: 'the file system is read-only',
 };
 
-/** Whether an error of the system is caused by the name that the user gave. */
-export function isNameProblem(error: unknown): boolean {
-  return ((error as NodeJS.ErrnoException | undefined)?.code ?? '') in NAME_PROBLEMS;
-}
-
 /** The refusal of a file that the user named. */
 export function unusable(use: 'read' | 'write', name: string, why: string): FlotillaError<'InvalidArgument'> {
   const reason = `cannot ${use} ${name}: ${why}`;

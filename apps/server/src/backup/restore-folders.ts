@@ -1,10 +1,10 @@
-import { mkdir, readdir, rm, rmdir } from 'node:fs/promises';
+import { mkdir, mkdtemp, readdir, rm, rmdir } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { FlotillaError, isFlotillaError } from '@flotilla/errors';
+import { FlotillaError } from '@flotilla/errors';
 import { systemRuntime } from '@flotilla/runtime/system';
 import type { NodeStorage } from '@flotilla/storage';
 import { openNodeStorage } from '@flotilla/storage-node';
-import { isNameProblem, openError } from './file-errors.js';
+import { openError } from './file-errors.js';
 
 /** Names that a data folder may have before it is used: a file system's own, and what an interrupted restore left. */
 const HARMLESS: ReadonlySet<string> = new Set([
@@ -37,6 +37,8 @@ export class RestoreFolders implements AsyncDisposable {
     try {
       await this.#create(folder);
       before = await readdir(folder);
+      // Tries a write, because `access` needs a further permission on Deno.
+      await rmdir(await mkdtemp(join(folder, '.writable-')));
     } catch (error) {
       throw openError('write', folder, error);
     }
@@ -45,11 +47,7 @@ export class RestoreFolders implements AsyncDisposable {
       const reason = `${folder} is not empty: it holds ${foreign}. Restore into an empty folder`;
       throw new FlotillaError('InvalidArgument', { message: reason, details: { argument: 'dataFolder', reason } });
     }
-    const storage = await openNodeStorage({ folder, runtime: systemRuntime }).catch((error: unknown) => {
-      throw isFlotillaError(error, 'StorageFailed') && isNameProblem(error.cause)
-        ? openError('write', folder, error.cause)
-        : error;
-    });
+    const storage = await openNodeStorage({ folder, runtime: systemRuntime });
     this.#opened.push({ folder, before, storage });
     return storage;
   }

@@ -106,11 +106,11 @@ describe.skipIf(process.platform !== 'linux').each(runtimesInUse)('flotilla lock
     expect(await desk.lines('three')).toEqual(['three', 'three']);
   });
 
-  test('the exit code is what a shell would report', async () => {
+  test('the exit code is 2 if there is no command to start, and 128 + N after signal N', async () => {
     const desk = await Desk.open(runtime);
     const commands = ['no-such-program', '/dev/null', `-c 'kill -9 $$'`, '--'];
     const { stdout } = await desk.run(commands.map((each) => `flotilla lock $L ${each}; echo $?`).join('\n'));
-    expect(stdout).toBe('127\n126\n137\n2\n');
+    expect(stdout).toBe('2\n2\n137\n2\n');
   });
 
   test('background processes keep the lock until they end', async () => {

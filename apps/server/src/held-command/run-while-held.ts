@@ -4,14 +4,11 @@ import { setTimeout } from 'node:timers/promises';
 import type { Lock } from '@flotilla/client';
 import { FlotillaError } from '@flotilla/errors';
 import { isNotCapable } from '../deno/deno.js';
-import { WithExitCode } from '../errors/exit-code.js';
 import { CommandProcesses } from './command-processes.js';
 import { SignalRelay } from './signal-relay.js';
 import { Watchdog } from './watchdog.js';
 
-/** Exit codes of a shell. It adds the number of the signal that ended a command to the last. */
-const NOT_EXECUTABLE = 126;
-const NOT_FOUND = 127;
+/** As in a shell, the exit code after a signal is this plus the signal's number. */
 const SIGNALLED = 128;
 /** The pause between two looks for background processes grows from the first to the longest, in ms. */
 const FIRST_PAUSE_MS = 20;
@@ -83,8 +80,7 @@ async function exitOf(
     const why = code === 'ENOENT' ? 'command not found' : code === 'EACCES' ? 'permission denied' : message;
     const reason = `${command[0]} cannot be started: ${why}`;
     const details = { argument: 'command', reason };
-    const error = new FlotillaError('InvalidArgument', { message: reason, details, cause });
-    throw new WithExitCode(error, code === 'ENOENT' ? NOT_FOUND : NOT_EXECUTABLE);
+    throw new FlotillaError('InvalidArgument', { message: reason, details, cause });
   }
 }
 

@@ -24,7 +24,7 @@ class SizedCluster {
 
   async found(...names: string[]): Promise<void> {
     await this.world.startCluster(...names);
-    await this.world.until(() => this.first.mayUse(3) && this.world.settled(names.length));
+    await this.world.until(() => this.first.mayUse(3) && (names.length < 3 || this.world.settled(3)));
   }
 
   async add(name: string, limit?: number, config: Partial<ClusterNodeConfig> = {}): Promise<number> {
@@ -136,6 +136,19 @@ describe('a server that returns empty', () => {
     expect((await cluster.rest()).remark).toBe('placement is even');
     expect(cluster.members()).toEqual([1, 2, last]);
     expect(cluster.votesOf(last)).toBe(GROUPS.length);
+  });
+
+  test('is known by its name if all servers restart before its former node is out', async () => {
+    const cluster = new SizedCluster();
+    await cluster.found('a', 'b');
+    await cluster.add('c', undefined, { nodeName: 'c' });
+    await cluster.rest();
+    await returnEmpty(cluster, 'c', 0);
+    const servers = cluster.world.running;
+    for (const server of servers) await server.stop();
+    for (const server of servers) await server.start();
+    await cluster.world.allReady(...servers);
+    await cluster.world.until(() => cluster.members().join() === '1,2,4');
   });
 
   test('after its replicas found new homes leaves no ghost in group 0', async () => {

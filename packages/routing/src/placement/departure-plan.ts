@@ -79,10 +79,12 @@ function substituteFor(input: DeparturePlanInput, rule: PlacementRule, group: nu
   const left = voters.length - 1;
   if (left >= votersMax(group, replicationFactor)) return 0;
   if (group === METADATA_GROUP && left >= Math.max(rule.votersMin(group), rule.voterCount(group, remove))) return 0;
-  // A node without an address gets replicas only as a last resort.
-  const servers = nodesInState(topology, 'active').flatMap(({ id, voter }) => (voter && reachable.has(id) ? id : []));
+  // The last resort is a node without an address, or one that runs and will be active in a moment.
+  const servers = nodesInState(topology, 'active', 'joining').flatMap(({ id, voter }) =>
+    voter && reachable.has(id) ? id : [],
+  );
   const to = best ?? rule.bestHome(group, remove, FILL.required, servers);
-  const shortage = to === undefined && rule.votes(group, remove) ? rule.shortage(group, remove) : undefined;
+  const shortage = to === undefined && rule.votes(group, remove) ? rule.shortage(group, remove, servers) : undefined;
   if (shortage !== undefined) throw noRoom(refused, shortage);
   return to ?? 0;
 }

@@ -30,7 +30,6 @@ function inputOf({ topology, table }: Cluster, fields: Partial<ReplicaPlanInput>
     replicationFactor: 3,
     reachable: new Set(topology.nodes.keys()),
     dead: new Set(),
-    domains: new Map(),
     leaders: new Map(),
     sizes: new Map(),
     movingMax: Infinity,
@@ -177,9 +176,10 @@ describe('failure domains', () => {
 
   test('replicas of a group spread over zones, though the nodes hold equally many', () => {
     const cluster = clusterOf({ 1: [[1, 2, 3]], 2: [[4, 5, 6]] }, 1, 2, 3, 4, 5, 6);
-    const { input } = settled(inputOf(cluster, { domains: zones('a', 'a', 'b', 'b', 'c', 'c') }));
+    const domains = zones('a', 'a', 'b', 'b', 'c', 'c');
+    const { input } = settled(inputOf(cluster, { domains }));
     for (const { voters } of dataGroups(input)) {
-      expect(new Set(voters.map((voter) => input.domains.get(voter))).size).toBe(3);
+      expect(new Set(voters.map((voter) => domains.get(voter))).size).toBe(3);
     }
     expect(loads(input)).toEqual([1, 1, 1, 1, 1, 1]);
   });
@@ -208,14 +208,16 @@ describe('any cluster', () => {
       );
       const table = Object.fromEntries(voters.map((list, at) => [at + 1, [list] as [number[]]]));
       const cluster = clusterOf(table, ...Array.from({ length: nodes }, (_, at) => at + 1));
-      const domains = new Map(zones.flatMap((zone, at) => (zone === undefined ? [] : [[at + 1, zone]])));
-      return { input: inputOf(cluster, { replicationFactor, movingMax, domains }), dead };
+      const labels = new Map(
+        zones.slice(0, nodes).map((zone, at) => [at + 1, zone === undefined ? [] : [`zone=${zone}`]]),
+      );
+      return { input: inputOf(cluster, { replicationFactor, movingMax, labels }), dead };
     });
 
   test('without failure domains ends even within one, at the replication factor, by as few moves as can be', () => {
     fc.assert(
       fc.property(anyCluster, ({ input: start }) => {
-        const { input, moves } = settled({ ...start, domains: new Map() });
+        const { input, moves } = settled({ ...start, labels: new Map() });
         expect(spread(loads(input))).toBeLessThanOrEqual(1);
         const wanted = Math.min(start.replicationFactor, start.topology.nodes.size);
         expect(dataGroups(input).every(({ voters }) => voters.length === wanted)).toBe(true);
@@ -232,7 +234,7 @@ describe('any cluster', () => {
     fc.assert(
       fc.property(anyCluster, ({ input: start }) => {
         const { input } = settled(start);
-        const domainOf = (node: number): string | number => input.domains.get(node) ?? node;
+        const domainOf = (node: number): string | number => input.labels?.get(node)?.[0] ?? node;
         const all = new Set([...input.topology.nodes.keys()].map(domainOf)).size;
         for (const { voters } of dataGroups(input)) {
           expect(new Set(voters.map(domainOf)).size).toBe(Math.min(all, voters.length));

@@ -10,8 +10,10 @@ import type { KeyDeletions } from '../watch/key-deletions.js';
 import type { LockKeys } from './lock-keys.js';
 import { WaiterLimit } from './waiter-limit.js';
 
-/** Waiters of one client in one queue of the cluster. */
+/** Waiters of one client in one queue. Each entry and each hand-over reads the whole queue on the servers. */
 const QUEUED_MAX = 1_024;
+/** Entries into one queue in flight. A larger burst would delay keep-alives until all waiters had to enter again. */
+const ENTERING_MAX = 16;
 /** Until a key is watched again after all nodes refused the client, in ms. */
 const REFUSED_MS = 1_000;
 
@@ -51,7 +53,8 @@ type Predecessor = Pick<Place, 'before' | 'revision'>;
  */
 export class LockQueue {
   readonly #options: LockQueueOptions;
-  readonly #limit = new WaiterLimit(QUEUED_MAX);
+  readonly #queued = new WaiterLimit(QUEUED_MAX);
+  readonly #entering = new WaiterLimit(ENTERING_MAX);
 
   constructor(options: LockQueueOptions) {
     this.#options = options;
@@ -73,9 +76,12 @@ export class LockQueue {
   wait(request: LockRequest, options: CallOptions): Promise<Place> {
     const { long, outage } = this.#options;
     const { keys, keyspace } = request;
+    const queue = `${keyspace} ${keys.kind} ${keys.name}`;
     const take = async (signal: AbortSignal): Promise<Place> => {
       for (;;) {
-        const place = await long.retry(keyspace, signal, () => this.#enter(request, [], { signal }));
+        const place = await this.#entering.run(queue, signal, () =>
+          long.retry(keyspace, signal, () => this.#enter(request, [], { signal })),
+        );
         if (place === undefined) continue;
         if (place.before !== undefined) await this.#waitForTurn(request, place, signal);
         if (!place.lease.isLost) return place;
@@ -84,7 +90,7 @@ export class LockQueue {
     return long.wait(
       'waiting for the lock',
       options,
-      (signal) => this.#limit.run(`${keyspace} ${keys.kind} ${keys.name}`, signal, () => take(signal)),
+      (signal) => this.#queued.run(queue, signal, () => take(signal)),
       () => outage(keyspace, keys.prefix),
     );
   }

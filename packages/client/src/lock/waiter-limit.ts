@@ -6,10 +6,7 @@ interface Waiters {
   readonly backlog: Set<() => void>;
 }
 
-/**
- * Limits how many waiters of this client are in one queue of the cluster. The others wait here, in order. Each entry
- * and each hand-over reads the whole queue on the servers, so a queue without a limit would stall its group.
- */
+/** Limits how many waiters of each queue take a step at once. The others wait here, in order. */
 export class WaiterLimit {
   readonly #max: number;
   readonly #queues = new Map<string, Waiters>();
@@ -18,14 +15,14 @@ export class WaiterLimit {
     this.#max = max;
   }
 
-  /** Runs `wait` when the queue has room. Rejects with the signal's reason if that aborts first. */
-  async run<T>(queue: string, signal: AbortSignal, wait: () => Promise<T>): Promise<T> {
+  /** Runs `step` when the limit allows it. Rejects with the signal's reason if that aborts first. */
+  async run<T>(queue: string, signal: AbortSignal, step: () => Promise<T>): Promise<T> {
     const waiters = this.#queues.get(queue) ?? { admitted: 0, backlog: new Set() };
     this.#queues.set(queue, waiters);
     if (waiters.admitted < this.#max) waiters.admitted++;
     else await admission(waiters, signal);
     try {
-      return await wait();
+      return await step();
     } finally {
       const [next] = waiters.backlog;
       if (next !== undefined) next();

@@ -207,7 +207,7 @@ export class KeptLeases implements HeldLeaseOwner {
     return this.#revoke(lease.keyspace, lease.id);
   }
 
-  /** Ends a lease that may exist. An outage does not count against a lease, so this waits until the outage is over. */
+  /** Ends a lease that may exist. Retries through an outage, since its keys would block others after it. */
   async #revoke(keyspace: number, id: number): Promise<void> {
     const { signal } = this.#closed;
     this.#pending++;

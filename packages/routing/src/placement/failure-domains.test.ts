@@ -57,6 +57,15 @@ describe('the risks of a placement', () => {
     expect(domainRisks(labels, groups)).toEqual([{ domain: 'region=eu,zone=a', nodes: [1, 2], groups: [1] }]);
   });
 
+  test('count voters that are down as lost, and leave out a group that has stopped already', () => {
+    const labels = labelsOf('zone=a', 'zone=a', 'zone=b', 'zone=b', 'zone=c');
+    const degraded = [
+      { group: 0, voters: [1, 2, 3, 4, 5], liveVoters: [2, 3, 4, 5] },
+      { group: 1, voters: [1, 3, 5], liveVoters: [3] },
+    ];
+    expect(domainRisks(labels, degraded)).toEqual([{ domain: 'zone=b', nodes: [3, 4], groups: [0] }]);
+  });
+
   test('include the only zone of a cluster, and nothing without labels', () => {
     expect(domainRisks(labelsOf('zone=a', 'zone=a', 'zone=a', 'zone=a'), groups)).toMatchObject([{ groups: [1, 2] }]);
     expect(domainRisks(labelsOf('', '', '', ''), groups)).toEqual([]);

@@ -15,6 +15,13 @@ export interface DomainRisk {
   readonly groups: readonly number[];
 }
 
+interface GroupVoters {
+  readonly group: number;
+  readonly voters: readonly number[];
+  /** Those that work (default: all). */
+  readonly liveVoters?: readonly number[];
+}
+
 /** The well-known levels. Each lies within those of a lower rank. Zones and data centres nest either way in practice. */
 const RANKS: ReadonlyMap<string, number> = new Map([
   ['cloud', 0],
@@ -72,7 +79,7 @@ export function failureDomains(labels: ReadonlyMap<number, readonly string[]>): 
  */
 export function domainRisks(
   labels: ReadonlyMap<number, readonly string[]>,
-  groups: readonly { readonly group: number; readonly voters: readonly number[] }[],
+  groups: readonly GroupVoters[],
 ): DomainRisk[] {
   const all = failureDomains(labels).flatMap(({ domains }) =>
     [...new Set(domains.values())].toSorted().map((domain) => ({
@@ -85,11 +92,13 @@ export function domainRisks(
   return (partial.length > 0 ? partial : all).flatMap(({ domain, nodes }) => {
     if (seen.has(nodes.join())) return [];
     seen.add(nodes.join());
-    const stopped = groups.filter(
-      ({ voters }) => voters.length > 0 && voters.filter((voter) => nodes.includes(voter)).length * 2 >= voters.length,
-    );
+    const stopped = groups.filter((group) => hasMajority(group, []) && !hasMajority(group, nodes));
     return stopped.length === 0 ? [] : { domain, nodes, groups: stopped.map(({ group }) => group) };
   });
+}
+
+function hasMajority({ voters, liveVoters = voters }: GroupVoters, lost: readonly number[]): boolean {
+  return liveVoters.filter((voter) => !lost.includes(voter)).length * 2 > voters.length;
 }
 
 function placeOf(labels: readonly string[]): Place {

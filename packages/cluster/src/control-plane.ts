@@ -152,7 +152,7 @@ export class ControlPlane implements GroupObserver {
       },
       traffic: options.traffic,
       memory: options.memory,
-      strays: () => this.#strays.due,
+      strays: () => this.#strays,
       replaceParts: options.rebalancerParts,
       onEvent,
     });

@@ -138,6 +138,19 @@ describe('a server that returns empty', () => {
     expect(cluster.votesOf(last)).toBe(GROUPS.length);
   });
 
+  test('gets no only copy of a group while its own disk may come back', async () => {
+    const cluster = new SizedCluster({ replicationFactor: 1 });
+    await cluster.found('a');
+    await cluster.add('b');
+    await cluster.add('c');
+    await cluster.rest();
+    const empty = await returnEmpty(cluster, 'c', 0);
+    await cluster.world.virtual.advance(60_000);
+    expect(await cluster.rest()).toMatchObject({ placement: 'blocked', remark: expect.stringContaining('no quorum') });
+    expect(cluster.votesOf(empty)).toBe(0);
+    expect(cluster.members()).toEqual([1, 2, 3, empty]);
+  });
+
   test('is known by its name if all servers restart before its former node is out', async () => {
     const cluster = new SizedCluster();
     await cluster.found('a', 'b');

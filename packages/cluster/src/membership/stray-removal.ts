@@ -55,6 +55,18 @@ export class StrayRemoval {
     );
   }
 
+  /**
+   * Nodes that run in the place of a stray that votes. The server's own disk may only be mounted late: when it is back,
+   * whatever was moved to such a node is lost.
+   */
+  get provisional(): number[] {
+    const { topology } = this.#options.metadata.state;
+    return [...this.#strays].flatMap(([node, { addresses }]) => {
+      const info = topology.nodes.get(node);
+      return info !== undefined && this.#votes(node) ? (ownerOf(topology, info, addresses) ?? []) : [];
+    });
+  }
+
   /** The cluster changed. */
   changed({ topology }: MetadataState, { topology: previous }: MetadataState): void {
     const sinceMs = this.#options.runtime.now();
@@ -87,8 +99,8 @@ export class StrayRemoval {
     const { runtime, graceMs, metadata, onEvent } = this.#options;
     for (const [node, stray] of this.#strays) {
       const owner = metadata.acting ? this.#successorOf(node, stray) : undefined;
-      const isProvisional = owner !== undefined && owner < node && !this.#votes(node);
-      if (owner === undefined || (!isProvisional && runtime.now() - stray.sinceMs < graceMs)) continue;
+      const isEmpty = owner !== undefined && owner < node && !this.#votes(node);
+      if (owner === undefined || (!isEmpty && runtime.now() - stray.sinceMs < graceMs)) continue;
       try {
         await this.#takeOut(node, owner);
         onEvent({ name: 'member.stray_removed', node, owner });

@@ -72,7 +72,7 @@ class Sweeps {
       balancer: { weigh: () => undefined },
       loads: { read: () => this.#loads() },
       sizes: { of: async () => undefined },
-      strays: () => [],
+      strays: () => ({ due: [], provisional: [] }),
       gate: { electing: () => this.electing },
       dispatcher: {
         dispatch: async (moves) => {

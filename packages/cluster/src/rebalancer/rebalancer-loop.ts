@@ -2,6 +2,7 @@ import { FlotillaError, toFlotillaError } from '@flotilla/errors';
 import { delay, type Runtime } from '@flotilla/runtime';
 import type { LeaderBalancer } from '../membership/leader-balancer.js';
 import type { MetadataAuthority } from '../membership/metadata-group.js';
+import type { StrayRemoval } from '../membership/stray-removal.js';
 import { isStalePlan } from '../metadata/metadata-changes.js';
 import type { MetadataState } from '../metadata/metadata-state.js';
 import type { LeaderFinder } from '../metadata/through-leader.js';
@@ -29,8 +30,7 @@ export interface RebalancerLoopOptions extends Partial<SplitThresholds> {
   readonly gate: ElectionGate;
   readonly dispatcher: MoveDispatcher;
   readonly sizes: Pick<VshardSizes, 'of'>;
-  /** Unreachable nodes that are about to be replaced. */
-  readonly strays: () => readonly number[];
+  readonly strays: () => Pick<StrayRemoval, 'due' | 'provisional'>;
   /** From the end of a sweep to the next one (ms). */
   readonly intervalMs: number;
   /** A kick waits for this long, and all kicks of that time are one (ms). */
@@ -210,13 +210,15 @@ export class RebalancerLoop {
     this.#absences.look(state.topology.nodes.keys(), heard, nowMs);
     const dead = this.#deadAt(nowMs);
     const dying = [...this.#deadAt(nowMs + SOON_MS)].filter((node) => !dead.has(node) && !heard.has(node));
+    const strays = this.#options.strays();
     const findings = {
       state,
       loads: answers,
       rates: this.#rates.rates,
       leaders: leadersOf(state, leaders),
       dead,
-      leaving: new Set([...this.#options.strays(), ...dying]),
+      leaving: new Set([...strays.due, ...dying]),
+      provisional: new Set(strays.provisional),
       cooling: new Set([...this.#coolingUntilMs].filter(([, untilMs]) => untilMs > nowMs).map(([group]) => group)),
     };
     const { moves, remark, placement } = mode === 'vacancies' ? planVacancies(findings) : planSweep(findings);

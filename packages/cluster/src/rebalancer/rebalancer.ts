@@ -6,6 +6,7 @@ import type { Peers } from '../liveness/peers.js';
 import type { LeaderBalancer } from '../membership/leader-balancer.js';
 import { LeaderCommand } from '../membership/leader-command.js';
 import type { MetadataAuthority } from '../membership/metadata-group.js';
+import type { StrayRemoval } from '../membership/stray-removal.js';
 import type { MetadataState } from '../metadata/metadata-state.js';
 import { type LeaderFinder, redirect } from '../metadata/through-leader.js';
 import type { HostedGroups, WaitOptions } from '../multi-raft/hosted-groups.js';
@@ -50,8 +51,7 @@ export interface RebalancerOptions {
   readonly groups: HostedGroups;
   readonly traffic: ClientTraffic;
   readonly memory: () => NodeMemory | undefined;
-  /** Unreachable nodes that are about to be replaced. */
-  readonly strays: () => readonly number[];
+  readonly strays: () => Pick<StrayRemoval, 'due' | 'provisional'>;
   readonly balancer: Pick<LeaderBalancer, 'weigh'>;
   readonly replaceParts: ReplaceRebalancerParts | undefined;
   readonly onEvent: (event: RebalancerEvent) => void;

@@ -26,6 +26,8 @@ export interface SweepFindings {
   readonly dead: ReadonlySet<number>;
   /** Nodes that will soon be replaced if they stay away. */
   readonly leaving: ReadonlySet<number>;
+  /** Nodes that have not yet replaced the former node of their server. */
+  readonly provisional: ReadonlySet<number>;
   /** Groups that moved by load lately. */
   readonly cooling: ReadonlySet<number>;
 }
@@ -99,8 +101,9 @@ function withoutMoves({ state, leaving }: SweepFindings, input: ReplicaPlanInput
   );
 }
 
-function replicaPlanInput({ state, loads, leaders, dead }: SweepFindings, movingMax: number): ReplicaPlanInput {
-  return { ...inputOfLoads(state, loads), dead, leaders, sizes: sizesOf(loads), movingMax };
+function replicaPlanInput(findings: SweepFindings, movingMax: number): ReplicaPlanInput {
+  const { state, loads, leaders, dead, provisional } = findings;
+  return { ...inputOfLoads(state, loads), dead, provisional, leaders, sizes: sizesOf(loads), movingMax };
 }
 
 function sizesOf(loads: readonly NodeLoad[]): Map<number, number> {

@@ -16,6 +16,8 @@ export interface PlacementInput {
   readonly replicationFactor: number;
   /** Nodes that can be reached now. */
   readonly reachable: ReadonlySet<number>;
+  /** Nodes that may vanish with their disks, and so get only the replicas that a group lacks (default: none). */
+  readonly provisional?: ReadonlySet<number>;
   /** The labels of the nodes, such as `zone=a` (default: none). */
   readonly labels?: ReadonlyMap<number, readonly string[]>;
   /** The memory of the nodes, as far as it is known (default: unlimited). */
@@ -43,6 +45,8 @@ const TOLERANT_VOTERS = 3;
 export class PlacementRule {
   /** Nodes that may get replicas, ascending. */
   readonly homes: readonly number[];
+  /** The homes that are not provisional. Only they get a replica that another node could keep. */
+  readonly lastingHomes: readonly number[];
   readonly memory: MemoryLedger;
   readonly #input: PlacementInput;
   readonly #levels: readonly DomainLevel[];
@@ -57,6 +61,7 @@ export class PlacementRule {
     const { topology, targets, reachable, labels, memory = new Map<number, NodeMemory>(), domains } = input;
     this.#input = input;
     this.homes = homesOf(topology, reachable);
+    this.lastingHomes = this.homes.filter((home) => input.provisional?.has(home) !== true);
     this.memory = new MemoryLedger(memory, targets);
     const levels = domains === undefined ? failureDomains(labels ?? new Map()) : [{ name: 'zone', domains }];
     // A level at which no two nodes share a domain, such as `host`, cannot tell two placements apart.
@@ -177,7 +182,7 @@ export class PlacementRule {
     const voters = this.votersOf(group);
     if (this.#isBestSpread(voters)) return undefined;
     const moves = voters.flatMap((from) => {
-      const to = this.bestHome(group, from, fill);
+      const to = this.bestHome(group, from, fill, this.lastingHomes);
       return to === undefined || this.spreadChange({ group, from, to }) >= 0 ? [] : { group, from, to };
     });
     return least(moves, (move) => [

@@ -31,5 +31,5 @@ export function planReplicaLoad(input: ReplicaLoadPlanInput): PlannedMove[] {
       mayGoTo: (to) => mayMove && leaders?.get(group) !== node && rule.isHarmless({ group, from: node, to }),
     }));
   });
-  return planLoadExchange(pieces, rule.homes).map((move) => ({ ...move, reason: 'load' }));
+  return planLoadExchange(pieces, rule.lastingHomes).map((move) => ({ ...move, reason: 'load' }));
 }

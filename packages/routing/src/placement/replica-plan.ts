@@ -127,7 +127,7 @@ class ReplicaPlan {
     const movable = [...rule.groupsOf(from)].filter((group) => this.#atRest.has(group) && sizeOf(group) > 0);
     const fill = Math.min(FILL.required, share - RELIEF_MIN);
     for (const group of movable.toSorted((a, b) => sizeOf(b) - sizeOf(a) || a - b)) {
-      const to = rule.bestHome(group, from, fill);
+      const to = rule.bestHome(group, from, fill, rule.lastingHomes);
       if (to === undefined || (share <= FILL.critical && rule.spreadChange({ group, from, to }) > 0)) continue;
       this.#room--;
       this.#add('memory', { group, from, to });
@@ -159,7 +159,7 @@ class ReplicaPlan {
    * whether there was one.
    */
   #even(): boolean {
-    const { homes } = this.#rule;
+    const homes = this.#rule.lastingHomes;
     const load = (node: number): number => this.#rule.groupsOf(node).size;
     const emptiest = homes.toSorted((a, b) => load(a) - load(b) || a - b);
     for (const from of homes.toSorted((a, b) => load(b) - load(a) || a - b)) {

@@ -43,7 +43,9 @@ function listCommand(): Command {
             members.map((member) => [
               member.id,
               { text: member.name },
-              `${member.state}${member.voter ? '' : ', never votes'}${member.reachable ? '' : ', unreachable'}`,
+              {
+                text: `${member.state}${member.voter ? '' : ', never votes'}${member.reachable ? '' : ', unreachable'}`,
+              },
               member.addresses[0] ?? '-',
               numberRanges(member.voterOf),
               numberRanges(member.learnerOf),

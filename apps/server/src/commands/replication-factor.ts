@@ -9,9 +9,11 @@ import {
 } from '../cli/connection.js';
 import { wholeNumber } from '../cli/whole-number.js';
 import { ExitCode } from '../errors/exit-code.js';
+import { clusterHealth, problemText } from '../health/cluster-health.js';
+import type { Problem, ProblemKind } from '../health/problem.js';
 import { movesOf, newestReport } from '../moves/moves.js';
 import { confirmed } from '../output/confirm.js';
-import { json, line } from '../output/print.js';
+import { errorLine, json, line } from '../output/print.js';
 import { withProgress } from '../output/progress.js';
 
 interface FactorOptions extends ConnectionOptions {
@@ -19,17 +21,26 @@ interface FactorOptions extends ConnectionOptions {
   readonly yes?: true;
 }
 
+interface Replication {
+  readonly replicationFactor: number;
+  readonly movingGroups: number;
+  /** Why groups have fewer working voters than the factor. */
+  readonly problems: readonly Problem[];
+}
+
+const TOO_FEW_VOTERS = new Set<ProblemKind>(['no_quorum', 'voters_missing', 'too_few_replicas', 'single_server']);
+
 /** `flotilla replication-factor [COUNT]`. */
 export function replicationFactorCommand(): Command {
   return addConnectionOptions(
     new Command('replication-factor').argument('[count]', 'voters of each data group, 1 to 9', wholeNumber(1, 9)),
   )
     .description('show or change how many replicas each data group has')
-    .option('--wait', 'wait until every group has that many, with a progress bar')
+    .option('--wait', 'wait until every group has that many, or say what is missing and exit with 1')
     .option('--yes', 'do not ask before lowering it to 1')
     .action(async (count: number | undefined, options: FactorOptions, command: Command) => {
       await withClient(options, async (client) => {
-        const { replicationFactor: previous } = await factorOf(client);
+        const { replicationFactor: previous } = await replicationOf(client);
         const factor = count ?? previous;
         if (factor !== previous && !(await isWanted(factor, options))) {
           process.stderr.write('flotilla: nothing was changed. Add --yes to go on.\n');
@@ -45,18 +56,23 @@ export function replicationFactorCommand(): Command {
           });
           await withProgress('moving replicas', work, async () => movesOf(await client.admin.statuses()).length);
         }
-        const { movingGroups } = await factorOf(client);
-        if (options.json === true) json({ replicationFactor: factor, previous, movingGroups });
-        else line(factorText(factor, previous, movingGroups));
+        const { movingGroups, problems } = await replicationOf(client);
+        if (options.json === true) json({ replicationFactor: factor, previous, movingGroups, problems });
+        else {
+          line(factorText(factor, previous, movingGroups));
+          for (const problem of problems) errorLine(problemText(problem));
+        }
+        if (wait && problems.length > 0) process.exitCode = 1;
       });
     });
 }
 
-async function factorOf({ admin }: FlotillaClient): Promise<{ replicationFactor: number; movingGroups: number }> {
+async function replicationOf({ admin }: FlotillaClient): Promise<Replication> {
   const answers = await admin.statuses();
   const report = newestReport(answers) ?? answers.find((answer) => answer.reachable)?.report;
   if (report === undefined) throw answers.find((answer) => !answer.reachable)?.error ?? new Error('no server answers');
-  return { replicationFactor: report.replicationFactor, movingGroups: report.moves?.length ?? 0 };
+  const problems = clusterHealth(answers).problems.filter(({ kind }) => TOO_FEW_VOTERS.has(kind));
+  return { replicationFactor: report.replicationFactor, movingGroups: report.moves?.length ?? 0, problems };
 }
 
 /** Warns about a factor that is rarely meant. A single copy needs a confirmation. */

@@ -96,6 +96,11 @@ describe('a group has no leader', () => {
   });
 });
 
+test('nodes with the same name are told apart', () => {
+  const changes = { 1: () => ({ name: 'n3' }) };
+  expect(messages({ down: [3], changes })).toContain('n3 (node 3): nobody answers');
+});
+
 test('a node that only this client cannot reach still counts as a voter', () => {
   const answers = [...answersOf().slice(2), ...answersOf({ down: [1, 2] }).slice(0, 2)];
   expect(leaders(answers)).toEqual([1, 1]);

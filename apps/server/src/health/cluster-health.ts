@@ -21,7 +21,13 @@ export function clusterHealth(answers: readonly NodeAnswer[]): ClusterHealth {
   const reports = reportsOf(withoutRemoved(answers));
   const groups = groupsOf(answers);
   const names = nodeNames(answers);
-  const nameOf = (node: number): string => names.get(node) ?? `node ${node}`;
+  const members = [...reports.map(({ id }) => id), ...groups.flatMap(({ voters }) => voters)];
+  const nameOf = (node: number): string => {
+    const name = names.get(node);
+    if (name === undefined) return `node ${node}`;
+    // A server that came back empty has the name of its former node.
+    return members.some((other) => other !== node && names.get(other) === name) ? `${name} (node ${node})` : name;
+  };
   const problems = [
     ...groupProblems(groups, reports, nameOf),
     ...nodeProblems(answers, groups, nameOf),

@@ -16,8 +16,12 @@ import {
   OPEN_REPLICA,
   TRANSFER,
 } from '../src/membership/membership-requests.js';
+import { decodeMetadataEntry, encodeMetadataEntry } from '../src/metadata/metadata-entry.js';
 import { decodeMetadataResult, encodeMetadataResult } from '../src/metadata/metadata-result.js';
 import { decodeMetadataState, encodeMetadataState } from '../src/metadata/metadata-state.js';
+import { NODE_LOAD_WITH_MEMORY } from '../src/rebalancer/node-load.js';
+import { VSHARD_SIZES } from '../src/rebalancer/vshard-sizes.js';
+import { REPLICA_SURVEY } from '../src/repair/replica-survey.js';
 
 /*
  * Whatever the bytes, a decoder gives a value or an error of its own: no other error, and nothing that grows beyond the bytes. The bytes are good
@@ -73,10 +77,21 @@ function isRefused(decode: () => unknown): boolean {
   }
 }
 
-function survives<T>(codec: Codec<T>, value: T): void {
+function encoded<T>(codec: Codec<T>, value: T): Uint8Array {
   const writer = new ByteWriter(64);
   codec.write(writer, value);
-  const bytes = writer.copy();
+  return writer.copy();
+}
+
+/** The value has exactly these bytes, and its decoder survives changes of them. */
+function pinned<T>(codec: Codec<T>, value: T, bytes: readonly number[]): void {
+  expect([...encoded(codec, value)]).toEqual(bytes);
+  expect(codec.read(new ByteReader(Uint8Array.from(bytes)))).toEqual(value);
+  survives(codec, value);
+}
+
+function survives<T>(codec: Codec<T>, value: T): void {
+  const bytes = encoded(codec, value);
   let refusals = 0;
   fc.assert(
     fc.property(changes, (list) => {
@@ -115,15 +130,38 @@ describe('requests between nodes', () => {
     survives(MEMBER_COMMAND.question, { kind: 'pin', node: 1, add: ['ab'.repeat(32)], remove: ['cd'.repeat(32)] });
     survives(MEMBER_COMMAND.answer, { node: 4, index: 10 });
   });
+  test('survey of replicas', () => {
+    const log = { term: 9, lastTerm: 8, lastIndex: 300, commitIndex: 7, appliedIndex: 6 };
+    const replica = { group: 1, node: 2, ...log, voters: [2, 3], votersOutgoing: [4], released: [5] };
+    expect(REPLICA_SURVEY.id).toBe(19);
+    pinned(REPLICA_SURVEY.question, [1, 5], [2, 1, 5]);
+    pinned(REPLICA_SURVEY.answer, [replica], [1, 1, 2, 9, 8, 0xac, 2, 7, 6, 2, 2, 3, 1, 4, 1, 5]);
+  });
+  test('load and memory of a node', () => {
+    const memory = { quotas: [{ quota: 'q', used: 5, limit: 9 }], replicas: new Map([[2, new Map([['q', 4]])]]) };
+    const groups = [{ group: 2, canFork: true, isShortOfMemory: false, writes: 3, reads: 4, bytes: 5 }];
+    expect(NODE_LOAD_WITH_MEMORY.id).toBe(20);
+    survives(NODE_LOAD_WITH_MEMORY.answer, { node: 7, labels: ['zone=a'], hears: [1], cpu: 0.5, groups, memory });
+  });
+  test('sizes of vShards', () => {
+    expect(VSHARD_SIZES.id).toBe(21);
+    pinned(VSHARD_SIZES.question, 300, [0xac, 2]);
+    pinned(VSHARD_SIZES.answer, [300, 0, 7, 7], [4, 0xac, 2, 0, 7, 7]);
+  });
 });
 
 describe('what is stored', () => {
-  test('the state of group 0, and results of its entries', () => {
-    const state = encodeMetadataState(metadata);
+  test.each([
+    { name: 'without', repairs: [] },
+    { name: 'with', repairs: [{ group: 1, node: 1, learners: [3], source: 'parent' as const, index: 8, term: 9 }] },
+  ])('the state of group 0 $name repairs, its entries and their results', ({ repairs }) => {
+    const state = encodeMetadataState({ ...metadata, repairs });
+    const admission = encodeMetadataEntry({ kind: 'admit-empty', request: node });
     const result = encodeMetadataResult({ node: 3, value: utf8Encode('value') });
     fc.assert(
       fc.property(changes, (list) => {
         isRefused(() => decodeMetadataState(changed(state, list)));
+        isRefused(() => decodeMetadataEntry(changed(admission, list)));
         isRefused(() => decodeMetadataResult(changed(result, list)));
       }),
       { numRuns: 2_000 },

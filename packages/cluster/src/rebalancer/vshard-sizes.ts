@@ -8,7 +8,7 @@ import type { HostedGroups } from '../multi-raft/hosted-groups.js';
 import { MEMORY_REPORT_LEVEL, type NodeLoad, totalsOn } from './node-load.js';
 
 /** The bytes of a group by vShard; empty if its state machine cannot tell. Needs cluster level 3. */
-const VSHARD_SIZES: RequestKind<number, readonly number[]> = {
+export const VSHARD_SIZES: RequestKind<number, readonly number[]> = {
   id: RequestId.VshardSizes,
   name: 'sizes of vShards',
   fenced: false,

@@ -23,6 +23,8 @@ export interface ClusterMemberOptions {
   readonly incarnation: string;
   readonly hostEpoch: number;
   readonly addresses: readonly string[];
+  /** Whether `restore` or `recover` wrote this node's storage. */
+  readonly isRestored: boolean;
   readonly view: ClusterView;
   readonly epoch: ClusterEpoch;
   readonly links: PeerLinks;

@@ -57,6 +57,7 @@ export interface ControlPlaneOptions {
   readonly config: CheckedClusterConfig;
   readonly incarnation: string;
   readonly addresses: readonly string[];
+  readonly isRestored: boolean;
   readonly view: ClusterView;
   /** Group 0 on this node. */
   readonly replica: MetadataReplica;
@@ -164,6 +165,7 @@ export class ControlPlane implements GroupObserver {
       intervalMs: LEVEL_LOOK_ELECTIONS * electionTimeoutMs,
       foundingIntervalMs: electionTimeoutMs,
       seeds: config.seeds.filter((seed) => seed === ownSeed || !own.includes(seed)),
+      isRestored: options.isRestored,
       levelMax: config.maxClusterLevel,
       metadata,
       peers,

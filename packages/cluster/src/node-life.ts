@@ -241,6 +241,7 @@ export class NodeLife {
       incarnation: this.incarnation,
       hostEpoch: this.hostEpoch,
       addresses: this.#addresses,
+      isRestored: this.#record.refounding !== undefined,
       view: this.view,
       epoch: this.epoch,
       links: this.links,

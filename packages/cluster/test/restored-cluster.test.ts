@@ -54,10 +54,24 @@ test('a restored node comes up while its seeds are down, and they join it with e
   });
   await c.start({ seeds });
   await world.allReady(c);
+  await world.virtual.advance(2_000);
+  // Locks work, and servers of the previous release can still join.
+  expect(c.node.status().clusterLevel).toBe(2);
   for (const node of [a, b]) await node.start({ seeds });
   await world.until(() => world.settled(3) && a.machines.get(1)?.texts[0] === 'restored 1');
   expect(nodes.map(({ node }) => node.clusterId)).toEqual([clusterId, clusterId, clusterId]);
   expect(a.node.topology().nodes.get(1)?.addresses).toEqual([c.address]);
+});
+
+test('empty seeds that start a moment before a restored node join it, and found no cluster of their own', async () => {
+  const { world, nodes, seeds } = threeNodes(6);
+  const [a, b, c] = nodes as [ClusterWorldNode, ClusterWorldNode, ClusterWorldNode];
+  const clusterId = await restore([c]);
+  for (const node of [a, b]) await node.start({ seeds });
+  await world.virtual.advance(2_000);
+  await c.start({ seeds });
+  await world.allReady(...nodes);
+  expect(nodes.map(({ node }) => node.clusterId)).toEqual([clusterId, clusterId, clusterId]);
 });
 
 test('the shares of several nodes form one cluster, in which no node holds all groups', async () => {

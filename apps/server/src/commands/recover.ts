@@ -78,7 +78,9 @@ async function recover(options: RecoverCommandOptions): Promise<ExitCode> {
   if (options.json === true) json({ recovered: true, recoveredAs: clusterId, isClockBehind, ...reportJson(report) });
   else {
     line(`Node ${report.node.id} is the whole cluster now; its id is ${clusterId}.`);
-    line('Start the server as before. Then start others with empty data folders and this one among their seeds.');
+    line(
+      'Start the server as before. Then start others with empty data folders, --existing-cluster, and this one among their seeds.',
+    );
   }
   return ExitCode.ok;
 }

@@ -14,6 +14,11 @@ const OTHERS_ASK_AGAIN_MS = 250;
 const ASK_AGAIN_MAX_MS = 1_000;
 /** A seed lets smaller ones join first for no longer than this (ms). */
 const LETS_OTHERS_JOIN_MS = 1_000;
+/**
+ * After its start, a founder gives silent seeds this long to answer (ms). One that was started at the same time may hold
+ * a restored or recovered cluster, which the empty majority knows nothing of.
+ */
+const WAITS_FOR_ALL_SEEDS_MS = 3_000;
 
 /** What agreeing on a founder needs of its node. */
 export interface FoundingAgreementOptions {
@@ -45,8 +50,9 @@ export async function agreeOnFounding(options: FoundingAgreementOptions): Promis
   const { runtime, waiting, signal } = options;
   let told: string | undefined;
   let joinsAtMs = Infinity;
+  const needsAllUntilMs = runtime.now() + WAITS_FOR_ALL_SEEDS_MS;
   for (let factor = 1; ; factor *= 2) {
-    const decision = await decide(options);
+    const decision = await decide(options, runtime.now() < needsAllUntilMs);
     if (decision.kind === 'found') return decision;
     if (decision.kind === 'join') {
       joinsAtMs = Math.min(joinsAtMs, runtime.now() + LETS_OTHERS_JOIN_MS);
@@ -68,23 +74,31 @@ type Decision =
   | (Extract<FoundingDecision, { kind: 'wait' }> & { readonly withdrew?: boolean })
   | Extract<FoundingAgreement, { kind: 'found' }>;
 
-async function decide(options: FoundingAgreementOptions): Promise<Decision> {
-  const first = await ask(options);
+async function decide(options: FoundingAgreementOptions, needsAll: boolean): Promise<Decision> {
+  const first = await ask(options, needsAll);
   if (first.kind !== 'found') return first;
   const clusterId = toHex(options.runtime.randomBytes(CLUSTER_ID_BYTES));
   options.claim(clusterId);
-  const second = await ask(options);
+  const second = await ask(options, needsAll);
   if (second.kind === 'found') return { kind: 'found', clusterId };
   options.claim(undefined);
   return second.kind === 'wait' ? { ...second, withdrew: true } : second;
 }
 
-async function ask(options: FoundingAgreementOptions): Promise<Exclude<FoundingDecision, { kind: 'refused' }>> {
+async function ask(
+  options: FoundingAgreementOptions,
+  needsAll: boolean,
+): Promise<Exclude<FoundingDecision, { kind: 'refused' }>> {
   const { survey, forced, signal } = options;
   const findings = await survey();
   // An aborted request proves nothing.
   signal.throwIfAborted();
   const decision = decideFounding(findings, forced);
+  const silent = [...findings].flatMap(([seed, { kind }]) => (kind === 'silent' ? seed : []));
+  if (decision.kind === 'found' && needsAll && !forced && silent.length > 0) {
+    const reason = `no answer from ${silent.join(', ')} yet. The cluster is founded without it in a moment`;
+    return { kind: 'wait', reason, isSmallest: true };
+  }
   if (decision.kind !== 'refused') return decision;
   const { by, error } = decision;
   throw new FlotillaError('JoinRejected', {

@@ -110,7 +110,8 @@ function advice(rivals: readonly Finding[]): string {
   const seeds = rivals.map(({ seed }) => seed).join(', ');
   return (
     `this server was restored or recovered as a cluster of its own, and found another cluster at ${seeds}. ` +
-    'Only one server may keep such a data folder: the one that has served, if any. Start the others with empty data ' +
-    'folders, and they join it. If the other cluster is unrelated or gone, correct the seeds and restart this server'
+    'If several servers were restored, keep one folder: the one that has served, if any. If the others started empty, ' +
+    'they have founded a cluster without your data: keep this folder. Start the others with empty data folders and ' +
+    'existingCluster, and restart this server. If the other cluster is unrelated or gone, correct the seeds'
   );
 }

@@ -5,6 +5,8 @@ import type { MetadataAuthority } from './metadata-group.js';
 
 /** The epoch of a cluster's first leader. */
 const FIRST_EPOCH = 1;
+/** The level of the first release that could restore a cluster. It is also that of leases. */
+const RESTORED_LEVEL = 2;
 
 /** Options for a `LevelRaiser`. */
 export interface LevelRaiserOptions {
@@ -15,6 +17,8 @@ export interface LevelRaiserOptions {
   readonly foundingIntervalMs: number;
   /** Canonical addresses of the founding nodes. */
   readonly seeds: readonly string[];
+  /** Whether the cluster was made from a backup. */
+  readonly isRestored: boolean;
   /** The highest level that this node takes part in. */
   readonly levelMax: number;
   readonly metadata: MetadataAuthority;
@@ -27,7 +31,8 @@ export interface LevelRaiserOptions {
  * upgrade goes wrong at once.
  *
  * A new cluster need not wait: under its first leader, the level rises as soon as it has a member for each seed, and
- * all understand it. If a seed stays away for one interval, the usual rule applies.
+ * all understand it. If a seed stays away for one interval, the usual rule applies. A restored cluster reaches
+ * `RESTORED_LEVEL` without its seeds, because the clients of its predecessor are waiting for their locks.
  *
  * Each new leader commits the level once more. A replica that ran an earlier release when the level rose ignored it,
  * and learns it so.
@@ -62,15 +67,16 @@ export class LevelRaiser {
   }
 
   async #lookAtSeeds(): Promise<void> {
-    const { metadata, levelMax, seeds, peers } = this.#options;
+    const { metadata, levelMax, seeds, isRestored, peers } = this.#options;
     const { epoch, topology, level: present } = metadata.state;
     if (!metadata.acting || epoch !== FIRST_EPOCH) return;
     this.#waitedMs += this.#options.foundingIntervalMs;
     // Counted, since a seed may be another name for a member's address.
     const isComplete = topology.nodes.size >= seeds.length;
-    const { level } = levelOutlook(topology, levelMax, (node) => peers.understoodLevelOf(node));
-    if (!isComplete || level <= present) return;
-    await this.#commit(level);
+    if (!isComplete && !isRestored) return;
+    const wanted = isComplete ? levelMax : Math.min(levelMax, RESTORED_LEVEL);
+    const { level } = levelOutlook(topology, wanted, (node) => peers.understoodLevelOf(node));
+    if (level > present) await this.#commit(level);
   }
 
   stop(): void {

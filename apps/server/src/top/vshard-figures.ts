@@ -88,5 +88,7 @@ function increase(before: number, after: number): number {
 }
 
 function reasonOf(error: unknown): string {
-  return isFlotillaError(error, 'MalformedFrame') ? 'it runs a release before 0.3.0' : toFlotillaError(error).message;
+  return isFlotillaError(error, 'IncompatibleVersion')
+    ? 'it runs a release before 0.3.0'
+    : toFlotillaError(error).message;
 }

@@ -100,7 +100,7 @@ export interface AdminClient {
   stores(endpoint: string, options?: CallOptions): Promise<readonly StoreReport[]>;
   /**
    * Requests by vShard at the node at one endpoint, and the sizes of the vShards of `groups` (default: none), for which
-   * the node walks all their keys. A node before 0.3.0 makes it reject with MalformedFrame.
+   * the node walks all their keys. A node before 0.3.0 makes it reject with IncompatibleVersion.
    */
   vshards(
     endpoint: string,

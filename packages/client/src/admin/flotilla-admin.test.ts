@@ -68,6 +68,19 @@ describe('an operator', () => {
     expect(cluster.node(1).connections.size).toBe(0);
   });
 
+  test('learns that a server is too old for an operation', async () => {
+    const { cluster, admin } = await start();
+    cluster.node(1).lane = () => {
+      const reason = 'unknown operation "repair"';
+      throw new FlotillaError('MalformedFrame', { message: reason, details: { reason } });
+    };
+    await expect(cluster.settle(admin.repair())).rejects.toMatchObject({
+      code: 'IncompatibleVersion',
+      outcome: 'definite',
+      message: expect.stringContaining('a release that is too old for repairing'),
+    });
+  });
+
   test('sees all nodes through one endpoint, each once, and those that do not answer with their error', async () => {
     const { cluster, admin } = await start();
     cluster.network.crash('n3');

@@ -392,7 +392,7 @@ export class FlotillaAdmin implements AdminClient, AsyncDisposable {
       return await withDeadline(this.#parts.runtime, { ms, signal, expired }, (inner) => work(inner, wait));
     } catch (error) {
       if (signal?.aborted === true && !isFlotillaError(error)) throw aborted(name, error, outcome());
-      const known = toFlotillaError(error);
+      const known = isUnknownOperation(error) ? tooOld(question, error) : toFlotillaError(error);
       throw harmless ? withOutcome(known, 'definite') : known;
     } finally {
       this.#waits.delete(wait);
@@ -422,6 +422,20 @@ export class FlotillaAdmin implements AdminClient, AsyncDisposable {
   #redirect(error: FlotillaError): void {
     this.#leaderAddress = isFlotillaError(error, 'NotLeader') ? error.details.address : undefined;
   }
+}
+
+/** Every release refuses an operation of a later one in these words. */
+function isUnknownOperation(error: unknown): error is FlotillaError {
+  return isFlotillaError(error, 'MalformedFrame') && error.details.reason.startsWith('unknown operation');
+}
+
+function tooOld({ name, request }: Question<unknown>, cause: FlotillaError): FlotillaError {
+  return new FlotillaError('IncompatibleVersion', {
+    message: `a server runs a release that is too old for ${name}. Upgrade the servers`,
+    details: { ours: request.op, theirs: 'an earlier release' },
+    outcome: cause.outcome,
+    cause,
+  });
 }
 
 /** Why a node did not tell its status. */

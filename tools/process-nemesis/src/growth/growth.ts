@@ -98,7 +98,11 @@ async function playActs(scene: Scene, probe: PutProbe, { quietMs, say }: GrowthO
 /** No replica may move while replicas are compared. Each sweep halves the load that the rebalancer remembers. */
 async function untilStill({ admin }: FlotillaClient): Promise<void> {
   for (let sweep = 0; sweep < STILL_SWEEPS; sweep++) {
-    await until('ending all moves', async () => (await admin.rebalance()).remark === 'placement is even', PATIENCE_MS);
+    await until(
+      'ending all moves',
+      async () => (await admin.rebalance()).remark.endsWith('placement is even'),
+      PATIENCE_MS,
+    );
   }
 }
 

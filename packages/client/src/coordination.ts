@@ -13,6 +13,7 @@ import {
   type Rules,
 } from './data/arguments.js';
 import { type KeySelector, rangeOf } from './data/key-selector.js';
+import { checkCall, FOLLOW_RULES, LEASE_CALL_RULES } from './data/option-rules.js';
 import type { KeyCallOptions } from './data/requests.js';
 import { type Grant, KeptLeases, type LeaseRequest } from './lease/kept-leases.js';
 import { LeaseCalls, type LeaseCallsOptions } from './lease/lease-calls.js';
@@ -115,7 +116,7 @@ export class Coordination implements Leases {
 
   async revoke(id: number, options: KeyCallOptions = {}): Promise<void> {
     check('lease', id, WHOLE);
-    checkOptions(options, RULES);
+    checkCall(options, LEASE_CALL_RULES);
     return this.#calls.revoke(options.keyspace ?? 0, id, options);
   }
 
@@ -126,12 +127,12 @@ export class Coordination implements Leases {
   }
 
   async list(options: KeyCallOptions = {}): Promise<readonly LeaseInfo[]> {
-    checkOptions(options, RULES);
+    checkCall(options, LEASE_CALL_RULES);
     return this.#calls.list(options.keyspace ?? 0, 0, options);
   }
 
   #checkId(id: number, options: KeyCallOptions): void {
-    checkOptions(options, RULES);
+    checkCall(options, LEASE_CALL_RULES);
     check('lease', id, WHOLE);
     if (this.#calls.groupOf(options.keyspace ?? 0, id) === undefined)
       throw badArgument('lease', 'be the id of a lease', id);
@@ -177,7 +178,7 @@ export class Coordination implements Leases {
   }
 
   follow(selector: KeySelector, options: KeyCallOptions = {}): LiveView {
-    checkOptions(options, RULES);
+    checkCall(options, FOLLOW_RULES);
     rangeOf(selector);
     return new LivePairs(this.#parts, selector, options);
   }

@@ -93,6 +93,9 @@ export const WATCH_RULES: CallRules = callRules(
   HISTORY,
   'no(put|delete)|only.*|events?|types?|match|pattern|.*initial.*|once|limit',
 );
+export const FOLLOW_RULES: CallRules = callRules('follow', KEY_CALL_RULES, ...RANGE_REFUSES);
+/** Calls that name a lease by its id, or list leases. */
+export const LEASE_CALL_RULES: CallRules = callRules('a call on leases', KEY_CALL_RULES, PLACE, DRY_RUN);
 
 export const TXN_RULES: CallRules = callRules('txn', KEY_CALL_RULES, ...PUT_REFUSES);
 /** The parts of a transaction. */

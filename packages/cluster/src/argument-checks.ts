@@ -22,6 +22,15 @@ export function checkWait(options: unknown, known: KnownOptions = UNTIMED): void
   checkUnknownOptions(options, known);
 }
 
+/** Names that ask for a trial run, or for another target than the arguments give. */
+const CHANGE_REFUSES = /^(dry.*|preview|plan.*|simulate|vshards?|keys?|at|groups?|nodes?|id|voter|learner|to|from)$/;
+
+/** Checks the options of a call that changes the cluster. @throws InvalidArgument */
+export function checkChange(call: string, options: unknown, own: Rules = {}): void {
+  checkOptions(options, own);
+  checkWait(options, { call, names: ['signal', ...Object.keys(own)], refused: CHANGE_REFUSES });
+}
+
 /** Checks a proposal before it is forwarded, since encoding would hide a wrong type. @throws InvalidArgument */
 export function checkProposal(command: unknown, options: unknown, known?: KnownOptions): void {
   check('command', command, BYTES);

@@ -20,7 +20,7 @@ import {
 } from '@flotilla/routing';
 import type { SnapshotMark } from '@flotilla/storage';
 import type { Connection } from '@flotilla/transport';
-import { checkProposal, checkWait } from './argument-checks.js';
+import { checkChange, checkProposal, checkWait } from './argument-checks.js';
 import { finishStaged } from './bootstrap/finish-staged.js';
 import { NodeCatalog, type NodeRecord } from './bootstrap/node-catalog.js';
 import { type CheckedClusterConfig, checkClusterConfig } from './cluster-config.js';
@@ -401,7 +401,7 @@ export class ClusterNode implements AsyncDisposable {
   async transfer(group: number, to: number, options: WaitOptions = {}): Promise<void> {
     check('group', group, WHOLE);
     check('to', to, WHOLE);
-    checkWait(options);
+    checkChange('transfer', options);
     return this.#life.requireMember().control.transfer(group, to, options);
   }
 
@@ -410,7 +410,9 @@ export class ClusterNode implements AsyncDisposable {
    * Group 0's leader does it, wherever that is. Rejects with IncompatibleVersion below cluster level 2, NotReady or
    * NotLeader.
    */
-  async rebalance({ dryRun = false, ...wait }: SweepOptions & WaitOptions = {}): Promise<SweepReport> {
+  async rebalance(options: SweepOptions & WaitOptions = {}): Promise<SweepReport> {
+    checkChange('rebalance', options, { dryRun: FLAG });
+    const { dryRun = false, ...wait } = options;
     const [report] = await this.#life.requireMember().control.rebalancer.ask(dryRun ? 'dry-run' : 'sweep', wait);
     if (report !== undefined) return report;
     const from = 'the leader of group 0';
@@ -423,6 +425,7 @@ export class ClusterNode implements AsyncDisposable {
    * or as `rebalance` does.
    */
   async split(group: number, options: SplitOptions = {}): Promise<SplitResult> {
+    checkChange('split', options, { vshards: LIST, force: FLAG });
     return this.#life.requireMember().control.moves.split(group, options);
   }
 
@@ -431,6 +434,7 @@ export class ClusterNode implements AsyncDisposable {
    * QuotaExceeded if it does not fit. A failure after the split has the outcome `unknown`.
    */
   async migrate(vshard: number, node: number, options: MigrateOptions = {}): Promise<MigrationResult> {
+    checkChange('migrate', options, { force: FLAG });
     return this.#life.requireMember().control.migrate(vshard, node, options);
   }
 
@@ -440,7 +444,7 @@ export class ClusterNode implements AsyncDisposable {
    * and with IncompatibleVersion below cluster level 3.
    */
   async setReplicationFactor(factor: number, options: ReplicationFactorOptions = {}): Promise<void> {
-    checkOptions(options, { signal: SIGNAL, wait: FLAG });
+    checkChange('setReplicationFactor', options, { wait: FLAG });
     return this.#life.requireMember().control.moves.setReplicationFactor(factor, options);
   }
 

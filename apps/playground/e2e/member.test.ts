@@ -125,7 +125,7 @@ describe.skipIf(executablePath === undefined)('a page as a member of a cluster o
     expect(status).toMatchObject({ code: 0, stderr: NO_COMPLAINT });
     expect(status.stdout).toContain('3 of 3 nodes reachable');
     const members = await run(['members', 'list', '--endpoints', servers.endpoints.join(',')]);
-    expect(members.stdout).toMatch(/4 +page +learner, +- +0-2\n +never votes/);
+    expect(members.stdout).toMatch(/4 +page +learner, never votes +- +0-2\n/);
   });
 
   test('a visitor writes into the cluster and reads from the copy', async () => {

@@ -18,8 +18,8 @@ const STARTED_BY_PATH: Record<string, readonly string[]> = {
   'apps/server': ['build-console.mjs'],
   'packages/quic-transport-ponyfill': ['test/browser-servers.ts', 'test/processes/typescript-imports.mjs'],
   'tools/checks': ['src/pack-once.mjs'],
-  'tools/planted-bugs': ['src/suite/suite.ts!'],
-  'tools/simulate': ['test/testdata/hashes.ts'],
+  'tools/proof/planted-bugs': ['src/suite/suite.ts!'],
+  'tools/proof/simulate': ['test/testdata/hashes.ts'],
 };
 
 /** Programs and libraries that tests find in node_modules without importing them. */
@@ -32,7 +32,7 @@ const BUNDLED: Record<string, string[]> = {
   'packages/linearizability': ['@flotilla/bytes'],
 };
 
-const workspaces = globSync('{packages,apps,tools}/*/package.json').map((path) => {
+const workspaces = globSync('{packages,apps,tools,tools/proof}/*/package.json').map((path) => {
   const folder = dirname(path).replaceAll('\\', '/');
   const built = (manifestAt(path).flotilla?.entries ?? []).map((entry) => `${entry}!`);
   const entry = [...built, ...(STARTED_BY_PATH[folder] ?? []), '**/*.test.{ts,mjs}'];

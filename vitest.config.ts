@@ -19,7 +19,7 @@ if (!Number.isSafeInteger(seed))
 /** Tests import the sources of other packages, so that they never use an outdated build. */
 const SOURCES = ['@flotilla/source'];
 const NOT_OURS = ['**/node_modules/**', '**/dist/**'];
-const UNIT_TESTS = '{packages,apps,tools}/*/{src,test}/**';
+const UNIT_TESTS = '{packages,apps,tools,tools/proof}/*/{src,test}/**';
 const CHECKS = 'tools/checks/test/**';
 
 /** Tests of code whose result depends on the runtime: its clocks, text, cryptography, WebAssembly and ports. */
@@ -108,7 +108,7 @@ const E2E: ProjectOptions = { testTimeout: 240_000, hookTimeout: 240_000, maxWor
 const e2e = processTests({
   ...E2E,
   name: 'e2e',
-  include: ['{apps,tools}/*/e2e/**/*.test.ts'],
+  include: ['{apps,tools/proof}/*/e2e/**/*.test.ts'],
   exclude: [SMOKE],
   env: { FLOTILLA_E2E_RUNTIMES: process.env['FLOTILLA_E2E_RUNTIMES'] ?? 'node,node,deno' },
 });

@@ -3,10 +3,10 @@ import { isFlotillaError } from '@flotilla/errors';
 import type { Catalog } from '@flotilla/storage';
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { foundCluster, foundingGroups } from '../src/bootstrap/founding.js';
-import { JOIN } from '../src/bootstrap/join-request.js';
-import { NodeCatalog } from '../src/bootstrap/node-catalog.js';
-import type { Codec } from '../src/liveness/peer-requests.js';
+import { foundCluster, foundingGroups } from '../src/manager/bootstrap/founding.js';
+import { JOIN } from '../src/manager/bootstrap/join-request.js';
+import { NodeCatalog } from '../src/manager/bootstrap/node-catalog.js';
+import type { Codec } from '../src/host/peers/peer-requests.js';
 import {
   CHANGE_MEMBERSHIP,
   LEADER_ANNOUNCEMENT,
@@ -15,13 +15,13 @@ import {
   METADATA_PULL,
   OPEN_REPLICA,
   TRANSFER,
-} from '../src/membership/membership-requests.js';
-import { decodeMetadataEntry, encodeMetadataEntry } from '../src/metadata/metadata-entry.js';
-import { decodeMetadataResult, encodeMetadataResult } from '../src/metadata/metadata-result.js';
-import { decodeMetadataState, encodeMetadataState } from '../src/metadata/metadata-state.js';
-import { NODE_LOAD_WITH_MEMORY } from '../src/rebalancer/node-load.js';
-import { VSHARD_SIZES } from '../src/rebalancer/vshard-sizes.js';
-import { REPLICA_SURVEY } from '../src/repair/replica-survey.js';
+} from '../src/manager/admin/membership-requests.js';
+import { decodeMetadataEntry, encodeMetadataEntry } from '../src/manager/metadata/metadata-entry.js';
+import { decodeMetadataResult, encodeMetadataResult } from '../src/manager/metadata/metadata-result.js';
+import { decodeMetadataState, encodeMetadataState } from '../src/manager/metadata/metadata-state.js';
+import { NODE_LOAD_WITH_MEMORY } from '../src/manager/rebalancer/node-load.js';
+import { VSHARD_SIZES } from '../src/manager/rebalancer/vshard-sizes.js';
+import { REPLICA_SURVEY } from '../src/manager/repair/replica-survey.js';
 
 /*
  * Whatever the bytes, a decoder gives a value or an error of its own: no other error, and nothing that grows beyond the bytes. The bytes are good

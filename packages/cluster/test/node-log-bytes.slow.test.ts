@@ -1,7 +1,7 @@
 import { utf8Encode } from '@flotilla/bytes';
 import { expect, test } from 'vitest';
-import { nodeLogBounds } from '../src/snapshot/snapshot-options.js';
-import { DEFAULT_SNAPSHOT_POLICY, sharedPolicy, type SnapshotPolicy } from '../src/snapshot/snapshot-policy.js';
+import { nodeLogBounds } from '../src/host/snapshot/snapshot-options.js';
+import { DEFAULT_SNAPSHOT_POLICY, sharedPolicy, type SnapshotPolicy } from '../src/host/snapshot/snapshot-policy.js';
 import { RaftWorld } from './world/raft-world.js';
 
 const MIB = 1024 * 1024;

@@ -4,8 +4,8 @@ import { type NodeStorage, openStorage } from '@flotilla/storage';
 import { MemoryFiles } from '@flotilla/storage/memory';
 import { MemoryNetwork } from '@flotilla/transport/memory';
 import { describe, expect, test } from 'vitest';
-import { MultiRaft } from '../src/multi-raft.js';
-import { RaftNode } from '../src/raft-node.js';
+import { MultiRaft } from '../src/host/multi-raft.js';
+import { RaftNode } from '../src/host/raft-node.js';
 import { RaftNodes } from './world/raft-nodes.js';
 import { RecordingMachine } from './world/recording-machine.js';
 

@@ -7,7 +7,7 @@ import { fileURLToPath } from 'node:url';
 export const root = fileURLToPath(new URL('../../..', import.meta.url)).replace(/\/$/, '');
 
 /** All projects in the given top-level folders: { folder, name, manifest }. */
-export function projects(tops = ['packages', 'apps', 'tools']) {
+export function projects(tops = ['packages', 'apps', 'tools', 'tools/proof']) {
   return tops.flatMap((top) =>
     readdirSync(join(root, top))
       .map((entry) => join(top, entry))

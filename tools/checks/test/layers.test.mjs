@@ -18,26 +18,6 @@ const LAYERS = [
 const PASSED_IN = LAYERS[2];
 const STANDALONE = ['raft-core', 'linearizability', 'quic-transport-ponyfill'];
 
-/** A folder of packages/cluster imports only those before it. */
-const CLUSTER_FOLDERS = [
-  'group',
-  'multi-raft',
-  'snapshot',
-  'raft-loop',
-  'session',
-  'metadata',
-  'lifecycle',
-  'liveness',
-  'membership',
-  'bootstrap',
-  'standalone',
-  'refounding',
-  'split',
-  'rebalancer',
-  'repair',
-  'observability',
-];
-
 /** The code that may import modules of Node. */
 const RUNTIME_BOUND =
   /^packages\/(transport-ws|transport-quic|quic-transport-ponyfill|storage-node|runtime|linearizability\/src\/main\.ts$)/;
@@ -95,8 +75,7 @@ test("the client and the store's protocol import no code of a server", () => {
   ).toEqual([]);
 });
 
-test.each(CLUSTER_FOLDERS)('the folder %s of cluster imports only earlier folders', (name) => {
-  const later = [...CLUSTER_FOLDERS.slice(CLUSTER_FOLDERS.indexOf(name) + 1), 'raft-node', 'cluster-node', 'index'];
-  const isLater = new RegExp(`^packages/cluster/src/(${later.join('|')})(/|\\.js$)`);
-  expect(importsOf(`packages/cluster/src/${name}/`).filter(({ target }) => isLater.test(target))).toEqual([]);
+test('the Multi-Raft host imports nothing of the cluster manager', () => {
+  const outside = /^packages\/cluster\/src\/(?!host\/)/;
+  expect(importsOf('packages/cluster/src/host/').filter(({ target }) => outside.test(target))).toEqual([]);
 });

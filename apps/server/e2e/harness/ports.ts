@@ -4,7 +4,7 @@ import { type Server, createServer } from 'node:net';
 
 // A port is unbound before its server starts, and again while a test has killed that server. To keep other test
 // processes away from it, ports come in blocks: a process owns a block while it listens on the block's first port.
-// The range is below the ports of outgoing connections, and below the range of tools/process-nemesis.
+// The range is below the ports of outgoing connections, and below the range of tools/proof/process-nemesis.
 const FIRST_PORT = 10_000;
 const BLOCK_SIZE = 40;
 const BLOCKS = 450;

@@ -1,5 +1,5 @@
 import { utf8Decode, utf8Encode } from '@flotilla/bytes';
-import type { Command, PinnedSnapshot, StateMachine } from '../../src/state-machine.js';
+import type { Command, PinnedSnapshot, StateMachine } from '../../src/host/state-machine.js';
 
 /** A command as it was applied. */
 export interface Applied {

@@ -1,0 +1,290 @@
+import { check, FlotillaError, FUNCTION, LIST, record } from '@flotilla/errors';
+import type { Runtime } from '@flotilla/runtime';
+import { systemRuntime } from '@flotilla/runtime/system';
+import type { NodeStorage } from '@flotilla/storage';
+import type { Transport } from '@flotilla/transport';
+import { checkProposal, checkWait, TIMED } from './argument-checks.js';
+import { LogGuard } from './catalog/log-guard.js';
+import type { Proposed } from './group/completion-sink.js';
+import type { GroupObserver, GroupTraceSink } from './group/group-observer.js';
+import type { GroupLimits, GroupRules, GroupTiming } from './group/group-options.js';
+import type { GroupStatus, PeerProgress } from './group/group-status.js';
+import { closeAll } from './close-all.js';
+import type { ConfChanged, WaitOptions } from './multi-raft/hosted-groups.js';
+import type { SnapshotOptions } from './snapshot/snapshot-options.js';
+import type { ProposeOptions } from './standalone/leader-waits.js';
+import { confChangeOf, type MemberChange } from './standalone/member-change.js';
+import { checkNodeId, hashed, invalidArgument, ownAddress } from './standalone/members.js';
+import type { ReplicaList } from './standalone/replica-list.js';
+import { claimFolder } from './standalone/standalone-catalog.js';
+import { StandaloneHost } from './standalone/standalone-host.js';
+import { checkStandaloneOptions } from './standalone/standalone-options.js';
+import type { StateMachine } from './state-machine.js';
+
+/** Options for a MultiRaft. `stop` closes `storage` and `transports`. */
+export interface MultiRaftOptions {
+  /** This node: a key of `members`. */
+  readonly id: number;
+  /** All nodes that share groups with this one, itself included, with the URLs at which they listen. `setMembers` replaces the list. */
+  readonly members: ReadonlyMap<number, string>;
+  /** Log, snapshots and catalog of this node alone. Closed by `stop`. */
+  readonly storage: NodeStorage;
+  /** Carriers for the members' URLs. Closed by `stop`. */
+  readonly transports: readonly Transport[];
+  /** Makes an empty state machine for a group; called each time the group is opened. */
+  readonly stateMachine: (group: number) => StateMachine;
+  /** The group that holds a vShard, for `proposeToVshard`; undefined: none does. */
+  readonly groupOfVshard?: (vshard: number) => number | undefined;
+  /** Clock, timers and randomness (default: those of the machine). */
+  readonly runtime?: Runtime;
+  /** 32 lower-case hexadecimal digits, the same on all nodes: nodes of another cluster are refused. */
+  readonly clusterId?: string;
+  /** Length of a tick (default 50 ms); elections and heartbeats are counted in ticks. */
+  readonly tickMs?: number;
+  readonly timing?: Partial<GroupTiming>;
+  readonly rules?: Partial<GroupRules>;
+  readonly limits?: Partial<GroupLimits>;
+  readonly snapshotting?: Partial<SnapshotOptions>;
+  readonly observer?: GroupObserver;
+  /** Receives all trace events of the cores, for tests and tools. */
+  readonly trace?: GroupTraceSink;
+  /**
+   * The node stopped by itself: its disk failed. A single group that stops goes to `observer.groupStopped`. Default of
+   * both: the error goes to the console.
+   */
+  readonly onFailed?: (error: FlotillaError) => void;
+}
+
+/** Status of a group on this node. */
+export type MultiRaftStatus = Omit<GroupStatus, 'vshardCount' | 'incarnation'>;
+
+/**
+ * Many Raft groups on one node. The caller decides where each group lives; there is no group 0, no join and no rebalancing. All groups share
+ * one log, one durable write and one connection to each peer. Idle groups sleep.
+ *
+ * The catalog remembers the groups of this node: `start` reopens them. A node whose disk was lost must not come back under its id: it may have
+ * voted. (A ClusterNode finds that out by itself.)
+ */
+export class MultiRaft implements AsyncDisposable {
+  readonly id: number;
+  readonly #options: MultiRaftOptions;
+  readonly #members: Map<number, string>;
+  #running: { readonly host: StandaloneHost; readonly replicas: ReplicaList } | undefined;
+  #stopping: Promise<void> | undefined;
+  #isStarted = false;
+
+  /** @throws InvalidArgument if `id` is not a member, or an id is not a positive safe integer; InvalidConfig for an unknown option or an impossible value */
+  constructor(options: MultiRaftOptions) {
+    checkStandaloneOptions(options, ['groupOfVshard']);
+    ownAddress(options.id, options.members);
+    record('storage', options.storage);
+    check('transports', options.transports, LIST);
+    check('stateMachine', options.stateMachine, FUNCTION);
+    this.id = options.id;
+    this.#options = options;
+    this.#members = new Map(options.members);
+  }
+
+  /**
+   * Listens, reopens the groups that the catalog lists and connects to the other nodes. Resolves when the groups run, which is before their
+   * leaders are known.
+   *
+   * Rejects with AddressInUse, StorageCorrupt, StorageFailed, IncompatibleVersion or InvalidConfig.
+   */
+  async start(): Promise<void> {
+    if (this.#isStopped) throw stopped();
+    if (this.#isStarted) throw invalidArgument('start', 'a node starts once');
+    this.#isStarted = true;
+    try {
+      const { storage, clusterId, runtime = systemRuntime } = this.#options;
+      const { replicas } = await claimFolder(storage.catalog, { id: this.id, clusterId }, runtime);
+      const host = await this.#makeHost(replicas);
+      if (this.#isStopped) throw stopped();
+      this.#running = { host, replicas };
+      await host.start(replicas.all);
+    } catch (error) {
+      await this.stop();
+      throw error;
+    }
+  }
+
+  async #makeHost(replicas: ReplicaList): Promise<StandaloneHost> {
+    const { storage, runtime, clusterId, ...rest } = this.#options;
+    const log = await storage.log(0);
+    return new StandaloneHost({
+      ...rest,
+      sleeps: true,
+      members: this.#members,
+      runtime: runtime ?? systemRuntime,
+      clusterId: clusterId ?? hashed('MultiRaft'),
+      // A fresh catalog beside a log with groups is not a MultiRaft's folder; otherwise a group that the catalog lacks was being removed.
+      log: new LogGuard(log, replicas.withLog, replicas.all.length === 0 ? [] : undefined),
+      snapshots: storage.snapshots,
+      replicas,
+    });
+  }
+
+  /** Replaces the list of nodes: connects to new ones and disconnects from those that are missing. @throws InvalidArgument if this node is missing */
+  setMembers(members: ReadonlyMap<number, string>): void {
+    const own = ownAddress(this.id, members);
+    if (own !== this.#members.get(this.id)) throw invalidArgument('members', 'the own address is fixed at start');
+    const { host } = this.#parts();
+    this.#members.clear();
+    for (const [id, address] of members) this.#members.set(id, address);
+    host.membersChanged();
+  }
+
+  /**
+   * Founds a group on this node. Call it on each of the first `voters` with the same list. Does nothing if the group is held.
+   *
+   * Rejects with InvalidArgument for bad ids or a list without this node, and with StorageFailed.
+   */
+  async addGroup(group: number, voters: readonly number[]): Promise<void> {
+    checkGroup(group);
+    check('voters', voters, LIST);
+    for (const voter of voters) checkNodeId('voters', voter);
+    if (!voters.includes(this.id)) throw invalidArgument('voters', `must include this node, ${this.id}`);
+    const founders = [...new Set(voters)].sort((a, b) => a - b);
+    const { host, replicas } = this.#parts();
+    await replicas.add(group, founders, () => host.groups.addGroup(group, founders));
+  }
+
+  /**
+   * Opens an empty replica of a group that exists on other nodes. It fills once the group's leader adds this node (`changeMembers`). Does nothing
+   * if the group is held.
+   *
+   * If this node was a voter of the group before, all members must have applied its removal. A member that missed it
+   * could be elected by the empty replica.
+   */
+  async joinGroup(group: number): Promise<void> {
+    checkGroup(group);
+    const { host, replicas } = this.#parts();
+    await replicas.add(group, undefined, () => host.groups.addGroupAsLearner(group, [], [this.id]));
+  }
+
+  /** Deletes this node's replica of a group with its data. Remove the node from the group first (`changeMembers`), or the quorum misses a member. */
+  async removeGroup(group: number): Promise<void> {
+    const { host, replicas } = this.#parts();
+    await replicas.remove(group, () => host.groups.removeGroup(group));
+  }
+
+  /**
+   * Changes the members of a group that this node leads, and resolves once the change is applied. Several changes take effect together.
+   *
+   * Rejects with NotLeader, ConfChangeInProgress, ConfChangeInvalid (all definite), or as `propose`.
+   */
+  async changeMembers(
+    group: number,
+    changes: readonly MemberChange[],
+    options: WaitOptions = {},
+  ): Promise<ConfChanged> {
+    check('changes', changes, LIST);
+    checkWait(options);
+    return this.#parts().host.groups.proposeConfChange(group, confChangeOf(changes), options);
+  }
+
+  /**
+   * Proposes a command to a group that this node holds: waits until a leader is known, forwards the command to it and resolves once the leader
+   * applied it. A refusal that is certain is retried until `timeoutMs`; an unknown outcome never is.
+   *
+   * Rejects with GroupNotFound, Timeout, Overloaded, LimitExceeded, InvalidArgument, ProposalOutcomeUnknown, ConnectionClosed, Aborted or Shutdown.
+   */
+  async propose(group: number, command: Uint8Array, options: ProposeOptions = {}): Promise<Proposed> {
+    checkProposal(command, options, TIMED);
+    return await this.#parts().host.propose(group, command, options);
+  }
+
+  /** Proposes a command to the group that holds a vShard, by `groupOfVshard`. Rejects with VShardNotMapped, or as `propose`. */
+  async proposeToVshard(vshard: number, command: Uint8Array, options: ProposeOptions = {}): Promise<Proposed> {
+    const group = this.#options.groupOfVshard?.(vshard);
+    if (group === undefined)
+      throw new FlotillaError('VShardNotMapped', {
+        message: `groupOfVshard names no group for vShard ${vshard}`,
+        details: { vshard },
+      });
+    return this.propose(group, command, options);
+  }
+
+  /**
+   * Resolves once a read of this node's state machine is linearizable: it shows all that was acknowledged before the call. Works on followers too,
+   * and waits for a leader as `propose` does.
+   */
+  async read(group: number, options: ProposeOptions = {}): Promise<number> {
+    checkWait(options, TIMED);
+    return this.#parts().host.read(group, options);
+  }
+
+  /** Resolves with the id of the group's leader once this node knows one. Rejects with GroupNotFound, GroupStopped, Aborted, Shutdown, or Timeout if `timeoutMs` is given. */
+  async whenLeader(group: number, options: ProposeOptions = {}): Promise<number> {
+    checkWait(options, TIMED);
+    return this.#parts().host.whenLeader(group, options);
+  }
+
+  /** Hands the leadership of a group, which this node must have, to another voter. Rejects with NotLeader, Timeout or InvalidArgument. */
+  async transferLeadership(group: number, to: number, options: WaitOptions = {}): Promise<void> {
+    checkWait(options);
+    await this.#parts().host.groups.transferLeadership(group, to, options);
+  }
+
+  /** Groups held, ascending. */
+  groupIds(): readonly number[] {
+    return this.#parts().host.groups.groupIds();
+  }
+
+  /** State of one group on this node. @throws GroupNotFound, NotReady before `start`, Shutdown after `stop` */
+  status(group: number): MultiRaftStatus {
+    const { vshardCount: _vshardCount, incarnation: _incarnation, ...status } = this.#parts().host.groups.status(group);
+    return status;
+  }
+
+  /** State of all groups held, by id. */
+  statuses(): readonly MultiRaftStatus[] {
+    return this.groupIds().map((group) => this.status(group));
+  }
+
+  /** How far each member of a led group is, by id; undefined if this node does not lead the group. */
+  progress(group: number): ReadonlyMap<number, PeerProgress> | undefined {
+    return this.#parts().host.groups.progress(group);
+  }
+
+  /** Closes connections, fails what waits with Shutdown, waits for the write in flight, then closes `storage` and `transports`. Idempotent. */
+  stop(): Promise<void> {
+    this.#stopping ??= this.#stop();
+    return this.#stopping;
+  }
+
+  async #stop(): Promise<void> {
+    const { storage, transports } = this.#options;
+    try {
+      await this.#running?.host.stop();
+    } finally {
+      await closeAll([storage, ...transports]);
+    }
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.stop();
+  }
+
+  get #isStopped(): boolean {
+    return this.#stopping !== undefined;
+  }
+
+  #parts(): { readonly host: StandaloneHost; readonly replicas: ReplicaList } {
+    if (this.#isStopped) throw stopped();
+    if (this.#running !== undefined) return this.#running;
+    throw new FlotillaError('NotReady', {
+      message: 'the node has not started: await start() first',
+      details: { reason: 'not started' },
+    });
+  }
+}
+
+function checkGroup(group: number): void {
+  if (Number.isSafeInteger(group) && group >= 0) return;
+  throw invalidArgument('group', `must be an integer ≥ 0, got ${String(group)}`);
+}
+
+function stopped(): FlotillaError<'Shutdown'> {
+  return new FlotillaError('Shutdown', { message: 'the node was stopped', details: {}, outcome: 'definite' });
+}

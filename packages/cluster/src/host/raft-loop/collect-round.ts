@@ -1,0 +1,125 @@
+import { invariant } from '@flotilla/errors';
+import { type AppendWork, type Message, MessageType, type Ready } from '@flotilla/raft-core';
+import type { Runtime } from '@flotilla/runtime';
+import type { Group } from '../group/group.js';
+import type { GroupSet } from '../multi-raft/group-set.js';
+import type { AppendQueue } from './append-queue.js';
+import type { ApplyRound } from './apply-round.js';
+import type { LearnerWatch } from './learner-watch.js';
+import type { LoopMetrics } from './loop-metrics.js';
+import type { LoopSnapshots } from '../snapshot/loop-snapshots.js';
+import type { Outbox } from './outbox.js';
+
+/** Where what is collected goes. */
+export interface CollectRoundParts {
+  readonly nodeId: number;
+  readonly groups: GroupSet;
+  readonly runtime: Runtime;
+  readonly metrics: LoopMetrics;
+  readonly outbox: Outbox;
+  readonly appends: AppendQueue;
+  readonly applies: ApplyRound;
+  readonly learners: LearnerWatch;
+  readonly snapshots: LoopSnapshots;
+}
+
+/** Groups between two looks at the clock. */
+const COLLECTED_AT_ONCE = 64;
+
+/**
+ * Takes a Ready from each group with work and distributes it: messages that need no disk write to the outbox, appends
+ * to their queue, and committed entries to the apply round.
+ */
+export class CollectRound {
+  readonly #parts: CollectRoundParts;
+  #backlog = false;
+
+  constructor(parts: CollectRoundParts) {
+    this.#parts = parts;
+  }
+
+  /** Groups with work were left over by the last round. */
+  get hasBacklog(): boolean {
+    return this.#backlog;
+  }
+
+  /** Collects from the groups that have work now, until the deadline, but from some in any case; the others come first in the next round. */
+  run(deadline: number): void {
+    const { groups, runtime, learners } = this.#parts;
+    const count = groups.dirtyCount;
+    this.#backlog = false;
+    for (let at = 0; at < count; at++) {
+      if (at > 0 && at % COLLECTED_AT_ONCE === 0 && runtime.now() >= deadline) {
+        this.#backlog = true;
+        return;
+      }
+      const group = groups.nextDirty();
+      if (group === undefined) return;
+      this.#collect(group);
+      if (groups.withLearners.size > 0) learners.progressed(group);
+    }
+  }
+
+  #collect(group: Group): void {
+    const { outbox, snapshots, applies } = this.#parts;
+    group.flushRequests();
+    const ready = group.collect();
+    if (ready !== undefined) this.#take(group, ready);
+    for (const message of group.takeClockMessages()) outbox.add(group, message);
+    if (ready !== undefined && ready.readStates.length > 0) snapshots.served();
+    if (group.log.takeSnapshotWanted()) snapshots.want(group);
+    if (group.hasApplies) applies.add(group);
+  }
+
+  #take(group: Group, ready: Ready): void {
+    const { outbox, snapshots, appends, metrics } = this.#parts;
+    let requests: Message[] | undefined;
+    for (const message of ready.messages) {
+      if (message.type === MessageType.Snap) void snapshots.send(group, message);
+      else if (message.type === MessageType.Vote) (requests ??= []).push(message);
+      else outbox.add(group, message, isCommitNotice(message));
+    }
+    if (ready.apply !== undefined) metrics.committedEntries += ready.apply.entries.length;
+    const { append } = ready;
+    invariant(
+      append !== undefined || requests === undefined,
+      () => `group ${group.id} asks for votes without a vote of its own`,
+    );
+    if (append === undefined) return;
+    if (append.snapshot !== undefined) snapshots.accepted(group, append.snapshot);
+    const leaving = appends.add(group.id, requests === undefined ? append : withRequests(append, requests));
+    if (leaving.length > 0) this.release(group, leaving, false);
+  }
+
+  /**
+   * Delivers the messages that waited for the disk, to the core itself and to peers. An acknowledgement without a write
+   * only repeats an earlier one, so it may linger.
+   */
+  release(group: Group, responses: readonly Message[], wasWritten: boolean = true): void {
+    const { nodeId, outbox } = this.#parts;
+    for (const response of responses) {
+      if (response.to === nodeId) group.step(response);
+      else if (group.state === 'running') outbox.add(group, response, !wasWritten && isAcknowledgement(response));
+    }
+    if (responses.length > 0) group.wake();
+  }
+}
+
+/** An append without entries tells a follower the commit index. The leader answers its clients without it. */
+function isCommitNotice({ type, entries }: Message): boolean {
+  return type === MessageType.App && entries.length === 0;
+}
+
+function isAcknowledgement({ type, reject }: Message): boolean {
+  return type === MessageType.AppResp && !reject;
+}
+
+/**
+ * Delays vote requests until the candidate's own vote is durable (Raft paper, figure 2, persistent state). Otherwise it
+ * could win, crash before the write, win the same term again, and append different entries with the same index and
+ * term.
+ */
+function withRequests(append: AppendWork, requests: readonly Message[]): AppendWork {
+  const { entries, hardState, snapshot, responses } = append;
+  return { entries, hardState, snapshot, responses: [...responses, ...requests] };
+}

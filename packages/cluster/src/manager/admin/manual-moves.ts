@@ -1,0 +1,252 @@
+import { FlotillaError, toFlotillaError } from '@flotilla/errors';
+import {
+  groupOfVshard,
+  leavingHalf,
+  METADATA_GROUP,
+  planMigration,
+  type Split,
+  VSHARD_COUNT,
+  vshardCounts,
+  vshardsOfGroup,
+} from '@flotilla/routing';
+import type { MetadataAuthority } from '../membership/metadata-group.js';
+import { checkLevel } from '../metadata/cluster-level.js';
+import { type ClusterView, sameKnowledge } from '../metadata/cluster-view.js';
+import { isStalePlan } from '../metadata/metadata-changes.js';
+import type { MetadataEntry } from '../metadata/metadata-entry.js';
+import type { MetadataState } from '../metadata/metadata-state.js';
+import { checkSplit, isAtRest, targetOf } from '../metadata/split-changes.js';
+import type { LeaderFinder } from '../metadata/through-leader.js';
+import type { WaitOptions } from '../../host/multi-raft/hosted-groups.js';
+import { badRequest, notReady } from '../../host/refusals.js';
+import { cannotFork } from '../../host/session/session-state-machine.js';
+import { untilSeen } from '../../host/until-seen.js';
+import type { LoadProvider } from '../rebalancer/load-provider.js';
+import { placementEntry } from '../rebalancer/move-dispatcher.js';
+import { inputOfLoads, withShare } from '../rebalancer/node-facts.js';
+import { type NodeLoad, totalsOn } from '../rebalancer/node-load.js';
+import { checkRebalanceLevel } from '../rebalancer/rebalancer-loop.js';
+import { isReplicated, REPLICATION_FACTOR_LEVEL, replicationFactorEntry } from '../rebalancer/replication-factor.js';
+import type { VshardSizes } from '../rebalancer/vshard-sizes.js';
+
+/** Options for `migrate`. */
+export interface MigrateOptions extends WaitOptions {
+  /** Split even though clients of release 0.1 are in use, whose ranges and watches then fail (default false). */
+  readonly force?: boolean | undefined;
+}
+
+/** Options for `split`. */
+export interface SplitOptions extends MigrateOptions {
+  /** The vShards that leave (default: half of the group's). */
+  readonly vshards?: readonly number[] | undefined;
+}
+
+/** A split that has ended. */
+export interface SplitResult extends Split {
+  readonly group: number;
+}
+
+/** Where a vShard lives after `migrate`. */
+export interface MigrationResult {
+  readonly vshard: number;
+  /** The group that owns this vShard and no other. */
+  readonly group: number;
+  readonly voters: readonly number[];
+  /** What was not done, although the data has moved. */
+  readonly remark?: string;
+}
+
+/** Options for `setReplicationFactor`. */
+export interface ReplicationFactorOptions extends WaitOptions {
+  /** Resolve only when every group has its new number of voters (default false). */
+  readonly wait?: boolean;
+}
+
+/** Options for `ManualMoves`. */
+export interface ManualMovesOptions {
+  readonly view: ClusterView;
+  readonly metadata: MetadataAuthority;
+  readonly loads: LoadProvider;
+  readonly sizes: Pick<VshardSizes, 'of'>;
+  readonly leaders: Pick<LeaderFinder, 'leaderOf'>;
+  /** Aborts when this node stops. */
+  readonly stopping: AbortSignal;
+}
+
+/**
+ * Splits, migrations and changes of the replication factor that an operator asks for, on any node. Group 0 refuses what
+ * was decided on a stale view.
+ */
+export class ManualMoves {
+  readonly #options: ManualMovesOptions;
+
+  constructor(options: ManualMovesOptions) {
+    this.#options = options;
+  }
+
+  async split(group: number, { vshards: wanted, force = false, ...wait }: SplitOptions): Promise<SplitResult> {
+    const { view, metadata } = this.#options;
+    const { state } = view;
+    checkRebalanceLevel(state);
+    const vshards = wanted === undefined ? leavingHalf(vshardsOfGroup(state.routing, group), []) : sorted(wanted);
+    checkSplit(state, group, vshards);
+    const loads = await this.#options.loads.read();
+    this.#checkVoters(group, loads);
+    if (!force) checkClients(group, loads);
+    const { node: child, index } = await metadata.propose({ kind: 'split-begin', parent: group, vshards }, wait);
+    await this.#until(wait, (now) => now.index >= index && !now.splits.some((split) => split.child === child));
+    return { group, child, vshards };
+  }
+
+  /** A split cannot be cancelled, so it begins only if a quorum is there to carry it out. */
+  #checkVoters(group: number, loads: readonly NodeLoad[]): void {
+    const voters = this.#options.view.state.routing.groups.get(group)?.voters ?? [];
+    const replicas = voters.flatMap((node) => totalsOn(loads, node, group) ?? []);
+    if (replicas.some((replica) => replica.canFork !== true)) throw cannotFork();
+    const full = voters.find((node) => totalsOn(loads, node, group)?.isShortOfMemory === true);
+    if (full !== undefined) {
+      const why = `node ${full} has no memory for a second copy of it. Add servers or memory, or delete keys`;
+      throw badRequest('group', `group ${group} cannot be split: ${why}`);
+    }
+    if (replicas.length * 2 > voters.length) return;
+    throw notReady(`group ${group} cannot be split now: ${replicas.length} of ${voters.length} voters reachable`);
+  }
+
+  /** Each round starts from the present state, since the rebalancer may move the same group. */
+  async migrate(vshard: number, node: number, options: MigrateOptions): Promise<MigrationResult> {
+    checkRebalanceLevel(this.#options.view.state);
+    checkVshard(vshard);
+    const done: string[] = [];
+    try {
+      for (;;) {
+        const result = await this.#migrationStep(vshard, node, options, done);
+        if (result !== undefined) return result;
+      }
+    } catch (error) {
+      throw done.length === 0 ? error : partlyDone(done, toFlotillaError(error));
+    }
+  }
+
+  /** Takes the next step, and adds it to `done`. Resolves to the result if none is left. */
+  async #migrationStep(
+    vshard: number,
+    node: number,
+    options: MigrateOptions,
+    done: string[],
+  ): Promise<MigrationResult | undefined> {
+    const { view, leaders } = this.#options;
+    const loads = await this.#options.loads.read();
+    const { state } = view;
+    checkHome(state, loads, node);
+    const group = groupOfVshard(state.routing, vshard) ?? METADATA_GROUP;
+    const owned = vshardCounts(state.routing).get(group) ?? 1;
+    const isThere = targetOf(state, group).voters.includes(node);
+    const input = { ...inputOfLoads(state, loads), leaders: new Map([[group, leaders.leaderOf(group) ?? 0]]) };
+    if (!isAtRest(state, group)) {
+      await this.#until(options, (now) => isAtRest(now, group));
+    } else if (owned > 1) {
+      // The split cannot be undone, so the move after it must be possible.
+      if (!isThere)
+        planMigration(withShare(input, group, await this.#shareOf(vshard, group, owned, loads)), group, node);
+      const { child } = await this.split(group, { ...options, vshards: [vshard] });
+      done.push(`vShard ${vshard} was split off into group ${child}`);
+    } else if (!isThere) {
+      const entry = placementEntry([planMigration(input, group, node)], state);
+      if (await this.#propose(entry, state, options)) done.push(`group ${group} began to move to node ${node}`);
+    } else {
+      return { vshard, group, voters: state.routing.groups.get(group)?.voters ?? [] };
+    }
+    return undefined;
+  }
+
+  /** The part of a group's bytes that one of its `owned` vShards holds, from 0 to 1. */
+  async #shareOf(vshard: number, group: number, owned: number, loads: readonly NodeLoad[]): Promise<number> {
+    const sizes = await this.#options.sizes.of(group, loads);
+    if (sizes === undefined) return 1 / owned;
+    const total = sizes.reduce((sum, bytes) => sum + bytes, 0);
+    return (sizes[vshard] ?? 0) / Math.max(1, total);
+  }
+
+  async setReplicationFactor(
+    factor: number,
+    { wait: waits = false, ...wait }: ReplicationFactorOptions,
+  ): Promise<void> {
+    const { view, loads } = this.#options;
+    checkLevel(view.state, REPLICATION_FACTOR_LEVEL, 'a change of the replication factor');
+    for (let isSet = false; !isSet;) {
+      const found = await loads.read();
+      isSet = await this.#propose(replicationFactorEntry(view.state, found, factor), view.state, wait);
+    }
+    if (!waits) return;
+    await this.#until(wait, (now) => now.replicationFactor !== factor || isReplicated(now));
+    const now = view.state.replicationFactor;
+    if (now === factor) return;
+    const message = `the replication factor was set to ${factor}, and then changed to ${now} by another request`;
+    throw new FlotillaError('Aborted', { message, details: {}, outcome: 'unknown' });
+  }
+
+  /** Commits what was planned from `state`, and waits until this node knows more. False: the plan was stale. */
+  async #propose(entry: MetadataEntry, state: MetadataState, wait: WaitOptions): Promise<boolean> {
+    let isApplied = true;
+    try {
+      await this.#options.metadata.propose(entry, wait);
+    } catch (error) {
+      if (!isStalePlan(error)) throw error;
+      isApplied = false;
+    }
+    await this.#until(wait, (now) => !sameKnowledge(now, state));
+    return isApplied;
+  }
+
+  async #until({ signal }: WaitOptions, isDone: (state: MetadataState) => boolean): Promise<void> {
+    const { view, stopping } = this.#options;
+    await untilSeen({
+      watch: (listener) => view.watch(listener),
+      look: () => isDone(view.state) || undefined,
+      signal: signal === undefined ? stopping : AbortSignal.any([signal, stopping]),
+      aborted: () =>
+        new FlotillaError(stopping.aborted ? 'Shutdown' : 'Aborted', {
+          message: `${stopping.aborted ? 'the node stops' : 'aborted by the caller'}; a split or move that has begun goes on`,
+          details: {},
+          outcome: 'unknown',
+        }),
+    });
+  }
+}
+
+function checkClients(group: number, loads: readonly NodeLoad[]): void {
+  const nodes = loads.flatMap(({ node, hasOldClients }) => (hasOldClients === true ? node : []));
+  if (nodes.length === 0) return;
+  throw badRequest(
+    'force',
+    `group ${group} was not split: a client of release 0.1 has connected to node ${nodes.join(', ')} since ` +
+      'its start. A split cannot be undone, and breaks the scans and watches of such clients. Upgrade them, then ' +
+      'split with --force',
+  );
+}
+
+/** Steps that were taken stay, so the failure is not definite. */
+function partlyDone(done: readonly string[], error: FlotillaError): FlotillaError {
+  const reason = error.message.replace(`${error.code}: `, '');
+  const message = `${done.join(', and ')}, but then: ${reason}. Repeat the migration to finish it`;
+  return new FlotillaError(error.code, { message, details: error.details, outcome: 'unknown', cause: error });
+}
+
+function sorted(vshards: readonly number[]): number[] {
+  if (!Array.isArray(vshards)) throw badRequest('vshards', `vshards must be an array, got ${typeof vshards}`);
+  for (const vshard of vshards) checkVshard(vshard);
+  return [...new Set<number>(vshards)].sort((a, b) => a - b);
+}
+
+function checkVshard(vshard: number): void {
+  if (Number.isInteger(vshard) && vshard >= 0 && vshard < VSHARD_COUNT) return;
+  throw badRequest('vshard', `a vShard must be an integer from 0 to ${VSHARD_COUNT - 1}, got ${String(vshard)}`);
+}
+
+function checkHome({ topology }: MetadataState, loads: readonly NodeLoad[], node: number): void {
+  const info = topology.nodes.get(node);
+  if (info?.state !== 'active' || !info.voter || info.addresses.length === 0) {
+    throw badRequest('node', `node must be an active member that can vote and has an address, got ${String(node)}`);
+  }
+  if (!loads.some((load) => load.node === node)) throw notReady(`node ${node} is not reachable`);
+}

@@ -1,0 +1,134 @@
+import { check, checkOptions, FlotillaError, WHOLE } from '@flotilla/errors';
+import { METADATA_GROUP, nodesInState } from '@flotilla/routing';
+import { decideDeparture } from '../membership/departure.js';
+import { checkDrainLevel, keepNode } from '../membership/drain-changes.js';
+import type { ClusterView } from '../metadata/cluster-view.js';
+import type { Peers } from '../peers.js';
+import type { TopologyChange } from '../metadata/cluster-change.js';
+import type { WaitOptions } from '../../host/multi-raft/hosted-groups.js';
+import type { KnownLeaders } from '../membership/known-leaders.js';
+import type { LevelRaiser } from '../membership/level-raiser.js';
+import type { MemberDecisions } from '../membership/member-decisions.js';
+import type { AddedMember, Member, Members, PinChange } from '../membership/members.js';
+import type { MemberCommand, MemberDecision } from './membership-requests.js';
+import type { MetadataGroup } from '../membership/metadata-group.js';
+import type { NodeFacts } from '../membership/placement-input.js';
+import { aborted } from '../../host/refusals.js';
+import { untilSeen } from '../../host/until-seen.js';
+
+/** What group 0's leader decides with. */
+export interface DecidingLeader {
+  readonly metadata: MetadataGroup;
+  readonly peers: Peers;
+  readonly levels: LevelRaiser;
+  /** Asks the nodes. */
+  readonly facts: () => Promise<NodeFacts>;
+}
+
+/**
+ * Decides a member command on group 0's leader; resolves once the decision is applied there. What is safe depends on
+ * which nodes can be reached now, so that goes into the command, and every replica decides alike.
+ */
+export async function decideMemberCommand(
+  command: MemberCommand,
+  leader: DecidingLeader,
+  wait: WaitOptions,
+): Promise<MemberDecision> {
+  if (command.kind === 'remove' || command.kind === 'replace') return decideDeparture(command, leader, wait);
+  if (command.kind === 'keep') return keepNode(command.node, leader, wait);
+  const change: TopologyChange = command.kind === 'add' ? { kind: 'reserve', node: command.node } : command;
+  const { node, index } = await leader.metadata.proposeAsLeader({ kind: 'topology', change }, wait);
+  return { node, index };
+}
+
+/** Options for `MemberCommands`. */
+export interface MemberCommandsOptions {
+  readonly view: ClusterView;
+  readonly leaders: KnownLeaders;
+  readonly decisions: MemberDecisions;
+}
+
+/** `node.members`, on any node. */
+export class MemberCommands implements Members {
+  readonly #options: MemberCommandsOptions;
+
+  constructor(options: MemberCommandsOptions) {
+    this.#options = options;
+  }
+
+  list(): readonly Member[] {
+    const { view, leaders } = this.#options;
+    const groups = [...view.state.routing.groups.values()];
+    return [...view.state.topology.nodes.values()].map((node) => ({
+      node,
+      voterOf: groups.filter(({ voters }) => voters.includes(node.id)).map(({ group }) => group),
+      learnerOf: groups.filter(({ learners }) => learners.includes(node.id)).map(({ group }) => group),
+      leaderOf: groups.filter(({ group }) => leaders.hints.get(group)?.leader === node.id).map(({ group }) => group),
+    }));
+  }
+
+  async add(request: { readonly nodeId?: number } = {}, options: WaitOptions = {}): Promise<AddedMember> {
+    checkOptions(request, { nodeId: WHOLE });
+    const { node } = await this.#options.decisions.decide({ kind: 'add', node: request.nodeId ?? 0 }, options);
+    const { clusterId, topology, routing } = this.#options.view.state;
+    const metadata = routing.groups.get(METADATA_GROUP);
+    const members = nodesInState(topology, 'active').filter(({ id }) => metadata?.voters.includes(id) === true);
+    return { nodeId: node, clusterId: clusterId ?? '', seeds: members.flatMap(({ addresses }) => addresses) };
+  }
+
+  async remove(node: number, options: WaitOptions = {}): Promise<void> {
+    check('node', node, WHOLE);
+    await this.#options.decisions.decide({ kind: 'remove', node }, options);
+    await this.#untilOut(node, options.signal);
+  }
+
+  async replace(oldNode: number, newNode: number, options: WaitOptions = {}): Promise<void> {
+    check('oldNode', oldNode, WHOLE);
+    check('newNode', newNode, WHOLE);
+    await this.#options.decisions.decide({ kind: 'replace', node: oldNode, replacement: newNode }, options);
+    await this.#untilOut(oldNode, options.signal);
+  }
+
+  async keep(node: number, options: WaitOptions = {}): Promise<void> {
+    check('node', node, WHOLE);
+    // A leader of an earlier release would not know the command.
+    checkDrainLevel(this.#options.view.state);
+    await this.#options.decisions.decide({ kind: 'keep', node }, options);
+  }
+
+  async pin(node: number, { add = [], remove = [] }: PinChange, options: WaitOptions = {}): Promise<void> {
+    check('node', node, WHOLE);
+    for (const key of [...add, ...remove]) checkPin(key);
+    await this.#options.decisions.decide({ kind: 'pin', node, add, remove }, options);
+  }
+
+  #untilOut(node: number, signal: AbortSignal | undefined): Promise<unknown> {
+    const { view } = this.#options;
+    let isLeaving = false;
+    return untilSeen({
+      watch: (listener) => view.watch(listener),
+      look: () => {
+        const state = view.state.topology.nodes.get(node)?.state;
+        if (state === 'draining') isLeaving = true;
+        else if (isLeaving && state !== 'decommissioned') throw calledOff(node);
+        return state === 'decommissioned' ? state : undefined;
+      },
+      signal,
+      aborted: () => aborted(`the removal of node ${node} goes on`, signal),
+    });
+  }
+}
+
+function checkPin(key: string): void {
+  if (/^[0-9a-f]{64}$/.test(key)) return;
+  const reason = `${JSON.stringify(key.slice(0, 80))} is not a SHA-256 of a public key in 64 lower-case hexadecimal digits`;
+  throw new FlotillaError('InvalidArgument', { message: reason, details: { argument: 'pin', reason } });
+}
+
+function calledOff(node: number): FlotillaError {
+  return new FlotillaError('Aborted', {
+    message: `the removal of node ${node} was called off (members keep): it stays. Replicas that have left it stay away`,
+    details: {},
+    outcome: 'unknown',
+  });
+}

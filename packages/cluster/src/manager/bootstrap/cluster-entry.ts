@@ -1,0 +1,190 @@
+import { FlotillaError } from '@flotilla/errors';
+import { METADATA_GROUP, type NodeInfo, sortedAddresses } from '@flotilla/routing';
+import type { Runtime } from '@flotilla/runtime';
+import { WIRE_VERSIONS } from '@flotilla/wire';
+import type { CheckedClusterConfig } from '../cluster-config.js';
+import type { Lifecycle } from '../lifecycle/lifecycle.js';
+import { unexpected } from '../../host/peers/link-errors.js';
+import type { PeerLinks } from '../../host/peers/peer-links.js';
+import type { PeerRequests } from '../../host/peers/peer-requests.js';
+import type { HeldGroup } from '../membership/group-host.js';
+import { groupsToEnter } from '../membership/placement-step.js';
+import type { MetadataState } from '../metadata/metadata-state.js';
+import { foundCluster, foundingGroups } from './founding.js';
+import { agreeOnFounding } from './founding-agreement.js';
+import type { FoundingEvent } from './founding-event.js';
+import { join, noSeeds } from './join-client.js';
+import type { JoinEvent } from './join-event.js';
+import { FORWARD_JOIN, JOIN, type JoinAnswer } from './join-request.js';
+import { isOtherLoopbackName } from './own-seeds.js';
+import { helloAt, type SeedFinding, type SeedFindings, surveySeeds } from './seed-survey.js';
+
+/** Options for a `ClusterEntry`. */
+export interface ClusterEntryOptions {
+  readonly runtime: Runtime;
+  readonly config: CheckedClusterConfig;
+  readonly incarnation: string;
+  /** What this node advertises. */
+  readonly addresses: readonly string[];
+  /** What it listens on. */
+  readonly listening: readonly string[];
+  /** Pins of its certificate, in hexadecimal. */
+  readonly spkiPins: readonly string[];
+  readonly lifecycle: Lifecycle;
+  readonly links: PeerLinks;
+  readonly requests: PeerRequests;
+  /** Shows the id of a cluster that this node is about to found to nodes that dial it; undefined: no longer. */
+  readonly claim: (clusterId: string | undefined) => void;
+  readonly onEvent: (event: JoinEvent | FoundingEvent) => void;
+  /** The node stops. */
+  readonly signal: AbortSignal;
+}
+
+/** What a node has once it belongs to a cluster. */
+export interface Membership {
+  readonly nodeId: number;
+  readonly metadata: MetadataState;
+  /** Replicas that it must open. */
+  readonly groups: readonly HeldGroup[];
+}
+
+/** Timeout of a join request (ms). It is longer than the server's wait for the groups. */
+const JOIN_ANSWER_TIMEOUT_MS = 8_000;
+/** The id of a founder that was given none. */
+export const FOUNDER_ID = 1;
+
+/** The way of a node into a cluster: it founds one, or joins one that is there. */
+export class ClusterEntry {
+  readonly #options: ClusterEntryOptions;
+  /** Seeds that are this node itself. */
+  readonly #own: Set<string>;
+
+  constructor(options: ClusterEntryOptions) {
+    this.#options = options;
+    const { config, addresses, listening } = options;
+    this.#own = new Set(config.seeds.filter((seed) => addresses.includes(seed) || listening.includes(seed)));
+  }
+
+  /**
+   * Founds a cluster if this node is the founder. Otherwise joins the cluster of the seeds.
+   *
+   * @throws JoinRejected if a seed refuses to report its cluster; any error of `join`
+   */
+  async enter(): Promise<Membership> {
+    const { runtime, config, lifecycle, claim, onEvent, signal } = this.#options;
+    if (config.seeds.length === 0) throw noSeeds();
+    if (!config.voter || config.existingCluster) return this.#join();
+    const agreement = await agreeOnFounding({
+      runtime,
+      forced: config.forceBootstrap,
+      survey: () => this.#survey(),
+      claim,
+      waiting: (reason) => {
+        lifecycle.to({ phase: 'bootstrapping', waitingFor: reason });
+        onEvent({ name: 'founding.waiting', reason });
+      },
+      signal,
+    });
+    return agreement.kind === 'found' ? this.#found(agreement.clusterId) : this.#join();
+  }
+
+  /** The state of each seed, in ascending order. This node recognises itself by the address, or by the first answer. */
+  async #survey(): Promise<SeedFindings> {
+    const { config, incarnation, listening } = this.#options;
+    const seeds = sortedAddresses(config.seeds);
+    const others = seeds.filter((seed) => !this.#own.has(seed));
+    const answers = await surveySeeds(others, incarnation, (address) => helloAt(address, this.#options));
+    const self: SeedFinding = { kind: 'self' };
+    const isOwn = (seed: string): boolean =>
+      this.#own.has(seed) || (answers.get(seed)?.kind === 'silent' && isOtherLoopbackName(seed, listening));
+    const findings = new Map(seeds.map((seed) => [seed, isOwn(seed) ? self : (answers.get(seed) ?? self)]));
+    for (const [seed, { kind }] of findings) if (kind === 'self') this.#own.add(seed);
+    return findings;
+  }
+
+  #found(clusterId: string): Membership {
+    const { config, spkiPins, lifecycle } = this.#options;
+    lifecycle.to({ phase: 'bootstrapping' });
+    const { numGroups, replicationFactor } = config;
+    const id = config.nodeId ?? FOUNDER_ID;
+    const node: NodeInfo = { ...this.#describe(id), state: 'active', spkiPins };
+    const metadata = foundCluster({ clusterId, node, dataGroups: numGroups, replicationFactor });
+    return { nodeId: id, metadata, groups: foundingGroups(metadata, id) };
+  }
+
+  async #join(): Promise<Membership> {
+    const { runtime, config, lifecycle, links, onEvent, signal } = this.#options;
+    const seeds = config.seeds.filter((seed) => !this.#own.has(seed));
+    if (config.existingCluster && seeds.length === 0) throw lostAlone();
+    const { node, metadata } = await join({
+      runtime,
+      schedule: config.joinRetry,
+      seeds,
+      canDial: (address) => links.canDial(address),
+      ask: (address, askSignal) => this.#ask(JOIN, address, askSignal),
+      askToForward: (address, askSignal) => this.#ask(FORWARD_JOIN, address, askSignal),
+      attempt: (attempt) => lifecycle.to({ phase: 'joining', attempt }),
+      onEvent,
+      signal,
+    });
+    const groups = groupsToEnter(metadata, node).map((group) => ({
+      group,
+      incarnation: metadata.routing.groups.get(group)?.incarnation ?? 0,
+      founders: undefined,
+      established: false,
+    }));
+    onEvent({ name: 'join.joined', nodes: memberCount(metadata), groups: groups.length });
+    return { nodeId: node, metadata, groups };
+  }
+
+  async #ask(kind: typeof JOIN, address: string, signal: AbortSignal): Promise<JoinAnswer> {
+    const { config, links, requests, incarnation } = this.#options;
+    const link = await links.dialForJoin(address, signal);
+    try {
+      if (link.hello.incarnation === incarnation) throw unexpected(address, 'leads back to this node itself');
+      const question = {
+        node: { ...this.#describe(config.nodeId ?? 0), spkiPins: [] },
+        learnerOf: config.learnerGroups,
+      };
+      const answer = await requests.ask(link, address, kind, question, { timeoutMs: JOIN_ANSWER_TIMEOUT_MS, signal });
+      this.#checkAnswer(answer, address);
+      return answer;
+    } finally {
+      link.close();
+    }
+  }
+
+  /** An answer that does not hold together is refused as a whole. */
+  #checkAnswer({ node, metadata }: JoinAnswer, from: string): void {
+    const self = metadata.topology.nodes.get(node);
+    if (
+      metadata.clusterId !== undefined &&
+      self?.incarnation === this.#options.incarnation &&
+      metadata.routing.groups.has(METADATA_GROUP)
+    )
+      return;
+    throw new FlotillaError('UnexpectedResponse', {
+      message: `${from} let this node in as node ${node}, and its topology does not say so`,
+      details: { from },
+    });
+  }
+
+  #describe(id: number): Omit<NodeInfo, 'state' | 'spkiPins'> {
+    const { config, addresses, incarnation } = this.#options;
+    return { id, name: config.nodeName, addresses, incarnation, voter: config.voter, versions: WIRE_VERSIONS };
+  }
+}
+
+/** The disk of the only seed may still be mounted: unlike a node without seeds, it is worth another start. */
+function lostAlone(): FlotillaError<'JoinExhausted'> {
+  return new FlotillaError('JoinExhausted', {
+    message:
+      'this node remembers no cluster, was told that there is one (existingCluster), and has no other seed to ask. Check that its disk is mounted',
+    details: { attempts: 0 },
+  });
+}
+
+/** Nodes of the cluster that were not taken out. */
+export function memberCount({ topology }: MetadataState): number {
+  return [...topology.nodes.values()].filter(({ state }) => state !== 'decommissioned').length;
+}

@@ -1,0 +1,121 @@
+import type { NodeInfo } from '@flotilla/routing';
+import { VirtualWorld } from '@flotilla/runtime/virtual';
+import { WIRE_VERSIONS } from '@flotilla/wire';
+import { expect, test } from 'vitest';
+import type { Requester } from '../../host/peers/requester.js';
+import { ClusterView } from '../metadata/cluster-view.js';
+import { EMPTY_METADATA } from '../metadata/metadata-state.js';
+import { JoinServer } from './join-server.js';
+import { NODES_MAX, SERVERS_MAX } from './node-limits.js';
+
+const request = {
+  node: {
+    id: 0,
+    name: undefined,
+    addresses: [],
+    incarnation: 'ab'.repeat(8),
+    voter: false,
+    versions: WIRE_VERSIONS,
+    spkiPins: [],
+  },
+  learnerOf: [],
+};
+
+function from(address: string): Requester {
+  const hello = {
+    role: 'peer' as const,
+    versions: WIRE_VERSIONS,
+    clusterId: undefined,
+    nodeId: 0,
+    incarnation: request.node.incarnation,
+    clusterEpoch: 0,
+    hostEpoch: 1,
+    addresses: [],
+    capabilities: [],
+  };
+  return { node: 0, hello, remote: { address, tls: undefined, loopback: true } };
+}
+
+function follower(addresses: readonly string[]): JoinServer {
+  return new JoinServer({
+    runtime: new VirtualWorld().createRuntime(),
+    view: new ClusterView(EMPTY_METADATA),
+    notReady: () => undefined,
+    acting: () => false,
+    leader: () => ({ node: 2, addresses }),
+    propose: () => Promise.reject(new Error('a follower proposes nothing')),
+    passOn: () => Promise.reject(new Error('nothing is to be passed on')),
+    place: () => undefined,
+  });
+}
+
+const { signal } = new AbortController();
+
+test.each([
+  ['ws://10.0.0.9:50000', 'ws://b:2'],
+  ['quic://10.0.0.9:50000', 'quic://b:1'],
+  ['wt://10.0.0.9:50000', 'quic://b:1'],
+])('a joiner that came by %s is sent to %s: of the scheme by which it came, if there is one', async (joiner, to) => {
+  const joining = follower(['quic://b:1', 'ws://b:2']).join(request, from(joiner), signal);
+  await expect(joining).rejects.toMatchObject({ code: 'NotLeader', details: { leader: 2, address: to } });
+});
+
+test('a leader that only dials is named without an address: a member is to forward', async () => {
+  const joining = follower([]).join(request, from('ws://10.0.0.9:50000'), signal);
+  await expect(joining).rejects.toMatchObject({
+    code: 'NotLeader',
+    details: { leader: 2 },
+    message: expect.stringContaining('cannot be dialled'),
+  });
+});
+
+const SERVER = { voter: true };
+const PAGE = { voter: false };
+
+/** Asks the leader of `count` equal nodes to let one in. Resolves to `proposed`, or to the message of the refusal. */
+function leaderOf(count: number, kind: Partial<NodeInfo>): (id: number, kind: Partial<NodeInfo>) => Promise<string> {
+  const nodeOf = (id: number, of: Partial<NodeInfo>): NodeInfo => ({
+    ...request.node,
+    id,
+    state: 'active',
+    incarnation: id.toString(16).padStart(16, '0'),
+    ...of,
+  });
+  const nodes = new Map(Array.from({ length: count }, (_, at) => [at + 1, nodeOf(at + 1, kind)]));
+  const server = new JoinServer({
+    runtime: new VirtualWorld().createRuntime(),
+    view: new ClusterView({ ...EMPTY_METADATA, topology: { ...EMPTY_METADATA.topology, nodes } }),
+    notReady: () => undefined,
+    acting: () => true,
+    leader: () => undefined,
+    propose: () => Promise.reject(new Error('proposed')),
+    passOn: () => Promise.reject(new Error('nothing is to be passed on')),
+    place: () => undefined,
+  });
+  return (id, of) =>
+    server.join({ ...request, node: nodeOf(id, of) }, from('ws://10.0.0.9:50000'), signal).then(
+      () => 'admitted',
+      (error: Error) => error.message,
+    );
+}
+
+test('a cluster full of servers refuses another before the log, and still takes pages and servers that it knows', async () => {
+  const join = leaderOf(SERVERS_MAX, SERVER);
+  expect(await join(5000, SERVER)).toContain('the cluster has 64 servers');
+  expect(await join(5000, PAGE)).toBe('proposed');
+  expect(await join(7, SERVER)).toBe('proposed');
+});
+
+test('of two joiners that ask for the last place at once, one is proposed; if that fails, the place is free', async () => {
+  const join = leaderOf(SERVERS_MAX - 1, SERVER);
+  expect(await Promise.all([join(5000, SERVER), join(5001, SERVER)])).toEqual([
+    'proposed',
+    expect.stringContaining('the limit is 64'),
+  ]);
+  expect(await join(5001, SERVER)).toBe('proposed');
+});
+
+test('pages count as nodes, and nodes that have left do not count', async () => {
+  expect(await leaderOf(NODES_MAX, PAGE)(5000, PAGE)).toContain('the cluster has 1024 nodes');
+  expect(await leaderOf(NODES_MAX, { ...SERVER, state: 'decommissioned' })(5000, SERVER)).toBe('proposed');
+});

@@ -1,0 +1,158 @@
+import { toHex } from '@flotilla/bytes';
+import { FlotillaError } from '@flotilla/errors';
+import { METADATA_GROUP } from '@flotilla/routing';
+import { type Runtime, withDeadline } from '@flotilla/runtime';
+import { negotiateVersion, understoodLevel, WIRE_VERSIONS } from '@flotilla/wire';
+import { judgeLevel, judgeRequestedId } from '../../host/peers/hello-judgement.js';
+import type { Requester } from '../../host/peers/requester.js';
+import { groupsMissing } from '../membership/placement-step.js';
+import type { ClusterView } from '../metadata/cluster-view.js';
+import type { MetadataEntry } from '../metadata/metadata-entry.js';
+import type { MetadataState } from '../metadata/metadata-state.js';
+import { leaderUnknown } from '../metadata/through-leader.js';
+import type { MetadataOutcome } from '../metadata/metadata-result.js';
+import type { WaitOptions } from '../../host/multi-raft/hosted-groups.js';
+import type { ForwardedJoin, JoinAnswer, JoinRequest } from './join-request.js';
+import { checkNodeLimits, type CountedNode } from './node-limits.js';
+import { aborted, notReady } from '../../host/refusals.js';
+import { untilSeen } from '../../host/until-seen.js';
+
+/** Options for a `JoinServer`. */
+export interface JoinServerOptions {
+  readonly runtime: Runtime;
+  readonly view: ClusterView;
+  /** Undefined: this node serves; else why it does not yet. */
+  readonly notReady: () => string | undefined;
+  /** Whether this node leads group 0 and may act. */
+  readonly acting: () => boolean;
+  /** The leader of group 0 where it is known. */
+  readonly leader: () => { readonly node: number; readonly addresses: readonly string[] } | undefined;
+  readonly propose: (entry: MetadataEntry, options: WaitOptions) => Promise<MetadataOutcome>;
+  /** Passes a join on to the node that leads group 0. */
+  readonly passOn: (join: ForwardedJoin, signal: AbortSignal) => Promise<JoinAnswer>;
+  /** Whether a new server must get its replicas from the rebalancer (default false: it takes all free places). */
+  readonly needsPlanning?: () => boolean;
+  /** The targets have changed, so groups must add the node. */
+  readonly place: () => void;
+}
+
+/** How long a joiner's groups may take to let it in, all together (ms). */
+const JOIN_APPLIED_TIMEOUT_MS = 5_000;
+/** Timeout of a forwarded join (ms): longer than the leader's wait, and shorter than the joiner's. */
+export const FORWARDED_JOIN_TIMEOUT_MS = 6_500;
+
+/**
+ * Lets nodes in: group 0 decides on the node, its id and its groups in one command; each group's own leader, wherever
+ * that is, takes it as a learner; and only when all of them have reported so is the joiner answered. A retry finds the
+ * node known and waits for what is missing.
+ */
+export class JoinServer {
+  readonly #options: JoinServerOptions;
+  readonly #proposed = new Set<CountedNode>();
+
+  constructor(options: JoinServerOptions) {
+    this.#options = options;
+  }
+
+  /**
+   * @throws NotReady, NotLeader (with an address to ask), IncompatibleVersion, Unauthorized, UnknownIncarnation,
+   * NodeIdCollision, InvalidArgument, LimitExceeded, Timeout
+   */
+  async join(request: JoinRequest, from: Requester, signal: AbortSignal): Promise<JoinAnswer> {
+    this.#checkReady();
+    if (!this.#options.acting()) throw this.#redirect(from.remote.address);
+    return this.#admit(judge(request, from, this.#options.view.state), signal);
+  }
+
+  /**
+   * Admits a joiner that cannot reach group 0's leader, by forwarding the request if this node is not the leader.
+   *
+   * @throws what `join` throws; Unreachable if this node cannot reach the leader either
+   */
+  async forward(request: JoinRequest, from: Requester, signal: AbortSignal): Promise<JoinAnswer> {
+    this.#checkReady();
+    const join = judge(request, from, this.#options.view.state);
+    return this.#options.acting() ? this.#admit(join, signal) : this.#options.passOn(join, signal);
+  }
+
+  /** Admits a node whose request another member checked and forwarded. @throws any error of `join` */
+  async joinForwarded(join: ForwardedJoin, from: Requester, signal: AbortSignal): Promise<JoinAnswer> {
+    this.#checkReady();
+    if (!this.#options.acting()) throw this.#redirect(from.remote.address);
+    return this.#admit(join, signal);
+  }
+
+  #checkReady(): void {
+    const reason = this.#options.notReady();
+    if (reason !== undefined) throw notReady(reason);
+  }
+
+  async #admit({ request, spkiPins }: ForwardedJoin, signal: AbortSignal): Promise<JoinAnswer> {
+    const { view, propose, place, needsPlanning } = this.#options;
+    const joiner = { ...request.node, spkiPins };
+    checkNodeLimits(view.state.topology, this.#proposed, joiner);
+    this.#proposed.add(joiner);
+    const entry: MetadataEntry =
+      joiner.voter && joiner.addresses.length > 0 && needsPlanning?.() === true
+        ? { kind: 'admit-empty', request: joiner }
+        : { kind: 'topology', change: { kind: 'admit', request: joiner, learnerOf: request.learnerOf } };
+    const { node } = await propose(entry, { signal }).finally(() => this.#proposed.delete(joiner));
+    place();
+    await this.#untilPlaced(node, signal);
+    return { node, metadata: view.state };
+  }
+
+  /** Prefers an address with the scheme that the joiner used, since it may support no other. */
+  #redirect(joiner: string): FlotillaError {
+    const leader = this.#options.leader();
+    if (leader === undefined) return leaderUnknown(METADATA_GROUP);
+    const { node, addresses } = leader;
+    const address = addresses.find((each) => schemeOf(each) === schemeOf(joiner)) ?? addresses[0];
+    const details = { group: METADATA_GROUP, leader: node };
+    if (address === undefined) {
+      return new FlotillaError('NotLeader', {
+        message: `node ${node} leads group 0, and cannot be dialled: have a member forward`,
+        details,
+      });
+    }
+    return new FlotillaError('NotLeader', {
+      message: `ask node ${node} at ${address}, which leads group 0`,
+      details: { ...details, address },
+    });
+  }
+
+  async #untilPlaced(node: number, signal: AbortSignal): Promise<void> {
+    const { runtime, view } = this.#options;
+    const expired = (): Error => notPlaced(node, groupsMissing(view.state, node));
+    await withDeadline(runtime, { ms: JOIN_APPLIED_TIMEOUT_MS, signal, expired }, (ended) =>
+      untilSeen({
+        watch: (listener) => view.watch(listener),
+        look: () => (groupsMissing(view.state, node).length === 0 ? 'placed' : undefined),
+        signal: ended,
+        aborted: () => aborted(`letting in node ${node}`, ended),
+      }),
+    );
+  }
+}
+
+/** Identifies the joiner by its connection. @throws IncompatibleVersion, Unauthorized */
+function judge(request: JoinRequest, from: Requester, state: MetadataState): ForwardedJoin {
+  negotiateVersion(WIRE_VERSIONS, request.node.versions);
+  judgeLevel(understoodLevel(from.hello), 0, { clusterLevel: state.level });
+  judgeRequestedId(request.node.id, from.remote);
+  const shown = from.remote.tls?.spkiSha256;
+  return { request, spkiPins: shown === undefined ? [] : [toHex(shown)] };
+}
+
+function schemeOf(address: string): string {
+  return address.slice(0, address.indexOf(':'));
+}
+
+function notPlaced(node: number, missing: readonly number[]): FlotillaError {
+  return new FlotillaError('Timeout', {
+    message:
+      `node ${node} is known, but groups ${missing.join(', ')} did not take it in within ${JOIN_APPLIED_TIMEOUT_MS} ms. ` +
+      'It is safe to try again',
+    details: { operation: 'join', ms: JOIN_APPLIED_TIMEOUT_MS },
+  });
+}

@@ -1,0 +1,73 @@
+import { type ErrorCode, FlotillaError, toFlotillaError } from '@flotilla/errors';
+import { type Runtime, withDeadline } from '@flotilla/runtime';
+import type { Hello } from '@flotilla/wire';
+import type { PeerLinks } from '../../host/peers/peer-links.js';
+
+/** What one look at the address of a seed found there. */
+export type SeedFinding =
+  /** This node itself, however the seed is spelled. */
+  | { readonly kind: 'self' }
+  /** A node that belongs to no cluster. */
+  | { readonly kind: 'free'; readonly incarnation: string | undefined }
+  /** A node that is about to found a cluster. */
+  | { readonly kind: 'founding' }
+  /** A member of a cluster. */
+  | { readonly kind: 'member' }
+  /** No answer. The seed may still be a member. */
+  | { readonly kind: 'silent' }
+  /** A node that does not talk to this one: it may be a member, and does not say so. */
+  | { readonly kind: 'refusing'; readonly error: FlotillaError };
+
+/** What was found at each seed, in the order of the seeds. */
+export type SeedFindings = ReadonlyMap<string, SeedFinding>;
+
+/** A seed that says nothing for this long is silent (ms). */
+const SURVEY_TIMEOUT_MS = 1_000;
+const REFUSALS: ReadonlySet<ErrorCode> = new Set(['Unauthorized', 'IncompatibleVersion', 'WrongCluster']);
+
+/**
+ * Asks all seeds at once what they are.
+ *
+ * @param own Incarnation of this node: a seed that reports it is this node itself
+ * @param hello Dials an address and resolves with the hello of the node there
+ */
+export async function surveySeeds(
+  seeds: readonly string[],
+  own: string,
+  hello: (address: string) => Promise<Hello>,
+): Promise<SeedFindings> {
+  const findings = seeds.map(async (seed): Promise<readonly [string, SeedFinding]> => {
+    try {
+      return [seed, findingOf(await hello(seed), own)];
+    } catch (cause) {
+      const error = toFlotillaError(cause);
+      return [seed, REFUSALS.has(error.code) ? { kind: 'refusing', error } : { kind: 'silent' }];
+    }
+  });
+  return new Map(await Promise.all(findings));
+}
+
+/** The hello of the node at an address. @throws Unreachable, Timeout, Aborted, or the node's refusal */
+export function helloAt(
+  address: string,
+  { runtime, links, signal }: { readonly runtime: Runtime; readonly links: PeerLinks; readonly signal: AbortSignal },
+): Promise<Hello> {
+  const expired = (): Error =>
+    new FlotillaError('Timeout', {
+      message: `${address} does not say what it is`,
+      details: { operation: 'survey of the seeds', ms: SURVEY_TIMEOUT_MS },
+    });
+  return withDeadline(runtime, { ms: SURVEY_TIMEOUT_MS, signal, expired }, async (dialSignal) => {
+    const link = await links.dialForJoin(address, dialSignal);
+    link.close();
+    return link.hello;
+  });
+}
+
+function findingOf({ clusterId, nodeId, incarnation }: Hello, own: string): SeedFinding {
+  if (incarnation === own) return { kind: 'self' };
+  // A restored node has its own id, and hides that of its cluster until it serves.
+  if (clusterId === undefined) return nodeId === 0 ? { kind: 'free', incarnation } : { kind: 'founding' };
+  // A member has an id. A founder shows the id of its cluster before it has one of its own.
+  return { kind: nodeId === 0 ? 'founding' : 'member' };
+}

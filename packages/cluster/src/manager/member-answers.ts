@@ -1,0 +1,80 @@
+import { METADATA_GROUP } from '@flotilla/routing';
+import { FORWARD_JOIN, FORWARDED_JOIN, JOIN } from './bootstrap/join-request.js';
+import { FORWARDED_JOIN_TIMEOUT_MS, JoinServer } from './bootstrap/join-server.js';
+import type { ClusterMember } from './cluster-member.js';
+import type { ClusterMemberOptions } from './cluster-member-options.js';
+import { changeMembership } from './membership/membership-changes.js';
+import {
+  CATCH_UP,
+  CHANGE_MEMBERSHIP,
+  LEADER_ANNOUNCEMENT,
+  METADATA_PULL,
+  OPEN_REPLICA,
+  TRANSFER,
+} from './admin/membership-requests.js';
+import { QUOTA_REPORT } from './membership/quota-report.js';
+import { transferTo } from './membership/replica-commands.js';
+import { redirect, throughLeader } from './metadata/through-leader.js';
+import { REPLICA_SURVEY, surveyReplicas } from './repair/replica-survey.js';
+
+/** Answers the requests of other nodes to a member, from now on. */
+export function answerRequests(member: ClusterMember, options: ClusterMemberOptions): void {
+  const { requests, view } = options;
+  const { control, replicas } = member;
+  const { groups } = member.data;
+  const joins = joinServer(member, options);
+  requests.handle(JOIN, (request, from, signal) => joins.join(request, from, signal));
+  requests.handle(FORWARD_JOIN, (request, from, signal) => joins.forward(request, from, signal));
+  requests.handle(FORWARDED_JOIN, (join, from, signal) => joins.joinForwarded(join, from, signal));
+  control.metadata.answer(requests);
+  control.decisions.answer(requests);
+  control.rebalancer.answer(requests);
+  requests.handle(METADATA_PULL, () => Promise.resolve(view.state));
+  requests.handle(LEADER_ANNOUNCEMENT, async (led, from) => {
+    control.announcements.heard(from.node, led);
+    return undefined;
+  });
+  requests.handle(QUOTA_REPORT, async (report, from) => {
+    control.fullMembers.heard(from.node, report);
+    return undefined;
+  });
+  requests.handle(CHANGE_MEMBERSHIP, (command, _from, signal) =>
+    changeMembership(groups, view.state, command, { signal }),
+  );
+  requests.handle(OPEN_REPLICA, async (replica) => {
+    await replicas.open(replica);
+    return undefined;
+  });
+  requests.handle(REPLICA_SURVEY, async (asked) => surveyReplicas(groups, asked));
+  requests.handle(CATCH_UP, async (group, _from, signal) => {
+    await groups.readIndex(group, { signal });
+    return undefined;
+  });
+  requests.handle(TRANSFER, async ({ group, to }, _from, signal) => {
+    await transferTo(groups, group, to, { signal });
+    return undefined;
+  });
+}
+
+function joinServer(member: ClusterMember, { runtime, requests, view }: ClusterMemberOptions): JoinServer {
+  const { leaders, metadata, placement, rebalancer } = member.control;
+  return new JoinServer({
+    runtime,
+    view,
+    notReady: () => (member.isReady ? undefined : 'this node is still starting'),
+    acting: () => metadata.acting,
+    leader: () => {
+      const node = leaders.leaderOf(METADATA_GROUP);
+      if (node === undefined || node === leaders.nodeId) return undefined;
+      return { node, addresses: view.state.topology.nodes.get(node)?.addresses ?? [] };
+    },
+    propose: (entry, wait) => metadata.proposeAsLeader(entry, wait),
+    needsPlanning: () => rebalancer.plansJoins(),
+    passOn: (join, signal) =>
+      throughLeader(leaders, METADATA_GROUP, {
+        here: () => Promise.reject(redirect(leaders)),
+        there: (node) => requests.call(node, FORWARDED_JOIN, join, { timeoutMs: FORWARDED_JOIN_TIMEOUT_MS, signal }),
+      }),
+    place: () => placement.kick(),
+  });
+}

@@ -1,0 +1,165 @@
+import { FlotillaError, isFlotillaError } from '@flotilla/errors';
+import { type GroupTarget, METADATA_GROUP, planDeparture } from '@flotilla/routing';
+import { isStalePlan } from '../metadata/metadata-changes.js';
+import type { MetadataState } from '../metadata/metadata-state.js';
+import { beforeDrain, reachableNodes } from './drain-changes.js';
+import type { WaitOptions } from '../../host/multi-raft/hosted-groups.js';
+import type { DecidingLeader } from '../admin/member-commands.js';
+import type { MemberCommand, MemberDecision } from '../admin/membership-requests.js';
+import { placementInput } from './placement-input.js';
+import { isQuorumHeard } from './quorum-kept.js';
+
+/** The cluster level that targets decided by group 0's leader need. */
+const DEPARTURE_LEVEL = 2;
+
+type Departure = MemberCommand & { readonly kind: 'remove' | 'replace' };
+
+/**
+ * Decides on group 0's leader that a node leaves; resolves once the decision is applied there. One that has left
+ * already has its wish. The leader plans by the placement rule, and writes the decision with its targets.
+ *
+ * @throws {FlotillaError} InvalidArgument, UnsafeMembershipChange, QuotaExceeded, QuorumLost, or what the proposal says
+ */
+export async function decideDeparture(
+  command: Departure,
+  leader: DecidingLeader,
+  wait: WaitOptions,
+): Promise<MemberDecision> {
+  const { node } = command;
+  const { metadata } = leader;
+  const replacement = command.kind === 'replace' ? command.replacement : 0;
+  for (;;) {
+    metadata.checkActing();
+    const facts = metadata.state.level < DEPARTURE_LEVEL ? undefined : await leader.facts();
+    const { state } = metadata;
+    const present = state.topology.nodes.get(node)?.state;
+    const done = { node: 0, index: state.index };
+    if (present === 'decommissioned') return done;
+    checkMajorities(node, leader);
+    if (present === 'draining' && replacement === 0) return done;
+    const before = present === 'draining' ? beforeDrain(state, node, replacement) : state;
+    if (before === undefined) return done;
+    if (facts === undefined) return departAtFirstLevel(node, replacement, leader, wait);
+    try {
+      const input = placementInput(before, reachableNodes(leader), facts);
+      const targets = planDeparture({
+        ...input,
+        remove: node,
+        replacement: replacement === 0 ? undefined : replacement,
+      });
+      const entry = { kind: 'departure' as const, node, topologyVersion: state.topology.version, targets };
+      return decisionOf(await metadata.proposeAsLeader(entry, wait));
+    } catch (error) {
+      if (isFlotillaError(error, 'UnsafeMembershipChange')) throw refusedReplacement(error, replacement, leader);
+      if (!isStalePlan(error)) throw error;
+    }
+  }
+}
+
+/**
+ * At cluster level 1 every replica plans for itself, by the rule of release 0.1. Where they refuse, this leader looks
+ * at the voters that the groups really have: a node may go that never came to vote, and one of two servers.
+ */
+async function departAtFirstLevel(
+  node: number,
+  replacement: number,
+  leader: DecidingLeader,
+  wait: WaitOptions,
+): Promise<MemberDecision> {
+  const { metadata, levels } = leader;
+  const reachable = reachableNodes(leader);
+  const drain = (counted: readonly number[]): Promise<MemberDecision> =>
+    metadata.proposeAsLeader(
+      { kind: 'topology', change: { kind: 'drain', node, replacement, reachable: counted } },
+      wait,
+    );
+  const outcome = await decidedOrTooFew(() => drain(reachable));
+  if (!(outcome instanceof Error)) return outcome;
+  if (replacement !== 0) {
+    const excused = outcome.code === 'QuorumLost' ? excusedNodes(metadata.state, node, replacement, reachable) : [];
+    if (excused.length === 0) throw refusedReplacement(outcome, replacement, leader);
+    return decisionOf(await drain([...reachable, ...excused].toSorted((a, b) => a - b)));
+  }
+  planWithout(node, leader);
+  const heldBackBy = await levels.raiseWithout(node, DEPARTURE_LEVEL);
+  if (heldBackBy.length > 0) throw needsUpgrade(node, outcome, heldBackBy);
+  const targets = planWithout(node, leader);
+  const { version } = metadata.state.topology;
+  const entry = { kind: 'departure' as const, node, topologyVersion: version, targets };
+  return decisionOf(await metadata.proposeAsLeader(entry, wait));
+}
+
+/** A group without a majority cannot let a voter go. Only a repair helps it. */
+function checkMajorities(node: number, leader: DecidingLeader): void {
+  const alive = reachableNodes(leader);
+  for (const { group, voters } of leader.metadata.state.routing.groups.values()) {
+    const reachable = voters.filter((voter) => alive.includes(voter)).length;
+    if (group === METADATA_GROUP || !voters.includes(node) || reachable * 2 > voters.length) continue;
+    throw new FlotillaError('QuorumLost', {
+      message:
+        `group ${group} has no majority to take node ${node} out: ${reachable} of its ${voters.length} voters can be ` +
+        'reached. Nothing was changed; bring voters back, or run "flotilla repair" if they are lost for good',
+      details: { group, reachable, voters: voters.length },
+      outcome: 'definite',
+    });
+  }
+}
+
+type TooFewVoters = FlotillaError<'UnsafeMembershipChange'> | FlotillaError<'QuorumLost'>;
+
+/** What was decided, or that a group would be left with too few voters. @throws any other refusal */
+async function decidedOrTooFew(decide: () => Promise<MemberDecision>): Promise<MemberDecision | TooFewVoters> {
+  try {
+    return decisionOf(await decide());
+  } catch (error) {
+    if (isFlotillaError(error, 'UnsafeMembershipChange') || isFlotillaError(error, 'QuorumLost')) return error;
+    throw error;
+  }
+}
+
+/**
+ * The dead nodes that need not block a replacement. Replicas check the quorums of the targets, which include nodes that
+ * died before they ever voted. None is excused unless the real voters have their quorums, and the replacement can take
+ * every place: otherwise the replicas might choose a dead node for one.
+ */
+function excusedNodes(state: MetadataState, node: number, replacement: number, reachable: readonly number[]): number[] {
+  const isReachable = (id: number): boolean => reachable.includes(id);
+  const actual = [...state.routing.groups.values()].map(({ voters }) => voters);
+  const intended = [...state.targets.values()].flatMap(({ voters }) => (voters.includes(node) ? voters : []));
+  if (!isReachable(replacement) || intended.includes(replacement)) return [];
+  if (!actual.every((voters) => isQuorumHeard(voters, isReachable))) return [];
+  const voting = new Set(actual.flat());
+  return [...new Set(intended)].filter((id) => !isReachable(id) && !voting.has(id));
+}
+
+/** The usual advice, to replace the node, would not help if the replacement is already in the group. */
+function refusedReplacement(refusal: TooFewVoters, replacement: number, { metadata }: DecidingLeader): FlotillaError {
+  if (refusal.code !== 'UnsafeMembershipChange') return refusal;
+  const { node, group } = refusal.details;
+  if (metadata.state.targets.get(group)?.voters.includes(replacement) !== true) return refusal;
+  return new FlotillaError('UnsafeMembershipChange', {
+    message:
+      `node ${replacement} already belongs to group ${group}, so it cannot replace node ${node}. Nothing was changed; ` +
+      `add another node, or remove node ${node} if it is dead (members remove)`,
+    details: refusal.details,
+  });
+}
+
+function planWithout(node: number, leader: DecidingLeader): GroupTarget[] {
+  return planDeparture({ ...placementInput(leader.metadata.state, reachableNodes(leader)), remove: node });
+}
+
+function decisionOf({ node, index }: MemberDecision): MemberDecision {
+  return { node, index };
+}
+
+function needsUpgrade(node: number, { details }: TooFewVoters, heldBackBy: readonly number[]): FlotillaError {
+  const { group, voters } = details;
+  const required = 'required' in details ? details.required : Math.floor(voters / 2) + 1;
+  return new FlotillaError('UnsafeMembershipChange', {
+    message:
+      `node ${node} counts as a voter of group ${group} for nodes of an earlier release. It can be taken out once node ` +
+      `${heldBackBy.join(', ')} is connected and runs this release. Nothing was changed`,
+    details: { node, group, voters, required },
+  });
+}

@@ -1,0 +1,82 @@
+import { FlotillaError } from '@flotilla/errors';
+import { type GroupTarget, planReturn } from '@flotilla/routing';
+import type { MetadataState } from '../metadata/metadata-state.js';
+import type { WaitOptions } from '../../host/multi-raft/hosted-groups.js';
+import type { DecidingLeader } from '../admin/member-commands.js';
+import type { MemberDecision } from '../admin/membership-requests.js';
+
+/** The cluster level that calling off or redirecting a drain needs. */
+export const DRAIN_CHANGES_LEVEL = 2;
+
+/** Nodes that group 0's leader can reach, itself included. */
+export function reachableNodes({ metadata, peers }: DecidingLeader): number[] {
+  return [...metadata.state.topology.nodes.keys()].filter((node) => node === peers.nodeId || peers.isAlive(node));
+}
+
+/**
+ * Calls off the removal of a node. It keeps the replicas that it still has; what has left it already comes back only if
+ * the rebalancer finds that even. A node that is not being removed has its wish.
+ *
+ * @throws {FlotillaError} InvalidArgument for a node that is unknown or out, IncompatibleVersion below cluster level 2,
+ * or what the proposal says
+ */
+export async function keepNode(node: number, leader: DecidingLeader, wait: WaitOptions): Promise<MemberDecision> {
+  const state = leader.metadata.state;
+  const info = state.topology.nodes.get(node);
+  if (info === undefined || info.state === 'decommissioned') {
+    const reason = info === undefined ? `there is no node ${node}` : `node ${node} is out of the cluster already`;
+    throw new FlotillaError('InvalidArgument', { message: reason, details: { argument: 'node', reason } });
+  }
+  if (info.state !== 'draining') return { node: 0, index: state.index };
+  checkDrainLevel(state);
+  const { topology, routing } = state;
+  const entry = {
+    kind: 'placement' as const,
+    topologyVersion: topology.version,
+    routingVersion: routing.version,
+    targets: targetsWith(state, node),
+    kept: node,
+  };
+  const { index } = await leader.metadata.proposeAsLeader(entry, wait);
+  return { node: 0, index };
+}
+
+/**
+ * The state from which the removal of a draining node is planned anew, for another replacement. Undefined: nothing has
+ * to change.
+ *
+ * @throws {FlotillaError} IncompatibleVersion below cluster level 2
+ */
+export function beforeDrain(state: MetadataState, node: number, replacement: number): MetadataState | undefined {
+  // A repeated command changes nothing, so it works at any level.
+  if (state.level < DRAIN_CHANGES_LEVEL && isReplacedBy(state, node, replacement)) return undefined;
+  checkDrainLevel(state);
+  const targets = new Map(state.targets);
+  for (const target of targetsWith(state, node)) {
+    const known = targets.get(target.group);
+    if (known !== undefined) targets.set(target.group, { ...known, ...target });
+  }
+  return { ...state, targets };
+}
+
+function isReplacedBy({ routing, targets }: MetadataState, node: number, replacement: number): boolean {
+  return [...routing.groups.values()].every(
+    ({ group, voters }) => !voters.includes(node) || targets.get(group)?.voters.includes(replacement) === true,
+  );
+}
+
+function targetsWith({ topology, targets, routing, replicationFactor }: MetadataState, id: number): GroupTarget[] {
+  const node = topology.nodes.get(id);
+  return node === undefined ? [] : planReturn({ targets, table: routing, node, replicationFactor });
+}
+
+/** @throws {FlotillaError} IncompatibleVersion */
+export function checkDrainLevel({ level }: MetadataState): void {
+  if (level >= DRAIN_CHANGES_LEVEL) return;
+  throw new FlotillaError('IncompatibleVersion', {
+    message:
+      `a removal can be changed once the cluster is at level ${DRAIN_CHANGES_LEVEL}, and it is at ${level}. Nothing was changed; upgrade all ` +
+      'nodes first (flotilla status names those that are missing)',
+    details: { ours: `cluster level ${DRAIN_CHANGES_LEVEL}`, theirs: `cluster level ${level}` },
+  });
+}

@@ -1,0 +1,63 @@
+import { type LeaderHint, LeaderHints } from '@flotilla/routing';
+import type { LeaderChange } from '../../host/group/group-status.js';
+import type { Peers } from '../peers.js';
+import type { ClusterView } from '../metadata/cluster-view.js';
+import type { LeaderFinder } from '../metadata/through-leader.js';
+
+/** The last known leader of each group: from the local replica or the latest announcement, whichever is newer. */
+export class KnownLeaders implements LeaderFinder {
+  readonly hints: LeaderHints = new LeaderHints();
+  readonly #peers: Peers;
+  readonly #view: ClusterView;
+  /** Leaders of the groups held here; 0: unknown. */
+  readonly #live = new Map<number, LeaderHint>();
+
+  constructor(peers: Peers, view: ClusterView) {
+    this.#peers = peers;
+    this.#view = view;
+  }
+
+  get nodeId(): number {
+    return this.#peers.nodeId;
+  }
+
+  leaderOf(group: number): number | undefined {
+    const hint = this.hints.get(group);
+    // A replica that was removed from its group hears of no later election.
+    const isReplicaBehind = hint !== undefined && hint.term > (this.#live.get(group)?.term ?? 0);
+    return isReplicaBehind ? hint.leader : (this.ofReplica(group) ?? hint?.leader);
+  }
+
+  /** The leader as this node's own replica sees it. */
+  ofReplica(group: number): number | undefined {
+    const live = this.#live.get(group)?.leader ?? 0;
+    return live === 0 ? undefined : live;
+  }
+
+  learnLeader(group: number, leader: number | undefined): void {
+    if (leader === undefined) this.hints.forget(group);
+    else this.hints.learn(group, leader, this.hints.get(group)?.term ?? 0);
+  }
+
+  /** Connected members, those that replicate the group first: they are more likely to be connected to its leader. */
+  forwarders(group: number): readonly number[] {
+    const voters = this.#view.state.routing.groups.get(group)?.voters ?? [];
+    const connected = this.#peers.connected();
+    const votes = (node: number): boolean => voters.includes(node);
+    return [...connected.filter(votes), ...connected.filter((node) => !votes(node))];
+  }
+
+  /** A replica held here sees another leader, or term. Returns whether the leader is another one. */
+  changed({ group, leader, term }: LeaderChange): boolean {
+    const before = this.#live.get(group)?.leader ?? 0;
+    this.#live.set(group, { leader, term });
+    if (leader === 0) this.hints.forget(group);
+    else this.hints.learn(group, leader, term);
+    return leader !== before;
+  }
+
+  /** The replica is gone. */
+  dropped(group: number): void {
+    this.#live.delete(group);
+  }
+}

@@ -1,0 +1,98 @@
+import { METADATA_GROUP } from '@flotilla/routing';
+import { delay, type Runtime } from '@flotilla/runtime';
+import type { Peers } from '../peers.js';
+import type { HostedGroups } from '../../host/multi-raft/hosted-groups.js';
+
+/** Outcome of a handover: group ids, ascending. */
+export interface Handover {
+  readonly handedOver: readonly number[];
+  /** Groups that this node still leads: no other voter could take them, or time ran out. */
+  readonly kept: readonly number[];
+}
+
+/** Transfers in flight at a time: enough to hide the round trips, few enough not to starve the groups' own traffic. */
+const TRANSFERS_MAX = 16;
+
+/**
+ * Moves every leadership off this node before it stops, so that no group has to wait for an election timeout (thesis,
+ * section 3.10). Each other voter is asked at most once for a group. So the handover ends, also when several nodes stop
+ * together and hand groups to each other.
+ */
+export class LeadershipHandover {
+  readonly #runtime: Runtime;
+  readonly #groups: HostedGroups;
+  readonly #peers: Peers;
+  readonly #asked = new Map<number, Set<number>>();
+  /** Groups given to each node, to spread them. */
+  readonly #given = new Map<number, number>();
+
+  constructor(runtime: Runtime, groups: HostedGroups, peers: Peers) {
+    this.#runtime = runtime;
+    this.#groups = groups;
+    this.#peers = peers;
+  }
+
+  /** Never rejects, and takes no longer than `timeoutMs`. */
+  async run(timeoutMs: number): Promise<Handover> {
+    const before = this.#led();
+    const end = new AbortController();
+    const work = this.#moveAll(end.signal);
+    await Promise.race([work, delay(this.#runtime, timeoutMs, end.signal).catch(() => undefined)]);
+    end.abort();
+    await work;
+    const kept = this.#led();
+    return { handedOver: before.filter((group) => !kept.includes(group)), kept };
+  }
+
+  #led(): readonly number[] {
+    return this.#groups.led().map(({ group }) => group);
+  }
+
+  async #moveAll(signal: AbortSignal): Promise<void> {
+    while (!signal.aborted) {
+      const movable = this.#led().filter((group) => this.#successor(group) !== undefined);
+      if (movable.length === 0) return;
+      // Group 0 goes last: its leader is the one that clients and members ask about all the others.
+      const data = movable.filter((group) => group !== METADATA_GROUP);
+      await this.#moveEach(data.length > 0 ? data : movable, signal);
+    }
+  }
+
+  async #moveEach(groups: readonly number[], signal: AbortSignal): Promise<void> {
+    const queue = groups.values();
+    const worker = async (): Promise<void> => {
+      for (const group of queue) {
+        if (signal.aborted) return;
+        await this.#move(group, signal);
+      }
+    };
+    await Promise.all(Array.from({ length: TRANSFERS_MAX }, worker));
+  }
+
+  async #move(group: number, signal: AbortSignal): Promise<void> {
+    const to = this.#successor(group);
+    if (to === undefined) return;
+    this.#asked.set(group, (this.#asked.get(group) ?? new Set()).add(to));
+    this.#given.set(to, (this.#given.get(to) ?? 0) + 1);
+    try {
+      await this.#groups.transferLeadership(group, to, { signal });
+    } catch {
+      // Another voter is asked in the next round.
+    }
+  }
+
+  /**
+   * The voter to ask next: one that keeps up with the log, with the fewest groups given to it. Undefined if there is
+   * none, or no quorum.
+   */
+  #successor(group: number): number | undefined {
+    const voters = this.#groups.status(group).members;
+    const alive = voters.filter((node) => node !== this.#peers.nodeId && this.#peers.isAlive(node));
+    // This node still votes. Without a quorum nobody can be elected, and waiting would only delay the stop.
+    if (2 * (alive.length + 1) <= voters.length) return undefined;
+    const progress = this.#groups.progress(group);
+    const cost = (node: number): number =>
+      (progress?.get(node)?.state === 'replicate' ? 0 : Number.MAX_SAFE_INTEGER / 2) + (this.#given.get(node) ?? 0);
+    return alive.filter((node) => this.#asked.get(group)?.has(node) !== true).sort((a, b) => cost(a) - cost(b))[0];
+  }
+}

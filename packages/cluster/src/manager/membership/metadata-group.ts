@@ -1,0 +1,86 @@
+import { METADATA_GROUP } from '@flotilla/routing';
+import type { PeerRequests } from '../../host/peers/peer-requests.js';
+import type { Peers } from '../peers.js';
+import type { ClusterView } from '../metadata/cluster-view.js';
+import { encodeMetadataEntry, type MetadataEntry } from '../metadata/metadata-entry.js';
+import type { MetadataLeadership } from '../metadata/metadata-leadership.js';
+import { decodeMetadataResult, type MetadataOutcome, type MetadataProposed } from '../metadata/metadata-result.js';
+import type { MetadataState } from '../metadata/metadata-state.js';
+import { type LeaderFinder, redirect } from '../metadata/through-leader.js';
+import type { HostedGroups, WaitOptions } from '../../host/multi-raft/hosted-groups.js';
+import { LeaderCommand } from '../admin/leader-command.js';
+import { FORWARD_METADATA_PROPOSE, METADATA_PROPOSE } from '../admin/membership-requests.js';
+
+/** Options for a `MetadataGroup`. */
+export interface MetadataGroupOptions {
+  readonly view: ClusterView;
+  readonly leadership: MetadataLeadership;
+  readonly groups: HostedGroups;
+  readonly leaders: LeaderFinder;
+  readonly peers: Peers;
+}
+
+/** What the parts that act for group 0's leader need of group 0. */
+export type MetadataAuthority = Pick<MetadataGroup, 'state' | 'acting' | 'propose'>;
+
+/** Group 0 as a node uses it: what it has decided, whether this node leads it, and proposals to it. */
+export class MetadataGroup {
+  readonly #options: MetadataGroupOptions;
+  readonly #proposals: LeaderCommand<Uint8Array, MetadataProposed>;
+
+  constructor(options: MetadataGroupOptions) {
+    const { leaders, peers } = options;
+    this.#options = options;
+    this.#proposals = new LeaderCommand({
+      leaders,
+      peers,
+      carryOut: (command, wait) => this.#proposeHere(command, wait),
+      request: METADATA_PROPOSE,
+      forwardRequest: FORWARD_METADATA_PROPOSE,
+    });
+  }
+
+  /** What this node knows of the cluster. */
+  get state(): MetadataState {
+    return this.#options.view.state;
+  }
+
+  /** Whether this node leads group 0, and may act as its leader. */
+  get acting(): boolean {
+    return this.#options.leadership.acting;
+  }
+
+  /**
+   * Commits an entry in group 0, wherever its leader is. Rejects with its refusal, NotLeader, NotReady, or an unknown
+   * outcome.
+   */
+  async propose(entry: MetadataEntry, wait: WaitOptions = {}): Promise<MetadataOutcome> {
+    const { index, term, result } = await this.#proposals.send(encodeMetadataEntry(entry), wait);
+    return { index, term, ...decodeMetadataResult(result) };
+  }
+
+  /**
+   * Commits an entry that only group 0's leader may decide on. Rejects with NotLeader or NotReady if this node does not
+   * lead.
+   */
+  async proposeAsLeader(entry: MetadataEntry, wait: WaitOptions): Promise<MetadataOutcome> {
+    this.checkActing();
+    return this.propose(entry, wait);
+  }
+
+  /** @throws {FlotillaError} NotLeader or NotReady if this node does not lead group 0 */
+  checkActing(): void {
+    if (!this.acting) throw redirect(this.#options.leaders);
+  }
+
+  /** Answers proposals of other members from now on. */
+  answer(requests: PeerRequests): void {
+    this.#proposals.answer(requests);
+  }
+
+  async #proposeHere(command: Uint8Array, wait: WaitOptions): Promise<MetadataProposed> {
+    this.checkActing();
+    const { index, term, result } = await this.#options.groups.proposeToGroup(METADATA_GROUP, command, wait);
+    return { index, term, result };
+  }
+}

@@ -1,0 +1,63 @@
+import { METADATA_GROUP } from '@flotilla/routing';
+import type { Runtime } from '@flotilla/runtime';
+import type { Peers } from '../peers.js';
+import type { ClusterView } from '../metadata/cluster-view.js';
+import type { GroupHost } from './group-host.js';
+import { METADATA_PULL } from '../admin/membership-requests.js';
+
+interface Versions {
+  readonly topologyVersion: number;
+  readonly routingVersion: number;
+}
+
+/** Options for `MetadataPulls`. */
+export interface MetadataPullsOptions {
+  readonly runtime: Runtime;
+  readonly view: ClusterView;
+  readonly groups: GroupHost;
+  readonly peers: Peers;
+  /** How long a node with a replica of group 0 waits before it asks (ms): the replica usually catches up by itself. */
+  readonly replicaPatienceMs: number;
+}
+
+/**
+ * Pulls the metadata from a peer whose heartbeat shows newer versions. This serves nodes without a replica of group 0,
+ * and replicas that do not know its leader yet.
+ */
+export class MetadataPulls {
+  readonly #options: MetadataPullsOptions;
+  /** Versions that another node has and this one lacks, and since when that is known. */
+  #behind: (Versions & { readonly sinceMs: number }) | undefined;
+  #pulling = false;
+
+  constructor(options: MetadataPullsOptions) {
+    this.#options = options;
+  }
+
+  /** A heartbeat said which versions another node holds. */
+  heard(node: number, topologyVersion: number, routingVersion: number): void {
+    const { runtime, groups, replicaPatienceMs } = this.#options;
+    const heard = { topologyVersion, routingVersion };
+    if (this.#has(heard)) return;
+    // Only catching up ends the wait. A node with the same versions may be just as far behind.
+    if (this.#behind === undefined || this.#has(this.#behind)) this.#behind = { ...heard, sinceMs: runtime.now() };
+    const patienceMs = groups.hasGroup(METADATA_GROUP) ? replicaPatienceMs : 0;
+    if (!this.#pulling && runtime.now() - this.#behind.sinceMs >= patienceMs) void this.#pull(node);
+  }
+
+  #has({ topologyVersion, routingVersion }: Versions): boolean {
+    const { topology, routing } = this.#options.view.state;
+    return topologyVersion <= topology.version && routingVersion <= routing.version;
+  }
+
+  async #pull(node: number): Promise<void> {
+    const { view, peers } = this.#options;
+    this.#pulling = true;
+    try {
+      view.offer(await peers.call(node, METADATA_PULL, undefined));
+    } catch {
+      // The next heartbeat asks again; the failure was reported as an event.
+    }
+    this.#pulling = false;
+  }
+}

@@ -1,0 +1,157 @@
+import {
+  type ConfChange,
+  ConfChangeTransition,
+  ConfChangeType,
+  type ConfChangeV2,
+  type ConfState,
+} from '@flotilla/raft-core';
+import { isSteadyVoterCount, METADATA_GROUP, votersMax } from '@flotilla/routing';
+import type { Peers } from '../peers.js';
+import type { ClusterView } from '../metadata/cluster-view.js';
+import type { MetadataState } from '../metadata/metadata-state.js';
+import { isSplitting } from '../metadata/split-changes.js';
+import type { LearnerPromotion } from '../../host/raft-loop/learner-promotion.js';
+import type { MembershipEvent } from './membership-event.js';
+import { CATCH_UP_LEVEL } from '../admin/membership-requests.js';
+import { isQuorumHeard } from './quorum-kept.js';
+import { ReadyLearners } from './ready-learners.js';
+
+const NO_CONTEXT = new Uint8Array(0);
+
+/** Options for a `PromotionPolicy`. */
+export interface PromotionPolicyOptions {
+  readonly view: ClusterView;
+  readonly peers: Peers;
+  readonly onEvent: (event: MembershipEvent) => void;
+}
+
+/**
+ * Decides on learners that have caught up, if the group's target wants them as voters.
+ *
+ * - A group grows by one voter to an odd number, and by two at once if one more would make the number even
+ *   (`isSteadyVoterCount`). So it survives every failure that it survived before.
+ * - If a voter is to leave, one joint change adds the learner and removes that voter. A live voter stays until the
+ *   learner has applied its log. A dead one is replaced at once, since the stored log is enough for a quorum.
+ * - A voter leaves group 0 only after all data groups.
+ * - A leader hands over before it leaves. If it is the only voter, the learner is first promoted beside it.
+ * - Nothing changes unless a quorum of the new voters is active.
+ */
+export class PromotionPolicy implements LearnerPromotion {
+  readonly #options: PromotionPolicyOptions;
+  readonly #learners: ReadyLearners;
+
+  constructor(options: PromotionPolicyOptions) {
+    this.#options = options;
+    this.#learners = new ReadyLearners(options.peers);
+  }
+
+  promote(
+    group: number,
+    learner: number,
+    conf: ConfState,
+    isHeard: (node: number) => boolean,
+    caughtUp: readonly number[],
+  ): ConfChange | ConfChangeV2 | 'later' | undefined {
+    const { view, peers } = this.#options;
+    const { state } = view;
+    const isUp = (node: number): boolean => peers.isReachable(node) && peers.isAlive(node);
+    const there = caughtUp.filter(isUp);
+    const mayReplace = (voter: number): boolean =>
+      state.level < CATCH_UP_LEVEL || !isUp(voter) || this.#learners.isReady(group, learner);
+    const led = { group, leader: peers.nodeId, conf, isHeard, caughtUp: there, mayReplace };
+    const change = promotionOf(state, led, learner);
+    // A node whose process just ended counts as active for a moment longer.
+    return change === undefined && there.length < caughtUp.length ? 'later' : change;
+  }
+
+  proposed(group: number, learner: number, index: number, error: Error | undefined): void {
+    if (error === undefined) this.#options.onEvent({ name: 'learner.promotion_proposed', group, learner, index });
+    else this.#options.onEvent({ name: 'learner.promotion_deferred', group, learner, error: error.message });
+  }
+}
+
+/** A led group, as its leader sees it. */
+export interface LedGroup {
+  readonly group: number;
+  readonly leader: number;
+  readonly conf: ConfState;
+  /** Whether the leader has heard of a member lately. */
+  readonly isHeard: (node: number) => boolean;
+  /** Learners that have caught up and are heard of. */
+  readonly caughtUp: readonly number[];
+  /** Whether the learner may take this voter's place now. */
+  readonly mayReplace: (voter: number) => boolean;
+}
+
+/** The change that promotes a caught-up learner. Undefined: no promotion. `later`: ask again soon. */
+export function promotionOf(
+  state: MetadataState,
+  led: LedGroup,
+  learner: number,
+): ConfChange | ConfChangeV2 | 'later' | undefined {
+  const { group, leader, conf, isHeard } = led;
+  const target = state.targets.get(group);
+  if (target === undefined || !isWanted(state, group, learner) || isSplitting(state, group)) return undefined;
+  if (conf.votersOutgoing.length > 0 || conf.voters.includes(learner)) return undefined;
+  const leaving = conf.voters.filter((voter) => !target.voters.includes(voter));
+  if (leaving.length === 0) return growth(state, led, learner);
+  const added = [...conf.voters, learner];
+  const isOnlyVoterLeaving = conf.voters.length === 1 && leaving.includes(leader) && mayLeave(state, group, leader);
+  if (isOnlyVoterLeaving) return isQuorumHeard(added, isHeard) ? promote(learner) : 'later';
+  const mayGo = leaving.filter((voter) => voter !== leader && mayLeave(state, group, voter));
+  if (mayGo.length === 0) return undefined;
+  const without = (out: number): readonly number[] => added.filter((voter) => voter !== out);
+  const out = mayGo.find((voter) => isQuorumHeard(without(voter), isHeard));
+  return out !== undefined && led.mayReplace(out) ? replace(out, learner) : 'later';
+}
+
+/** Whether the group's target has the node as a voter, and the node may vote. */
+function isWanted(state: MetadataState, group: number, node: number): boolean {
+  return state.topology.nodes.get(node)?.voter === true && state.targets.get(group)?.voters.includes(node) === true;
+}
+
+function growth(
+  state: MetadataState,
+  { group, conf, isHeard, caughtUp }: LedGroup,
+  learner: number,
+): ConfChange | ConfChangeV2 | 'later' | undefined {
+  const { replicationFactor } = state;
+  const room = votersMax(group, replicationFactor) - conf.voters.length;
+  if (room <= 0) return undefined;
+  if (isSteadyVoterCount(conf.voters.length + 1, replicationFactor)) {
+    return isQuorumHeard([...conf.voters, learner], isHeard) ? promote(learner) : 'later';
+  }
+  // The loop asks again when another learner has caught up.
+  const other = caughtUp.find((each) => each !== learner && isWanted(state, group, each));
+  if (room < 2 || other === undefined || !caughtUp.includes(learner)) return undefined;
+  return isQuorumHeard([...conf.voters, learner, other], isHeard) ? promoteBoth(learner, other) : 'later';
+}
+
+function replace(out: number, learner: number): ConfChangeV2 {
+  return joint([
+    { type: ConfChangeType.AddNode, nodeId: learner },
+    { type: ConfChangeType.RemoveNode, nodeId: out },
+  ]);
+}
+
+function promoteBoth(...learners: readonly [number, number]): ConfChangeV2 {
+  return joint(learners.map((nodeId) => ({ type: ConfChangeType.AddNode, nodeId })));
+}
+
+function joint(changes: ConfChangeV2['changes']): ConfChangeV2 {
+  return { kind: 'v2', transition: ConfChangeTransition.JointImplicit, changes, context: NO_CONTEXT };
+}
+
+function promote(learner: number): ConfChange {
+  return { kind: 'v1', type: ConfChangeType.AddNode, nodeId: learner, context: NO_CONTEXT };
+}
+
+/** Group 0 last: a node that leaves the cluster votes there until it is out of every data group. */
+export function mayLeave(state: MetadataState, group: number, node: number): boolean {
+  if (group !== METADATA_GROUP || state.topology.nodes.get(node)?.state !== 'draining') return true;
+  for (const placement of state.routing.groups.values()) {
+    if (placement.group === METADATA_GROUP) continue;
+    if (placement.voters.includes(node) || placement.learners.includes(node)) return false;
+  }
+  return true;
+}

@@ -1,0 +1,41 @@
+import { type RequestKind, NOTHING } from '../../host/peers/peer-requests.js';
+import { RequestId } from '../../host/peers/request-ids.js';
+
+/** The cluster level that the report needs. */
+export const QUOTA_REPORT_LEVEL = 2;
+
+/** A quota on memory that is used up. */
+export interface QuotaReport {
+  /** Its name, for people. */
+  readonly quota: string;
+  readonly used: number;
+  readonly limit: number;
+}
+
+const NAME_BYTES_MAX = 64;
+
+/** Tells other members that the sender is out of memory. Undefined: it has room again. */
+export const QUOTA_REPORT: RequestKind<QuotaReport | undefined, undefined> = {
+  id: RequestId.QuotaReport,
+  name: 'report of a quota',
+  fenced: false,
+  open: false,
+  question: {
+    write: (writer, report) => {
+      writer.u8(report === undefined ? 0 : 1);
+      if (report === undefined) return;
+      writer.bytes(new TextEncoder().encode(report.quota));
+      writer.varint(report.used);
+      writer.varint(report.limit);
+    },
+    read: (reader) => {
+      if (reader.u8() === 0) return undefined;
+      return {
+        quota: new TextDecoder().decode(reader.bytes(NAME_BYTES_MAX)),
+        used: reader.varint(),
+        limit: reader.varint(),
+      };
+    },
+  },
+  answer: NOTHING,
+};

@@ -1,0 +1,113 @@
+import { FlotillaError, isFlotillaError } from '@flotilla/errors';
+import { type Runtime, withDeadline } from '@flotilla/runtime';
+import { type Peers, REQUEST_TIMEOUT_MS } from '../peers.js';
+import type { ClusterView } from '../metadata/cluster-view.js';
+import type { WaitOptions } from '../../host/multi-raft/hosted-groups.js';
+import type { GroupHost } from './group-host.js';
+import { changeMembership } from './membership-changes.js';
+import {
+  CATCH_UP,
+  CATCH_UP_LEVEL,
+  CHANGE_MEMBERSHIP,
+  type MembershipAnswer,
+  type MembershipCommand,
+  OPEN_REPLICA,
+  type OpenReplica,
+  TRANSFER,
+} from '../admin/membership-requests.js';
+import type { ReplicaKeeper } from './replica-keeper.js';
+
+/**
+ * Hands this node's leadership to `to`. If a third node wins the election, it rejects with NotLeader, so that the
+ * caller asks that one.
+ */
+export async function transferTo(
+  groups: Pick<GroupHost, 'transferLeadership' | 'status'>,
+  group: number,
+  to: number,
+  wait: WaitOptions,
+): Promise<void> {
+  await groups.transferLeadership(group, to, wait);
+  const { leader } = groups.status(group);
+  if (leader === undefined || leader === to) return;
+  throw new FlotillaError('NotLeader', {
+    message: `the leadership of group ${group} moved, but to node ${leader} and not to node ${to}`,
+    details: { group, leader },
+    outcome: 'unknown',
+  });
+}
+
+/** Options for `ReplicaCommands`. */
+export interface ReplicaCommandsOptions {
+  readonly runtime: Runtime;
+  readonly groups: GroupHost;
+  readonly replicas: ReplicaKeeper;
+  readonly peers: Peers;
+  readonly view: ClusterView;
+}
+
+/** Commands about one replica. They run directly on this node, and by request on others. */
+export class ReplicaCommands {
+  readonly #runtime: Runtime;
+  readonly #groups: GroupHost;
+  readonly #replicas: ReplicaKeeper;
+  readonly #peers: Peers;
+  readonly #view: ClusterView;
+
+  constructor({ runtime, groups, replicas, peers, view }: ReplicaCommandsOptions) {
+    this.#runtime = runtime;
+    this.#groups = groups;
+    this.#replicas = replicas;
+    this.#peers = peers;
+    this.#view = view;
+  }
+
+  /** Has a node open an empty replica, for the group's leader to fill. */
+  async openReplica(node: number, replica: OpenReplica): Promise<void> {
+    if (node === this.#peers.nodeId) await this.#replicas.open(replica);
+    else await this.#peers.call(node, OPEN_REPLICA, replica, { group: replica.group });
+  }
+
+  /** Has a group's leader add or remove a member. */
+  changeMembership(leader: number, command: MembershipCommand): Promise<MembershipAnswer> {
+    if (leader === this.#peers.nodeId) return changeMembership(this.#groups, this.#view.state, command);
+    return this.#peers.call(leader, CHANGE_MEMBERSHIP, command, { group: command.group });
+  }
+
+  /** Has a group's leader hand its leadership to `to`, once that has caught up. */
+  async transferLeadership(leader: number, group: number, to: number, wait: WaitOptions = {}): Promise<void> {
+    if (to !== leader) await this.catchUp(to, group, wait);
+    if (leader === this.#peers.nodeId) await transferTo(this.#groups, group, to, wait);
+    else await this.#peers.call(leader, TRANSFER, { group, to }, { group, signal: wait.signal });
+  }
+
+  /**
+   * Waits until a live node has applied what the group has committed. A replica can have the whole log and still restore
+   * a snapshot. As the leader it would stall its group, and Raft's transfer only checks the log (thesis, section 3.10).
+   *
+   * @throws Timeout
+   */
+  async catchUp(node: number, group: number, { signal }: WaitOptions): Promise<void> {
+    const peers = this.#peers;
+    if (this.#view.state.level < CATCH_UP_LEVEL) return;
+    try {
+      if (node === peers.nodeId) await this.#catchUpHere(group, signal);
+      else if (peers.isAlive(node)) await peers.call(node, CATCH_UP, group, { group, signal });
+    } catch (error) {
+      // An older node does not know the request. The caller's next step reports other failures better.
+      if (isFlotillaError(error, 'Timeout')) throw error;
+    }
+  }
+
+  #catchUpHere(group: number, signal: AbortSignal | undefined): Promise<unknown> {
+    const ms = REQUEST_TIMEOUT_MS;
+    const expired = (): Error =>
+      new FlotillaError('Timeout', {
+        message: `this node did not catch up with group ${group} within ${ms} ms`,
+        details: { operation: CATCH_UP.name, ms },
+      });
+    return withDeadline(this.#runtime, { ms, signal, expired }, (end) =>
+      this.#groups.readIndex(group, { signal: end }),
+    );
+  }
+}

@@ -1,0 +1,172 @@
+import type { ClusterView } from '../metadata/cluster-view.js';
+import type { GroupSpec } from '../../host/multi-raft/group-spec.js';
+import type { FirstSnapshot, FirstSnapshots } from '../../host/snapshot/first-snapshots.js';
+import type { GroupHost, HeldGroup } from './group-host.js';
+import type { OpenReplica } from '../admin/membership-requests.js';
+import { belongsTo } from './placement-step.js';
+import { nodeStops } from '../../host/refusals.js';
+
+/** Options for a `ReplicaKeeper`. */
+export interface ReplicaKeeperOptions {
+  readonly host: GroupHost;
+  readonly view: ClusterView;
+  /** What the catalog lists at start. */
+  readonly held: readonly HeldGroup[];
+  /** Makes the list durable, in one transaction. */
+  readonly save: (held: readonly HeldGroup[]) => Promise<void>;
+  readonly failed: (error: unknown) => void;
+}
+
+/**
+ * Which replicas this node holds: a replica is in the catalog before its first record is in the log, and out of it
+ * before its log is dropped, so that a crash between the two leaves nothing that a restart does not finish.
+ */
+export class ReplicaKeeper {
+  readonly #options: ReplicaKeeperOptions;
+  readonly #held: Map<number, HeldGroup>;
+  /** Group 0's index that spoke for a replica when it was opened. */
+  readonly #openedAt = new Map<number, number>();
+  #tail: Promise<void> = Promise.resolve();
+  #isStarted = false;
+  #stopped = false;
+  /** After a restart, the view may be older than the list of replicas. */
+  #isViewConfirmed = false;
+  /** A restart or a full disk may have prevented a drop, and the view need not change again. */
+  #mayOweDrop = true;
+
+  constructor(options: ReplicaKeeperOptions) {
+    this.#options = options;
+    this.#held = new Map(options.held.map((group) => [group.group, group]));
+    for (const { group, openedAt = 0 } of options.held) this.#openedAt.set(group, openedAt);
+  }
+
+  /** The listed replicas are open. One that was dropped before that would still be opened, and run unlisted. */
+  start(): void {
+    this.#isStarted = true;
+    this.reconcile();
+  }
+
+  /** Replicas held, ascending. */
+  held(): readonly HeldGroup[] {
+    return [...this.#held.values()].toSorted((a, b) => a.group - b.group);
+  }
+
+  /** Opens a replica for group 0's leader, and resolves when it accepts messages. Idempotent. */
+  open(replica: OpenReplica): Promise<void> {
+    return this.#serially(async () => {
+      const { group, incarnation, voters, learners, metadataIndex } = replica;
+      this.#openedAt.set(group, Math.max(metadataIndex, this.#openedAt.get(group) ?? 0));
+      const known = this.#held.get(group);
+      if (known !== undefined && known.incarnation >= incarnation) return;
+      if (known !== undefined) await this.#drop(group);
+      await this.#change(group, {
+        group,
+        incarnation,
+        founders: undefined,
+        established: false,
+        openedAt: metadataIndex,
+      });
+      try {
+        this.#options.host.addGroupAsLearner(group, voters, learners, { incarnation });
+      } catch (error) {
+        // The loop may still be starting. The retry must not find the replica listed as open.
+        this.#held.delete(group);
+        throw error;
+      }
+    });
+  }
+
+  /**
+   * Opens a replica from its first snapshot, unless one is held. A restart drops a snapshot that the catalog does not
+   * list, and opens one that it lists.
+   */
+  found(spec: GroupSpec, first: FirstSnapshot, disk: FirstSnapshots): Promise<void> {
+    return this.#serially(async () => {
+      if (this.#held.has(spec.group)) return;
+      const stored = await disk.write(spec.group, first);
+      await this.#change(spec.group, { ...spec, established: false });
+      await disk.open(spec, stored, first.state);
+    });
+  }
+
+  /** Lists a replica whose snapshot is on the disk, unless it is listed. The caller opens it. */
+  list(spec: GroupSpec): Promise<void> {
+    return this.#serially(async () => {
+      if (!this.#held.has(spec.group)) await this.#change(spec.group, { ...spec, established: false });
+    });
+  }
+
+  /** A replica's log holds something. */
+  established(group: number): void {
+    const known = this.#held.get(group);
+    if (known === undefined || known.established) return;
+    this.#later(async () => {
+      const held = this.#held.get(group);
+      if (held !== undefined && !held.established) await this.#change(group, { ...held, established: true });
+    });
+  }
+
+  /** Drops the replicas that the current metadata no longer assigns to this node. */
+  reconcile(): void {
+    // A replica that lost its log to an old view could break the promises that it made.
+    if (!this.#isStarted || !this.#isViewConfirmed) return;
+    for (const group of this.#held.keys()) {
+      if (this.#isOver(group)) this.#later(() => (this.#isOver(group) ? this.#drop(group) : Promise.resolve()));
+    }
+  }
+
+  /** The view is known to be up to date. Cheap to call often. */
+  viewConfirmed(): void {
+    this.#isViewConfirmed = true;
+    if (!this.#mayOweDrop || this.#stopped) return;
+    this.#mayOweDrop = false;
+    this.reconcile();
+  }
+
+  stop(): Promise<void> {
+    this.#stopped = true;
+    return this.#tail;
+  }
+
+  #isOver(group: number): boolean {
+    const { state } = this.#options.view;
+    if (!this.#held.has(group) || state.index <= (this.#openedAt.get(group) ?? 0)) return false;
+    return !belongsTo(state, group, this.#options.host.nodeId);
+  }
+
+  async #drop(group: number): Promise<void> {
+    await this.#change(group, undefined);
+    this.#openedAt.delete(group);
+    await this.#options.host.removeGroup(group);
+  }
+
+  async #change(group: number, value: HeldGroup | undefined): Promise<void> {
+    const before = this.#held.get(group);
+    if (value === undefined) this.#held.delete(group);
+    else this.#held.set(group, value);
+    try {
+      await this.#options.save(this.held());
+    } catch (error) {
+      if (before === undefined) this.#held.delete(group);
+      else this.#held.set(group, before);
+      throw error;
+    }
+  }
+
+  #later(work: () => Promise<void>): void {
+    this.#serially(work).catch((error: unknown) => {
+      this.#mayOweDrop = true;
+      if (!this.#stopped) this.#options.failed(error);
+    });
+  }
+
+  #serially(work: () => Promise<void>): Promise<void> {
+    const done = this.#tail.then(() => {
+      if (this.#stopped) throw nodeStops();
+      return work();
+    });
+    // The caller of this work gets the error; it must not fail the next one.
+    this.#tail = done.catch(() => undefined);
+    return done;
+  }
+}

@@ -1,0 +1,122 @@
+import { FlotillaError, isFlotillaError } from '@flotilla/errors';
+import type { GroupPlacement, RoutingTable } from '@flotilla/routing';
+import { admitEmpty, applyChange, departing, placed } from './metadata-changes.js';
+import type { MetadataEntry } from './metadata-entry.js';
+import { APPLIED, type MetadataResult } from './metadata-result.js';
+import type { MetadataState } from './metadata-state.js';
+import { notReady } from '../../host/refusals.js';
+import { applyRepairEntry } from './repair-changes.js';
+import { applySplitEntry } from './split-changes.js';
+
+/** A command's position in group 0's log. */
+export interface EntryPlace {
+  readonly index: number;
+  readonly term: number;
+}
+
+/** The state after a command, and its result. A refusal changes only the index. */
+export interface AppliedEntry {
+  readonly state: MetadataState;
+  readonly result: MetadataResult | FlotillaError;
+}
+
+/**
+ * Applies one command of group 0. Pure and deterministic. User commands are the business of their own applier and
+ * change only the index.
+ */
+export function applyMetadata(before: MetadataState, entry: MetadataEntry, place: EntryPlace): AppliedEntry {
+  const state: MetadataState = { ...before, index: place.index };
+  try {
+    return applied(state, entry, place);
+  } catch (error) {
+    if (isFlotillaError(error)) return { state, result: error };
+    throw error;
+  }
+}
+
+function applied(state: MetadataState, entry: MetadataEntry, place: EntryPlace): AppliedEntry {
+  switch (entry.kind) {
+    case 'epoch-bump':
+      return { state: bumped(state, place.term), result: APPLIED };
+    case 'found':
+      return { state: founded(state, entry), result: APPLIED };
+    case 'user':
+      return { state, result: APPLIED };
+    case 'level':
+      mustBeFounded(state);
+      return { state: raised(state, entry), result: APPLIED };
+    case 'admit-empty':
+      mustBeFounded(state);
+      return admitEmpty(state, entry.request);
+    case 'departure':
+      mustBeFounded(state);
+      return { state: departing(state, entry), result: APPLIED };
+    case 'placement':
+      mustBeFounded(state);
+      return { state: placed(state, entry), result: APPLIED };
+    case 'replication-factor': {
+      mustBeFounded(state);
+      const next = placed(state, { ...entry, kind: 'placement', kept: 0 });
+      return { state: { ...next, replicationFactor: entry.replicationFactor }, result: APPLIED };
+    }
+    case 'repair-begin':
+    case 'repair-end':
+      mustBeFounded(state);
+      return { state: applyRepairEntry(state, entry), result: APPLIED };
+    case 'split-begin':
+    case 'split-route':
+    case 'split-end':
+      mustBeFounded(state);
+      return applySplitEntry(state, entry);
+    case 'batch': {
+      mustBeFounded(state);
+      let next = state;
+      for (const change of entry.changes) next = applyChange(next, change).state;
+      return { state: next, result: APPLIED };
+    }
+    default:
+      mustBeFounded(state);
+      return applyChange(state, entry);
+  }
+}
+
+/**
+ * One bump for each acquisition of group 0's leadership, and each has a term of its own: a second one in a term is a
+ * retry.
+ */
+function bumped(state: MetadataState, term: number): MetadataState {
+  if (term <= state.epochTerm) return state;
+  return { ...state, epoch: state.epoch + 1, epochTerm: term };
+}
+
+/** The topology gets a new version too: that is what tells nodes without a replica of group 0 that there is news. */
+function raised(state: MetadataState, { level, nodes }: MetadataEntry & { readonly kind: 'level' }): MetadataState {
+  const { topology } = state;
+  if (level <= state.level) return state;
+  if (nodes !== topology.nodes.size) {
+    const reason = `the level was decided for ${nodes} nodes, and there are ${topology.nodes.size}`;
+    throw new FlotillaError('InvalidArgument', { message: reason, details: { argument: 'level', reason } });
+  }
+  return { ...state, level, topology: { ...topology, version: topology.version + 1 } };
+}
+
+function founded(state: MetadataState, entry: MetadataEntry & { readonly kind: 'found' }): MetadataState {
+  const { clusterId, replicationFactor, topology, routing } = entry;
+  if (state.clusterId === clusterId) return state;
+  if (state.clusterId !== undefined) {
+    throw new FlotillaError('WrongCluster', {
+      message: `this group belongs to cluster ${state.clusterId}; it cannot be founded again as ${clusterId}`,
+      details: { ours: state.clusterId, theirs: clusterId },
+    });
+  }
+  return { ...state, clusterId, replicationFactor, topology, routing, targets: targetsOf(routing) };
+}
+
+/** The targets of a fresh cluster: each group stays where it is founded. */
+export function targetsOf(routing: RoutingTable): Map<number, GroupPlacement> {
+  return new Map([...routing.groups].map(([group, placement]) => [group, { ...placement, confIndex: 0 }]));
+}
+
+function mustBeFounded(state: MetadataState): void {
+  if (state.clusterId === undefined) throw notReady('the cluster is not founded yet');
+}

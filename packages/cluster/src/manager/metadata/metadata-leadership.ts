@@ -1,0 +1,108 @@
+import type { ErrorCode, FlotillaError } from '@flotilla/errors';
+import { Role } from '@flotilla/raft-core';
+import type { Runtime } from '@flotilla/runtime';
+import { METADATA_GROUP } from '@flotilla/routing';
+import type { ProposalSink } from '../../host/group/completion-sink.js';
+import type { LeaderChange } from '../../host/group/group-status.js';
+import type { HostedGroups } from '../../host/multi-raft/hosted-groups.js';
+import type { EpochEvent } from './epoch-event.js';
+import { encodeMetadataEntry, type MetadataEntry } from './metadata-entry.js';
+import type { MetadataState } from './metadata-state.js';
+
+/** Options for `MetadataLeadership`. */
+export interface MetadataLeadershipOptions {
+  readonly nodeId: number;
+  readonly runtime: Runtime;
+  readonly groups: Pick<HostedGroups, 'submit'>;
+  /** What group 0 has applied on this node. */
+  readonly applied: { readonly state: MetadataState };
+  /** What this node founds the cluster with, where it does; proposed until the state has it. */
+  readonly founding: (MetadataEntry & { readonly kind: 'found' }) | undefined;
+  /** `acting` changed. */
+  readonly changed: () => void;
+  readonly onEvent: (event: EpochEvent) => void;
+}
+
+/** Wait before a first command that was refused is proposed again (ms). */
+const RETRY_MS = 50;
+/** Errors that are permanent until a restart. Retrying would keep a stopped process alive. */
+const FINAL: ReadonlySet<ErrorCode> = new Set<ErrorCode>([
+  'Shutdown',
+  'GroupStopped',
+  'GroupNotFound',
+  'StorageFailed',
+  'StorageCorrupt',
+]);
+
+/**
+ * The first acts of group 0's leader. It proposes an epoch bump in the turn of its election, so that the bump precedes
+ * all other commands of its term. A founder then commits the initial state.
+ */
+export class MetadataLeadership {
+  readonly #options: MetadataLeadershipOptions;
+  readonly #bumped: ProposalSink;
+  readonly #founded: ProposalSink;
+  /**
+   * The term in which this node leads; 0: it does not. Slots of proposals are terms, so that late outcomes are told
+   * apart.
+   */
+  #term = 0;
+  #acting = false;
+  #stopped = false;
+
+  constructor(options: MetadataLeadershipOptions) {
+    this.#options = options;
+    const failed = (term: number, error: FlotillaError): void => this.#retry(term, error);
+    this.#bumped = { applied: (term) => this.#onBumped(term), failed };
+    this.#founded = { applied: (term) => this.#onFounded(term), failed };
+  }
+
+  /** Whether this node leads group 0 and may act as its leader: its epoch bump and the founding are applied. */
+  get acting(): boolean {
+    return this.#acting && !this.#stopped;
+  }
+
+  stop(): void {
+    this.#stopped = true;
+  }
+
+  /** Leader, term or role of group 0 changed on this node. */
+  leaderChanged(change: LeaderChange): void {
+    const term = change.role === Role.Leader ? change.term : 0;
+    if (term === this.#term) return;
+    this.#term = term;
+    this.#setActing(false);
+    if (term !== 0) this.#propose({ kind: 'epoch-bump', node: this.#options.nodeId }, this.#bumped);
+  }
+
+  #propose(entry: MetadataEntry, sink: ProposalSink): void {
+    this.#options.groups.submit(METADATA_GROUP, encodeMetadataEntry(entry), sink, this.#term);
+  }
+
+  #onBumped(term: number): void {
+    if (term !== this.#term) return;
+    const { founding, applied, onEvent } = this.#options;
+    onEvent({ name: 'epoch.bumped', epoch: applied.state.epoch });
+    if (applied.state.clusterId === undefined && founding !== undefined) this.#propose(founding, this.#founded);
+    else this.#onFounded(term);
+  }
+
+  #onFounded(term: number): void {
+    if (term === this.#term) this.#setActing(this.#options.applied.state.clusterId !== undefined);
+  }
+
+  /** A bump that was proposed twice in a term counts once. */
+  #retry(term: number, { code }: FlotillaError): void {
+    if (FINAL.has(code)) return;
+    this.#options.runtime.setTimer(RETRY_MS, () => {
+      if (term !== this.#term || this.#acting) return;
+      this.#propose({ kind: 'epoch-bump', node: this.#options.nodeId }, this.#bumped);
+    });
+  }
+
+  #setActing(acting: boolean): void {
+    if (acting === this.#acting) return;
+    this.#acting = acting;
+    this.#options.changed();
+  }
+}

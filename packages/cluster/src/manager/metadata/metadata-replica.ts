@@ -1,0 +1,33 @@
+import type { StateMachine } from '../../host/state-machine.js';
+import type { ClusterView } from './cluster-view.js';
+import type { MetadataState } from './metadata-state.js';
+import { MetadataStateMachine } from './metadata-state-machine.js';
+
+/**
+ * Group 0's state machine on this node, which is made again each time the group is opened. What it applies, the view
+ * learns.
+ */
+export class MetadataReplica {
+  readonly #view: ClusterView;
+  readonly #user: (() => StateMachine) | undefined;
+  #machine: MetadataStateMachine | undefined;
+
+  /** `user` makes the applier of user commands. */
+  constructor(view: ClusterView, user: (() => StateMachine) | undefined) {
+    this.#view = view;
+    this.#user = user;
+  }
+
+  newStateMachine(): StateMachine {
+    this.#machine = new MetadataStateMachine({
+      user: this.#user?.(),
+      listener: (state) => this.#view.offer(state),
+    });
+    return this.#machine;
+  }
+
+  /** The applied state of group 0, or the view if this node has no replica. */
+  get state(): MetadataState {
+    return this.#machine?.state ?? this.#view.state;
+  }
+}

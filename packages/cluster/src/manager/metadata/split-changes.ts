@@ -1,0 +1,98 @@
+import {
+  type GroupPlacement,
+  METADATA_GROUP,
+  type Split,
+  vshardCounts,
+  withChild,
+  withSplitRouted,
+} from '@flotilla/routing';
+import { badRequest, notReady } from '../../host/refusals.js';
+import type { Changed } from './metadata-changes.js';
+import { APPLIED } from './metadata-result.js';
+import type { MetadataState, PendingSplit } from './metadata-state.js';
+import { repairOf } from './repair-changes.js';
+
+/** Splits that may be pending at one time. Each holds a second copy of the leaving data in memory. */
+const PENDING_SPLITS_MAX = 4;
+
+/** The steps of a split in group 0's log. They need cluster level 2. */
+export type SplitEntry =
+  /** Reserves a child for these vShards. The result is the child's id. */
+  | { readonly kind: 'split-begin'; readonly parent: number; readonly vshards: readonly number[] }
+  /** A quorum of the child has its first state on disk: the routing names the child from here on. */
+  | { readonly kind: 'split-route'; readonly child: number }
+  /** The parent has released the fork: both groups may move and split again. */
+  | { readonly kind: 'split-end'; readonly child: number };
+
+/** Applies a step. Repeating one of the last two changes nothing. @throws {FlotillaError} as `checkSplit` */
+export function applySplitEntry(state: MetadataState, entry: SplitEntry): Changed {
+  if (entry.kind === 'split-begin') return begin(state, entry.parent, entry.vshards);
+  const split = state.splits.find(({ child }) => child === entry.child);
+  if (split === undefined) return { state, result: APPLIED };
+  return { state: entry.kind === 'split-route' ? route(state, split) : end(state, split), result: APPLIED };
+}
+
+function begin(state: MetadataState, parent: number, vshards: readonly number[]): Changed {
+  checkSplit(state, parent, vshards);
+  const child = Math.max(...state.routing.groups.keys()) + 1;
+  const routing = withChild(state.routing, parent, child);
+  const { confIndex, voters, learners } = targetOf(state, parent);
+  const target = { group: child, incarnation: parent, confIndex, voters, learners };
+  const targets = new Map(state.targets).set(child, target);
+  const splits = [...state.splits, { parent, child, vshards }];
+  return { state: { ...state, routing, targets, splits }, result: { node: child, value: APPLIED.value } };
+}
+
+function route(state: MetadataState, split: PendingSplit): MetadataState {
+  return isRouted(state, split) ? state : { ...state, routing: withSplitRouted(state.routing, split) };
+}
+
+/** The next routing version tells other nodes that there is news. */
+function end(state: MetadataState, split: PendingSplit): MetadataState {
+  if (!isRouted(state, split)) return state;
+  const routing = { ...state.routing, version: state.routing.version + 1 };
+  return { ...state, routing, splits: state.splits.filter((other) => other !== split) };
+}
+
+/** @throws {FlotillaError} InvalidArgument if the split is impossible, NotReady if it must wait */
+export function checkSplit(state: MetadataState, parent: number, vshards: readonly number[]): void {
+  const { routing, splits } = state;
+  const target = targetOf(state, parent);
+  if (isSplitting(state, parent)) throw notReady(`group ${parent} is already being split`);
+  const owned = vshardCounts(routing).get(parent) ?? 0;
+  if (owned < 2) throw badRequest('group', `group ${parent} cannot be split: it needs 2 vShards, and has ${owned}`);
+  for (const [at, vshard] of vshards.entries()) {
+    if (routing.vshards[vshard] !== parent)
+      throw badRequest('vshards', `group ${parent} does not own vShard ${vshard}`);
+    if (vshard <= (vshards[at - 1] ?? -1)) throw badRequest('vshards', 'vshards must be ascending');
+  }
+  if (vshards.length === 0 || vshards.length === owned) {
+    throw badRequest('vshards', `1 to ${owned - 1} vShards may leave group ${parent}, got ${vshards.length}`);
+  }
+  if (!isAtRest(state, target.group)) throw notReady(`group ${parent} is moving; it can be split when it has arrived`);
+  if (splits.length >= PENDING_SPLITS_MAX) throw notReady(`${PENDING_SPLITS_MAX} splits are already under way`);
+}
+
+/** The target of a data group. @throws {FlotillaError} InvalidArgument if there is no such group */
+export function targetOf(state: MetadataState, group: number): GroupPlacement {
+  const target = state.targets.get(group);
+  if (target !== undefined && group !== METADATA_GROUP) return target;
+  throw badRequest('group', `group must be the id of a data group, got ${String(group)}`);
+}
+
+/** Whether a data group has no pending split or repair, and no leaving voter. */
+export function isAtRest(state: MetadataState, group: number): boolean {
+  const wanted = targetOf(state, group).voters;
+  const voters = state.routing.groups.get(group)?.voters ?? [];
+  const isPending = isSplitting(state, group) || repairOf(state, group) !== undefined;
+  return !isPending && voters.every((voter) => wanted.includes(voter));
+}
+
+/** Whether a group is parent or child in a pending split. Its members stay: the child starts on the parent's voters. */
+export function isSplitting({ splits }: MetadataState, group: number): boolean {
+  return splits.some(({ parent, child }) => parent === group || child === group);
+}
+
+export function isRouted({ routing }: MetadataState, { child }: Pick<Split, 'child'>): boolean {
+  return vshardCounts(routing).has(child);
+}

@@ -1,0 +1,403 @@
+import { toHex } from '@flotilla/bytes';
+import { type FlotillaError, isFlotillaError, toFlotillaError } from '@flotilla/errors';
+import type { LogEngine } from '@flotilla/storage';
+import type { Connection } from '@flotilla/transport';
+import { decodeHello, FrameKind, frameKind } from '@flotilla/wire';
+import { ClusterEntry, type Membership, memberCount } from './bootstrap/cluster-entry.js';
+import { FORWARD_JOIN, JOIN } from './bootstrap/join-request.js';
+import type { NodeCatalog, NodeRecord } from './bootstrap/node-catalog.js';
+import { RivalClusters } from './bootstrap/rival-clusters.js';
+import { helloAt } from './bootstrap/seed-survey.js';
+import type { CheckedClusterConfig } from './cluster-config.js';
+import { ClusterMember } from './cluster-member.js';
+import type { NodeParts } from './cluster-node-options.js';
+import { Lifecycle } from './lifecycle/lifecycle.js';
+import { judgeLevel, removedFromCluster } from '../host/peers/hello-judgement.js';
+import { PeerLinks } from '../host/peers/peer-links.js';
+import { PeerRequests, type RequestCarrier } from '../host/peers/peer-requests.js';
+import type { HeldGroup } from './membership/group-host.js';
+import { METADATA_PULL } from './admin/membership-requests.js';
+import { ClusterEpoch } from './metadata/cluster-epoch.js';
+import { ClusterView } from './metadata/cluster-view.js';
+import { Observers } from '../host/multi-raft/observers.js';
+import type { ClusterEvent } from './observability/cluster-event.js';
+import { EventCounts } from './observability/cluster-metrics.js';
+import { lifecycleDetail } from './observability/node-report.js';
+import type { NodeMemory } from '@flotilla/routing';
+import { ClientTraffic } from './rebalancer/client-traffic.js';
+import { nodeStops, notReady } from '../host/refusals.js';
+
+/** A member that is not known here is asked for no longer than this (ms). */
+const PULL_TIMEOUT_MS = 1_000;
+const INCARNATION_BYTES = 8;
+
+/** Runs a node from startup through membership to shutdown. */
+export class NodeLife {
+  readonly traffic: ClientTraffic = new ClientTraffic();
+  measureMemory: (() => NodeMemory) | undefined;
+  readonly #options: NodeParts;
+  readonly config: CheckedClusterConfig;
+  readonly #catalog: NodeCatalog;
+  readonly #record: NodeRecord;
+  readonly incarnation: string;
+  readonly hostEpoch: number;
+  readonly lifecycle: Lifecycle = new Lifecycle();
+  readonly view: ClusterView;
+  readonly epoch: ClusterEpoch;
+  readonly links: PeerLinks;
+  readonly #requests: PeerRequests;
+  readonly observers: Observers;
+  readonly events: EventCounts = new EventCounts();
+  readonly #abort = new AbortController();
+  #nodeId: number;
+  #clusterId: string | undefined;
+  /** Of a cluster that this node is about to found. */
+  #foundingId: string | undefined;
+  #listening: readonly string[] = [];
+  #addresses: readonly string[] = [];
+  #log: LogEngine | undefined;
+  #member: ClusterMember | undefined;
+  #acceptClient: ((connection: Connection) => void) | undefined;
+  #stopping: Promise<void> | undefined;
+
+  constructor(options: NodeParts, config: CheckedClusterConfig, catalog: NodeCatalog, record: NodeRecord) {
+    const { runtime } = options;
+    this.#options = options;
+    this.observers = new Observers(options.observers ?? []);
+    this.config = config;
+    this.#catalog = catalog;
+    this.#record = record;
+    this.incarnation = record.incarnation ?? toHex(runtime.randomBytes(INCARNATION_BYTES));
+    this.hostEpoch = record.hostEpoch + 1;
+    this.#nodeId = record.nodeId;
+    this.view = new ClusterView(record.metadata);
+    // Clients follow the latest incarnation that they see, so a node must not show one that may never serve.
+    this.#clusterId = this.#mayHaveRivals ? undefined : record.clusterId;
+    this.epoch = new ClusterEpoch({
+      initial: Math.max(record.clusterEpoch, record.metadata.epoch),
+      save: (epoch) => this.#saveEpoch(epoch),
+      onEvent: (event) => this.#tell(event),
+    });
+    this.links = this.#newLinks();
+    this.#requests = new PeerRequests({
+      runtime,
+      epoch: this.epoch,
+      carrier: (node) => ({ request: (body, signal) => this.links.request(node, body, signal) }),
+      onEvent: (event) => this.#tell(event),
+    });
+    for (const kind of [JOIN, FORWARD_JOIN]) this.#requests.handle(kind, () => Promise.reject(this.#notMember()));
+    this.lifecycle.watch((state) =>
+      this.#tell({ name: 'lifecycle.changed', phase: state.phase, detail: lifecycleDetail(state) }),
+    );
+  }
+
+  /** 0 until the node has an id. */
+  get nodeId(): number {
+    return this.#nodeId;
+  }
+
+  /** Undefined until the node belongs to a cluster. */
+  get clusterId(): string | undefined {
+    return this.#clusterId;
+  }
+
+  /** What it listens on, canonical, ports resolved. */
+  get listening(): readonly string[] {
+    return this.#listening;
+  }
+
+  /** What it advertises. */
+  get addresses(): readonly string[] {
+    return this.#addresses;
+  }
+
+  /** Undefined until the node belongs to a cluster. */
+  get member(): ClusterMember | undefined {
+    return this.#member;
+  }
+
+  /** Hands client connections over from now on; without it they are refused. */
+  serveClients(accept: (connection: Connection) => void): void {
+    this.#acceptClient = accept;
+  }
+
+  /** Opens storage and listeners. @throws AddressInUse, StorageFailed, InvalidConfig */
+  async open(): Promise<void> {
+    await this.#catalog.saveStart(this.incarnation, this.hostEpoch);
+    this.#log = await this.#options.log(0);
+    const listening: string[] = [];
+    for (const address of this.config.listen) listening.push(await this.links.listen(address));
+    this.#listening = listening;
+    this.#addresses = this.config.advertise ?? listening;
+  }
+
+  // The way into a cluster
+
+  /**
+   * A restart from the catalog, the founding of a cluster, or a join. Never rejects: what goes wrong is the node's
+   * failure.
+   */
+  async run(): Promise<void> {
+    try {
+      // What the disk says wins over flags and seeds.
+      const { clusterId } = this.#record;
+      if (clusterId === undefined) await this.#enter(await this.#entry().enter());
+      else if (this.#mayHaveRivals) await this.#restartUnrivalled(clusterId);
+      else await this.#restart();
+    } catch (error) {
+      if (this.#stopping === undefined) this.lifecycle.fail(toFlotillaError(error));
+    } finally {
+      this.#foundingId = undefined;
+    }
+  }
+
+  async #restart(): Promise<void> {
+    this.lifecycle.to({ phase: 'restarting' });
+    if (this.view.state.topology.nodes.get(this.#nodeId)?.state === 'decommissioned')
+      throw removedFromCluster(this.#nodeId);
+    judgeLevel(this.config.maxClusterLevel, this.#nodeId, { clusterLevel: this.view.state.level });
+    await this.#becomeMember(this.#record.groups);
+  }
+
+  /** Whether this node was restored or recovered, is still alone, and has seeds that may have been too. */
+  get #mayHaveRivals(): boolean {
+    const isAlone = this.view.state.topology.nodes.size === 1;
+    return this.#record.refounding !== undefined && isAlone && this.config.seeds.length > 0;
+  }
+
+  /** Why this node hides its cluster; undefined if it does not. */
+  get #unavailable(): string | undefined {
+    if (this.#clusterId !== undefined || this.#record.clusterId === undefined) return undefined;
+    return lifecycleDetail(this.lifecycle.state) || 'this node is asking its seeds for other clusters';
+  }
+
+  async #restartUnrivalled(clusterId: string): Promise<void> {
+    const { runtime } = this.#options;
+    const { signal } = this.#abort;
+    const own = [...this.#listening, ...this.#addresses];
+    const rivals = new RivalClusters({
+      runtime,
+      seeds: this.config.seeds.filter((seed) => !own.includes(seed)),
+      self: { clusterId, incarnation: this.incarnation, addresses: this.#addresses },
+      replaces: this.#record.refounding?.replaces,
+      hello: (address) => helloAt(address, { runtime, links: this.links, signal }),
+      signal,
+    });
+    await rivals.untilNone((reason) => {
+      this.lifecycle.to({ phase: 'bootstrapping', waitingFor: reason });
+      this.#tell({ name: 'founding.waiting', reason });
+    });
+    this.#clusterId = clusterId;
+    await this.#restart();
+    rivals
+      .watch(() => this.#mayHaveRivals)
+      .catch(async (error: unknown) => {
+        if (!signal.aborted) await this.#fail(toFlotillaError(error));
+      });
+  }
+
+  #entry(): ClusterEntry {
+    const { runtime, spkiPin } = this.#options;
+    return new ClusterEntry({
+      runtime,
+      config: this.config,
+      incarnation: this.incarnation,
+      addresses: this.#addresses,
+      listening: this.#listening,
+      spkiPins: spkiPin === undefined ? [] : [toHex(spkiPin)],
+      lifecycle: this.lifecycle,
+      links: this.links,
+      requests: this.#requests,
+      claim: (clusterId) => {
+        this.#foundingId = clusterId;
+      },
+      onEvent: (event) => this.#tell(event),
+      signal: this.#abort.signal,
+    });
+  }
+
+  /** Records the membership in one transaction, before any group writes to the log. */
+  async #enter({ nodeId, metadata, groups }: Membership): Promise<void> {
+    const clusterId = metadata.clusterId ?? '';
+    const clusterEpoch = Math.max(metadata.epoch, this.epoch.current());
+    await this.#catalog.saveMembership({ clusterId, nodeId, clusterEpoch, groups, metadata });
+    this.#nodeId = nodeId;
+    this.#clusterId = clusterId;
+    if (metadata.index === 0) this.#tell({ name: 'founding.founded', clusterId, forced: this.config.forceBootstrap });
+    this.epoch.observe(metadata.epoch);
+    this.view.begin(metadata);
+    await this.#becomeMember(groups);
+  }
+
+  async #becomeMember(held: readonly HeldGroup[]): Promise<void> {
+    this.#abort.signal.throwIfAborted();
+    const log = this.#log;
+    if (log === undefined) throw this.#notMember();
+    const { runtime, snapshots, stateMachine, metadataStateMachine } = this.#options;
+    const member = new ClusterMember({
+      runtime,
+      config: this.config,
+      nodeId: this.#nodeId,
+      incarnation: this.incarnation,
+      hostEpoch: this.hostEpoch,
+      addresses: this.#addresses,
+      isRestored: this.#record.refounding !== undefined,
+      view: this.view,
+      epoch: this.epoch,
+      links: this.links,
+      requests: this.#requests,
+      catalog: this.#catalog,
+      held,
+      log,
+      snapshots,
+      stateMachine,
+      metadataStateMachine,
+      observers: this.observers,
+      trace: this.#options.trace,
+      rebalancerParts: this.#options.rebalancerParts,
+      traffic: this.traffic,
+      memory: () => this.measureMemory?.(),
+      onEvent: (event) => this.#tell(event),
+      ready: () => this.lifecycle.to({ phase: 'ready', nodes: memberCount(this.view.state) }),
+      failed: (error) => void this.#fail(error),
+    });
+    this.#member = member;
+    await member.start();
+  }
+
+  /** Stops the groups after a fatal error. The status stays readable. */
+  async #fail(error: FlotillaError): Promise<void> {
+    this.lifecycle.fail(error);
+    // `stop` reports errors of the shutdown.
+    await Promise.allSettled([this.#member?.stop()]);
+    await Promise.allSettled([this.links.close()]);
+  }
+
+  async #saveEpoch(epoch: number): Promise<void> {
+    try {
+      await this.#catalog.saveClusterEpoch(epoch);
+    } catch (error) {
+      if (isFlotillaError(error, 'StorageFailed') && this.#stopping === undefined) void this.#fail(error);
+      throw error;
+    }
+  }
+
+  // Links
+
+  #newLinks(): PeerLinks {
+    return new PeerLinks({
+      runtime: this.#options.runtime,
+      transports: this.#options.transports,
+      directory: (id) => this.view.state.topology.nodes.get(id),
+      identity: () => ({
+        clusterId: this.#clusterId,
+        foundingId: this.#foundingId,
+        unavailable: this.#unavailable,
+        nodeId: this.#nodeId,
+        incarnation: this.incarnation,
+        clusterEpoch: this.epoch.current(),
+        hostEpoch: this.hostEpoch,
+        addresses: this.#addresses,
+        levelMax: this.config.maxClusterLevel,
+        clusterLevel: this.view.state.level,
+      }),
+      serve: (from, body, signal) => this.#requests.serve(from, body, signal),
+      control: (node, frame) => this.#control(node, frame),
+      stranger: (request) => this.#learnFrom(request),
+      client: (connection) => this.#client(connection),
+      epochSeen: (epoch) => this.epoch.observe(epoch),
+      connected: (node, hostEpoch) => this.#member?.peerConnected(node, hostEpoch),
+      reconnected: (node) => this.#member?.control.peerConnected(node),
+      broken: (node, why) => this.#member?.peerBroken(node, why),
+      unreachable: (node) => this.#member?.liveness.unreachable(node),
+      heard: (node) => this.#member?.liveness.heard(node),
+      disowned: (error) => void this.#fail(error),
+      onEvent: (event) => this.#tell(event),
+    });
+  }
+
+  #control(node: number, frame: Uint8Array): void {
+    try {
+      if (frameKind(frame) === FrameKind.HostHeartbeat) this.#member?.liveness.frame(node, frame);
+    } catch (error) {
+      this.links.breakLink(node, toFlotillaError(error));
+    }
+  }
+
+  /** A member that is not known here knows more of the cluster. */
+  async #learnFrom(request: RequestCarrier['request']): Promise<void> {
+    const wait = { timeoutMs: PULL_TIMEOUT_MS, signal: this.#abort.signal };
+    const state = await this.#requests.ask(
+      { request },
+      'a node that is not known here',
+      METADATA_PULL,
+      undefined,
+      wait,
+    );
+    if (state.clusterId === this.#clusterId) this.view.offer(state);
+  }
+
+  #client(connection: Connection): void {
+    this.traffic.connected(decodeHello(connection.remoteHello));
+    if (this.#acceptClient !== undefined) this.#acceptClient(connection);
+    else connection.destroy(this.#notMember());
+  }
+
+  #tell(event: ClusterEvent): void {
+    this.events.count(event);
+    this.#options.onEvent?.(event);
+  }
+
+  // The end
+
+  /**
+   * Stops loops, links and listeners, then closes engines, catalog and transports. What waits fails with Shutdown.
+   * Idempotent.
+   */
+  stop(): Promise<void> {
+    this.#stopping ??= this.#stop();
+    return this.#stopping;
+  }
+
+  async #stop(): Promise<void> {
+    this.lifecycle.to({ phase: 'stopping' });
+    this.#abort.abort(nodeStops());
+    await inTurn([
+      async () => this.#member?.stop(),
+      () => this.links.close(),
+      () => this.#catalog.settled(),
+      () => this.#options.close(this.#log),
+    ]);
+  }
+
+  /** The node as member. @throws NotReady, Shutdown */
+  requireMember(): ClusterMember {
+    const refusal = this.refusal();
+    if (refusal !== undefined || this.#member === undefined) throw refusal ?? this.#notMember();
+    return this.#member;
+  }
+
+  /** Why nothing can be asked of the node's groups; undefined while it is a member. */
+  refusal(): FlotillaError | undefined {
+    if (this.#stopping !== undefined) return nodeStops();
+    return this.#member === undefined ? this.#notMember() : undefined;
+  }
+
+  #notMember(): FlotillaError {
+    const { phase } = this.lifecycle.state;
+    return notReady(`this node does not serve yet: it is ${phase}`);
+  }
+}
+
+/** Does one after the other, whatever of it fails; the first failure is reported. */
+async function inTurn(steps: readonly (() => Promise<void>)[]): Promise<void> {
+  let failed: { readonly reason: unknown } | undefined;
+  for (const step of steps) {
+    try {
+      await step();
+    } catch (reason) {
+      failed ??= { reason };
+    }
+  }
+  if (failed !== undefined) throw failed.reason;
+}

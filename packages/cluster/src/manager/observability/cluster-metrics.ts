@@ -1,0 +1,225 @@
+import type { LogEngineStats } from '@flotilla/storage';
+import type { GroupStatus, PeerProgress, RoleName } from '../../host/group/group-status.js';
+import { LIFECYCLE_PHASES, type LifecycleState } from '../lifecycle/lifecycle-state.js';
+import { oneHot } from '../lifecycle/lifecycle.js';
+import type { LinkReport } from '../../host/peers/peer-link.js';
+import { LOOP_ERROR_KINDS, type LoopMetrics } from '../../host/raft-loop/loop-metrics.js';
+import type { RebalancerMetrics } from '../rebalancer/rebalancer-loop.js';
+import type { ClusterEvent, ClusterEventName } from './cluster-event.js';
+import { histogramSamples } from './histogram-samples.js';
+import type { MetricSample, MetricsRegistry } from './metrics-registry.js';
+
+/** Where the numbers come from; asked at each scrape. */
+export interface MetricSources {
+  readonly lifecycle: () => LifecycleState;
+  readonly epoch: () => number;
+  readonly groups: () => readonly GroupStatus[];
+  /** The leader of a group, if it can serve. */
+  readonly leaderOf: (group: number) => number | undefined;
+  /** Groups of the cluster, held here or not, with too few reachable voters. */
+  readonly groupsWithoutQuorum: () => readonly number[];
+  readonly links: () => readonly LinkReport[];
+  /** Undefined before the node belongs to a cluster. */
+  readonly loop: () => Readonly<LoopMetrics> | undefined;
+  /** Undefined before the node belongs to a cluster. */
+  readonly log: () => LogEngineStats | undefined;
+  /** How far each peer of a group is; undefined where this node does not lead it. */
+  readonly progress: (group: number) => ReadonlyMap<number, PeerProgress> | undefined;
+  /** Undefined before the node belongs to a cluster. */
+  readonly rebalancer: () => Readonly<RebalancerMetrics> | undefined;
+  readonly events: EventCounts;
+}
+
+/** Counts events by name; the names are a closed set. */
+export class EventCounts {
+  readonly #counts = new Map<ClusterEventName, number>();
+
+  count(event: ClusterEvent): void {
+    this.#counts.set(event.name, (this.#counts.get(event.name) ?? 0) + 1);
+  }
+
+  samples(): MetricSample[] {
+    return [...this.#counts].map(([event, value]) => ({ labels: { event }, value }));
+  }
+}
+
+/** A node has one loop and one log. The label remains for existing queries. */
+const LOOP_LABELS = { worker: '0' };
+
+const ROLES: readonly RoleName[] = ['follower', 'pre-candidate', 'candidate', 'leader', 'learner'];
+
+/** Counters of the loop without further labels. */
+const LOOP_COUNTERS = [
+  ['iterations', 'flotilla_raft_loop_iterations_total', 'Iterations of the Raft loop.'],
+  ['committedEntries', 'flotilla_raft_committed_entries_total', 'Entries that became committed here, all groups.'],
+  ['appliedEntries', 'flotilla_raft_applied_entries_total', 'Entries given to state machines, all groups.'],
+  ['framesReceived', 'flotilla_raft_frames_received_total', 'Batches of Raft messages received.'],
+  ['framesSent', 'flotilla_raft_frames_sent_total', 'Batches of Raft messages sent.'],
+  [
+    'framesRefused',
+    'flotilla_raft_frames_refused_total',
+    'Batches of Raft messages dropped because no connection accepted them.',
+  ],
+  ['bytesReceived', 'flotilla_raft_received_bytes_total', 'Bytes of Raft messages received.'],
+  ['bytesSent', 'flotilla_raft_sent_bytes_total', 'Bytes of Raft messages sent.'],
+  ['messagesReceived', 'flotilla_raft_messages_received_total', 'Raft messages received, all groups.'],
+  ['messagesSent', 'flotilla_raft_messages_sent_total', 'Raft messages sent, all groups.'],
+  ['logAppends', 'flotilla_raft_log_appends_total', 'Batches given to the log.'],
+  ['budgetExhausted', 'flotilla_raft_loop_budget_exhausted_total', 'Turns that ended with work left.'],
+] as const;
+
+/** Registers all numbers of a node. Labels are bounded: groups held here, peers, and closed sets of words. */
+export function registerClusterMetrics(registry: MetricsRegistry, sources: MetricSources): void {
+  registerLoop(registry, sources);
+  registerGroups(registry, sources);
+  registerRebalancer(registry, sources);
+  registry.register('gauge', 'flotilla_node_lifecycle', 'The phase of the node: 1 for the present one.', () =>
+    LIFECYCLE_PHASES.map((phase) => ({ labels: { phase }, value: oneHot(sources.lifecycle(), phase) })),
+  );
+  registry.single(
+    'gauge',
+    'flotilla_cluster_epoch',
+    'Acquisitions of group 0 leadership, as far as is known.',
+    sources.epoch,
+  );
+  registry.register('gauge', 'flotilla_peer_connected', 'Whether there is a usable connection to the node.', () =>
+    sources.links().map(({ node, connected }) => ({ labels: { peer: String(node) }, value: connected ? 1 : 0 })),
+  );
+  registry.register(
+    'gauge',
+    'flotilla_peer_lag_entries',
+    'Committed entries that the node does not have yet, in that group led here in which it trails most.',
+    () => peerLag(sources),
+  );
+  registry.register('counter', 'flotilla_events_total', 'Events by name.', () => sources.events.samples());
+}
+
+function registerLoop(registry: MetricsRegistry, { loop, log }: MetricSources): void {
+  const samples =
+    (read: (metrics: Readonly<LoopMetrics>) => MetricSample[]): (() => MetricSample[]) =>
+    () => {
+      const metrics = loop();
+      return metrics === undefined ? [] : read(metrics);
+    };
+  const single = (read: (metrics: Readonly<LoopMetrics>) => number): (() => MetricSample[]) =>
+    samples((metrics) => [{ labels: LOOP_LABELS, value: read(metrics) }]);
+  for (const [field, name, help] of LOOP_COUNTERS)
+    registry.register(
+      'counter',
+      name,
+      help,
+      single((metrics) => metrics[field]),
+    );
+  registry.register(
+    'gauge',
+    'flotilla_raft_loop_up',
+    'Whether the loop runs.',
+    single((metrics) => metrics.up),
+  );
+  registry.register(
+    'gauge',
+    'flotilla_raft_loop_last_iteration_duration_seconds',
+    'How long the last turn took.',
+    single((metrics) => metrics.lastIterationDurationSeconds),
+  );
+  registry.register(
+    'histogram',
+    'flotilla_log_write_duration_seconds',
+    'How long the log took to make a batch durable.',
+    samples(({ logWrites }) => histogramSamples(logWrites, LOOP_LABELS)),
+  );
+  registry.register('gauge', 'flotilla_log_bytes', 'Disk space of the log, spare files included.', () => {
+    const stats = log();
+    return stats === undefined ? [] : [{ labels: LOOP_LABELS, value: stats.diskBytes }];
+  });
+  registry.register(
+    'counter',
+    'flotilla_raft_loop_errors_total',
+    'What went wrong in turns, by kind.',
+    samples(({ errors }) =>
+      LOOP_ERROR_KINDS.map((kind) => ({ labels: { ...LOOP_LABELS, kind }, value: errors[kind] })),
+    ),
+  );
+}
+
+const REBALANCER = [
+  ['gauge', 'up', 'flotilla_rebalancer_up', 'Whether the rebalancer runs. It acts on the leader of group 0 only.'],
+  ['counter', 'sweeps', 'flotilla_rebalancer_sweeps_total', 'Looks at where replicas are and how busy the nodes are.'],
+  ['counter', 'moves', 'flotilla_rebalancer_moves_total', 'Replicas that were sent to another node.'],
+  ['counter', 'splits', 'flotilla_rebalancer_splits_total', 'Splits that the rebalancer began.'],
+  ['counter', 'failures', 'flotilla_rebalancer_failures_total', 'Sweeps that failed.'],
+  [
+    'gauge',
+    'lastSweepDurationSeconds',
+    'flotilla_rebalancer_last_sweep_duration_seconds',
+    'How long the last sweep took.',
+  ],
+] as const;
+
+function registerRebalancer(registry: MetricsRegistry, { rebalancer }: MetricSources): void {
+  for (const [type, field, name, help] of REBALANCER) {
+    registry.single(type, name, help, () => rebalancer()?.[field] ?? 0);
+  }
+}
+
+/** One series for each other node, however many groups there are. */
+function peerLag({ groups, links, progress }: MetricSources): MetricSample[] {
+  const lag = new Map(links().map(({ node }) => [node, 0]));
+  for (const { group, commitIndex, role } of groups()) {
+    if (role !== 'leader') continue;
+    for (const [peer, { match }] of progress(group) ?? []) {
+      const known = lag.get(peer);
+      if (known !== undefined) lag.set(peer, Math.max(known, commitIndex - match));
+    }
+  }
+  return [...lag].map(([peer, value]) => ({ labels: { peer: String(peer) }, value }));
+}
+
+function registerGroups(registry: MetricsRegistry, { groups, leaderOf, groupsWithoutQuorum }: MetricSources): void {
+  const perGroup = (read: (status: GroupStatus) => number) => (): MetricSample[] =>
+    groups().map((status) => ({ labels: { group: String(status.group) }, value: read(status) }));
+  registry.register('gauge', 'flotilla_groups', 'Groups held here, by role.', () =>
+    ROLES.map((role) => ({ labels: { role }, value: groups().filter((status) => status.role === role).length })),
+  );
+  registry.register(
+    'gauge',
+    'flotilla_group_term',
+    'Term of the group.',
+    perGroup(({ term }) => term),
+  );
+  registry.register(
+    'gauge',
+    'flotilla_group_commit_index',
+    'Highest index known to be committed.',
+    perGroup(({ commitIndex }) => commitIndex),
+  );
+  registry.register(
+    'gauge',
+    'flotilla_group_applied_index',
+    'Highest index whose effects are visible.',
+    perGroup(({ appliedIndex }) => appliedIndex),
+  );
+  registry.register(
+    'gauge',
+    'flotilla_group_is_leader',
+    'Whether this node leads the group.',
+    perGroup(({ role }) => (role === 'leader' ? 1 : 0)),
+  );
+  registry.register(
+    'gauge',
+    'flotilla_group_has_leader',
+    'Whether the leader and a majority of voters are reachable. A group not held here appears only without a majority.',
+    // A group whose replicas are all down would otherwise have no series, and raise no alert.
+    () =>
+      [...new Set([...groups().map(({ group }) => group), ...groupsWithoutQuorum()])].map((group) => ({
+        labels: { group: String(group) },
+        value: leaderOf(group) === undefined ? 0 : 1,
+      })),
+  );
+  registry.register(
+    'gauge',
+    'flotilla_group_stopped',
+    'Whether the group stopped by itself.',
+    perGroup(({ stopped }) => (stopped === undefined ? 0 : 1)),
+  );
+}

@@ -1,0 +1,81 @@
+import type { NodeInfo } from '@flotilla/routing';
+import type { ClusterView } from './metadata/cluster-view.js';
+import type { HostLiveness } from '../host/peers/host-liveness.js';
+import type { PeerLinks } from '../host/peers/peer-links.js';
+import type { PeerRequests, RequestKind } from '../host/peers/peer-requests.js';
+
+/** How long a member may take to answer a request (ms). */
+export const REQUEST_TIMEOUT_MS = 5_000;
+
+/** Options for `Peers`. */
+export interface PeersOptions {
+  readonly nodeId: number;
+  readonly view: ClusterView;
+  readonly links: PeerLinks;
+  readonly liveness: HostLiveness;
+  readonly requests: PeerRequests;
+  /** The highest cluster level that this node takes part in. */
+  readonly levelMax: number;
+  /** Aborts when this node stops: requests in flight then fail. */
+  readonly stopping: AbortSignal;
+}
+
+/** Options for a request to a member. */
+export interface PeerCallOptions {
+  /** The group that the request is about, for the event of a failure (default 0). */
+  readonly group?: number;
+  readonly signal?: AbortSignal | undefined;
+}
+
+/** The other members of the cluster: which there are, which of them are connected and alive, and requests to them. */
+export class Peers {
+  /** This node. */
+  readonly nodeId: number;
+  readonly #options: PeersOptions;
+
+  constructor(options: PeersOptions) {
+    this.nodeId = options.nodeId;
+    this.#options = options;
+  }
+
+  /** All members but this node. */
+  all(): readonly NodeInfo[] {
+    const { topology } = this.#options.view.state;
+    return [...topology.nodes.values()].filter(({ id, state }) => id !== this.nodeId && state !== 'decommissioned');
+  }
+
+  /** Ids of the members that are connected. */
+  connected(): readonly number[] {
+    return this.all()
+      .map(({ id }) => id)
+      .filter((id) => this.#options.links.isConnected(id));
+  }
+
+  /** Whether requests reach the node. This node reaches itself. */
+  isReachable(node: number): boolean {
+    return node === this.nodeId || this.#options.links.isConnected(node);
+  }
+
+  /** Whether another node is alive, by its heartbeats. */
+  isAlive(node: number): boolean {
+    return this.#options.liveness.isAlive(node);
+  }
+
+  /** The first address of a node; undefined: only the node itself can open connections. */
+  addressOf(node: number): string | undefined {
+    return this.#options.view.state.topology.nodes.get(node)?.addresses[0];
+  }
+
+  /** The highest cluster level that a node takes part in; undefined: it is not connected. */
+  understoodLevelOf(node: number): number | undefined {
+    const { links, levelMax } = this.#options;
+    return node === this.nodeId ? levelMax : links.understoodLevelOf(node);
+  }
+
+  /** Sends a request to a connected member. Rejects as `PeerRequests.call` does. */
+  call<Q, A>(node: number, kind: RequestKind<Q, A>, question: Q, options: PeerCallOptions = {}): Promise<A> {
+    const { requests, stopping } = this.#options;
+    const { group = 0, signal = stopping } = options;
+    return requests.call(node, kind, question, { timeoutMs: REQUEST_TIMEOUT_MS, group, signal });
+  }
+}

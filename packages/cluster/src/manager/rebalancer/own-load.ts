@@ -1,0 +1,67 @@
+import type { NodeMemory } from '@flotilla/routing';
+import type { Runtime } from '@flotilla/runtime';
+import type { Peers } from '../peers.js';
+import type { HostedGroups } from '../../host/multi-raft/hosted-groups.js';
+import { canFork } from '../../host/session/session-state-machine.js';
+import type { ClientTraffic } from './client-traffic.js';
+import type { GroupTotals, NodeLoad } from './node-load.js';
+
+/** The part of a processor is measured over at least this long (ms). */
+const WINDOW_MS = 10_000;
+
+/** Options for an `OwnLoad`. */
+export interface OwnLoadOptions {
+  readonly runtime: Runtime;
+  readonly labels: readonly string[];
+  readonly traffic: ClientTraffic;
+  /** Undefined: the program did not say how to measure it. */
+  readonly memory: () => NodeMemory | undefined;
+  readonly peers: Pick<Peers, 'nodeId' | 'connected' | 'isAlive'>;
+  readonly groups: Pick<HostedGroups, 'loads' | 'status' | 'stateMachine'>;
+}
+
+/** Tells how busy this node is. */
+export class OwnLoad {
+  readonly #options: OwnLoadOptions;
+  #measured: { readonly atMs: number; readonly busyMs: number };
+  #cpu = 0;
+
+  constructor(options: OwnLoadOptions) {
+    const { runtime } = options;
+    this.#options = options;
+    this.#measured = { atMs: runtime.now(), busyMs: runtime.busyMs?.() ?? 0 };
+  }
+
+  read(): NodeLoad {
+    const { labels, peers, groups, traffic } = this.#options;
+    const memory = this.#options.memory();
+    return {
+      node: peers.nodeId,
+      labels,
+      hears: peers.connected().filter((node) => peers.isAlive(node)),
+      cpu: this.#cpuShare(),
+      groups: groups.loads().map((load) => this.#totals(load)),
+      requests: [...traffic.requests],
+      hasOldClients: traffic.hasOldClients,
+      ...(memory === undefined ? {} : { memory }),
+    };
+  }
+
+  #totals({ group, readsTotal }: { readonly group: number; readonly readsTotal: number }): GroupTotals {
+    const { groups } = this.#options;
+    const machine = groups.stateMachine(group);
+    const writes = groups.status(group).appliedIndex;
+    const { bytes = 0, isShortOfMemory = false } = machine;
+    return { group, writes, reads: readsTotal, bytes, canFork: canFork(machine), isShortOfMemory };
+  }
+
+  #cpuShare(): number {
+    const { runtime } = this.#options;
+    const now = { atMs: runtime.now(), busyMs: runtime.busyMs?.() ?? 0 };
+    const { atMs, busyMs } = this.#measured;
+    if (now.atMs - atMs < WINDOW_MS) return this.#cpu;
+    this.#measured = now;
+    this.#cpu = (now.busyMs - busyMs) / (now.atMs - atMs);
+    return this.#cpu;
+  }
+}

@@ -1,0 +1,68 @@
+import { ByteReader, ByteWriter } from '@flotilla/bytes';
+import fc from 'fast-check';
+import { describe, expect, test } from 'vitest';
+import type { Codec } from '../../host/peers/peer-requests.js';
+import { NODE_LOAD, NODE_LOAD_WITH_MEMORY, type NodeLoad } from './node-load.js';
+import { REBALANCE } from './rebalance-request.js';
+
+function roundTrip<T>(codec: Codec<T>, value: T): T {
+  const writer = new ByteWriter(16);
+  codec.write(writer, value);
+  const reader = new ByteReader(writer.take());
+  const read = codec.read(reader);
+  reader.end();
+  return read;
+}
+
+const count = fc.integer({ min: 0, max: 2 ** 40 });
+const load: fc.Arbitrary<NodeLoad> = fc.record({
+  node: count,
+  labels: fc.array(fc.constantFrom('zone=a', 'rack=7'), { maxLength: 2 }),
+  hears: fc.uniqueArray(fc.integer({ min: 1, max: 99 })).map((ids) => ids.toSorted((a, b) => a - b)),
+  cpu: fc.integer({ min: 0, max: 1_000 }).map((share) => share / 1_000),
+  requests: fc.array(fc.nat()),
+  hasOldClients: fc.boolean(),
+  groups: fc.array(
+    fc.record({
+      group: count,
+      canFork: fc.boolean(),
+      isShortOfMemory: fc.boolean(),
+      writes: count,
+      reads: count,
+      bytes: count,
+    }),
+    { maxLength: 5 },
+  ),
+});
+
+describe('what nodes say to the rebalancer and to each other about it', () => {
+  test('the load of a node comes back as it was', () => {
+    fc.assert(
+      fc.property(load, (each) => {
+        expect(roundTrip(NODE_LOAD.answer, each)).toEqual(each);
+      }),
+      { seed: 14 },
+    );
+  });
+
+  test('so does its memory, whose bytes are stable', () => {
+    const memory = { quotas: [{ quota: 'q', used: 5, limit: 9 }], replicas: new Map([[2, new Map([['q', 4]])]]) };
+    fc.assert(
+      fc.property(load, fc.boolean(), (each, isKnown) => {
+        const sent = isKnown ? { ...each, memory } : each;
+        expect(roundTrip(NODE_LOAD_WITH_MEMORY.answer, sent)).toEqual(sent);
+      }),
+    );
+    const writer = new ByteWriter(16);
+    NODE_LOAD_WITH_MEMORY.answer.write(writer, { node: 7, labels: [], hears: [], cpu: 0, groups: [], memory });
+    expect([...writer.take()]).toEqual([7, 0, 0, 0, 0, 0, 0, 0, 1, 1, 1, 113, 5, 9, 1, 2, 1, 1, 113, 4]);
+  });
+
+  test('questions and reports do', () => {
+    for (const question of ['sweep', 'dry-run', 'log'] as const) {
+      expect(roundTrip(REBALANCE.question, question)).toBe(question);
+    }
+    const reports = [{ at: 1, outcome: 'nothing' as const, remark: 'placement is even', moves: [], times: 2 }];
+    expect(roundTrip(REBALANCE.answer, reports)).toEqual(reports);
+  });
+});

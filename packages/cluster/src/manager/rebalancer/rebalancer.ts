@@ -1,0 +1,206 @@
+import { isShortOfMemory, METADATA_GROUP, type NodeMemory, votersMax } from '@flotilla/routing';
+import type { Runtime } from '@flotilla/runtime';
+import type { CheckedClusterConfig } from '../cluster-config.js';
+import type { PeerRequests } from '../../host/peers/peer-requests.js';
+import type { Peers } from '../peers.js';
+import type { LeaderBalancer } from '../membership/leader-balancer.js';
+import { LeaderCommand } from '../admin/leader-command.js';
+import type { MetadataAuthority } from '../membership/metadata-group.js';
+import type { StrayRemoval } from '../membership/stray-removal.js';
+import type { MetadataState } from '../metadata/metadata-state.js';
+import { type LeaderFinder, redirect } from '../metadata/through-leader.js';
+import type { HostedGroups, WaitOptions } from '../../host/multi-raft/hosted-groups.js';
+import type { ClientTraffic } from './client-traffic.js';
+import { type ElectionGate, LeaderlessGate } from './election-gate.js';
+import { AskedLoads, type LoadProvider } from './load-provider.js';
+import { type MoveDispatcher, TargetDispatcher } from './move-dispatcher.js';
+import { MEMORY_REPORT_LEVEL, NODE_LOAD, NODE_LOAD_WITH_MEMORY } from './node-load.js';
+import { OwnLoad } from './own-load.js';
+import { FORWARD_REBALANCE, REBALANCE, type RebalanceQuestion } from './rebalance-request.js';
+import type { RebalancerEvent } from './rebalancer-event.js';
+import { checkRebalanceLevel, RebalancerLoop, type RebalancerMetrics } from './rebalancer-loop.js';
+import type { SplitThresholds } from './split-plan.js';
+import { SweepLog, type SweepReport } from './sweep-report.js';
+import { VshardSizes } from './vshard-sizes.js';
+
+/** So little data fits any server, so a joining one need not be asked for its memory first (bytes). */
+const NEGLIGIBLE_BYTES = 65_536;
+/** A node that is short of memory asks for another sweep when it has filled this much more of a quota. */
+const FILL_STEP = 0.02;
+
+/** The parts of a rebalancer that a program can replace. */
+export interface RebalancerParts {
+  readonly loads: LoadProvider;
+  readonly gate: ElectionGate;
+  readonly dispatcher: MoveDispatcher;
+}
+
+/** Puts other parts in the place of some of those that a node has: `(parts) => ({ ...parts, loads })`. */
+export type ReplaceRebalancerParts = (parts: RebalancerParts) => RebalancerParts;
+
+/** Options for a `Rebalancer`. */
+export interface RebalancerOptions {
+  readonly runtime: Runtime;
+  readonly config: Pick<
+    CheckedClusterConfig,
+    'label' | 'rebalanceIntervalMs' | 'replaceDeadAfterMs' | 'electionTimeoutMs' | keyof SplitThresholds
+  >;
+  readonly metadata: MetadataAuthority;
+  readonly leaders: LeaderFinder;
+  readonly peers: Peers;
+  readonly groups: HostedGroups;
+  readonly traffic: ClientTraffic;
+  readonly memory: () => NodeMemory | undefined;
+  readonly strays: () => Pick<StrayRemoval, 'due' | 'provisional'>;
+  readonly balancer: Pick<LeaderBalancer, 'weigh'>;
+  readonly replaceParts: ReplaceRebalancerParts | undefined;
+  readonly onEvent: (event: RebalancerEvent) => void;
+}
+
+/** Moves replicas while this node leads group 0, and tells other leaders how busy this node is. */
+export class Rebalancer {
+  /** What the nodes report themselves, even if the loop's provider was replaced. */
+  readonly loads: LoadProvider;
+  readonly sizes: VshardSizes;
+  readonly #options: RebalancerOptions;
+  readonly #own: OwnLoad;
+  readonly #loop: RebalancerLoop;
+  readonly #log = new SweepLog();
+  readonly #questions: LeaderCommand<RebalanceQuestion, readonly SweepReport[]>;
+  /** The share of its fullest quota at which this node last asked for a sweep; 0: it has enough memory. */
+  #askedAtShare = 0;
+  #stopping: AbortSignal | undefined;
+
+  constructor(options: RebalancerOptions) {
+    const { runtime, config, metadata, leaders, peers, groups, balancer, traffic, memory, strays, replaceParts } =
+      options;
+    this.#options = options;
+    const own = new OwnLoad({ runtime, labels: config.label, peers, groups, traffic, memory });
+    this.#own = own;
+    this.loads = new AskedLoads(own, peers);
+    this.sizes = new VshardSizes({ runtime, peers, groups });
+    const parts = {
+      loads: this.loads,
+      gate: new LeaderlessGate(metadata, leaders, peers),
+      dispatcher: new TargetDispatcher(metadata),
+    };
+    this.#loop = new RebalancerLoop({
+      runtime,
+      metadata,
+      leaders,
+      balancer,
+      ...(replaceParts === undefined ? parts : replaceParts(parts)),
+      sizes: this.sizes,
+      strays,
+      intervalMs: config.rebalanceIntervalMs,
+      kickDelayMs: 2 * config.electionTimeoutMs,
+      joinDelayMs: 6 * config.electionTimeoutMs,
+      replaceDeadAfterMs: config.replaceDeadAfterMs,
+      splitBytes: config.splitBytes,
+      splitRequestsPerSecond: config.splitRequestsPerSecond,
+      swept: (report) => this.#swept(report),
+    });
+    this.#questions = new LeaderCommand({
+      leaders,
+      peers,
+      carryOut: (question) => this.#answerHere(question),
+      request: REBALANCE,
+      forwardRequest: FORWARD_REBALANCE,
+    });
+  }
+
+  get metrics(): Readonly<RebalancerMetrics> {
+    return this.#loop.metrics;
+  }
+
+  /**
+   * Sweeps from time to time until the signal is aborted, unless the configuration says that nothing moves by itself.
+   */
+  start(stopping: AbortSignal): void {
+    this.#stopping = stopping;
+    if (this.#options.config.rebalanceIntervalMs > 0) void this.#loop.run(stopping);
+  }
+
+  /** Group 0 decided something. */
+  decided({ topology }: MetadataState, previous: MetadataState): void {
+    const { metadata, config } = this.#options;
+    for (const { id, voter, state } of topology.nodes.values()) {
+      const before = previous.topology.nodes.get(id)?.state;
+      if (!voter || state !== 'active' || (before !== undefined && before !== 'joining')) continue;
+      if (before === undefined && !metadata.acting) continue;
+      this.#loop.joined();
+      if (before === undefined && config.rebalanceIntervalMs === 0 && this.#stopping !== undefined) {
+        void this.#loop.fillVacancies(this.#stopping);
+      }
+    }
+  }
+
+  /**
+   * Whether the free places in groups must be given out by the placement rule, and not to the next server that joins.
+   * That server's memory and labels are unknown until it is a member. Neither matters to a nearly empty cluster without
+   * labels, which this node can tell if it holds the groups in question.
+   */
+  plansJoins(): boolean {
+    const { level, targets, replicationFactor } = this.#options.metadata.state;
+    const free = [...targets.values()].filter(
+      ({ group, voters }) => voters.length < votersMax(group, replicationFactor),
+    );
+    if (level < MEMORY_REPORT_LEVEL || free.length === 0) return false;
+    const { labels, groups } = this.#own.read();
+    const held = new Map(groups.map(({ group, bytes }) => [group, bytes]));
+    const sizes = free.map(({ group }) => (group === METADATA_GROUP ? 0 : (held.get(group) ?? Infinity)));
+    return labels.length > 0 || sizes.reduce((sum, bytes) => sum + bytes, 0) > NEGLIGIBLE_BYTES;
+  }
+
+  /** Asks for a sweep if this node is running out of memory: the next regular one may come too late. */
+  checkMemory(): void {
+    const { config, memory } = this.#options;
+    const quotas = config.rebalanceIntervalMs === 0 ? [] : (memory()?.quotas ?? []);
+    const share = isShortOfMemory(quotas) ? Math.max(...quotas.map(({ used, limit }) => used / limit)) : 0;
+    if (share === 0) this.#askedAtShare = 0;
+    if (share < this.#askedAtShare + FILL_STEP) return;
+    this.#askedAtShare = share;
+    void this.ask('sweep')
+      .catch(() => [])
+      .then(([report]) => {
+        if (report === undefined || report.outcome === 'skipped') this.#askedAtShare = 0;
+      });
+  }
+
+  /** The cluster changed: there may be something to move. */
+  changed(): void {
+    if (this.#options.metadata.acting) this.#loop.kick();
+  }
+
+  /**
+   * Has group 0's leader sweep, or tell of its sweeps. Rejects with IncompatibleVersion below cluster level 2, or as
+   * `throughLeader` does.
+   */
+  async ask(question: RebalanceQuestion, wait: WaitOptions = {}): Promise<readonly SweepReport[]> {
+    // A leader of an earlier release would not know the question.
+    checkRebalanceLevel(this.#options.metadata.state);
+    return this.#questions.send(question, wait);
+  }
+
+  /** Answers other members from now on. */
+  answer(requests: PeerRequests): void {
+    this.#questions.answer(requests);
+    this.sizes.answer(requests);
+    for (const kind of [NODE_LOAD, NODE_LOAD_WITH_MEMORY])
+      requests.handle(kind, () => Promise.resolve(this.#own.read()));
+  }
+
+  async #answerHere(question: RebalanceQuestion): Promise<readonly SweepReport[]> {
+    if (!this.#options.metadata.acting) throw redirect(this.#options.leaders);
+    if (question === 'log') return this.#log.reports;
+    return [await this.#loop.sweepOnce({ dryRun: question === 'dry-run' })];
+  }
+
+  #swept(report: SweepReport): void {
+    const { onEvent } = this.#options;
+    if (!this.#log.add(report)) return;
+    const { outcome, moves, remark } = report;
+    onEvent({ name: 'rebalancer.swept', outcome, moves: moves.length, remark });
+    for (const { group, from = 0, to, reason } of moves) onEvent({ name: 'rebalancer.move', group, from, to, reason });
+  }
+}

@@ -1,0 +1,89 @@
+import { FlotillaError } from '@flotilla/errors';
+import { hasQuorum, isSettled, METADATA_GROUP, nodesInState, planReplicaCount } from '@flotilla/routing';
+import { factorRefusal } from '../metadata/entry-refusal.js';
+import type { MetadataEntry } from '../metadata/metadata-entry.js';
+import type { MetadataState } from '../metadata/metadata-state.js';
+import { badRequest } from '../../host/refusals.js';
+import { inputOfLoads } from './node-facts.js';
+import type { NodeLoad } from './node-load.js';
+
+/** The cluster level that a change of the replication factor needs. */
+export const REPLICATION_FACTOR_LEVEL = 3;
+
+/**
+ * The entry that sets the replication factor, and gives every data group a target with that many voters.
+ *
+ * @throws {FlotillaError} InvalidArgument if there are too few servers; QuorumLost if a group could not follow;
+ * UnsafeMembershipChange if the additional replicas have no place; QuotaExceeded if they do not fit
+ */
+export function replicationFactorEntry(
+  state: MetadataState,
+  loads: readonly NodeLoad[],
+  factor: number,
+): MetadataEntry {
+  const refusal = factorRefusal(factor) ?? tooFewServers(state, factor);
+  if (refusal !== undefined) throw refusal;
+  const input = { ...inputOfLoads(state, loads), replicationFactor: factor };
+  const targets = planReplicaCount(input, factor > state.replicationFactor);
+  const planned = new Map(targets.map(({ group, voters }) => [group, voters]));
+  for (const [group, target] of state.targets) {
+    if (group === METADATA_GROUP || factor === state.replicationFactor) continue;
+    if (!hasQuorum(input, group)) throw withoutQuorum(state, group, input.reachable);
+    const voters = (planned.get(group) ?? target.voters).length;
+    if (factor > state.replicationFactor && voters < factor)
+      throw noPlace(state, group, voters, factor, input.reachable);
+  }
+  return {
+    kind: 'replication-factor',
+    replicationFactor: factor,
+    topologyVersion: state.topology.version,
+    routingVersion: state.routing.version,
+    targets,
+  };
+}
+
+/** Whether every group has the voters of its target. */
+export function isReplicated({ routing: table, targets, replicationFactor }: MetadataState): boolean {
+  return [...targets.values()].every((target) => isSettled({ table, replicationFactor }, target));
+}
+
+function servers({ topology }: MetadataState): number[] {
+  return nodesInState(topology, 'active').flatMap(({ id, voter }) => (voter ? [id] : []));
+}
+
+function tooFewServers(state: MetadataState, factor: number): FlotillaError | undefined {
+  const { length } = servers(state);
+  if (factor <= length || factor <= state.replicationFactor) return undefined;
+  return badRequest(
+    'replicationFactor',
+    `a replication factor of ${factor} needs ${factor} servers, and the cluster has ${length}. Nothing was changed; ` +
+      'add servers first',
+  );
+}
+
+function withoutQuorum({ routing }: MetadataState, group: number, nodes: ReadonlySet<number>): FlotillaError {
+  const voters = routing.groups.get(group)?.voters ?? [];
+  const reachable = voters.filter((voter) => nodes.has(voter)).length;
+  return new FlotillaError('QuorumLost', {
+    message:
+      `group ${group} cannot change its replicas: ${reachable} of ${voters.length} voters can be reached. Nothing ` +
+      'was changed; bring voters back, or run "flotilla repair" if they are lost for good',
+    details: { group, reachable, voters: voters.length },
+    outcome: 'definite',
+  });
+}
+
+function noPlace(
+  state: MetadataState,
+  group: number,
+  voters: number,
+  required: number,
+  reachable: ReadonlySet<number>,
+): FlotillaError {
+  const away = servers(state).filter((node) => !reachable.has(node));
+  const why = away.length === 0 ? '' : `, since node ${away.join(', ')} cannot be reached`;
+  return new FlotillaError('UnsafeMembershipChange', {
+    message: `group ${group} has a place for ${voters} of ${required} replicas${why}. Nothing was changed`,
+    details: { node: away[0] ?? 0, group, voters, required },
+  });
+}

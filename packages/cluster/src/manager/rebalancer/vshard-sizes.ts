@@ -1,0 +1,65 @@
+import { VSHARD_COUNT } from '@flotilla/routing';
+import type { Runtime } from '@flotilla/runtime';
+import type { PeerRequests, RequestKind } from '../../host/peers/peer-requests.js';
+import type { Peers } from '../peers.js';
+import { RequestId } from '../../host/peers/request-ids.js';
+import { readIds, writeIds } from '../metadata/id-list.js';
+import type { HostedGroups } from '../../host/multi-raft/hosted-groups.js';
+import { MEMORY_REPORT_LEVEL, type NodeLoad, totalsOn } from './node-load.js';
+
+/** The bytes of a group by vShard; empty if its state machine cannot tell. Needs cluster level 3. */
+export const VSHARD_SIZES: RequestKind<number, readonly number[]> = {
+  id: RequestId.VshardSizes,
+  name: 'sizes of vShards',
+  fenced: false,
+  open: false,
+  question: { write: (writer, group) => writer.varint(group), read: (reader) => reader.varint() },
+  answer: { write: writeIds, read: readIds },
+};
+
+/** Options for `VshardSizes`. */
+export interface VshardSizesOptions {
+  readonly runtime: Runtime;
+  readonly peers: Pick<Peers, 'nodeId' | 'call' | 'understoodLevelOf'>;
+  readonly groups: Pick<HostedGroups, 'stateMachine'>;
+}
+
+/** Finds out how the bytes of a group are divided among its vShards. That visits every key, so it is asked rarely. */
+export class VshardSizes {
+  readonly #options: VshardSizesOptions;
+
+  constructor(options: VshardSizesOptions) {
+    this.#options = options;
+  }
+
+  /** Asks the node with the largest replica. Undefined: no node can tell. */
+  async of(group: number, loads: readonly NodeLoad[]): Promise<readonly number[] | undefined> {
+    const { peers } = this.#options;
+    const bytesOn = (node: number): number => totalsOn(loads, node, group)?.bytes ?? 0;
+    const [node] = loads
+      .map((load) => load.node)
+      .filter((each) => bytesOn(each) > 0 && (peers.understoodLevelOf(each) ?? 0) >= MEMORY_REPORT_LEVEL)
+      .toSorted((a, b) => bytesOn(b) - bytesOn(a));
+    if (node === undefined) return undefined;
+    const asked = node === peers.nodeId ? this.#measure(group) : peers.call(node, VSHARD_SIZES, group);
+    const sizes = await asked.catch(() => []);
+    return sizes.length === 0 ? undefined : sizes;
+  }
+
+  /** Answers other members from now on. */
+  answer(requests: PeerRequests): void {
+    requests.handle(VSHARD_SIZES, (group, _from, signal) => this.#measure(group, signal));
+  }
+
+  async #measure(group: number, signal?: AbortSignal): Promise<readonly number[]> {
+    const { runtime, groups } = this.#options;
+    let sizes: number[] | undefined;
+    for (const step of groups.stateMachine(group).vshardSizes?.() ?? []) {
+      sizes ??= Array.from({ length: VSHARD_COUNT }, () => 0);
+      for (const [vshard, bytes] of step) sizes[vshard] = (sizes[vshard] ?? 0) + bytes;
+      await new Promise<void>((resolve) => runtime.nextTurn(resolve));
+      signal?.throwIfAborted();
+    }
+    return sizes ?? [];
+  }
+}

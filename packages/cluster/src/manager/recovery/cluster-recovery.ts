@@ -1,0 +1,210 @@
+import { FlotillaError } from '@flotilla/errors';
+import { METADATA_GROUP, type NodeInfo, type RoutingTable } from '@flotilla/routing';
+import type { Runtime } from '@flotilla/runtime';
+import { nextIncarnation } from '@flotilla/wire';
+import type { HeldGroup } from '../membership/group-host.js';
+import { metadataSnapshot, MetadataStateMachine } from '../metadata/metadata-state-machine.js';
+import type { MetadataState } from '../metadata/metadata-state.js';
+import { onlyVoters, type StagedSnapshot, stageSnapshot } from '../../host/snapshot/staged-snapshot.js';
+import type { PinnedSnapshot, StateMachine } from '../../host/state-machine.js';
+import { finishStaged } from '../bootstrap/finish-staged.js';
+import { RecoveredSplits } from './recovered-splits.js';
+import { type ClusterRecoveryReport, replicaRecoveries } from './recovery-report.js';
+import { soleMemberState } from './sole-member.js';
+import { readStoppedNode, type StoppedNode, type StoredNode } from './stopped-node.js';
+import { StoredReplica } from './stored-replica.js';
+
+/** Options for `ClusterRecovery`. */
+export interface ClusterRecoveryOptions {
+  readonly storage: StoppedNode;
+  /** Without `wallClock`, the new incarnation is only later than that of this storage. */
+  readonly runtime: Pick<Runtime, 'randomBytes'> & Partial<Pick<Runtime, 'wallClock'>>;
+  /** As the node has it: a fresh state machine for a data group. */
+  readonly stateMachine: (group: number) => StateMachine;
+  /** As the node has it, where it has one. */
+  readonly metadataStateMachine?: () => StateMachine;
+}
+
+/** How a recovery is done. */
+export interface RecoverOptions {
+  /**
+   * Groups of which this node holds nothing begin again without data. Without it, such a group refuses the recovery.
+   */
+  readonly startLostGroupsEmpty?: boolean;
+  /** Called with the state machine of each data group once it has the whole log, before its state is written. */
+  readonly replayed?: (group: number, machine: StateMachine) => void;
+}
+
+/**
+ * Makes one stopped node the whole cluster after the majority is permanently lost. The node keeps its whole logs and
+ * becomes the only voter. The cluster gets a new incarnation, so that former members are refused.
+ *
+ * The new state is staged first, and one catalog save commits it. After a crash, the node is either unchanged or
+ * recovered.
+ */
+export class ClusterRecovery {
+  readonly report: ClusterRecoveryReport;
+  readonly #options: ClusterRecoveryOptions;
+  readonly #stored: StoredNode;
+  readonly #state: MetadataState;
+  readonly #applier: StateMachine | undefined;
+  readonly #replicas: ReadonlyMap<number, StoredReplica>;
+
+  private constructor(
+    options: ClusterRecoveryOptions,
+    stored: StoredNode,
+    metadata: { readonly state: MetadataState; readonly applier: StateMachine | undefined },
+    replicas: ReadonlyMap<number, StoredReplica>,
+  ) {
+    this.#options = options;
+    this.#stored = stored;
+    this.#state = metadata.state;
+    this.#applier = metadata.applier;
+    this.#replicas = replicas;
+    const { clusterId = '', nodeId } = stored.record;
+    const nodes = [...this.#state.topology.nodes.values()];
+    this.report = {
+      clusterId,
+      node: ownEntry(nodes, nodeId),
+      others: nodes.filter(({ id, state }) => id !== nodeId && state !== 'decommissioned'),
+      groups: replicaRecoveries(this.#state, nodeId, replicas),
+    };
+  }
+
+  /**
+   * Reads the node's storage without changing it.
+   *
+   * @throws InvalidArgument if it never belonged to a cluster; StorageCorrupt, IncompatibleVersion, StorageFailed
+   */
+  static async open(options: ClusterRecoveryOptions): Promise<ClusterRecovery> {
+    const stored = await readStoppedNode(options.storage);
+    const { clusterId, groups } = stored.record;
+    if (clusterId === undefined) throw refused('it belongs to no cluster, so there is nothing to recover');
+    const replicas = new Map(groups.map(({ group }) => [group, new StoredReplica(group, stored)]));
+    return new ClusterRecovery(options, stored, await latestMetadata(options, stored, replicas), replicas);
+  }
+
+  /** Whether this node is the whole cluster already. A recovery then only begins a new incarnation. */
+  get isAlone(): boolean {
+    const { node, others, groups } = this.report;
+    const placements = [...this.#state.routing.groups.values()];
+    return (
+      others.length === 0 &&
+      groups.every(({ role }) => role === 'voter') &&
+      placements.every(({ voters }) => voters.length === 1 && voters[0] === node.id)
+    );
+  }
+
+  /**
+   * Makes the node the only member. Resolves to the cluster id.
+   *
+   * @throws UnsafeMembershipChange if groups would lose their data without `startLostGroupsEmpty`; StorageFull or
+   * StorageFailed, which leave the node unchanged
+   */
+  async recover(options: RecoverOptions = {}): Promise<string> {
+    const lost = this.report.groups.filter(({ role }) => role === 'none').map(({ group }) => group);
+    if (lost.length > 0 && options.startLostGroupsEmpty !== true) throw groupsLost(this.report.node.id, lost);
+    const { storage, runtime } = this.#options;
+    const { catalog, record } = this.#stored;
+    const replaces = this.report.clusterId;
+    const clusterId = nextIncarnation(replaces, (length) => runtime.randomBytes(length), runtime.wallClock?.());
+    const { routing, staged } = await this.#stageDataGroups(options);
+    const indexes = new Map([...routing.groups.keys()].map((group) => [group, this.#markOf(group).index]));
+    const index = indexes.get(METADATA_GROUP) ?? 0;
+    const state = { ...this.#state, routing, splits: [] };
+    const metadata = soleMemberState(state, { clusterId, node: this.report.node, indexes, index });
+    staged.push(await this.#stage(METADATA_GROUP, metadataSnapshot(metadata, this.#applier)));
+    const groups = [...indexes.keys()].map((group) => this.#held(group, metadata));
+    const { nodeId, clusterEpoch } = record;
+    await catalog.saveMembership({
+      clusterId,
+      nodeId,
+      clusterEpoch,
+      groups,
+      metadata,
+      staged,
+      refounding: { replaces },
+    });
+    await finishStaged(catalog, storage.snapshots, { ...record, metadata, staged });
+    return clusterId;
+  }
+
+  #markOf(group: number): { readonly index: number; readonly term: number } {
+    const next = this.#replicas.get(group)?.next ?? { index: 1, term: 1 };
+    // A node may know more of group 0 than its own replica has, or have none.
+    return group === METADATA_GROUP ? { ...next, index: Math.max(next.index, this.#state.index + 1) } : next;
+  }
+
+  async #stageDataGroups(options: RecoverOptions): Promise<{ routing: RoutingTable; staged: StagedSnapshot[] }> {
+    const splits = new RecoveredSplits(this.#state);
+    const staged: StagedSnapshot[] = [];
+    // A parent may add children to the routing.
+    const after = (last: number): number | undefined => [...splits.routing.groups.keys()].find((id) => id > last);
+    for (let group = after(METADATA_GROUP); group !== undefined; group = after(group)) {
+      staged.push(await this.#stage(group, await this.#replayed(group, splits, options)));
+    }
+    return { routing: splits.routing, staged };
+  }
+
+  #stage(group: number, state: PinnedSnapshot): Promise<StagedSnapshot> {
+    const mark = { ...this.#markOf(group), confState: onlyVoters([this.report.node.id]) };
+    return stageSnapshot([this.#options.storage.snapshots], group, mark, state);
+  }
+
+  async #replayed(group: number, splits: RecoveredSplits, options: RecoverOptions): Promise<PinnedSnapshot> {
+    const machine = this.#options.stateMachine(group);
+    const replica = this.#replicas.get(group);
+    if (replica !== undefined && replica.lastIndex > 0) {
+      await replica.replay(machine, this.#options.storage.snapshots);
+    } else if (!(await splits.restore(group, machine)) && options.startLostGroupsEmpty !== true) {
+      throw groupsLost(this.report.node.id, [group]);
+    }
+    splits.finish(group, machine, this.#markOf(group));
+    options.replayed?.(group, machine);
+    return machine.snapshot();
+  }
+
+  #held(group: number, { routing }: MetadataState): HeldGroup {
+    const known = this.#stored.record.groups.find((held) => held.group === group);
+    const incarnation = routing.groups.get(group)?.incarnation ?? 0;
+    return { group, incarnation, founders: undefined, established: known?.established ?? false };
+  }
+}
+
+/**
+ * What the node knows of the cluster: by its replica of group 0, or, where it knows more than that or has none, by its
+ * catalog.
+ */
+async function latestMetadata(
+  { storage, metadataStateMachine }: ClusterRecoveryOptions,
+  { record }: StoredNode,
+  replicas: ReadonlyMap<number, StoredReplica>,
+): Promise<{ readonly state: MetadataState; readonly applier: StateMachine | undefined }> {
+  const applier = metadataStateMachine?.();
+  const machine = new MetadataStateMachine({ user: applier, listener: () => undefined });
+  await replicas.get(METADATA_GROUP)?.replay(machine, storage.snapshots);
+  const state = machine.state.index >= record.metadata.index ? machine.state : record.metadata;
+  return { state, applier };
+}
+
+function ownEntry(nodes: readonly NodeInfo[], id: number): NodeInfo {
+  const own = nodes.find((node) => node.id === id);
+  if (own === undefined) throw refused(`it is that of node ${id}, which its cluster does not know`);
+  return own;
+}
+
+function refused(reason: string): FlotillaError<'InvalidArgument'> {
+  return new FlotillaError('InvalidArgument', {
+    message: `the data folder cannot be recovered: ${reason}`,
+    details: { argument: 'data folder', reason },
+  });
+}
+
+function groupsLost(node: number, groups: readonly number[]): FlotillaError {
+  return new FlotillaError('UnsafeMembershipChange', {
+    message:
+      `node ${node} holds nothing of group${groups.length === 1 ? '' : 's'} ${groups.join(', ')}: all data there would be lost. ` +
+      'Recover a node that holds them, or say that they are to start empty',
+    details: { node, group: groups[0] ?? 0, voters: 0, required: 1 },
+  });
+}

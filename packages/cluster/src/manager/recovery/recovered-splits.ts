@@ -1,0 +1,57 @@
+import { childrenOf, lineageOf, type RoutingTable, withChild, withSplitRouted } from '@flotilla/routing';
+import type { EntryPlace } from '../metadata/apply-metadata.js';
+import type { MetadataState } from '../metadata/metadata-state.js';
+import { canFork, type SessionStateMachine } from '../../host/session/session-state-machine.js';
+import { encodeSplitCommand } from '../../host/session/split-command.js';
+import type { PinnedSnapshot, StateMachine } from '../../host/state-machine.js';
+
+/**
+ * Finishes all splits on a stopped node. Its replica of a parent may be behind or ahead of what it knows from group 0,
+ * so each learns the splits of the other. Groups must be visited in ascending order: parents before children.
+ */
+export class RecoveredSplits {
+  #routing: RoutingTable;
+  /** First states, by child. */
+  readonly #forks = new Map<number, PinnedSnapshot>();
+
+  constructor({ routing, splits }: MetadataState) {
+    this.#routing = splits.reduce(withSplitRouted, routing);
+  }
+
+  /** The routing with all splits that were found so far. */
+  get routing(): RoutingTable {
+    return this.#routing;
+  }
+
+  /** Restores a child from the state that its parent held. Resolves to false if the parent held none. */
+  async restore(child: number, machine: StateMachine): Promise<boolean> {
+    const fork = this.#forks.get(child);
+    if (fork !== undefined) await machine.restore(fork.read());
+    return fork !== undefined;
+  }
+
+  /** Makes a replayed group and the routing agree. `place` is after the end of the group's log. */
+  finish(group: number, machine: StateMachine, place: EntryPlace): void {
+    this.#forks.get(group)?.release();
+    this.#forks.delete(group);
+    if (!canFork(machine)) return;
+    this.#takeFork(machine, place);
+    for (const split of machine.splits.splits) {
+      if (this.#routing.groups.has(split.child)) continue;
+      this.#routing = withSplitRouted(withChild(this.#routing, group, split.child), split);
+    }
+    const routing = this.#routing;
+    for (const child of childrenOf(routing, group)) {
+      const vshards = routing.vshards.flatMap((owner, at) => (lineageOf(routing, owner).includes(child) ? [at] : []));
+      machine.apply([{ ...place, data: encodeSplitCommand({ kind: 'fork', split: { child, vshards } }) }]);
+      this.#takeFork(machine, place);
+    }
+  }
+
+  #takeFork(machine: SessionStateMachine, place: EntryPlace): void {
+    const fork = machine.heldFork;
+    if (fork === undefined) return;
+    this.#forks.set(fork.child, fork.pin());
+    machine.apply([{ ...place, data: encodeSplitCommand({ kind: 'release', child: fork.child }) }]);
+  }
+}

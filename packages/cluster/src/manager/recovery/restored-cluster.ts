@@ -1,0 +1,156 @@
+import { toHex } from '@flotilla/bytes';
+import { FlotillaError } from '@flotilla/errors';
+import {
+  createRoutingTable,
+  EMPTY_TOPOLOGY,
+  type GroupPlacement,
+  METADATA_GROUP,
+  type NodeInfo,
+  votersAtRest,
+  withNode,
+} from '@flotilla/routing';
+import type { Runtime } from '@flotilla/runtime';
+import type { Catalog, SnapshotStore } from '@flotilla/storage';
+import { CLUSTER_ID_BYTES, INCARNATION_BYTES, nextIncarnation, WIRE_VERSIONS } from '@flotilla/wire';
+import { FOUNDER_ID } from '../bootstrap/cluster-entry.js';
+import { finishStaged } from '../bootstrap/finish-staged.js';
+import { NodeCatalog, type NodeRecord } from '../bootstrap/node-catalog.js';
+import { targetsOf } from '../metadata/apply-metadata.js';
+import { metadataSnapshot } from '../metadata/metadata-state-machine.js';
+import { EMPTY_METADATA, type MetadataState } from '../metadata/metadata-state.js';
+import { onlyVoters, type StagedSnapshot, stageSnapshot } from '../../host/snapshot/staged-snapshot.js';
+import type { PinnedSnapshot } from '../../host/state-machine.js';
+
+/** A node of a restored cluster. */
+interface RestoredNode {
+  /** Storage of a node that belongs to no cluster yet. */
+  readonly storage: { readonly catalog: Catalog; readonly snapshots: SnapshotStore };
+  /** Id of the node (default 1). */
+  readonly nodeId?: number;
+  readonly nodeName?: string;
+  /** Where the other restored nodes dial it. A node that is alone needs none. */
+  readonly addresses?: readonly string[];
+}
+
+/** What a cluster is restored from, and its first node. */
+export interface RestoreClusterOptions extends RestoredNode {
+  /** Without `wallClock`, the incarnation is only later than that of `replaces`. */
+  readonly runtime: Pick<Runtime, 'randomBytes'> & Partial<Pick<Runtime, 'wallClock'>>;
+  /** Further nodes, in ascending order of their ids, for data that one node cannot hold. */
+  readonly others?: readonly (RestoredNode & { readonly nodeId: number })[];
+  readonly replicationFactor: number;
+  /** The data group of each vShard. */
+  readonly vshards: readonly number[];
+  /**
+   * The state of each data group, in the form of its state machine's snapshot, and the nodes that get it (default: the
+   * first node). Each state is read to its end before the next one is asked for.
+   */
+  readonly groups: AsyncIterable<{
+    readonly group: number;
+    readonly state: PinnedSnapshot;
+    readonly voters?: readonly number[];
+  }>;
+  /**
+   * The id of a permanently lost cluster. The restored one becomes its next incarnation, so its clients continue.
+   * Without it, the cluster gets a new id.
+   */
+  readonly replaces?: string;
+}
+
+/** A node whose storage is being written. */
+interface Share {
+  readonly info: NodeInfo;
+  readonly catalog: NodeCatalog;
+  readonly record: NodeRecord;
+  readonly snapshots: SnapshotStore;
+  readonly staged: StagedSnapshot[];
+}
+
+/** The log position of each group's restored state. */
+const FIRST = { index: 1, term: 1 };
+
+/**
+ * Writes the storage of a cluster with the given data, and resolves to its id. Start its nodes as usual, then let
+ * others join. One catalog save commits each node, so a crash leaves it complete or absent.
+ *
+ * Rejects with InvalidArgument if a storage belongs to a cluster, with StorageFull, StorageFailed, or any error of
+ * `groups`.
+ */
+export async function restoreCluster(options: RestoreClusterOptions): Promise<string> {
+  const { runtime, replaces, replicationFactor, others = [] } = options;
+  const randomBytes = (length: number): Uint8Array => runtime.randomBytes(length);
+  const shares: Share[] = [];
+  for (const node of [options, ...others]) shares.push(await openShare(node, randomBytes));
+  const ids = shares.map(({ info }) => info.id);
+  const placements = [
+    placed(METADATA_GROUP, ids.slice(0, votersAtRest(METADATA_GROUP, ids.length, replicationFactor))),
+  ];
+  for await (const { group, state, voters = ids.slice(0, 1) } of options.groups) {
+    const placement = placed(group, voters);
+    placements.push(placement);
+    await stage(shares, placement, state);
+  }
+  const clusterId =
+    replaces === undefined
+      ? toHex(randomBytes(CLUSTER_ID_BYTES))
+      : nextIncarnation(replaces, randomBytes, runtime.wallClock?.());
+  const routing = createRoutingTable(placements, options.vshards);
+  const metadata: MetadataState = {
+    ...EMPTY_METADATA,
+    index: FIRST.index,
+    clusterId,
+    replicationFactor,
+    topology: shares.reduce((topology, { info }) => withNode(topology, info), EMPTY_TOPOLOGY),
+    routing,
+    targets: targetsOf(routing),
+  };
+  await stage(shares, placements[0] as GroupPlacement, metadataSnapshot(metadata, undefined));
+  for (const { info, catalog, record, snapshots, staged } of shares) {
+    const groups = staged
+      .map(({ group }) => ({ group, incarnation: 0, founders: undefined, established: false }))
+      .sort((a, b) => a.group - b.group);
+    const membership = { clusterId, nodeId: info.id, clusterEpoch: 0, groups, metadata, staged };
+    await catalog.saveStart(info.incarnation, record.hostEpoch);
+    await catalog.saveMembership({ ...membership, refounding: { replaces } });
+    await finishStaged(catalog, snapshots, { ...record, ...membership });
+  }
+  return clusterId;
+}
+
+async function openShare(node: RestoredNode, randomBytes: (length: number) => Uint8Array): Promise<Share> {
+  const catalog = new NodeCatalog(node.storage.catalog);
+  const record = await catalog.load();
+  if (record.clusterId !== undefined) throw belongsTo(record.clusterId);
+  const info: NodeInfo = {
+    id: node.nodeId ?? FOUNDER_ID,
+    name: node.nodeName,
+    // The node corrects them when it starts.
+    addresses: node.addresses ?? [],
+    state: 'active',
+    incarnation: record.incarnation ?? toHex(randomBytes(INCARNATION_BYTES)),
+    voter: true,
+    versions: WIRE_VERSIONS,
+    spkiPins: [],
+  };
+  return { info, catalog, record, snapshots: node.storage.snapshots, staged: [] };
+}
+
+function placed(group: number, voters: readonly number[]): GroupPlacement {
+  return { group, incarnation: 0, confIndex: FIRST.index, voters, learners: [] };
+}
+
+async function stage(
+  shares: readonly Share[],
+  { group, voters }: GroupPlacement,
+  state: PinnedSnapshot,
+): Promise<void> {
+  const holders = shares.filter(({ info }) => voters.includes(info.id));
+  const stores = holders.map(({ snapshots }) => snapshots);
+  const snapshot = await stageSnapshot(stores, group, { ...FIRST, confState: onlyVoters(voters) }, state);
+  for (const { staged } of holders) staged.push(snapshot);
+}
+
+function belongsTo(clusterId: string): FlotillaError<'InvalidArgument'> {
+  const reason = `the data folder belongs to cluster ${clusterId} already. Restore into an empty one`;
+  return new FlotillaError('InvalidArgument', { message: reason, details: { argument: 'data folder', reason } });
+}

@@ -1,0 +1,178 @@
+import { toFlotillaError } from '@flotilla/errors';
+import { delay, type Runtime } from '@flotilla/runtime';
+import type { MetadataAuthority } from '../membership/metadata-group.js';
+import type { ReplicaKeeper } from '../membership/replica-keeper.js';
+import type { MetadataState } from '../metadata/metadata-state.js';
+import { type GroupRepair, repairOf } from '../metadata/repair-changes.js';
+import type { HostedGroups } from '../../host/multi-raft/hosted-groups.js';
+import type { FirstSnapshots } from '../../host/snapshot/first-snapshots.js';
+import { RecoveredSplits } from '../recovery/recovered-splits.js';
+import { notReady } from '../../host/refusals.js';
+import { onlyVoters } from '../../host/snapshot/staged-snapshot.js';
+import type { StateMachine } from '../../host/state-machine.js';
+import { unappliedCommands } from './replica-survey.js';
+
+/** The steps of a repair on the node that carries it out. */
+export type RepairEvent =
+  | { readonly name: 'repair.begun' | 'repair.ended'; readonly group: number }
+  /** A step failed and will be retried. */
+  | { readonly name: 'repair.deferred'; readonly group: number; readonly error: string };
+
+/** Options for a `GroupRebuilder`. */
+export interface GroupRebuilderOptions {
+  readonly runtime: Runtime;
+  readonly metadata: MetadataAuthority;
+  readonly groups: HostedGroups;
+  readonly replicas: ReplicaKeeper;
+  readonly firstSnapshots: FirstSnapshots;
+  readonly onEvent: (event: RepairEvent) => void;
+  /** Aborts when this node stops. */
+  readonly stopping: AbortSignal;
+}
+
+/** Wait before a step is retried (ms). */
+const RETRY_MS = 1_000;
+/** Interval between looks at an election, or at group 0 (ms). */
+const LOOK_MS = 20;
+
+/**
+ * Carries out the repairs for which group 0 chose this node:
+ *
+ * 1. It closes the replica, and applies the whole log: the lost majority may have acknowledged any entry of it.
+ * 2. It writes the state as a snapshot far beyond the log, with itself as the only voter.
+ * 3. It opens the replica from that snapshot, and has group 0 end the repair.
+ *
+ * Only step 2 changes the disk, and atomically. After a crash the node has the old replica and starts again, or has the
+ * new one and only reports it.
+ */
+export class GroupRebuilder {
+  readonly #options: GroupRebuilderOptions;
+  #isStarted = false;
+  #isBusy = false;
+
+  constructor(options: GroupRebuilderOptions) {
+    this.#options = options;
+  }
+
+  /** Call it when the groups of this node are open. */
+  start(): void {
+    this.#isStarted = true;
+    this.changed();
+  }
+
+  /** What this node knows of the cluster changed. */
+  changed(): void {
+    if (!this.#isStarted || this.#isBusy || this.#own().length === 0) return;
+    this.#isBusy = true;
+    this.#run().then(
+      () => {
+        this.#isBusy = false;
+        this.changed();
+      },
+      // Steps are retried until the node stops.
+      () => undefined,
+    );
+  }
+
+  /** Ascending, so parents come before their children. */
+  #own(): GroupRepair[] {
+    const { metadata, groups } = this.#options;
+    return metadata.state.repairs.filter(({ node }) => node === groups.nodeId).toSorted((a, b) => a.group - b.group);
+  }
+
+  async #run(): Promise<void> {
+    const { metadata, groups, runtime, stopping, onEvent } = this.#options;
+    const repairs = this.#own();
+    const due = repairs.filter(({ group, index }) => (groups.set.get(group)?.log.lastIndex() ?? 0) < index);
+    const rebuilt = await this.#rebuild(due, metadata.state);
+    // Children first: until a child is on the disk, the old replica of its parent may have the only copy of it.
+    for (let next = rebuilt.pop(); next !== undefined; next = rebuilt.pop()) await this.#reopen(...next);
+    let reported = 0;
+    for (const { group, index } of repairs) {
+      await this.#retried(group, async () => {
+        await this.#untilLed(group, index);
+        reported = (await metadata.propose({ kind: 'repair-end', group, index }, { signal: stopping })).index;
+      });
+      onEvent({ name: 'repair.ended', group });
+    }
+    while (metadata.state.index < reported) await delay(runtime, LOOK_MS, stopping);
+  }
+
+  /** Builds the first states of the new histories in memory. Each agrees with the splits in the routing. */
+  async #rebuild(repairs: readonly GroupRepair[], state: MetadataState): Promise<[GroupRepair, StateMachine][]> {
+    const { runtime, onEvent } = this.#options;
+    const splits = new RecoveredSplits({ ...state, splits: [] });
+    const rebuilt: [GroupRepair, StateMachine][] = [];
+    for (const repair of repairs) {
+      const { group } = repair;
+      onEvent({ name: 'repair.begun', group });
+      const machine = await this.#retried(group, () => this.#survivingState(repair, splits));
+      await this.#retried(group, async () => {
+        splits.finish(group, machine, repair);
+        machine.repaired?.(runtime.wallClock());
+      });
+      rebuilt.push([repair, machine]);
+    }
+    return rebuilt;
+  }
+
+  /** Closes the old replica, if there is one, and returns all that is left of the group. */
+  async #survivingState({ group, source }: GroupRepair, splits: RecoveredSplits): Promise<StateMachine> {
+    const { groups } = this.#options;
+    if (source !== 'replica') {
+      groups.set.close(group);
+      const machine = groups.newStateMachine(group);
+      if (source === 'none' || (await splits.restore(group, machine))) return machine;
+      throw notReady(`the parent of group ${group} does not hold its data`);
+    }
+    const replica = groups.set.get(group);
+    if (replica?.state !== 'running') {
+      throw notReady(`the replica of group ${group} does not run. Restart this server, or stop it and repair again`);
+    }
+    if (replica.isInstalling) throw notReady(`group ${group} is still installing a snapshot`);
+    groups.set.close(group);
+    for (const commands of unappliedCommands(replica)) replica.machine.apply(commands);
+    return replica.machine;
+  }
+
+  async #reopen({ group, node, learners, index, term }: GroupRepair, machine: StateMachine): Promise<void> {
+    const { metadata, groups, replicas, firstSnapshots } = this.#options;
+    const mark = { index, term, confState: { ...onlyVoters([node]), learners } };
+    const stored = await this.#retried(group, async () => {
+      const state = machine.snapshot();
+      return firstSnapshots.writeBeyondLog(group, { mark, state }).finally(() => state.release());
+    });
+    const spec = {
+      group,
+      incarnation: metadata.state.routing.groups.get(group)?.incarnation ?? 0,
+      founders: undefined,
+    };
+    await this.#retried(group, async () => {
+      await replicas.list(spec);
+      await firstSnapshots.open(spec, stored);
+      groups.set.get(group)?.campaign();
+    });
+  }
+
+  /** Waits until the group has a leader, or a later repair has replaced the one at `index`. */
+  async #untilLed(group: number, index: number): Promise<void> {
+    const { metadata, groups, runtime, stopping } = this.#options;
+    while (groups.status(group).leader === undefined && repairOf(metadata.state, group)?.index === index) {
+      await delay(runtime, LOOK_MS, stopping);
+    }
+  }
+
+  /** Repeats a step until it succeeds. Rejects only when the node stops. */
+  async #retried<T>(group: number, step: () => Promise<T>): Promise<T> {
+    const { runtime, stopping, onEvent } = this.#options;
+    for (;;) {
+      stopping.throwIfAborted();
+      try {
+        return await step();
+      } catch (error) {
+        if (!stopping.aborted) onEvent({ name: 'repair.deferred', group, error: toFlotillaError(error).message });
+        await delay(runtime, RETRY_MS, stopping);
+      }
+    }
+  }
+}

@@ -1,0 +1,113 @@
+import type { ByteReader } from '@flotilla/bytes';
+import { type Entry, EntryType } from '@flotilla/raft-core';
+import type { Group } from '../../host/group/group.js';
+import type { RequestKind } from '../../host/peers/peer-requests.js';
+import { RequestId } from '../../host/peers/request-ids.js';
+import { readIds, writeIds } from '../metadata/id-list.js';
+import type { HostedGroups } from '../../host/multi-raft/hosted-groups.js';
+import { canFork } from '../../host/session/session-state-machine.js';
+import { decodeSplitCommand } from '../../host/session/split-command.js';
+
+/** What a node says about a replica that could continue its group: it runs, and has a log. */
+export interface SurveyedReplica {
+  readonly group: number;
+  readonly node: number;
+  readonly term: number;
+  readonly lastTerm: number;
+  readonly lastIndex: number;
+  readonly commitIndex: number;
+  readonly appliedIndex: number;
+  /** The configuration at the applied index. `votersOutgoing` is empty unless it is joint. */
+  readonly voters: readonly number[];
+  readonly votersOutgoing: readonly number[];
+  /** The children whose data the replica does not have at the end of its log. */
+  readonly released: readonly number[];
+}
+
+const NUMBERS = ['group', 'node', 'term', 'lastTerm', 'lastIndex', 'commitIndex', 'appliedIndex'] as const;
+const LISTS = ['voters', 'votersOutgoing', 'released'] as const;
+
+/** Names groups, and asks for the node's replicas of them. Needs cluster level 3. */
+export const REPLICA_SURVEY: RequestKind<readonly number[], readonly SurveyedReplica[]> = {
+  id: RequestId.ReplicaSurvey,
+  name: 'survey of replicas',
+  fenced: false,
+  open: false,
+  question: { write: writeIds, read: readIds },
+  answer: {
+    write: (writer, replicas) => {
+      writer.varint(replicas.length);
+      for (const replica of replicas) {
+        for (const name of NUMBERS) writer.varint(replica[name]);
+        for (const name of LISTS) writeIds(writer, replica[name]);
+      }
+    },
+    read: (reader) => Array.from({ length: reader.count(NUMBERS.length + LISTS.length) }, () => readReplica(reader)),
+  },
+};
+
+function readReplica(reader: ByteReader): SurveyedReplica {
+  return {
+    group: reader.varint(),
+    node: reader.varint(),
+    term: reader.varint(),
+    lastTerm: reader.varint(),
+    lastIndex: reader.varint(),
+    commitIndex: reader.varint(),
+    appliedIndex: reader.varint(),
+    voters: readIds(reader),
+    votersOutgoing: readIds(reader),
+    released: readIds(reader),
+  };
+}
+
+/** This node's answer to `REPLICA_SURVEY`. @throws {FlotillaError} NotReady while its replicas are being opened */
+export function surveyReplicas({ set }: HostedGroups, groups: readonly number[]): SurveyedReplica[] {
+  const refusal = set.driver?.refusal();
+  if (refusal !== undefined) throw refusal;
+  return groups.flatMap((id) => {
+    const group = set.get(id);
+    return group?.state === 'running' && group.log.lastIndex() > 0 ? [surveyed(group)] : [];
+  });
+}
+
+function surveyed(group: Group): SurveyedReplica {
+  const { id, nodeId, raw, log, appliedIndex, confState } = group;
+  const lastIndex = log.lastIndex();
+  return {
+    group: id,
+    node: nodeId,
+    term: raw.term,
+    lastTerm: Number(log.term(lastIndex)),
+    lastIndex,
+    commitIndex: Math.min(raw.commit, lastIndex),
+    appliedIndex,
+    voters: confState.voters,
+    votersOutgoing: confState.votersOutgoing,
+    released: releasedChildren(group),
+  };
+}
+
+function releasedChildren(group: Group): number[] {
+  const { machine } = group;
+  if (!canFork(machine)) return [];
+  const released = machine.splits.splits.map(({ child }) => child).filter((id) => id !== machine.heldFork?.child);
+  for (const commands of unappliedCommands(group)) {
+    for (const { data } of commands) {
+      const command = decodeSplitCommand(data);
+      if (command?.kind === 'release') released.push(command.child);
+    }
+  }
+  return released;
+}
+
+/** The commands from the applied index to the end of the log, in runs. None while a snapshot is being installed. */
+export function* unappliedCommands({ log, appliedIndex }: Group): Generator<readonly Entry[]> {
+  for (let next = appliedIndex + 1; next <= log.lastIndex();) {
+    const entries = log.entries(next, log.lastIndex() + 1, Number.MAX_SAFE_INTEGER);
+    if (typeof entries === 'string') return;
+    next += entries.length;
+    const commands = entries.filter(({ type, data }) => type === EntryType.Normal && data.length > 0);
+    if (commands.length > 0) yield commands;
+  }
+}

@@ -1,0 +1,37 @@
+import { METADATA_GROUP } from '@flotilla/routing';
+import type { Runtime } from '@flotilla/runtime';
+import type { Peers } from '../peers.js';
+import { isQuorumHeard } from '../membership/quorum-kept.js';
+import type { ClusterView } from '../metadata/cluster-view.js';
+import { REPAIR_LEVEL } from '../metadata/repair-changes.js';
+
+/** Election timeouts after which a node votes anyway: data groups must not depend on group 0. */
+const PATIENCE_ELECTIONS = 20;
+
+/**
+ * Keeps nodes that a repair took out of the cluster from electing a leader among themselves when they start again.
+ * A majority of group 0 knows of each repair, and refuses their connections. So a node that has just started votes in
+ * data groups only once it is connected to a member of every such majority.
+ */
+export class RestartFence {
+  readonly #runtime: Runtime;
+  readonly #view: ClusterView;
+  readonly #peers: Pick<Peers, 'isReachable'>;
+  /** When the fence opens at the latest; 0: it is open. */
+  #untilMs: number;
+
+  constructor(runtime: Runtime, view: ClusterView, peers: Pick<Peers, 'isReachable'>, electionTimeoutMs: number) {
+    this.#runtime = runtime;
+    this.#view = view;
+    this.#peers = peers;
+    this.#untilMs = view.state.level < REPAIR_LEVEL ? 0 : runtime.now() + PATIENCE_ELECTIONS * electionTimeoutMs;
+  }
+
+  mayVote(group: number): boolean {
+    if (this.#untilMs === 0 || group === METADATA_GROUP) return true;
+    const voters = this.#view.state.routing.groups.get(METADATA_GROUP)?.voters ?? [];
+    const mayBeRepaired = isQuorumHeard(voters, (node) => !this.#peers.isReachable(node));
+    if (!mayBeRepaired || this.#runtime.now() >= this.#untilMs) this.#untilMs = 0;
+    return this.#untilMs === 0;
+  }
+}

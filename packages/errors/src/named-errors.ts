@@ -1,0 +1,97 @@
+// Constructors for the errors that many packages throw. An error of one subject has its constructor beside that subject.
+import { type ErrorCode, type ErrorDetails, FlotillaError, type FlotillaErrorOptions } from './flotilla-error.js';
+
+/** Replaces the default message or outcome, or adds a cause. */
+export type ErrorOverrides = Partial<Omit<FlotillaErrorOptions<ErrorCode>, 'details'>>;
+
+function create<C extends ErrorCode>(
+  code: C,
+  details: ErrorDetails[C],
+  message: string,
+  overrides?: ErrorOverrides,
+): FlotillaError<C> {
+  return new FlotillaError(code, { message, details, ...overrides });
+}
+
+export function invalidArgument(
+  argument: string,
+  reason: string,
+  overrides?: ErrorOverrides,
+): FlotillaError<'InvalidArgument'> {
+  return create('InvalidArgument', { argument, reason }, reason, overrides);
+}
+
+export function invalidConfig(key: string, reason: string, overrides?: ErrorOverrides): FlotillaError<'InvalidConfig'> {
+  return create('InvalidConfig', { key, reason }, `${key}: ${reason}`, overrides);
+}
+
+export function notReady(reason: string, overrides?: ErrorOverrides): FlotillaError<'NotReady'> {
+  return create('NotReady', { reason }, reason, overrides);
+}
+
+export function malformedFrame(reason: string, overrides?: ErrorOverrides): FlotillaError<'MalformedFrame'> {
+  return create('MalformedFrame', { reason }, reason, overrides);
+}
+
+export function unauthorized(reason: string, overrides?: ErrorOverrides): FlotillaError<'Unauthorized'> {
+  return create('Unauthorized', { reason }, reason, overrides);
+}
+
+export function internalError(reason: string, overrides?: ErrorOverrides): FlotillaError<'Internal'> {
+  return create('Internal', { reason }, reason, overrides);
+}
+
+export function timedOut(operation: string, ms: number, overrides?: ErrorOverrides): FlotillaError<'Timeout'> {
+  return create('Timeout', { operation, ms }, `${operation} did not finish within ${ms} ms`, overrides);
+}
+
+export function unreachable(
+  address: string,
+  message: string,
+  overrides?: ErrorOverrides,
+): FlotillaError<'Unreachable'> {
+  return create('Unreachable', { address }, message, overrides);
+}
+
+export function connectionClosed(
+  address: string,
+  message: string,
+  overrides?: ErrorOverrides,
+): FlotillaError<'ConnectionClosed'> {
+  return create('ConnectionClosed', { address }, message, overrides);
+}
+
+export function unexpectedResponse(
+  from: string,
+  message: string,
+  overrides?: ErrorOverrides,
+): FlotillaError<'UnexpectedResponse'> {
+  return create('UnexpectedResponse', { from }, message, overrides);
+}
+
+export function incompatibleVersion(
+  ours: string,
+  theirs: string,
+  message: string,
+  overrides?: ErrorOverrides,
+): FlotillaError<'IncompatibleVersion'> {
+  return create('IncompatibleVersion', { ours, theirs }, message, overrides);
+}
+
+export function limitExceeded(
+  limit: string,
+  maximum: number,
+  actual: number,
+  message: string,
+  overrides?: ErrorOverrides,
+): FlotillaError<'LimitExceeded'> {
+  return create('LimitExceeded', { limit, maximum, actual }, message, overrides);
+}
+
+export function aborted(message: string, overrides?: ErrorOverrides): FlotillaError<'Aborted'> {
+  return create('Aborted', {}, message, overrides);
+}
+
+export function shutdown(message: string, overrides?: ErrorOverrides): FlotillaError<'Shutdown'> {
+  return create('Shutdown', {}, message, overrides);
+}

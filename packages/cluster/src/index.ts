@@ -31,10 +31,10 @@ export {
 export type { GroupStatus, LeaderChange, PeerProgress, ReachableVoters, RoleName } from './host/group/group-status.js';
 export { LIFECYCLE_PHASES, type LifecyclePhase, type LifecycleState } from './manager/lifecycle/lifecycle-state.js';
 export { type LifecycleListener, oneHot } from './manager/lifecycle/lifecycle.js';
-export type { FullMember } from './manager/membership/full-members.js';
-export type { QuotaReport } from './manager/membership/quota-report.js';
-export type { Handover } from './manager/membership/leadership-handover.js';
-export type { AddedMember, Member, Members, PinChange } from './manager/membership/members.js';
+export type { FullMember } from './manager/members/full-members.js';
+export type { QuotaReport } from './manager/members/quota-report.js';
+export type { Handover } from './manager/leaders/leadership-handover.js';
+export type { AddedMember, Member, Members, PinChange } from './manager/members/members.js';
 export { CLUSTER_LEVEL } from './manager/metadata/cluster-level.js';
 export type { MetadataProposed } from './manager/metadata/metadata-result.js';
 export type { MetadataState } from './manager/metadata/metadata-state.js';

@@ -11,7 +11,7 @@ import { HostLiveness, livenessTiming } from '../host/peers/host-liveness.js';
 import { Peers } from './peers.js';
 import { answerRequests } from './member-answers.js';
 import { memberDataPlane } from './member-data-plane.js';
-import { ReplicaKeeper } from './membership/replica-keeper.js';
+import { ReplicaKeeper } from './placement/replica-keeper.js';
 import { CLUSTER_LEVEL, levelOutlook } from './metadata/cluster-level.js';
 import { MetadataReplica } from './metadata/metadata-replica.js';
 import { MetadataSaves } from './metadata/metadata-saves.js';

@@ -3,7 +3,7 @@ import { FORWARD_JOIN, FORWARDED_JOIN, JOIN } from './bootstrap/join-request.js'
 import { FORWARDED_JOIN_TIMEOUT_MS, JoinServer } from './bootstrap/join-server.js';
 import type { ClusterMember } from './cluster-member.js';
 import type { ClusterMemberOptions } from './cluster-member-options.js';
-import { changeMembership } from './membership/membership-changes.js';
+import { changeMembership } from './placement/membership-changes.js';
 import {
   CATCH_UP,
   CHANGE_MEMBERSHIP,
@@ -12,8 +12,8 @@ import {
   OPEN_REPLICA,
   TRANSFER,
 } from './admin/membership-requests.js';
-import { QUOTA_REPORT } from './membership/quota-report.js';
-import { transferTo } from './membership/replica-commands.js';
+import { QUOTA_REPORT } from './members/quota-report.js';
+import { transferTo } from './placement/replica-commands.js';
 import { redirect, throughLeader } from './metadata/through-leader.js';
 import { REPLICA_SURVEY, surveyReplicas } from './repair/replica-survey.js';
 

@@ -15,7 +15,7 @@ import { Lifecycle } from './lifecycle/lifecycle.js';
 import { judgeLevel, removedFromCluster } from '../host/peers/hello-judgement.js';
 import { PeerLinks } from '../host/peers/peer-links.js';
 import { PeerRequests, type RequestCarrier } from '../host/peers/peer-requests.js';
-import type { HeldGroup } from './membership/group-host.js';
+import type { HeldGroup } from './placement/group-host.js';
 import { METADATA_PULL } from './admin/membership-requests.js';
 import { ClusterEpoch } from './metadata/cluster-epoch.js';
 import { ClusterView } from './metadata/cluster-view.js';

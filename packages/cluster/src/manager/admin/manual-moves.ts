@@ -9,7 +9,7 @@ import {
   vshardCounts,
   vshardsOfGroup,
 } from '@flotilla/routing';
-import type { MetadataAuthority } from '../membership/metadata-group.js';
+import type { MetadataAuthority } from '../metadata/metadata-group.js';
 import { checkLevel } from '../metadata/cluster-level.js';
 import { type ClusterView, sameKnowledge } from '../metadata/cluster-view.js';
 import { isStalePlan } from '../metadata/metadata-changes.js';

@@ -1,18 +1,18 @@
 import { check, checkOptions, FlotillaError, WHOLE } from '@flotilla/errors';
 import { METADATA_GROUP, nodesInState } from '@flotilla/routing';
-import { decideDeparture } from '../membership/departure.js';
-import { checkDrainLevel, keepNode } from '../membership/drain-changes.js';
+import { decideDeparture } from '../members/departure.js';
+import { checkDrainLevel, keepNode } from '../members/drain-changes.js';
 import type { ClusterView } from '../metadata/cluster-view.js';
 import type { Peers } from '../peers.js';
 import type { TopologyChange } from '../metadata/cluster-change.js';
 import type { WaitOptions } from '../../host/multi-raft/hosted-groups.js';
-import type { KnownLeaders } from '../membership/known-leaders.js';
-import type { LevelRaiser } from '../membership/level-raiser.js';
-import type { MemberDecisions } from '../membership/member-decisions.js';
-import type { AddedMember, Member, Members, PinChange } from '../membership/members.js';
+import type { KnownLeaders } from '../leaders/known-leaders.js';
+import type { LevelRaiser } from '../members/level-raiser.js';
+import type { MemberDecisions } from '../members/member-decisions.js';
+import type { AddedMember, Member, Members, PinChange } from '../members/members.js';
 import type { MemberCommand, MemberDecision } from './membership-requests.js';
-import type { MetadataGroup } from '../membership/metadata-group.js';
-import type { NodeFacts } from '../membership/placement-input.js';
+import type { MetadataGroup } from '../metadata/metadata-group.js';
+import type { NodeFacts } from '../placement/placement-input.js';
 import { aborted } from '../../host/refusals.js';
 import { untilSeen } from '../../host/until-seen.js';
 

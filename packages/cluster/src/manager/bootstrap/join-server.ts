@@ -5,7 +5,7 @@ import { type Runtime, withDeadline } from '@flotilla/runtime';
 import { negotiateVersion, understoodLevel, WIRE_VERSIONS } from '@flotilla/wire';
 import { judgeLevel, judgeRequestedId } from '../../host/peers/hello-judgement.js';
 import type { Requester } from '../../host/peers/requester.js';
-import { groupsMissing } from '../membership/placement-step.js';
+import { groupsMissing } from '../placement/placement-step.js';
 import type { ClusterView } from '../metadata/cluster-view.js';
 import type { MetadataEntry } from '../metadata/metadata-entry.js';
 import type { MetadataState } from '../metadata/metadata-state.js';

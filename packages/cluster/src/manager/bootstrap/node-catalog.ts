@@ -1,7 +1,7 @@
 import { ByteReader, ByteWriter, fromHex, MalformedBytes, toHex } from '@flotilla/bytes';
 import { FlotillaError, isFlotillaError } from '@flotilla/errors';
 import type { Catalog } from '@flotilla/storage';
-import type { HeldGroup } from '../membership/group-host.js';
+import type { HeldGroup } from '../placement/group-host.js';
 import { readIds, writeIds } from '../metadata/id-list.js';
 import {
   decodeMetadataState,

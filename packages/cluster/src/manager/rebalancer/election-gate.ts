@@ -1,6 +1,6 @@
 import { hasQuorum } from '@flotilla/routing';
 import type { Peers } from '../peers.js';
-import type { MetadataAuthority } from '../membership/metadata-group.js';
+import type { MetadataAuthority } from '../metadata/metadata-group.js';
 import type { LeaderFinder } from '../metadata/through-leader.js';
 
 /** Keeps the rebalancer still while groups elect their leaders. */

@@ -1,5 +1,5 @@
 import type { NodeMemory, PlacementInput } from '@flotilla/routing';
-import { type NodeFacts, placementInput } from '../membership/placement-input.js';
+import { type NodeFacts, placementInput } from '../placement/placement-input.js';
 import type { MetadataState } from '../metadata/metadata-state.js';
 import type { NodeLoad } from './node-load.js';
 

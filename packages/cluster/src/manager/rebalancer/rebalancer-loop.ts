@@ -1,8 +1,8 @@
 import { FlotillaError, toFlotillaError } from '@flotilla/errors';
 import { delay, type Runtime } from '@flotilla/runtime';
-import type { LeaderBalancer } from '../membership/leader-balancer.js';
-import type { MetadataAuthority } from '../membership/metadata-group.js';
-import type { StrayRemoval } from '../membership/stray-removal.js';
+import type { LeaderBalancer } from '../leaders/leader-balancer.js';
+import type { MetadataAuthority } from '../metadata/metadata-group.js';
+import type { StrayRemoval } from '../members/stray-removal.js';
 import { isStalePlan } from '../metadata/metadata-changes.js';
 import type { MetadataState } from '../metadata/metadata-state.js';
 import type { LeaderFinder } from '../metadata/through-leader.js';

@@ -7,7 +7,7 @@ import {
   vshardCounts,
   vshardsOfGroup,
 } from '@flotilla/routing';
-import { dataGroups } from '../membership/placement-step.js';
+import { dataGroups } from '../placement/placement-step.js';
 import type { MetadataState } from '../metadata/metadata-state.js';
 import { isAtRest, targetOf } from '../metadata/split-changes.js';
 import { inputOfLoads, withShare } from './node-facts.js';

@@ -8,7 +8,7 @@ import {
   planReplicaMoves,
   type ReplicaPlanInput,
 } from '@flotilla/routing';
-import { dataGroups } from '../membership/placement-step.js';
+import { dataGroups } from '../placement/placement-step.js';
 import type { MetadataState } from '../metadata/metadata-state.js';
 import type { GroupRates } from './load-rates.js';
 import { inputOfLoads } from './node-facts.js';

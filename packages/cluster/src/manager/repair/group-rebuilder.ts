@@ -1,7 +1,7 @@
 import { toFlotillaError } from '@flotilla/errors';
 import { delay, type Runtime } from '@flotilla/runtime';
-import type { MetadataAuthority } from '../membership/metadata-group.js';
-import type { ReplicaKeeper } from '../membership/replica-keeper.js';
+import type { MetadataAuthority } from '../metadata/metadata-group.js';
+import type { ReplicaKeeper } from '../placement/replica-keeper.js';
 import type { MetadataState } from '../metadata/metadata-state.js';
 import { type GroupRepair, repairOf } from '../metadata/repair-changes.js';
 import type { HostedGroups } from '../../host/multi-raft/hosted-groups.js';

@@ -1,7 +1,7 @@
 import { FlotillaError } from '@flotilla/errors';
 import { type GroupPlacement, METADATA_GROUP, parentOf, vshardCounts, withSplitRouted } from '@flotilla/routing';
-import { belongsTo, dataGroups } from '../membership/placement-step.js';
-import { isQuorumHeard } from '../membership/quorum-kept.js';
+import { belongsTo, dataGroups } from '../placement/placement-step.js';
+import { isQuorumHeard } from '../placement/quorum-kept.js';
 import type { MetadataState } from '../metadata/metadata-state.js';
 import { type GroupRepair, repairOf } from '../metadata/repair-changes.js';
 import { badRequest } from '../../host/refusals.js';

@@ -1,7 +1,7 @@
 import { METADATA_GROUP } from '@flotilla/routing';
 import type { Runtime } from '@flotilla/runtime';
 import type { Peers } from '../peers.js';
-import { isQuorumHeard } from '../membership/quorum-kept.js';
+import { isQuorumHeard } from '../placement/quorum-kept.js';
 import type { ClusterView } from '../metadata/cluster-view.js';
 import { REPAIR_LEVEL } from '../metadata/repair-changes.js';
 

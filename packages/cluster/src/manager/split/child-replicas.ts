@@ -1,6 +1,6 @@
 import { type GroupPlacement, parentOf } from '@flotilla/routing';
 import { delay, type Runtime } from '@flotilla/runtime';
-import type { ReplicaKeeper } from '../membership/replica-keeper.js';
+import type { ReplicaKeeper } from '../placement/replica-keeper.js';
 import type { MetadataState } from '../metadata/metadata-state.js';
 import { repairOf } from '../metadata/repair-changes.js';
 import { isRouted } from '../metadata/split-changes.js';

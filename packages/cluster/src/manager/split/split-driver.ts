@@ -1,8 +1,8 @@
 import { toFlotillaError } from '@flotilla/errors';
 import { parentOf } from '@flotilla/routing';
 import { delay } from '@flotilla/runtime';
-import type { MetadataAuthority } from '../membership/metadata-group.js';
-import type { ReplicaCommands } from '../membership/replica-commands.js';
+import type { MetadataAuthority } from '../metadata/metadata-group.js';
+import type { ReplicaCommands } from '../placement/replica-commands.js';
 import type { ClusterView } from '../metadata/cluster-view.js';
 import type { MetadataState, PendingSplit } from '../metadata/metadata-state.js';
 import { isRouted, isSplitting, type SplitEntry } from '../metadata/split-changes.js';

@@ -1,8 +1,8 @@
 import { isFlotillaError } from '@flotilla/errors';
 import { nodesInState } from '@flotilla/routing';
 import type { Runtime, Timer } from '@flotilla/runtime';
-import type { KnownLeaders } from './known-leaders.js';
-import type { MetadataAuthority } from './metadata-group.js';
+import type { KnownLeaders } from '../leaders/known-leaders.js';
+import type { MetadataAuthority } from '../metadata/metadata-group.js';
 import { isEmptied, type PlacementStep, placementSteps } from './placement-step.js';
 import type { Peers } from '../peers.js';
 import { MovePace } from './move-pace.js';

@@ -2,7 +2,7 @@ import { METADATA_GROUP } from '@flotilla/routing';
 import type { Runtime } from '@flotilla/runtime';
 import type { Peers } from '../peers.js';
 import type { ClusterView } from '../metadata/cluster-view.js';
-import type { GroupHost } from './group-host.js';
+import type { GroupHost } from '../placement/group-host.js';
 import { METADATA_PULL } from '../admin/membership-requests.js';
 
 interface Versions {

@@ -1,5 +1,5 @@
 import type { Peers } from '../peers.js';
-import type { GroupHost } from './group-host.js';
+import type { GroupHost } from '../placement/group-host.js';
 import { QUOTA_REPORT, QUOTA_REPORT_LEVEL, type QuotaReport } from './quota-report.js';
 
 /** A member whose data takes as much memory as it may. */

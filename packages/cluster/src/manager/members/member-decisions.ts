@@ -11,7 +11,7 @@ import {
   type MemberCommand,
   type MemberDecision,
 } from '../admin/membership-requests.js';
-import type { MetadataGroup } from './metadata-group.js';
+import type { MetadataGroup } from '../metadata/metadata-group.js';
 
 /** Options for `MemberDecisions`. */
 export interface MemberDecisionsOptions {

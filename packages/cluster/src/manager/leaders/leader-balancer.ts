@@ -9,9 +9,9 @@ import {
 import type { Runtime, Timer } from '@flotilla/runtime';
 import type { MetadataState } from '../metadata/metadata-state.js';
 import type { KnownLeaders } from './known-leaders.js';
-import type { MetadataAuthority } from './metadata-group.js';
-import { dataGroups } from './placement-step.js';
-import type { ReplicaCommands } from './replica-commands.js';
+import type { MetadataAuthority } from '../metadata/metadata-group.js';
+import { dataGroups } from '../placement/placement-step.js';
+import type { ReplicaCommands } from '../placement/replica-commands.js';
 
 /** Pace of the balancer (ms). */
 export interface BalancerTiming {

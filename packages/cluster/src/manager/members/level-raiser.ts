@@ -1,7 +1,7 @@
 import type { Runtime, Timer } from '@flotilla/runtime';
 import { levelOutlook } from '../metadata/cluster-level.js';
 import type { Peers } from '../peers.js';
-import type { MetadataAuthority } from './metadata-group.js';
+import type { MetadataAuthority } from '../metadata/metadata-group.js';
 
 /** The epoch of a cluster's first leader. */
 const FIRST_EPOCH = 1;

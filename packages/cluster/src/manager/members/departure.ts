@@ -6,8 +6,8 @@ import { beforeDrain, reachableNodes } from './drain-changes.js';
 import type { WaitOptions } from '../../host/multi-raft/hosted-groups.js';
 import type { DecidingLeader } from '../admin/member-commands.js';
 import type { MemberCommand, MemberDecision } from '../admin/membership-requests.js';
-import { placementInput } from './placement-input.js';
-import { isQuorumHeard } from './quorum-kept.js';
+import { placementInput } from '../placement/placement-input.js';
+import { isQuorumHeard } from '../placement/quorum-kept.js';
 
 /** The cluster level that targets decided by group 0's leader need. */
 const DEPARTURE_LEVEL = 2;

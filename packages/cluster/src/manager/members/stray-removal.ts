@@ -5,8 +5,8 @@ import type { MetadataState } from '../metadata/metadata-state.js';
 import type { Peers } from '../peers.js';
 import { DRAIN_CHANGES_LEVEL } from './drain-changes.js';
 import type { MemberDecisions } from './member-decisions.js';
-import type { MembershipEvent } from './membership-event.js';
-import type { MetadataAuthority } from './metadata-group.js';
+import type { MembershipEvent } from '../placement/membership-event.js';
+import type { MetadataAuthority } from '../metadata/metadata-group.js';
 
 /** Options for `StrayRemoval`. */
 export interface StrayRemovalOptions {

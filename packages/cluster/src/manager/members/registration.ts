@@ -4,7 +4,7 @@ import { delay, type Runtime } from '@flotilla/runtime';
 import type { PeerEvent } from '../../host/peers/peer-event.js';
 import type { Peers } from '../peers.js';
 import type { TopologyChange } from '../metadata/cluster-change.js';
-import type { MetadataGroup } from './metadata-group.js';
+import type { MetadataGroup } from '../metadata/metadata-group.js';
 
 /** Options for an `Introduction`. */
 export interface IntroductionOptions {

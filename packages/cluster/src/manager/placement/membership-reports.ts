@@ -3,7 +3,7 @@ import type { GroupMembership } from '@flotilla/routing';
 import { delay, type Runtime } from '@flotilla/runtime';
 import type { AppliedConfChange } from '../../host/group/group-observer.js';
 import type { GroupHost } from './group-host.js';
-import type { MetadataGroup } from './metadata-group.js';
+import type { MetadataGroup } from '../metadata/metadata-group.js';
 
 /** Wait before a report that failed is made again (ms). */
 const RETRY_MS = 200;

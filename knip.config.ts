@@ -17,6 +17,7 @@ const STARTED_BY_PATH: Record<string, readonly string[]> = {
   'apps/playground': ['src/{main,console/main}.tsx!', 'src/simulated/record-opening.ts!', 'examples/*/*.ts!'],
   'apps/server': ['build-console.mjs'],
   'packages/quic-transport-ponyfill': ['test/browser-servers.ts', 'test/processes/typescript-imports.mjs'],
+  'packages/storage-node': ['test/{appending,owning}-child.ts'],
   'tools/checks': ['src/pack-once.mjs'],
   'tools/proof/planted-bugs': ['src/suite/suite.ts!'],
   'tools/proof/simulate': ['test/testdata/hashes.ts'],

@@ -1,7 +1,7 @@
 import { FlotillaError } from '@flotilla/errors';
 import type { Transport } from '@flotilla/transport';
 import { describe, expect, test, vi } from 'vitest';
-import { FakeCluster, notLeader } from './testdata/fake-cluster.js';
+import { FakeCluster, notLeader } from '../test/fake-cluster.js';
 
 const unknownOutcome = (group: number): FlotillaError =>
   new FlotillaError('ProposalOutcomeUnknown', { message: 'leadership was lost', details: { group } });

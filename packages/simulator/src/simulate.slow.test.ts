@@ -1,7 +1,7 @@
 import type { Command } from '@flotilla/cluster';
 import { describe, expect, test } from 'vitest';
 import { simulate, type SimulateOptions, type SimulationResult, storyText } from './index.js';
-import { bytesNumber, Counter, counterSubject } from './testdata/counter.js';
+import { bytesNumber, Counter, counterSubject } from '../test/counter.js';
 
 const SHORT: Pick<SimulateOptions, 'faultsMs' | 'workload'> = {
   faultsMs: 8_000,

@@ -21,7 +21,7 @@ beforeAll(async () => {
   root = await mkdtemp(join(tmpdir(), 'flotilla-'));
   script = join(root, 'child.mjs');
   const esbuild = createRequire(import.meta.url).resolve('esbuild/bin/esbuild');
-  const entry = fileURLToPath(new URL('testdata/owning-child.ts', import.meta.url));
+  const entry = fileURLToPath(new URL('../test/owning-child.ts', import.meta.url));
   const options = ['--bundle', '--format=esm', '--platform=node', '--conditions=@flotilla/source', '--log-level=error'];
   execFileSync(esbuild, [entry, ...options, `--outfile=${script}`]);
 });

@@ -12,7 +12,7 @@ const runtime = { now: () => 0, randomBytes: (length: number) => new Uint8Array(
 /** Bundles the child, so that a plain Node can run it. */
 function bundle(outfile: string): void {
   const esbuild = createRequire(import.meta.url).resolve('esbuild/bin/esbuild');
-  const entry = fileURLToPath(new URL('testdata/appending-child.ts', import.meta.url));
+  const entry = fileURLToPath(new URL('../test/appending-child.ts', import.meta.url));
   const options = ['--bundle', '--format=esm', '--platform=node', '--conditions=@flotilla/source', '--log-level=error'];
   execFileSync(esbuild, [entry, ...options, `--outfile=${outfile}`]);
 }

@@ -12,7 +12,7 @@ import { decodeGroupWrite, encodeGroupWrite } from './segmented-log/group-record
 import { encodeSegmentHeader, type SegmentHeader } from './segmented-log/segment-header.js';
 import { FileSnapshotStore } from './snapshots/file-snapshot-store.js';
 import { encodeProgress, encodeSnapshotHeader } from './snapshots/snapshot-format.js';
-import { mutated, mutations } from './testdata/mutations.js';
+import { mutated, mutations } from '../test/mutations.js';
 
 /*
  * What the decoders of the disk do with bytes whose checksums hold and whose content is nonsense, as a bug in a writer would leave: an

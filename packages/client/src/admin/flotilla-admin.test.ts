@@ -2,7 +2,7 @@ import { FlotillaError } from '@flotilla/errors';
 import type { LaneRequest } from '@flotilla/kv/protocol';
 import { describe, expect, test } from 'vitest';
 import { FlotillaAdmin } from '../index.js';
-import { FakeCluster, type FakeNode, notLeader } from '../testdata/fake-cluster.js';
+import { FakeCluster, type FakeNode, notLeader } from '../../test/fake-cluster.js';
 
 function report(node: FakeNode): Record<string, unknown> {
   const { nodes, groups } = node.cluster;

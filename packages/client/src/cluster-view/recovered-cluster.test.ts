@@ -1,6 +1,6 @@
 import { nextIncarnation } from '@flotilla/wire';
 import { expect, test } from 'vitest';
-import { FakeCluster } from '../testdata/fake-cluster.js';
+import { FakeCluster } from '../../test/fake-cluster.js';
 
 test('a client follows its cluster through a recovery, and does not go back to members that were left behind', async () => {
   const cluster = await FakeCluster.start(3, 1);

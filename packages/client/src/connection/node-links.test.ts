@@ -1,7 +1,7 @@
 import type { Transport } from '@flotilla/transport';
 import { describe, expect, test } from 'vitest';
 import type { FlotillaClient } from '../index.js';
-import { FakeCluster } from '../testdata/fake-cluster.js';
+import { FakeCluster } from '../../test/fake-cluster.js';
 
 const KEYS = Array.from({ length: 12 }, (_, at) => `key${at}`);
 

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { compare, op } from '../index.js';
-import { FakeCluster } from '../testdata/fake-cluster.js';
+import { FakeCluster } from '../../test/fake-cluster.js';
 
 type Method = (...args: readonly unknown[]) => unknown;
 

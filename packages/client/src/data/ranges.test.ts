@@ -3,7 +3,7 @@ import { decodeCommand } from '@flotilla/kv/protocol';
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { type FlotillaClient, type KeySelector, type KeyValuePair, op, missing } from '../index.js';
-import { FakeCluster } from '../testdata/fake-cluster.js';
+import { FakeCluster } from '../../test/fake-cluster.js';
 
 async function filled(count: number, groups = 3): Promise<{ cluster: FakeCluster; client: FlotillaClient }> {
   const cluster = await FakeCluster.start(3, groups);

@@ -4,7 +4,7 @@ import { type WatchEvent, type WatchMessage, writeWatchEvent } from '@flotilla/k
 import type { Connection } from '@flotilla/transport';
 import { describe, expect, test } from 'vitest';
 import type { ClientOptions, FlotillaClient, Watch } from '../index.js';
-import { FakeCluster, type FakeNode, notLeader } from '../testdata/fake-cluster.js';
+import { FakeCluster, type FakeNode, notLeader } from '../../test/fake-cluster.js';
 
 const KEYSPACE = 1;
 

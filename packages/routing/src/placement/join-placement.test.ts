@@ -7,7 +7,7 @@ import {
   type RoutingTable,
   withGroupMembership,
 } from '../index.js';
-import { nodeOf, tableOf, topologyOf } from '../testdata/cluster.js';
+import { nodeOf, tableOf, topologyOf } from '../../test/sample-cluster.js';
 
 const entered = (table: RoutingTable, node: number, steps: readonly JoinStep[]): RoutingTable =>
   steps.reduce((now, { group, role }) => {

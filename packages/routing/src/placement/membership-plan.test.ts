@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { planRemoval, planReplacement } from '../index.js';
-import { nodeOf, tableOf, topologyOf } from '../testdata/cluster.js';
+import { nodeOf, tableOf, topologyOf } from '../../test/sample-cluster.js';
 
 const all = new Set([1, 2, 3, 4, 5, 6, 7]);
 

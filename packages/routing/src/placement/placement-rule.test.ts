@@ -13,7 +13,7 @@ import {
   targetsAfter,
   votersAtRest,
 } from '../index.js';
-import { tableOf, topologyOf } from '../testdata/cluster.js';
+import { tableOf, topologyOf } from '../../test/sample-cluster.js';
 
 /** Nodes 1, 2, 3 and so on, and groups 0, 1, 2 and so on, at rest. */
 interface Cluster {

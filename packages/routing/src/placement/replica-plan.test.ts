@@ -10,7 +10,7 @@ import {
   type RoutingTable,
   targetsAfter,
 } from '../index.js';
-import { nodeOf, tableOf, topologyOf } from '../testdata/cluster.js';
+import { nodeOf, tableOf, topologyOf } from '../../test/sample-cluster.js';
 
 interface Cluster {
   readonly topology: ClusterTopology;

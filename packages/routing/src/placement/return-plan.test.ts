@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { planReturn } from '../index.js';
-import { nodeOf, tableOf } from '../testdata/cluster.js';
+import { nodeOf, tableOf } from '../../test/sample-cluster.js';
 
 describe('a draining node that stays after all', () => {
   const present = tableOf({ 0: [[1, 2, 3]], 1: [[1, 2, 3], [4]], 2: [[1, 2, 4]], 3: [[1, 2, 3]] });

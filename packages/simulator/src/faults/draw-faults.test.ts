@@ -4,7 +4,7 @@ import { drawFaults } from './draw-faults.js';
 import type { FaultAction } from './fault-action.js';
 import type { FaultScope } from './fault.js';
 import { faultOf, FAULTS } from './faults.js';
-import { TormentedCluster } from './testdata/tormented-cluster.js';
+import { TormentedCluster } from '../../test/faulty-cluster.js';
 
 const scope: FaultScope = { nodes: ['n1', 'n2', 'n3'], groups: 3, durationMs: 60_000 };
 const drawn = (seed: number, faults = FAULTS): FaultAction[] => drawFaults(scope, new Prng(seed), { faults });

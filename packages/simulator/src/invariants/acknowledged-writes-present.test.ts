@@ -2,7 +2,7 @@ import { utf8Encode } from '@flotilla/bytes';
 import { Role } from '@flotilla/raft-core';
 import { describe, expect, test } from 'vitest';
 import { AcknowledgedWritesPresent } from './acknowledged-writes-present.js';
-import { GROUP, SyntheticCluster } from './testdata/synthetic-cluster.js';
+import { GROUP, SyntheticCluster } from '../../test/synthetic-cluster.js';
 
 function cluster(): SyntheticCluster {
   const c = new SyntheticCluster(new AcknowledgedWritesPresent()).opened().elects(1, 2);

@@ -1,7 +1,7 @@
 import { TraceKind } from '@flotilla/raft-core';
 import { describe, expect, test } from 'vitest';
 import { AppliedWatermark } from './applied-watermark.js';
-import { SyntheticCluster } from './testdata/synthetic-cluster.js';
+import { SyntheticCluster } from '../../test/synthetic-cluster.js';
 
 function cluster(): SyntheticCluster {
   const c = new SyntheticCluster(new AppliedWatermark()).opened().elects(1, 2);

@@ -1,7 +1,7 @@
 import type { GroupLoad } from '@flotilla/cluster';
 import { describe, expect, test } from 'vitest';
 import { BoundedQueues } from './bounded-queues.js';
-import { SyntheticCluster } from './testdata/synthetic-cluster.js';
+import { SyntheticCluster } from '../../test/synthetic-cluster.js';
 
 function polled(load: Partial<GroupLoad>, settled = false): () => void {
   return () => {

@@ -5,7 +5,7 @@ import { ClusterEpoch } from './cluster-epoch.js';
 import { MetadataVersions } from './metadata-versions.js';
 import { OneCluster } from './one-cluster.js';
 import { ReadyOnce } from './ready-once.js';
-import { SyntheticCluster } from './testdata/synthetic-cluster.js';
+import { SyntheticCluster } from '../../test/synthetic-cluster.js';
 
 describe('cluster epoch', () => {
   const cluster = (): SyntheticCluster => new SyntheticCluster(new ClusterEpoch()).opened();

@@ -1,7 +1,7 @@
 import { TraceKind } from '@flotilla/raft-core';
 import { describe, expect, test } from 'vitest';
 import { CommitOnQuorum } from './commit-on-quorum.js';
-import { conf, SyntheticCluster } from './testdata/synthetic-cluster.js';
+import { conf, SyntheticCluster } from '../../test/synthetic-cluster.js';
 
 function cluster(): SyntheticCluster {
   const c = new SyntheticCluster(new CommitOnQuorum()).opened().elects(1, 2);

@@ -1,7 +1,7 @@
 import { Role } from '@flotilla/raft-core';
 import { describe, expect, test } from 'vitest';
 import { ElectionSafety } from './election-safety.js';
-import { conf, SyntheticCluster } from './testdata/synthetic-cluster.js';
+import { conf, SyntheticCluster } from '../../test/synthetic-cluster.js';
 
 const cluster = (): SyntheticCluster => new SyntheticCluster(new ElectionSafety()).opened();
 const vote = (node: number, term: number, to: number) => (c: SyntheticCluster) =>

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { EqualState } from './equal-state.js';
-import { SyntheticCluster } from './testdata/synthetic-cluster.js';
+import { SyntheticCluster } from '../../test/synthetic-cluster.js';
 
 function cluster(): SyntheticCluster {
   const c = new SyntheticCluster(new EqualState()).opened().elects(1, 2);

@@ -2,7 +2,7 @@ import { utf8Encode } from '@flotilla/bytes';
 import { encodeSessionEnvelope } from '@flotilla/wire';
 import { describe, expect, test } from 'vitest';
 import { ExactlyOnce } from './exactly-once.js';
-import { GROUP, SyntheticCluster } from './testdata/synthetic-cluster.js';
+import { GROUP, SyntheticCluster } from '../../test/synthetic-cluster.js';
 
 const clientId = new Uint8Array(16).fill(7);
 const data = (sequence: number): Uint8Array =>

@@ -1,7 +1,7 @@
 import { createMessage, type Message, MessageType, Role, TraceKind } from '@flotilla/raft-core';
 import { describe, expect, test } from 'vitest';
 import { FollowsTheLeader } from './follows-the-leader.js';
-import { conf, entry, SyntheticCluster } from './testdata/synthetic-cluster.js';
+import { conf, entry, SyntheticCluster } from '../../test/synthetic-cluster.js';
 
 const receives = (
   c: SyntheticCluster,

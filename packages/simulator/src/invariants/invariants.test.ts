@@ -2,7 +2,7 @@ import { EntryType, MessageType, Role, TraceKind } from '@flotilla/raft-core';
 import { describe, expect, test } from 'vitest';
 import { ExactlyOnce } from './exactly-once.js';
 import { INVARIANTS } from './invariants.js';
-import { change, conf, entry, GROUP, SyntheticCluster } from './testdata/synthetic-cluster.js';
+import { change, conf, entry, GROUP, SyntheticCluster } from '../../test/synthetic-cluster.js';
 
 const all = (voters?: readonly number[]): SyntheticCluster =>
   new SyntheticCluster([...INVARIANTS(), new ExactlyOnce()], voters).opened();

@@ -1,7 +1,7 @@
 import { Role } from '@flotilla/raft-core';
 import { describe, expect, test } from 'vitest';
 import { LeaderAppendOnly } from './leader-append-only.js';
-import { entry, SyntheticCluster } from './testdata/synthetic-cluster.js';
+import { entry, SyntheticCluster } from '../../test/synthetic-cluster.js';
 
 const led = (): SyntheticCluster => new SyntheticCluster(new LeaderAppendOnly()).opened().elects(1, 2);
 

@@ -1,7 +1,7 @@
 import { Role } from '@flotilla/raft-core';
 import { describe, expect, test } from 'vitest';
 import { LeaderCompleteness } from './leader-completeness.js';
-import { entry, SyntheticCluster } from './testdata/synthetic-cluster.js';
+import { entry, SyntheticCluster } from '../../test/synthetic-cluster.js';
 
 function cluster(): SyntheticCluster {
   const c = new SyntheticCluster(new LeaderCompleteness()).opened().elects(1, 2);

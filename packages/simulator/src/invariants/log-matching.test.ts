@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { LogMatching } from './log-matching.js';
-import { entry, SyntheticCluster } from './testdata/synthetic-cluster.js';
+import { entry, SyntheticCluster } from '../../test/synthetic-cluster.js';
 
 const cluster = (): SyntheticCluster => new SyntheticCluster(new LogMatching()).opened();
 

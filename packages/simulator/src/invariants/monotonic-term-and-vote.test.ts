@@ -1,7 +1,7 @@
 import { MessageType, Role, TraceKind } from '@flotilla/raft-core';
 import { describe, expect, test } from 'vitest';
 import { MonotonicTermAndVote } from './monotonic-term-and-vote.js';
-import { SyntheticCluster } from './testdata/synthetic-cluster.js';
+import { SyntheticCluster } from '../../test/synthetic-cluster.js';
 
 const cluster = (): SyntheticCluster => new SyntheticCluster(new MonotonicTermAndVote()).opened();
 const casts = (c: SyntheticCluster, node: number, to: number, term: number, type: MessageType = MessageType.Vote) =>

@@ -1,7 +1,7 @@
 import { MessageType } from '@flotilla/raft-core';
 import { describe, expect, test } from 'vitest';
 import { OneAppendSenderATerm } from './one-append-sender-a-term.js';
-import { SyntheticCluster } from './testdata/synthetic-cluster.js';
+import { SyntheticCluster } from '../../test/synthetic-cluster.js';
 
 const cluster = (): SyntheticCluster =>
   new SyntheticCluster(new OneAppendSenderATerm()).opened().sends(1, { type: MessageType.App, to: 2, term: 2 });

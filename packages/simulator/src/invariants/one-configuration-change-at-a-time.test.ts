@@ -1,7 +1,7 @@
 import { TraceKind } from '@flotilla/raft-core';
 import { describe, expect, test } from 'vitest';
 import { OneConfigurationChangeAtATime } from './one-configuration-change-at-a-time.js';
-import { change, SyntheticCluster } from './testdata/synthetic-cluster.js';
+import { change, SyntheticCluster } from '../../test/synthetic-cluster.js';
 
 const cluster = (): SyntheticCluster =>
   new SyntheticCluster(new OneConfigurationChangeAtATime()).opened().elects(1, 2).takes(1, change(2, 2));

@@ -1,7 +1,7 @@
 import { type ConfState, MessageType } from '@flotilla/raft-core';
 import { describe, expect, test } from 'vitest';
 import { OneConfigurationHistory } from './one-configuration-history.js';
-import { change, conf, SyntheticCluster } from './testdata/synthetic-cluster.js';
+import { change, conf, SyntheticCluster } from '../../test/synthetic-cluster.js';
 
 const three = conf([1, 2, 3]);
 const four = conf([1, 2, 3, 4]);

@@ -1,7 +1,7 @@
 import { MessageType } from '@flotilla/raft-core';
 import { describe, expect, test } from 'vitest';
 import { OneVoteATerm } from './one-vote-a-term.js';
-import { SyntheticCluster } from './testdata/synthetic-cluster.js';
+import { SyntheticCluster } from '../../test/synthetic-cluster.js';
 
 const cluster = (): SyntheticCluster => new SyntheticCluster(new OneVoteATerm()).opened();
 const votes = (c: SyntheticCluster, node: number, to: number, term: number, reject = false): SyntheticCluster =>

@@ -1,7 +1,7 @@
 import { MessageType, Role, TraceKind } from '@flotilla/raft-core';
 import { describe, expect, test } from 'vitest';
 import { OnlyVotersLead } from './only-voters-lead.js';
-import { change, conf, SyntheticCluster } from './testdata/synthetic-cluster.js';
+import { change, conf, SyntheticCluster } from '../../test/synthetic-cluster.js';
 
 const cluster = (): SyntheticCluster => new SyntheticCluster(new OnlyVotersLead()).opened();
 

@@ -1,7 +1,7 @@
 import { Role, TraceKind } from '@flotilla/raft-core';
 import { describe, expect, test } from 'vitest';
 import { OrderlyTransfer } from './orderly-transfer.js';
-import { SyntheticCluster } from './testdata/synthetic-cluster.js';
+import { SyntheticCluster } from '../../test/synthetic-cluster.js';
 
 const cluster = (): SyntheticCluster => new SyntheticCluster(new OrderlyTransfer()).opened().elects(1, 2);
 const begins = (c: SyntheticCluster): SyntheticCluster =>

@@ -1,7 +1,7 @@
 import { MessageType, Role } from '@flotilla/raft-core';
 import { describe, expect, test } from 'vitest';
 import { PromiseAfterDurable } from './promise-after-durable.js';
-import { conf, entry, SyntheticCluster } from './testdata/synthetic-cluster.js';
+import { conf, entry, SyntheticCluster } from '../../test/synthetic-cluster.js';
 
 const cluster = (): SyntheticCluster => new SyntheticCluster(new PromiseAfterDurable()).opened();
 const votes =

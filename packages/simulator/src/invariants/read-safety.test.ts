@@ -1,7 +1,7 @@
 import { createMessage, MessageType, TraceKind } from '@flotilla/raft-core';
 import { describe, expect, test } from 'vitest';
 import { ReadSafety } from './read-safety.js';
-import { SyntheticCluster } from './testdata/synthetic-cluster.js';
+import { SyntheticCluster } from '../../test/synthetic-cluster.js';
 
 function cluster(): SyntheticCluster {
   const c = new SyntheticCluster(new ReadSafety()).opened().elects(1, 2);

@@ -6,7 +6,7 @@ import type { Invariant } from './invariant.js';
 import { NoStuckGroup } from './no-stuck-group.js';
 import { NoZombie } from './no-zombie.js';
 import { ReplicationFactor } from './replication-factor.js';
-import { change, conf, SyntheticCluster } from './testdata/synthetic-cluster.js';
+import { change, conf, SyntheticCluster } from '../../test/synthetic-cluster.js';
 
 /** At rest: the first leads, and all have applied a change of membership that made the three voters. */
 function rested(invariant: Invariant, configuration = conf([1, 2, 3])): SyntheticCluster {

@@ -1,7 +1,7 @@
 import { MessageType } from '@flotilla/raft-core';
 import { describe, expect, test } from 'vitest';
 import { RestartFromDisk } from './restart-from-disk.js';
-import { conf, entry, SyntheticCluster } from './testdata/synthetic-cluster.js';
+import { conf, entry, SyntheticCluster } from '../../test/synthetic-cluster.js';
 
 const hardState = { term: 2, vote: 1, commit: 1 };
 const entries = [entry(2, 1), entry(2, 2)];

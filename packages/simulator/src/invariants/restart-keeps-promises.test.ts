@@ -1,7 +1,7 @@
 import { MessageType } from '@flotilla/raft-core';
 import { describe, expect, test } from 'vitest';
 import { RestartKeepsPromises } from './restart-keeps-promises.js';
-import { SyntheticCluster } from './testdata/synthetic-cluster.js';
+import { SyntheticCluster } from '../../test/synthetic-cluster.js';
 
 /** The second node has voted for the first in term 3 and has acknowledged entries in term 4. */
 const cluster = (): SyntheticCluster =>

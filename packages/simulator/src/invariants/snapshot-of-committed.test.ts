@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { SnapshotOfCommitted } from './snapshot-of-committed.js';
-import { conf, SyntheticCluster } from './testdata/synthetic-cluster.js';
+import { conf, SyntheticCluster } from '../../test/synthetic-cluster.js';
 
 function cluster(): SyntheticCluster {
   const c = new SyntheticCluster(new SnapshotOfCommitted()).opened().elects(1, 2);

@@ -1,7 +1,7 @@
 import { utf8Encode } from '@flotilla/bytes';
 import { describe, expect, test } from 'vitest';
 import { StateMachineSafety } from './state-machine-safety.js';
-import { entry, SyntheticCluster } from './testdata/synthetic-cluster.js';
+import { entry, SyntheticCluster } from '../../test/synthetic-cluster.js';
 
 /** The first leads; entries 1 (empty), 2 and 3 are on all, and committed on the first. */
 function cluster(): SyntheticCluster {

@@ -1,6 +1,6 @@
 import { createMessage, type Message, MessageType, Role, TraceKind } from '@flotilla/raft-core';
 import { describe, expect, test } from 'vitest';
-import { entry, SyntheticCluster } from './testdata/synthetic-cluster.js';
+import { entry, SyntheticCluster } from '../../test/synthetic-cluster.js';
 import { VotesForCompleteLogs } from './votes-for-complete-logs.js';
 import { YieldsToHigherTerms } from './yields-to-higher-terms.js';
 

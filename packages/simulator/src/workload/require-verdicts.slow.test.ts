@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { simulate } from '../simulate.js';
-import { bytesNumber, Counter, type CounterInput } from '../testdata/counter.js';
+import { bytesNumber, Counter, type CounterInput } from '../../test/counter.js';
 import { stateMachineSubject } from './state-machine-subject.js';
 
 /** Every order of operations leads to another state, and all orders fail late. The checker would have to try them all. */

@@ -6,7 +6,7 @@ import { unrest } from '../liveness/rest.js';
 import { serves } from '../liveness/service.js';
 import type { Observation } from '../observation/observation.js';
 import { Story } from '../story/story.js';
-import { Counter } from '../testdata/counter.js';
+import { Counter } from '../../test/counter.js';
 import { SimulatedCluster } from './simulated-cluster.js';
 
 interface Watched {

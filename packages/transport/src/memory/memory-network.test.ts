@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest';
 import { TestHandshake } from '../conformance.js';
 import type { Transport } from '../transport.js';
 import { exponentialDelay, uniformDelay } from './delay.js';
-import { Net, type Side } from './testdata/net.js';
+import { Net, type Side } from '../../test/memory-net.js';
 
 describe('latency and bandwidth', () => {
   test('a dial takes two round trips, a frame one way', async () => {

@@ -1,7 +1,7 @@
 import { isFlotillaError } from '@flotilla/errors';
 import { describe, expect, test } from 'vitest';
 import type { Transport } from '../transport.js';
-import { Net } from './testdata/net.js';
+import { Net } from '../../test/memory-net.js';
 
 describe('an observer of faults', () => {
   test('is told of every effect, where and when it takes place', async () => {

@@ -12,7 +12,7 @@ import {
   opaqueFrameBody,
   RaftBatchEncoder,
 } from '../index.js';
-import { count, heartbeat, mutated } from '../testdata/arbitraries.js';
+import { count, heartbeat, mutated } from '../../test/arbitraries.js';
 
 const hostHeartbeat = fc.record({
   hostEpoch: count,

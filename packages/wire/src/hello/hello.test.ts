@@ -12,7 +12,7 @@ import {
   negotiateVersion,
   type VersionRange,
 } from '../index.js';
-import { count, mutated } from '../testdata/arbitraries.js';
+import { count, mutated } from '../../test/arbitraries.js';
 
 const hex = (length: number): fc.Arbitrary<string> =>
   fc

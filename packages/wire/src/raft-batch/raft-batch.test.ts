@@ -3,7 +3,7 @@ import type { Message, MessageType } from '@flotilla/raft-core';
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { decodeRaftBatch, FRAME_BYTES_MAX, HEARTBEATS_PER_FRAME_MAX, RaftBatchEncoder } from '../index.js';
-import { batchItems, heartbeat, mutated } from '../testdata/arbitraries.js';
+import { batchItems, heartbeat, mutated } from '../../test/arbitraries.js';
 
 const PROP = 2;
 const APP = 3;

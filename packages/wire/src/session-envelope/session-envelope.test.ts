@@ -2,7 +2,7 @@ import { isFlotillaError } from '@flotilla/errors';
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { decodeSessionEnvelope, encodeSessionEnvelope, type SessionEnvelope } from '../index.js';
-import { count, mutated } from '../testdata/arbitraries.js';
+import { count, mutated } from '../../test/arbitraries.js';
 
 const clientId = fc.uint8Array({ minLength: 16, maxLength: 16 });
 const sequence = fc.integer({ min: 1, max: Number.MAX_SAFE_INTEGER });

@@ -9,7 +9,7 @@ import {
   type SnapshotStreamAnswer,
   type SnapshotStreamHeader,
 } from '../index.js';
-import { count, message, mutated } from '../testdata/arbitraries.js';
+import { count, message, mutated } from '../../test/arbitraries.js';
 
 const SNAP = 7;
 const snapMessage = message.filter((each) => each.type === SNAP).map((each) => ({ ...each, entries: [] }));

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { addressOf, CLUSTER, type LinkNode, LinkWorld } from './testdata/link-world.js';
+import { addressOf, CLUSTER, type LinkNode, LinkWorld } from '../../../test/world/link-world.js';
 
 describe('who dials whom', () => {
   test('a node without an address is reached over the connection that it opened', async () => {

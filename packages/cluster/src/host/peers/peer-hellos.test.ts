@@ -1,6 +1,6 @@
 import type { TlsIdentity } from '@flotilla/transport';
 import { describe, expect, test } from 'vitest';
-import { CLUSTER, LinkWorld } from './testdata/link-world.js';
+import { CLUSTER, LinkWorld } from '../../../test/world/link-world.js';
 
 describe('hellos between nodes', () => {
   test('a node of another cluster, and one with another disk, are refused by both sides', async () => {

@@ -2,7 +2,7 @@ import { utf8Decode, utf8Encode } from '@flotilla/bytes';
 import { FlotillaError } from '@flotilla/errors';
 import { FrameKind } from '@flotilla/wire';
 import { describe, expect, test } from 'vitest';
-import { LinkWorld } from './testdata/link-world.js';
+import { LinkWorld } from '../../../test/world/link-world.js';
 
 describe('links between nodes', () => {
   test('both sides dial, and one connection stays: the one that the lower id dialled', async () => {

@@ -2,7 +2,7 @@ import type { FilesCall } from '@flotilla/storage/memory';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import type { FaultAction } from '../fault-action.js';
 import { faultsInForce } from '../in-force/faults-in-force.js';
-import { TormentedCluster } from '../testdata/tormented-cluster.js';
+import { TormentedCluster } from '../../../test/faulty-cluster.js';
 
 let tormented: TormentedCluster;
 

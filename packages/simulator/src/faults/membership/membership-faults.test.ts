@@ -1,5 +1,5 @@
 import { beforeEach, describe, expect, test } from 'vitest';
-import { TormentedCluster } from '../testdata/tormented-cluster.js';
+import { TormentedCluster } from '../../../test/faulty-cluster.js';
 
 let tormented: TormentedCluster;
 

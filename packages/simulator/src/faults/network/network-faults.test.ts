@@ -1,6 +1,6 @@
 import { beforeEach, describe, expect, test } from 'vitest';
 import type { FaultAction, FaultTarget } from '../fault-action.js';
-import { TormentedCluster } from '../testdata/tormented-cluster.js';
+import { TormentedCluster } from '../../../test/faulty-cluster.js';
 
 let tormented: TormentedCluster;
 

@@ -1,5 +1,5 @@
 import type { Command, PinnedSnapshot, StateMachine } from '@flotilla/cluster';
-import type { Application } from '../../world/application.js';
+import type { Application } from '../src/world/application.js';
 
 /** Of a snapshot, so that it is sent in several pieces. */
 const SNAPSHOT_BYTES = 4_096;

@@ -1,4 +1,4 @@
-import { type ClusterTopology, EMPTY_TOPOLOGY, type NodeInfo, type RoutingTable, withNode } from '../index.js';
+import { type ClusterTopology, EMPTY_TOPOLOGY, type NodeInfo, type RoutingTable, withNode } from '../src/index.js';
 
 /** An active node for tests, with an incarnation derived from its id. */
 export function nodeOf(id: number, fields: Partial<NodeInfo> = {}): NodeInfo {
@@ -24,7 +24,9 @@ export function topologyOf(...nodes: readonly (number | NodeInfo)[]): ClusterTop
 }
 
 /** A routing table with the given voters and learners per group. No vShard is mapped. */
-export function tableOf(groups: Readonly<Record<number, readonly [voters: number[], learners?: number[]]>>): RoutingTable {
+export function tableOf(
+  groups: Readonly<Record<number, readonly [voters: number[], learners?: number[]]>>,
+): RoutingTable {
   return {
     version: 1,
     vshards: Array.from({ length: 1024 }, () => 0),

@@ -1,13 +1,13 @@
 import type { ClusterNodeConfig } from '@flotilla/cluster';
 import { type FlotillaError, toFlotillaError } from '@flotilla/errors';
 import { VirtualWorld } from '@flotilla/runtime/virtual';
-import { Story } from '../../story/story.js';
-import { SimulatedCluster } from '../../world/simulated-cluster.js';
-import type { SimulatedNode } from '../../world/simulated-node.js';
-import type { FaultAction } from '../fault-action.js';
-import { faultOf } from '../faults.js';
-import { faultsInForce } from '../in-force/faults-in-force.js';
-import { tally } from './tally.js';
+import { Story } from '../src/story/story.js';
+import { SimulatedCluster } from '../src/world/simulated-cluster.js';
+import type { SimulatedNode } from '../src/world/simulated-node.js';
+import type { FaultAction } from '../src/faults/fault-action.js';
+import { faultOf } from '../src/faults/faults.js';
+import { faultsInForce } from '../src/faults/in-force/faults-in-force.js';
+import { tally } from './fault-tally.js';
 
 const PUT_EVERY_MS = 100;
 

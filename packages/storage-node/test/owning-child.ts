@@ -1,5 +1,5 @@
 import { cp } from 'node:fs/promises';
-import { nodeFiles, openNodeStorage } from '../index.js';
+import { nodeFiles, openNodeStorage } from '../src/index.js';
 
 // Owns a data folder until its input ends, after doing what the second argument says. Prints `owner`, or why it failed.
 const [folder = '', deed] = process.argv.slice(2);

@@ -14,11 +14,11 @@ import {
   TraceKind,
 } from '@flotilla/raft-core';
 import type { GroupWrite, LogBatch, RecoveredGroup } from '@flotilla/storage';
-import type { NodeEnd, Observation, ReplicaId } from '../../observation/observation.js';
-import { ObservedCluster } from '../../observation/observed-cluster.js';
-import type { ObservedReplica } from '../../observation/observed-replica.js';
-import type { Invariant } from '../invariant.js';
-import { InvariantSet } from '../invariant-set.js';
+import type { NodeEnd, Observation, ReplicaId } from '../src/observation/observation.js';
+import { ObservedCluster } from '../src/observation/observed-cluster.js';
+import type { ObservedReplica } from '../src/observation/observed-replica.js';
+import type { Invariant } from '../src/invariants/invariant.js';
+import { InvariantSet } from '../src/invariants/invariant-set.js';
 
 /** The group that all of a synthetic cluster is about. */
 export const GROUP = 1;
@@ -244,7 +244,9 @@ export class SyntheticCluster {
       const entries = log.entries.slice(from - log.firstIndex);
       if (node !== leader && entries.length > 0) this.hearsAppend(node, leader, entries);
       const disk = this.replica(node).machine.disk.get(GROUP)?.log;
-      const unwritten = log.entries.filter(({ index }) => index > (disk?.baseIndex ?? 0) && disk?.termAt(index) !== log.termAt(index));
+      const unwritten = log.entries.filter(
+        ({ index }) => index > (disk?.baseIndex ?? 0) && disk?.termAt(index) !== log.termAt(index),
+      );
       const hardState = { term, vote: ownTerm < term ? 0 : vote, commit };
       this.writes(node, unwritten.length > 0 ? { hardState, entries: unwritten } : { hardState });
       if (node !== leader) this.leaves(node, { type: MessageType.AppResp, to: leader, term, index: log.lastIndex });
@@ -268,7 +270,8 @@ export class SyntheticCluster {
   applies(node: number, to: number, results: (command: Entry) => string = ({ index }) => `result ${index}`): this {
     const { log, watermark, machineIndex } = this.replica(node);
     const commands = log.entries.filter(
-      ({ index, data, type }) => index > Math.max(watermark, machineIndex) && index <= to && data.length > 0 && type === EntryType.Normal,
+      ({ index, data, type }) =>
+        index > Math.max(watermark, machineIndex) && index <= to && data.length > 0 && type === EntryType.Normal,
     );
     if (commands.length > 0) {
       const replica = this.id(node);
@@ -301,7 +304,14 @@ export class SyntheticCluster {
     const { index, term, confState } = mark;
     const snapshot = { ...mark, data: new Uint8Array(0) };
     this.receives(node, { type: MessageType.Snap, from, term: this.replica(node).term, snapshot });
-    const before = { commit: 0, applied: 0, applying: 0, unstableOffset: 1, unstableOffsetInProgress: 1, unstableCount: 0 };
+    const before = {
+      commit: 0,
+      applied: 0,
+      applying: 0,
+      unstableOffset: 1,
+      unstableOffsetInProgress: 1,
+      unstableCount: 0,
+    };
     this.traces(node, { kind: TraceKind.SnapshotRestoreStarted, ...before, snapshotIndex: index, snapshotTerm: term });
     this.traces(node, { kind: TraceKind.ConfigurationSwitched, configuration: confState });
     const { term: own, vote } = this.replica(node);
@@ -325,7 +335,16 @@ export class SyntheticCluster {
   }
 }
 
-const IDLE: GroupLoad = { group: GROUP, proposals: 0, reads: 0, readsTotal: 0, confChanges: 0, logEntries: 0, logBytes: 0, logHeapBytes: 0 };
+const IDLE: GroupLoad = {
+  group: GROUP,
+  proposals: 0,
+  reads: 0,
+  readsTotal: 0,
+  confChanges: 0,
+  logEntries: 0,
+  logBytes: 0,
+  logHeapBytes: 0,
+};
 
 const STATUS: NodeStatus = {
   id: 1,

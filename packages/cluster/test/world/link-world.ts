@@ -5,8 +5,8 @@ import { type VirtualRuntime, VirtualWorld } from '@flotilla/runtime/virtual';
 import type { Connection, TlsIdentity } from '@flotilla/transport';
 import { MemoryNetwork } from '@flotilla/transport/memory';
 import { FrameKind, WIRE_VERSIONS } from '@flotilla/wire';
-import type { PeerEvent } from '../peer-event.js';
-import { PeerLinks } from '../peer-links.js';
+import type { PeerEvent } from '../../src/host/peers/peer-event.js';
+import { PeerLinks } from '../../src/host/peers/peer-links.js';
 
 export const CLUSTER = 'aa'.repeat(16);
 

@@ -15,11 +15,23 @@ const at = fc.double({ min: 0, max: 1, maxExcluded: true, noNaN: true });
 export const mutations: fc.Arbitrary<Mutation[]> = fc.array(
   fc.oneof(
     fc.record({ kind: fc.constant('flip' as const), at, bit: fc.nat({ max: 7 }) }),
-    fc.record({ kind: fc.constant('set' as const), at, value: fc.constantFrom(0, 1, 0x3f, 0x40, 0x7f, 0x80, 0xc0, 0xff) }),
+    fc.record({
+      kind: fc.constant('set' as const),
+      at,
+      value: fc.constantFrom(0, 1, 0x3f, 0x40, 0x7f, 0x80, 0xc0, 0xff),
+    }),
     fc.record({ kind: fc.constant('huge' as const), at, value: fc.constantFrom(0x7f, 0x80, 0xbf, 0xc0, 0xff) }),
-    fc.record({ kind: fc.constantFrom('cut' as const, 'double' as const), at, length: fc.integer({ min: 1, max: 40 }) }),
+    fc.record({
+      kind: fc.constantFrom('cut' as const, 'double' as const),
+      at,
+      length: fc.integer({ min: 1, max: 40 }),
+    }),
     fc.record({ kind: fc.constant('truncate' as const), at }),
-    fc.record({ kind: fc.constant('extend' as const), value: fc.nat({ max: 255 }), length: fc.integer({ min: 1, max: 20 }) }),
+    fc.record({
+      kind: fc.constant('extend' as const),
+      value: fc.nat({ max: 255 }),
+      length: fc.integer({ min: 1, max: 20 }),
+    }),
   ),
   { minLength: 1, maxLength: 4 },
 );

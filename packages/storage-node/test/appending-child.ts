@@ -1,4 +1,4 @@
-import { openNodeStorage } from '../index.js';
+import { openNodeStorage } from '../src/index.js';
 
 // Holds a data folder and appends forever. Prints each acknowledged index on its own line.
 const folder = process.argv[2] ?? '';

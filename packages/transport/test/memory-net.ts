@@ -1,9 +1,9 @@
 import { isFlotillaError } from '@flotilla/errors';
 import { type VirtualRuntime, VirtualWorld } from '@flotilla/runtime/virtual';
-import { TestHandshake } from '../../conformance.js';
-import type { CloseReason, Connection, ConnectionEvents, Listener, Transport } from '../../transport.js';
-import type { MemoryNetworkOptions } from '../memory-network-options.js';
-import { MemoryNetwork } from '../memory-network.js';
+import { TestHandshake } from '../src/conformance.js';
+import type { CloseReason, Connection, ConnectionEvents, Listener, Transport } from '../src/transport.js';
+import type { MemoryNetworkOptions } from '../src/memory/memory-network-options.js';
+import { MemoryNetwork } from '../src/memory/memory-network.js';
 
 const encoder = new TextEncoder();
 

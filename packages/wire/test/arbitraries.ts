@@ -106,7 +106,11 @@ export const batchItems: fc.Arbitrary<{ group: number; incarnation: number; mess
 
 /** A valid frame with some bytes changed, removed, added or moved. */
 export function mutated(frames: fc.Arbitrary<Uint8Array>): fc.Arbitrary<Uint8Array> {
-  const change = fc.record({ at: fc.nat(), value: fc.nat(255), how: fc.constantFrom('set', 'flip', 'cut', 'insert', 'double') });
+  const change = fc.record({
+    at: fc.nat(),
+    value: fc.nat(255),
+    how: fc.constantFrom('set', 'flip', 'cut', 'insert', 'double'),
+  });
   return fc.tuple(frames, fc.array(change, { minLength: 1, maxLength: 5 })).map(([frame, changes]) => {
     let list = [...frame];
     for (const { at, value, how } of changes) {

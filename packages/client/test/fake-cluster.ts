@@ -16,7 +16,7 @@ import { type VirtualRuntime, VirtualWorld } from '@flotilla/runtime/virtual';
 import type { Connection, Transport } from '@flotilla/transport';
 import { MemoryNetwork } from '@flotilla/transport/memory';
 import { decodeHello, decodeRefusal, encodeHello, encodeRefusal } from '@flotilla/wire';
-import { type ClientOptions, FlotillaClient } from '../index.js';
+import { type ClientOptions, FlotillaClient } from '../src/index.js';
 import { FakeGroup } from './fake-group.js';
 
 /**
@@ -230,7 +230,9 @@ export class FakeCluster {
         ]),
       ),
     };
-    const truth = this.groups.filter(({ leader }) => leader !== 0).map(({ group, leader }) => ({ group, node: leader }));
+    const truth = this.groups
+      .filter(({ leader }) => leader !== 0)
+      .map(({ group, leader }) => ({ group, node: leader }));
     return {
       nodeId,
       clusterId: this.node(nodeId).clusterId,
@@ -278,4 +280,3 @@ export class FakeCluster {
     return this.nodes.reduce((sum, node) => sum + node.count(kind), 0);
   }
 }
-

@@ -9,7 +9,7 @@ import type { ReachableVoters } from '../host/group/group-status.js';
 import { belowLevel, removedFromCluster } from '../host/peers/hello-judgement.js';
 import { HostLiveness, livenessTiming } from '../host/peers/host-liveness.js';
 import { Peers } from './peers.js';
-import { answerRequests } from './member-answers.js';
+import { answerRequests } from './member-handlers.js';
 import { memberDataPlane } from './member-data-plane.js';
 import { ReplicaKeeper } from './placement/replica-keeper.js';
 import { CLUSTER_LEVEL, levelOutlook } from './metadata/cluster-level.js';

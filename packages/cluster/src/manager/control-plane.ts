@@ -30,7 +30,7 @@ import type { ClusterView } from './metadata/cluster-view.js';
 import { MetadataLeadership } from './metadata/metadata-leadership.js';
 import type { MetadataReplica } from './metadata/metadata-replica.js';
 import type { MetadataState } from './metadata/metadata-state.js';
-import { throughLeader } from './metadata/through-leader.js';
+import { throughLeader } from './leaders/through-leader.js';
 import type { HostedGroups, WaitOptions } from '../host/multi-raft/hosted-groups.js';
 import type { ClusterEventListener } from './observability/cluster-event.js';
 import { confChangeEvent } from './observability/conf-change-event.js';

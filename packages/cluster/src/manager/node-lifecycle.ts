@@ -16,7 +16,7 @@ import { judgeLevel, removedFromCluster } from '../host/peers/hello-judgement.js
 import { PeerLinks } from '../host/peers/peer-links.js';
 import { PeerRequests, type RequestCarrier } from '../host/peers/peer-requests.js';
 import type { HeldGroup } from './placement/group-host.js';
-import { METADATA_PULL } from './admin/membership-requests.js';
+import { METADATA_PULL } from './member-requests.js';
 import { ClusterEpoch } from './metadata/cluster-epoch.js';
 import { ClusterView } from './metadata/cluster-view.js';
 import { Observers } from '../host/multi-raft/observers.js';

@@ -1,7 +1,7 @@
 import { METADATA_GROUP } from '@flotilla/routing';
 import type { PeerRequests, RequestKind } from '../../host/peers/peer-requests.js';
 import type { Peers } from '../peers.js';
-import { type LeaderFinder, throughLeader, type WaysToLeader } from '../metadata/through-leader.js';
+import { type LeaderFinder, throughLeader, type WaysToLeader } from '../leaders/through-leader.js';
 import type { WaitOptions } from '../../host/multi-raft/hosted-groups.js';
 
 /** Options for a `LeaderCommand`. */

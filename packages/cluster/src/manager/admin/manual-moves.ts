@@ -16,7 +16,7 @@ import { isStalePlan } from '../metadata/metadata-changes.js';
 import type { MetadataEntry } from '../metadata/metadata-entry.js';
 import type { MetadataState } from '../metadata/metadata-state.js';
 import { checkSplit, isAtRest, targetOf } from '../metadata/split-changes.js';
-import type { LeaderFinder } from '../metadata/through-leader.js';
+import type { LeaderFinder } from '../leaders/through-leader.js';
 import type { WaitOptions } from '../../host/multi-raft/hosted-groups.js';
 import { badRequest, notReady } from '../../host/refusals.js';
 import { cannotFork } from '../../host/session/session-state-machine.js';

@@ -10,7 +10,7 @@ import type { KnownLeaders } from '../leaders/known-leaders.js';
 import type { LevelRaiser } from '../members/level-raiser.js';
 import type { MemberDecisions } from '../members/member-decisions.js';
 import type { AddedMember, Member, Members, PinChange } from '../members/members.js';
-import type { MemberCommand, MemberDecision } from './membership-requests.js';
+import type { MemberCommand, MemberDecision } from '../member-requests.js';
 import type { MetadataGroup } from '../metadata/metadata-group.js';
 import type { NodeFacts } from '../placement/placement-input.js';
 import { aborted } from '../../host/refusals.js';

@@ -9,7 +9,7 @@ import { groupsMissing } from '../placement/placement-step.js';
 import type { ClusterView } from '../metadata/cluster-view.js';
 import type { MetadataEntry } from '../metadata/metadata-entry.js';
 import type { MetadataState } from '../metadata/metadata-state.js';
-import { leaderUnknown } from '../metadata/through-leader.js';
+import { leaderUnknown } from '../leaders/through-leader.js';
 import type { MetadataOutcome } from '../metadata/metadata-result.js';
 import type { WaitOptions } from '../../host/multi-raft/hosted-groups.js';
 import type { ForwardedJoin, JoinAnswer, JoinRequest } from './join-request.js';

@@ -2,7 +2,7 @@ import { type LeaderHint, LeaderHints } from '@flotilla/routing';
 import type { LeaderChange } from '../../host/group/group-status.js';
 import type { Peers } from '../peers.js';
 import type { ClusterView } from '../metadata/cluster-view.js';
-import type { LeaderFinder } from '../metadata/through-leader.js';
+import type { LeaderFinder } from './through-leader.js';
 
 /** The last known leader of each group: from the local replica or the latest announcement, whichever is newer. */
 export class KnownLeaders implements LeaderFinder {

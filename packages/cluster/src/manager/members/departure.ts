@@ -5,7 +5,7 @@ import type { MetadataState } from '../metadata/metadata-state.js';
 import { beforeDrain, reachableNodes } from './drain-changes.js';
 import type { WaitOptions } from '../../host/multi-raft/hosted-groups.js';
 import type { DecidingLeader } from '../admin/member-commands.js';
-import type { MemberCommand, MemberDecision } from '../admin/membership-requests.js';
+import type { MemberCommand, MemberDecision } from '../member-requests.js';
 import { placementInput } from '../placement/placement-input.js';
 import { isQuorumHeard } from '../placement/quorum-kept.js';
 

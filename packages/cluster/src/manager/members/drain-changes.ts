@@ -3,7 +3,7 @@ import { type GroupTarget, planReturn } from '@flotilla/routing';
 import type { MetadataState } from '../metadata/metadata-state.js';
 import type { WaitOptions } from '../../host/multi-raft/hosted-groups.js';
 import type { DecidingLeader } from '../admin/member-commands.js';
-import type { MemberDecision } from '../admin/membership-requests.js';
+import type { MemberDecision } from '../member-requests.js';
 
 /** The cluster level that calling off or redirecting a drain needs. */
 export const DRAIN_CHANGES_LEVEL = 2;

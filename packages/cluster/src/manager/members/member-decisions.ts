@@ -1,16 +1,11 @@
 import type { PeerRequests } from '../../host/peers/peer-requests.js';
 import type { Peers } from '../peers.js';
-import type { LeaderFinder } from '../metadata/through-leader.js';
+import type { LeaderFinder } from '../leaders/through-leader.js';
 import type { WaitOptions } from '../../host/multi-raft/hosted-groups.js';
 import { LeaderCommand } from '../admin/leader-command.js';
 import type { LevelRaiser } from './level-raiser.js';
 import { decideMemberCommand, type DecidingLeader } from '../admin/member-commands.js';
-import {
-  FORWARD_MEMBER_COMMAND,
-  MEMBER_COMMAND,
-  type MemberCommand,
-  type MemberDecision,
-} from '../admin/membership-requests.js';
+import { FORWARD_MEMBER_COMMAND, MEMBER_COMMAND, type MemberCommand, type MemberDecision } from '../member-requests.js';
 import type { MetadataGroup } from '../metadata/metadata-group.js';
 
 /** Options for `MemberDecisions`. */

@@ -6,10 +6,10 @@ import { encodeMetadataEntry, type MetadataEntry } from '../metadata/metadata-en
 import type { MetadataLeadership } from '../metadata/metadata-leadership.js';
 import { decodeMetadataResult, type MetadataOutcome, type MetadataProposed } from '../metadata/metadata-result.js';
 import type { MetadataState } from '../metadata/metadata-state.js';
-import { type LeaderFinder, redirect } from '../metadata/through-leader.js';
+import { type LeaderFinder, redirect } from '../leaders/through-leader.js';
 import type { HostedGroups, WaitOptions } from '../../host/multi-raft/hosted-groups.js';
 import { LeaderCommand } from '../admin/leader-command.js';
-import { FORWARD_METADATA_PROPOSE, METADATA_PROPOSE } from '../admin/membership-requests.js';
+import { FORWARD_METADATA_PROPOSE, METADATA_PROPOSE } from '../member-requests.js';
 
 /** Options for a `MetadataGroup`. */
 export interface MetadataGroupOptions {

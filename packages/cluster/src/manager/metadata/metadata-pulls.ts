@@ -3,7 +3,7 @@ import type { Runtime } from '@flotilla/runtime';
 import type { Peers } from '../peers.js';
 import type { ClusterView } from '../metadata/cluster-view.js';
 import type { GroupHost } from '../placement/group-host.js';
-import { METADATA_PULL } from '../admin/membership-requests.js';
+import { METADATA_PULL } from '../member-requests.js';
 
 interface Versions {
   readonly topologyVersion: number;

@@ -4,7 +4,7 @@ import { notLeader } from '../../host/group/refusals.js';
 import type { MetadataState } from '../metadata/metadata-state.js';
 import type { WaitOptions } from '../../host/multi-raft/hosted-groups.js';
 import type { GroupHost } from './group-host.js';
-import type { MembershipAnswer, MembershipCommand } from '../admin/membership-requests.js';
+import type { MembershipAnswer, MembershipCommand } from '../member-requests.js';
 import { isQuorumHeard } from './quorum-kept.js';
 import { notReady } from '../../host/refusals.js';
 

@@ -12,7 +12,7 @@ import type { MetadataState } from '../metadata/metadata-state.js';
 import { isSplitting } from '../metadata/split-changes.js';
 import type { LearnerPromotion } from '../../host/raft-loop/learner-promotion.js';
 import type { MembershipEvent } from './membership-event.js';
-import { CATCH_UP_LEVEL } from '../admin/membership-requests.js';
+import { CATCH_UP_LEVEL } from '../member-requests.js';
 import { isQuorumHeard } from './quorum-kept.js';
 import { ReadyLearners } from './ready-learners.js';
 

@@ -14,7 +14,7 @@ import {
   OPEN_REPLICA,
   type OpenReplica,
   TRANSFER,
-} from '../admin/membership-requests.js';
+} from '../member-requests.js';
 import type { ReplicaKeeper } from './replica-keeper.js';
 
 /**

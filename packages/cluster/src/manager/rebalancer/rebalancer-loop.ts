@@ -5,7 +5,7 @@ import type { MetadataAuthority } from '../metadata/metadata-group.js';
 import type { StrayRemoval } from '../members/stray-removal.js';
 import { isStalePlan } from '../metadata/metadata-changes.js';
 import type { MetadataState } from '../metadata/metadata-state.js';
-import type { LeaderFinder } from '../metadata/through-leader.js';
+import type { LeaderFinder } from '../leaders/through-leader.js';
 import { Absences } from './absences.js';
 import type { ElectionGate } from './election-gate.js';
 import type { LoadProvider } from './load-provider.js';

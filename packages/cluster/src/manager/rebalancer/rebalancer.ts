@@ -8,7 +8,7 @@ import { LeaderCommand } from '../admin/leader-command.js';
 import type { MetadataAuthority } from '../metadata/metadata-group.js';
 import type { StrayRemoval } from '../members/stray-removal.js';
 import type { MetadataState } from '../metadata/metadata-state.js';
-import { type LeaderFinder, redirect } from '../metadata/through-leader.js';
+import { type LeaderFinder, redirect } from '../leaders/through-leader.js';
 import type { HostedGroups, WaitOptions } from '../../host/multi-raft/hosted-groups.js';
 import type { ClientTraffic } from './client-traffic.js';
 import { type ElectionGate, LeaderlessGate } from './election-gate.js';

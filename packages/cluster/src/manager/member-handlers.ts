@@ -11,10 +11,10 @@ import {
   METADATA_PULL,
   OPEN_REPLICA,
   TRANSFER,
-} from './admin/membership-requests.js';
+} from './member-requests.js';
 import { QUOTA_REPORT } from './members/quota-report.js';
 import { transferTo } from './placement/replica-commands.js';
-import { redirect, throughLeader } from './metadata/through-leader.js';
+import { redirect, throughLeader } from './leaders/through-leader.js';
 import { REPLICA_SURVEY, surveyReplicas } from './repair/replica-survey.js';
 
 /** Answers the requests of other nodes to a member, from now on. */

@@ -1,10 +1,10 @@
 import { type ByteReader, type ByteWriter } from '@flotilla/bytes';
-import { type Codec, NOTHING, type RequestKind } from '../../host/peers/peer-requests.js';
-import { RequestId } from '../../host/peers/request-ids.js';
-import { readIds, writeIds } from '../metadata/id-list.js';
-import { readPins, writePins } from '../metadata/cluster-change.js';
-import type { MetadataProposed } from '../metadata/metadata-result.js';
-import { decodeMetadataState, encodeMetadataState, type MetadataState } from '../metadata/metadata-state.js';
+import { type Codec, NOTHING, type RequestKind } from '../host/peers/peer-requests.js';
+import { RequestId } from '../host/peers/request-ids.js';
+import { readIds, writeIds } from './metadata/id-list.js';
+import { readPins, writePins } from './metadata/cluster-change.js';
+import type { MetadataProposed } from './metadata/metadata-result.js';
+import { decodeMetadataState, encodeMetadataState, type MetadataState } from './metadata/metadata-state.js';
 
 /** A command for group 0, sent to its leader. */
 export const METADATA_PROPOSE: RequestKind<Uint8Array, MetadataProposed> = {

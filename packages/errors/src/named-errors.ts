@@ -33,6 +33,11 @@ export function malformedFrame(reason: string, overrides?: ErrorOverrides): Flot
   return create('MalformedFrame', { reason }, reason, overrides);
 }
 
+/** Converts the error of a byte reader. `what` names the format. */
+export function malformed(what: string): (cause: Error) => FlotillaError<'MalformedFrame'> {
+  return (cause) => malformedFrame(`${what}: ${cause.message}`, { cause });
+}
+
 export function unauthorized(reason: string, overrides?: ErrorOverrides): FlotillaError<'Unauthorized'> {
   return create('Unauthorized', { reason }, reason, overrides);
 }

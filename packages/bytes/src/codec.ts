@@ -1,5 +1,6 @@
 // Declares a byte format once; the writer and the reader follow from the declaration. Hot paths use ByteWriter and
-// ByteReader directly. The mark on each function lets a bundler drop the declarations that a program does not use.
+// ByteReader directly. The mark on each function lets Rollup and Rolldown drop unused declarations. esbuild drops only
+// whole unused modules, so a format that clients do not need belongs in a module that they do not need.
 import { ByteReader } from './byte-reader.js';
 import { ByteWriter } from './byte-writer.js';
 import { fromHex, toHex } from './hex.js';

@@ -1,4 +1,5 @@
 import { ByteReader, ByteWriter, MalformedBytes, utf8Encode } from '@flotilla/bytes';
+import type { Codec } from '@flotilla/bytes/internal';
 import { isFlotillaError } from '@flotilla/errors';
 import type { Catalog } from '@flotilla/storage';
 import fc from 'fast-check';
@@ -6,7 +7,6 @@ import { describe, expect, test } from 'vitest';
 import { foundCluster, foundingGroups } from '../src/manager/bootstrap/founding.js';
 import { JOIN } from '../src/manager/bootstrap/join-request.js';
 import { NodeCatalog } from '../src/manager/bootstrap/node-catalog.js';
-import type { Codec } from '../src/host/peers/peer-requests.js';
 import {
   CHANGE_MEMBERSHIP,
   LEADER_ANNOUNCEMENT,
@@ -77,20 +77,20 @@ function isRefused(decode: () => unknown): boolean {
   }
 }
 
-function encoded<T>(codec: Codec<T>, value: T): Uint8Array {
+function encoded<T>(codec: Codec<T>, value: NoInfer<T>): Uint8Array {
   const writer = new ByteWriter(64);
   codec.write(writer, value);
   return writer.copy();
 }
 
 /** The value has exactly these bytes, and its decoder survives changes of them. */
-function pinned<T>(codec: Codec<T>, value: T, bytes: readonly number[]): void {
+function pinned<T>(codec: Codec<T>, value: NoInfer<T>, bytes: readonly number[]): void {
   expect([...encoded(codec, value)]).toEqual(bytes);
   expect(codec.read(new ByteReader(Uint8Array.from(bytes)))).toEqual(value);
   survives(codec, value);
 }
 
-function survives<T>(codec: Codec<T>, value: T): void {
+function survives<T>(codec: Codec<T>, value: NoInfer<T>): void {
   const bytes = encoded(codec, value);
   let refusals = 0;
   fc.assert(

@@ -1,5 +1,6 @@
 import { type ByteReader, type ByteWriter } from '@flotilla/bytes';
-import { type Codec, NOTHING, type RequestKind } from '../host/peers/peer-requests.js';
+import { type Codec, nothing } from '@flotilla/bytes/internal';
+import type { RequestKind } from '../host/peers/peer-requests.js';
 import { RequestId } from '../host/peers/request-ids.js';
 import { readIds, writeIds } from './metadata/id-list.js';
 import { readPins, writePins } from './metadata/cluster-change.js';
@@ -36,7 +37,7 @@ export const METADATA_PULL: RequestKind<undefined, MetadataState> = {
   name: 'what is known of the cluster',
   fenced: false,
   open: false,
-  question: NOTHING,
+  question: nothing,
   answer: {
     write: (writer, state) => writer.bytes(encodeMetadataState(state)),
     read: (reader) => decodeMetadataState(reader.bytes()),
@@ -71,7 +72,7 @@ export const LEADER_ANNOUNCEMENT: RequestKind<readonly LeaderAnnouncement[], und
         term: reader.varint(),
       })),
   },
-  answer: NOTHING,
+  answer: nothing,
 };
 
 /** One change of one group's members, sent to its leader by group 0's. */
@@ -153,7 +154,7 @@ export const OPEN_REPLICA: RequestKind<OpenReplica, undefined> = {
       metadataIndex: reader.varint(),
     }),
   },
-  answer: NOTHING,
+  answer: nothing,
 };
 
 /** A leadership to be handed over. */
@@ -175,7 +176,7 @@ export const TRANSFER: RequestKind<TransferCommand, undefined> = {
     },
     read: (reader) => ({ group: reader.varint(), to: reader.varint() }),
   },
-  answer: NOTHING,
+  answer: nothing,
 };
 
 /** The cluster level that `CATCH_UP` needs. */
@@ -188,7 +189,7 @@ export const CATCH_UP: RequestKind<number, undefined> = {
   fenced: false,
   open: false,
   question: { write: (writer, group) => writer.varint(group), read: (reader) => reader.varint() },
-  answer: NOTHING,
+  answer: nothing,
 };
 
 /** A change of the cluster's nodes, for group 0's leader to decide. */

@@ -1,4 +1,5 @@
 import { ByteReader, ByteWriter, MalformedBytes } from '@flotilla/bytes';
+import type { Codec } from '@flotilla/bytes/internal';
 import { decodeError, encodeError, FlotillaError, toFlotillaError } from '@flotilla/errors';
 import { type Runtime, withDeadline } from '@flotilla/runtime';
 import type { EpochMark } from '../raft-loop/peer-network.js';
@@ -21,16 +22,6 @@ export interface RequestKind<Q, A> {
   readonly question: Codec<Q>;
   readonly answer: Codec<A>;
 }
-
-/** Byte form of one shape. */
-export interface Codec<T> {
-  write(writer: ByteWriter, value: T): void;
-  /** Throws MalformedBytes. */
-  read(reader: ByteReader): T;
-}
-
-/** The byte form of nothing. */
-export const NOTHING: Codec<undefined> = { write: () => undefined, read: () => undefined };
 
 /** Answers one kind of request. A rejection travels as a typed error. */
 export type RequestHandler<Q, A> = (question: Q, from: Requester, signal: AbortSignal) => Promise<A>;

@@ -1,4 +1,5 @@
-import { type RequestKind, NOTHING } from '../../host/peers/peer-requests.js';
+import { nothing } from '@flotilla/bytes/internal';
+import type { RequestKind } from '../../host/peers/peer-requests.js';
 import { RequestId } from '../../host/peers/request-ids.js';
 
 /** The cluster level that the report needs. */
@@ -37,5 +38,5 @@ export const QUOTA_REPORT: RequestKind<QuotaReport | undefined, undefined> = {
       };
     },
   },
-  answer: NOTHING,
+  answer: nothing,
 };

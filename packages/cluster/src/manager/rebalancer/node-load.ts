@@ -1,6 +1,7 @@
 import type { ByteReader, ByteWriter } from '@flotilla/bytes';
+import { nothing } from '@flotilla/bytes/internal';
 import type { NodeMemory } from '@flotilla/routing';
-import { NOTHING, type RequestKind } from '../../host/peers/peer-requests.js';
+import type { RequestKind } from '../../host/peers/peer-requests.js';
 import { RequestId } from '../../host/peers/request-ids.js';
 import { readIds, writeIds } from '../metadata/id-list.js';
 
@@ -54,7 +55,7 @@ export const NODE_LOAD: RequestKind<undefined, NodeLoad> = {
   name: 'load of a node',
   fenced: false,
   open: false,
-  question: NOTHING,
+  question: nothing,
   answer: {
     write: (writer: ByteWriter, { node, labels, hears, cpu, groups, requests = [], hasOldClients = false }) => {
       writer.varint(node);

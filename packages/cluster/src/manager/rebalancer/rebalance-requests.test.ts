@@ -1,7 +1,7 @@
 import { ByteReader, ByteWriter } from '@flotilla/bytes';
+import type { Codec } from '@flotilla/bytes/internal';
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import type { Codec } from '../../host/peers/peer-requests.js';
 import { NODE_LOAD, NODE_LOAD_WITH_MEMORY, type NodeLoad } from './node-load.js';
 import { REBALANCE } from './rebalance-request.js';
 

@@ -20,11 +20,10 @@ export { ClusterNode, type LeaderHint, type MetadataFace } from './manager/clust
 export type { ClusterNodeOptions } from './manager/cluster-node-options.js';
 export type { Proposed, ProposalSink, ReadSink } from './host/group/completion-sink.js';
 export type { AppliedConfChange, GroupObserver, GroupTraceSink } from './host/group/group-observer.js';
+export { DEFAULT_GROUP_LIMITS, type GroupLimits } from './host/group/group-limits.js';
 export {
-  DEFAULT_GROUP_LIMITS,
   DEFAULT_GROUP_RULES,
   DEFAULT_GROUP_TIMING,
-  type GroupLimits,
   type GroupRules,
   type GroupTiming,
 } from './host/group/group-options.js';

@@ -7,7 +7,7 @@ import type { CheckedClusterConfig } from './cluster-config.js';
 import type { GroupObserver, GroupTraceSink } from '../host/group/group-observer.js';
 import type { PeerLinks } from '../host/peers/peer-links.js';
 import type { PeerRequests } from '../host/peers/peer-requests.js';
-import type { HeldGroup } from './placement/group-host.js';
+import type { HeldGroup } from '../host/catalog/host-catalog.js';
 import type { ClusterEpoch } from './metadata/cluster-epoch.js';
 import type { ClusterView } from './metadata/cluster-view.js';
 import type { ClusterEventListener } from './observability/cluster-event.js';

@@ -3,7 +3,7 @@ import { METADATA_GROUP } from '@flotilla/routing';
 import { foundingEntry } from './bootstrap/founding.js';
 import type { ClusterMemberOptions } from './cluster-member-options.js';
 import { ControlPlane } from './control-plane.js';
-import type { DataPlane } from '../host/data-plane.js';
+import type { RaftLoop } from '../host/raft-loop/raft-loop.js';
 import type { GroupObserver } from '../host/group/group-observer.js';
 import type { ReachableVoters } from '../host/group/group-status.js';
 import { belowLevel, removedFromCluster } from '../host/peers/hello-judgement.js';
@@ -24,7 +24,7 @@ import { nodeStops } from '../host/refusals.js';
  * and who leads them. Between the two stand `replicas`, the list of groups that this node holds, and the liveness of other nodes, which both need.
  */
 export class ClusterMember {
-  readonly data: DataPlane;
+  readonly data: RaftLoop;
   readonly control: ControlPlane;
   readonly replicas: ReplicaKeeper;
   readonly liveness: HostLiveness;

@@ -2,7 +2,7 @@ import type { FlotillaError } from '@flotilla/errors';
 import { METADATA_GROUP, vshardCounts } from '@flotilla/routing';
 import { LogGuard } from '../host/catalog/log-guard.js';
 import type { ClusterMemberOptions } from './cluster-member-options.js';
-import { DataPlane } from '../host/data-plane.js';
+import { RaftLoop } from '../host/raft-loop/raft-loop.js';
 import type { Peers } from './peers.js';
 import { PromotionPolicy } from './placement/promotion-policy.js';
 import { mayVote } from './placement/reopened-replica.js';
@@ -13,10 +13,10 @@ import { RestartFence } from './repair/restart-fence.js';
 import type { SnapshotOptions } from '../host/snapshot/snapshot-options.js';
 
 /** The data plane of a member of a cluster, as its configuration says. */
-export function memberDataPlane(options: ClusterMemberOptions, peers: Peers, metadata: MetadataReplica): DataPlane {
+export function memberDataPlane(options: ClusterMemberOptions, peers: Peers, metadata: MetadataReplica): RaftLoop {
   const { runtime, config, links, epoch, view, log, snapshots, held, onEvent } = options;
   const established = held.filter((group) => group.established).map(({ group }) => group);
-  return new DataPlane({
+  return new RaftLoop({
     groups: hostedGroups(options, peers, metadata),
     log: new LogGuard(log, established),
     snapshots,

@@ -3,7 +3,7 @@ import { type FlotillaError, isFlotillaError, toFlotillaError } from '@flotilla/
 import type { LogEngine } from '@flotilla/storage';
 import type { Connection } from '@flotilla/transport';
 import { decodeHello, FrameKind, frameKind } from '@flotilla/wire';
-import { ClusterEntry, type Membership, memberCount } from './bootstrap/cluster-entry.js';
+import { ClusterEntry, memberCount, type Membership } from './bootstrap/cluster-entry.js';
 import { FORWARD_JOIN, JOIN } from './bootstrap/join-request.js';
 import type { NodeCatalog, NodeRecord } from './bootstrap/node-catalog.js';
 import { RivalClusters } from './bootstrap/rival-clusters.js';
@@ -15,7 +15,7 @@ import { Lifecycle } from './lifecycle/lifecycle.js';
 import { judgeLevel, removedFromCluster } from '../host/peers/hello-judgement.js';
 import { PeerLinks } from '../host/peers/peer-links.js';
 import { PeerRequests, type RequestCarrier } from '../host/peers/peer-requests.js';
-import type { HeldGroup } from './placement/group-host.js';
+import type { HeldGroup } from '../host/catalog/host-catalog.js';
 import { METADATA_PULL } from './member-requests.js';
 import { ClusterEpoch } from './metadata/cluster-epoch.js';
 import { ClusterView } from './metadata/cluster-view.js';

@@ -2,11 +2,12 @@ import { type VirtualRuntime, VirtualWorld } from '@flotilla/runtime/virtual';
 import { type LogEngine, openStorage, type SnapshotStore } from '@flotilla/storage';
 import { MemoryFiles, randomSurvival } from '@flotilla/storage/memory';
 import type { GroupObserver } from '../../src/host/group/group-observer.js';
-import type { GroupLimits, GroupRules, GroupTiming } from '../../src/host/group/group-options.js';
+import type { GroupLimits } from '../../src/host/group/group-limits.js';
+import type { GroupRules, GroupTiming } from '../../src/host/group/group-options.js';
 import type { GroupSpec } from '../../src/host/multi-raft/group-spec.js';
 import { HostedGroups } from '../../src/host/multi-raft/hosted-groups.js';
 import type { LearnerPromotion } from '../../src/host/raft-loop/learner-promotion.js';
-import { DataPlane } from '../../src/host/data-plane.js';
+import { RaftLoop } from '../../src/host/raft-loop/raft-loop.js';
 import type { SnapshotOptions } from '../../src/host/snapshot/snapshot-options.js';
 import { DirectNetwork } from './direct-network.js';
 import { MemorySnapshots, SlowLog } from './disk.js';
@@ -38,7 +39,7 @@ export class RaftWorldNode {
   log!: SlowLog;
   snapshots = new MemorySnapshots();
   groups!: HostedGroups;
-  data!: DataPlane;
+  data!: RaftLoop;
   alive = false;
   specs: GroupSpec[] = [];
   readonly machines = new Map<number, RecordingMachine>();
@@ -75,7 +76,7 @@ export class RaftWorldNode {
       ...(options.quiescence === true ? { hosts: { isAlive: (node: number) => network.isLinked(this.id, node) } } : {}),
     });
     network.onBroken(this.id, (node) => this.groups.hostDead(node));
-    this.data = new DataPlane({
+    this.data = new RaftLoop({
       groups: this.groups,
       ...disk,
       peers,

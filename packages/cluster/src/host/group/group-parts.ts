@@ -1,9 +1,10 @@
 import type { TraceSink } from '@flotilla/raft-core';
 import type { StateMachine } from '../state-machine.js';
 import type { HostAliveness } from './group-clock.js';
+import type { GroupLimits } from './group-limits.js';
 import type { GroupLog } from './group-log.js';
 import type { GroupObserver } from './group-observer.js';
-import type { GroupLimits, GroupRules, GroupTiming } from './group-options.js';
+import type { GroupRules, GroupTiming } from './group-options.js';
 import type { RequestsHost } from './group-requests.js';
 import type { Group } from './group.js';
 

@@ -9,9 +9,9 @@ import {
 } from '@flotilla/raft-core';
 import type { StateMachine } from '../state-machine.js';
 import type { ProposalSink, ReadSink } from './completion-sink.js';
-import { type ConfChangeSink, ConfChangeProposals } from './conf-change-proposals.js';
+import { ConfChangeProposals, type ConfChangeSink } from './conf-change-proposals.js';
+import type { GroupLimits } from './group-limits.js';
 import type { GroupLog } from './group-log.js';
-import type { GroupLimits } from './group-options.js';
 import { LeadershipTransfers, type TransferSink } from './leadership-transfers.js';
 import { refusalOf } from './machine-checks.js';
 import { ProposalQueue } from './proposal-queue.js';

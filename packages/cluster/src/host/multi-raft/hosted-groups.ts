@@ -3,31 +3,30 @@ import type { ConfChange, ConfChangeV2, ConfState } from '@flotilla/raft-core';
 import type { Runtime } from '@flotilla/runtime';
 import type { SnapshotMark } from '@flotilla/storage';
 import type { AppliedOutcome } from '../group/applied-watermark.js';
-import type { Proposed, ProposalSink, ReadSink } from '../group/completion-sink.js';
-import type { Group } from '../group/group.js';
+import type { ProposalSink, Proposed, ReadSink } from '../group/completion-sink.js';
 import type { HostAliveness } from '../group/group-clock.js';
+import { DEFAULT_GROUP_LIMITS, type GroupLimits } from '../group/group-limits.js';
+import type { GroupLoad } from '../group/group-load.js';
 import { EMPTY_LOG, GroupLog } from '../group/group-log.js';
 import type { GroupObserver, GroupTraceSink } from '../group/group-observer.js';
 import {
-  DEFAULT_GROUP_LIMITS,
   DEFAULT_GROUP_RULES,
   DEFAULT_GROUP_TIMING,
   DEFAULT_TICK_MS,
-  type GroupLimits,
   type GroupRules,
   type GroupTiming,
 } from '../group/group-options.js';
 import type { GroupStatus, PeerProgress } from '../group/group-status.js';
+import type { Group } from '../group/group.js';
 import { groupNotFound } from '../group/refusals.js';
-import type { GroupLoad } from '../group/group-load.js';
 import { wakingClock } from '../group/waking-clock.js';
 import type { StateMachine } from '../state-machine.js';
+import { loopNotStarted } from './group-driver.js';
 import { GroupSet } from './group-set.js';
 import type { GroupSpec } from './group-spec.js';
 import { groupLoadOf, groupStatusOf, progressOf } from './group-status-of.js';
-import { ProposalPromises, ReadPromises, untilAborted } from './waiting-promises.js';
-import { loopNotStarted } from './group-driver.js';
 import { KeptVotes } from './kept-votes.js';
+import { ProposalPromises, ReadPromises, untilAborted } from './waiting-promises.js';
 
 /** Where nodes can be dialled, for redirects. */
 export interface AddressBook {

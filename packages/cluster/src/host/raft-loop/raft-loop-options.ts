@@ -1,33 +1,35 @@
 import type { FlotillaError } from '@flotilla/errors';
 import type { Runtime } from '@flotilla/runtime';
-import type { LogEngine } from '@flotilla/storage';
+import type { LogEngine, SnapshotStore } from '@flotilla/storage';
 import type { HostedGroups } from '../multi-raft/hosted-groups.js';
-import type { SnapshotKeeper } from '../snapshot/snapshot-keeper.js';
+import type { SnapshotOptions } from '../snapshot/snapshot-options.js';
 import type { LearnerPromotion } from './learner-promotion.js';
 import type { EpochMark, PeerNetwork } from './peer-network.js';
 
-/** Options for a `RaftLoop`. */
+/** Options for a `RaftLoop`. Its owner closes `log`, `snapshots` and `peers`. */
 export interface RaftLoopOptions {
   readonly groups: HostedGroups;
   readonly log: LogEngine;
-  readonly snapshots: SnapshotKeeper;
+  readonly snapshots: SnapshotStore;
+  /** When snapshots are taken, and how they are sent. */
+  readonly snapshotting?: Partial<SnapshotOptions> | undefined;
   readonly peers: PeerNetwork;
   readonly runtime: Runtime;
   /** Length of a tick (default 50 ms). */
-  readonly tickMs?: number;
+  readonly tickMs?: number | undefined;
   /** Work of one turn until the loop yields (default 2 ms). Applying has the same time again. */
-  readonly turnBudgetMs?: number;
+  readonly turnBudgetMs?: number | undefined;
   /**
    * A write that takes longer silences this node until it ends, so that leadership moves away from a disk that hangs
    * (default 5,000 ms).
    */
-  readonly diskStallMs?: number;
+  readonly diskStallMs?: number | undefined;
   /** Bytes of frames that may wait for a turn; what comes beyond is dropped (default 256 MiB). */
-  readonly inboxBytesMax?: number;
+  readonly inboxBytesMax?: number | undefined;
   /** Without it batches carry epoch 0. */
   readonly epoch?: EpochMark;
   /** Without it learners stay learners. */
-  readonly promotion?: LearnerPromotion;
+  readonly promotion?: LearnerPromotion | undefined;
   /** The disk is full (`error`), or has room again (undefined). The loop keeps running. */
   readonly onRoom?: (error: FlotillaError | undefined) => void;
   /** The loop stopped by itself: its disk failed (StorageFailed), or it has a bug (Internal). Called once. */

@@ -3,9 +3,13 @@ import { delay, type Runtime } from '@flotilla/runtime';
 import type { LogEngine, LogEngineStats, SnapshotMark } from '@flotilla/storage';
 import { DEFAULT_TICK_MS } from '../group/group-options.js';
 import type { Group } from '../group/group.js';
-import type { GroupDriver } from '../multi-raft/group-driver.js';
+import { type GroupDriver, loopNotStarted } from '../multi-raft/group-driver.js';
 import type { GroupSpec } from '../multi-raft/group-spec.js';
 import type { HostedGroups } from '../multi-raft/hosted-groups.js';
+import { nodeStops } from '../refusals.js';
+import { FirstSnapshots } from '../snapshot/first-snapshots.js';
+import { LoopSnapshots } from '../snapshot/loop-snapshots.js';
+import { SnapshotKeeper } from '../snapshot/snapshot-keeper.js';
 import { type AppendBatch, AppendQueue, type Release } from './append-queue.js';
 import { ApplyRound } from './apply-round.js';
 import { CollectRound } from './collect-round.js';
@@ -16,16 +20,12 @@ import type { LearnerPromotion } from './learner-promotion.js';
 import { LearnerWatch } from './learner-watch.js';
 import { Lingering } from './lingering.js';
 import { LogWriter } from './log-writer.js';
-import { type LoopErrorKind, type LoopMetrics, newLoopMetrics } from './loop-metrics.js';
 import { loopStartedTwice, turnThrew } from './loop-errors.js';
-import { LoopSnapshots } from '../snapshot/loop-snapshots.js';
+import { type LoopErrorKind, type LoopMetrics, newLoopMetrics } from './loop-metrics.js';
 import { LoopTicks } from './loop-ticks.js';
 import { Outbox } from './outbox.js';
 import type { EpochMark, PeerNetwork } from './peer-network.js';
 import type { RaftLoopOptions } from './raft-loop-options.js';
-import { nodeStops } from '../refusals.js';
-import { loopNotStarted } from '../multi-raft/group-driver.js';
-import { FirstSnapshots } from '../snapshot/first-snapshots.js';
 
 const NO_EPOCH: EpochMark = { current: () => 0, observe: () => undefined };
 const NO_PROMOTION: LearnerPromotion = { promote: () => undefined };
@@ -42,6 +42,8 @@ type LoopState = 'new' | 'starting' | 'running' | 'failed' | 'stopped';
  */
 export class RaftLoop implements AsyncDisposable {
   readonly groups: HostedGroups;
+  /** Starts further groups from snapshots. */
+  readonly firstSnapshots: FirstSnapshots;
   readonly #log: LogEngine;
   readonly #snapshots: LoopSnapshots;
   readonly #peers: PeerNetwork;
@@ -112,7 +114,12 @@ export class RaftLoop implements AsyncDisposable {
     this.#snapshots = new LoopSnapshots({
       runtime: options.runtime,
       groups: this.groups.set,
-      keeper: options.snapshots,
+      keeper: new SnapshotKeeper({
+        runtime: options.runtime,
+        peers: options.peers,
+        store: options.snapshots,
+        options: options.snapshotting,
+      }),
       appends: this.#appends,
       epoch: this.#epoch,
       pause: (ms) => delay(this.#runtime, ms),
@@ -131,6 +138,7 @@ export class RaftLoop implements AsyncDisposable {
       learners: this.#learners,
       snapshots: this.#snapshots,
     });
+    this.firstSnapshots = new FirstSnapshots({ ...this.#openingPlaces(), loop: this.#driver() });
     this.groups.set.attach(this.#driver());
     this.groups.set.observers.add({
       leaderChanged: ({ group }) => this.#forgetLearners(group),
@@ -198,11 +206,6 @@ export class RaftLoop implements AsyncDisposable {
       if (this.#state === 'starting') this.#state = 'stopped';
       throw error;
     }
-  }
-
-  /** Starts further groups from snapshots. */
-  firstSnapshots(): FirstSnapshots {
-    return new FirstSnapshots({ ...this.#openingPlaces(), loop: this.#driver() });
   }
 
   #openingPlaces(): OpeningPlaces {

@@ -1,12 +1,12 @@
 import { utf8Encode } from '@flotilla/bytes';
 import { VirtualWorld } from '@flotilla/runtime/virtual';
+import { MemoryLogEngine } from '@flotilla/storage/memory';
 import { encodeSessionEnvelope } from '@flotilla/wire';
 import { expect, test } from 'vitest';
-import { HostedGroups } from '../multi-raft/hosted-groups.js';
-import { DataPlane } from '../data-plane.js';
-import { MemoryLogEngine } from '@flotilla/storage/memory';
 import { MemorySnapshots } from '../../../test/world/disk.js';
 import { RecordingMachine } from '../../../test/world/recording-machine.js';
+import { HostedGroups } from '../multi-raft/hosted-groups.js';
+import { RaftLoop } from '../raft-loop/raft-loop.js';
 import { SessionExpiry } from './session-expiry.js';
 import { SessionStateMachine } from './session-state-machine.js';
 
@@ -15,7 +15,7 @@ test('the leader ends sessions that were idle for their time, and keeps those in
   const runtime = world.createRuntime();
   const machine = new SessionStateMachine(new RecordingMachine());
   const groups = new HostedGroups({ nodeId: 1, runtime, stateMachine: () => machine });
-  const data = new DataPlane({
+  const data = new RaftLoop({
     groups,
     log: new MemoryLogEngine(),
     snapshots: new MemorySnapshots(),

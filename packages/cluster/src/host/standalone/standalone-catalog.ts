@@ -1,12 +1,10 @@
 import { toHex } from '@flotilla/bytes';
 import type { Runtime } from '@flotilla/runtime';
 import type { Catalog } from '@flotilla/storage';
-import { NodeCatalog, type StandaloneMember } from '../../manager/bootstrap/node-catalog.js';
+import { FOLDER_ID_BYTES, HostCatalog, type StandaloneMember } from '../catalog/host-catalog.js';
 import { refuseOption } from '../option-checks.js';
 import { MemberFolders } from './member-folders.js';
 import { ReplicaList } from './replica-list.js';
-
-const FOLDER_ID_BYTES = 8;
 
 /** The catalog of a node without a cluster. */
 export interface StandaloneCatalog {
@@ -32,7 +30,7 @@ export interface FolderClaim {
  */
 export async function claimFolder(stored: Catalog, claim: FolderClaim, runtime: Runtime): Promise<StandaloneCatalog> {
   const { id, clusterId, only } = claim;
-  const catalog = new NodeCatalog(stored);
+  const catalog = new HostCatalog(stored);
   const record = await catalog.load();
   if (record.clusterId !== undefined) {
     refuseOption('storage', `the folder belongs to a node of cluster ${record.clusterId}; open it with ClusterNode`);

@@ -5,21 +5,16 @@ import type { LogEngine, SnapshotStore } from '@flotilla/storage';
 import type { Transport } from '@flotilla/transport';
 import { FrameKind, frameKind, type Hello, WIRE_VERSIONS } from '@flotilla/wire';
 import type { Proposed } from '../group/completion-sink.js';
+import type { GroupLimits } from '../group/group-limits.js';
 import type { GroupObserver, GroupTraceSink } from '../group/group-observer.js';
-import {
-  DEFAULT_GROUP_TIMING,
-  DEFAULT_TICK_MS,
-  type GroupLimits,
-  type GroupRules,
-  type GroupTiming,
-} from '../group/group-options.js';
-import { type HostLiveness, livenessTiming } from '../peers/host-liveness.js';
-import { PeerLinks } from '../peers/peer-links.js';
-import { PeerRequests } from '../peers/peer-requests.js';
+import { DEFAULT_GROUP_TIMING, DEFAULT_TICK_MS, type GroupRules, type GroupTiming } from '../group/group-options.js';
 import type { GroupSpec } from '../multi-raft/group-spec.js';
 import { HostedGroups } from '../multi-raft/hosted-groups.js';
 import { untilAborted } from '../multi-raft/waiting-promises.js';
-import { DataPlane } from '../data-plane.js';
+import { type HostLiveness, livenessTiming } from '../peers/host-liveness.js';
+import { PeerLinks } from '../peers/peer-links.js';
+import { PeerRequests } from '../peers/peer-requests.js';
+import { RaftLoop } from '../raft-loop/raft-loop.js';
 import type { SnapshotOptions } from '../snapshot/snapshot-options.js';
 import type { StateMachine } from '../state-machine.js';
 import { LeaderWaits, type ProposeOptions } from './leader-waits.js';
@@ -74,7 +69,7 @@ export class StandaloneHost {
   readonly #options: StandaloneHostOptions;
   readonly #links: PeerLinks;
   readonly #requests: PeerRequests;
-  readonly #data: DataPlane;
+  readonly #data: RaftLoop;
   readonly #leaders: LeaderWaits;
   readonly #local: LocalProposals;
   readonly #liveness: HostLiveness | undefined;
@@ -111,7 +106,7 @@ export class StandaloneHost {
     });
     this.#leaders = new LeaderWaits(this.groups);
     this.#local = new LocalProposals(runtime, this.groups, (proposal, error) => this.#notApplied(proposal, error));
-    this.#data = new DataPlane({
+    this.#data = new RaftLoop({
       groups: this.groups,
       log,
       snapshots,

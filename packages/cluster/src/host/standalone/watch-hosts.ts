@@ -1,6 +1,6 @@
 import type { Runtime } from '@flotilla/runtime';
-import type { DataPlane } from '../data-plane.js';
 import { type HeartbeatCarrier, HostLiveness, type LivenessTiming } from '../peers/host-liveness.js';
+import type { RaftLoop } from '../raft-loop/raft-loop.js';
 
 /** Options for `watchHosts`. */
 export interface WatchHostsOptions {
@@ -8,7 +8,7 @@ export interface WatchHostsOptions {
   readonly carrier: HeartbeatCarrier;
   readonly timing: LivenessTiming;
   readonly hostEpoch: number;
-  readonly data: DataPlane;
+  readonly data: RaftLoop;
 }
 
 /** Liveness for a node without a group 0. It only informs the groups, so that idle ones can sleep. */

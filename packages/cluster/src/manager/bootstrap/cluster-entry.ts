@@ -7,7 +7,7 @@ import type { Lifecycle } from '../lifecycle/lifecycle.js';
 import { unexpected } from '../../host/peers/link-errors.js';
 import type { PeerLinks } from '../../host/peers/peer-links.js';
 import type { PeerRequests } from '../../host/peers/peer-requests.js';
-import type { HeldGroup } from '../placement/group-host.js';
+import type { HeldGroup } from '../../host/catalog/host-catalog.js';
 import { groupsToEnter } from '../placement/placement-step.js';
 import type { MetadataState } from '../metadata/metadata-state.js';
 import { foundCluster, foundingGroups } from './founding.js';

@@ -1,5 +1,5 @@
 import { EMPTY_TOPOLOGY, initialRoutingTable, type NodeInfo, withNode } from '@flotilla/routing';
-import type { HeldGroup } from '../placement/group-host.js';
+import type { HeldGroup } from '../../host/catalog/host-catalog.js';
 import { targetsOf } from '../metadata/apply-metadata.js';
 import type { MetadataEntry } from '../metadata/metadata-entry.js';
 import { EMPTY_METADATA, type MetadataState } from '../metadata/metadata-state.js';

@@ -29,16 +29,3 @@ export interface GroupHost {
   /** Drops a replica; resolves when the disk has it. */
   removeGroup(group: number): Promise<void>;
 }
-
-/** A replica that this node holds, as its catalog lists it. */
-export interface HeldGroup {
-  readonly group: number;
-  /** As in the routing table. */
-  readonly incarnation: number;
-  /** The initial voters if this node founded the group; undefined if it joined. */
-  readonly founders: readonly number[] | undefined;
-  /** The log has held something: if it is ever found empty, it was lost. */
-  readonly established: boolean;
-  /** The index of group 0 at which the replica was wanted here. An older view must not drop it. */
-  readonly openedAt?: number;
-}

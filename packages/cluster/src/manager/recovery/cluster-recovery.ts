@@ -2,7 +2,7 @@ import { FlotillaError } from '@flotilla/errors';
 import { METADATA_GROUP, type NodeInfo, type RoutingTable } from '@flotilla/routing';
 import type { Runtime } from '@flotilla/runtime';
 import { nextIncarnation } from '@flotilla/wire';
-import type { HeldGroup } from '../placement/group-host.js';
+import type { HeldGroup } from '../../host/catalog/host-catalog.js';
 import { metadataSnapshot, MetadataStateMachine } from '../metadata/metadata-state-machine.js';
 import type { MetadataState } from '../metadata/metadata-state.js';
 import { onlyVoters, type StagedSnapshot, stageSnapshot } from '../../host/snapshot/staged-snapshot.js';

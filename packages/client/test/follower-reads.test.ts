@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { RealCluster } from './real-cluster.js';
 
 test.each(['can no longer reach the others', 'is cut off from everyone'])(
-  'follower reads move on within a second from a replica that %s',
+  'a follower read tries another replica within a second if its replica %s',
   async (fault) => {
     const cluster = await RealCluster.start({ config: { numGroups: 1 } });
     const client = await cluster.connect();

@@ -24,7 +24,7 @@ async function exported(
   return { revision, pairs };
 }
 
-test('a group is exported as of one revision, with writes, compaction and a lost replica beside it', async () => {
+test('a group export is consistent at one revision despite concurrent writes, compaction and a lost replica', async () => {
   const cluster = await RealCluster.start({ seed: 3, endpoint: { history: { versions: 20, bytes: 100_000 } } });
   const client = await cluster.connect();
   const value = new Uint8Array(VALUE_BYTES);

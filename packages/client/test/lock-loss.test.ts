@@ -5,8 +5,8 @@ import { clientProcess, loopOver, outcomeOf, reasonOf, start } from './lock-clus
 /** No keep-alive is due during a test. */
 const LONG = { ttlMs: 600_000 };
 
-describe('the signal of a holder', () => {
-  test('aborts at once with the cause, however a lock or an office ends', async () => {
+describe('a lock holder’s abort signal', () => {
+  test('aborts at once with the cause, however the lock or leadership ends', async () => {
     const cluster = await start(1);
     const [client, other] = [await cluster.connect(), await cluster.connect()];
     const ends: readonly (readonly [(key: string, lock: Lock) => Promise<unknown>, string])[] = [
@@ -40,7 +40,7 @@ describe('the signal of a holder', () => {
     expect(await cluster.settle(reasonOf(lock.signal), 1_000)).toContain('its key was deleted');
   });
 
-  test('aborts after each recovery, and waiters, registrations and loops go on', async () => {
+  test('aborts after each cluster recovery, while waiters, registrations and observers continue', async () => {
     const cluster = await start(3);
     const [client, standby] = [await cluster.connect(), await cluster.connect()];
     await cluster.settle(client.register('worker/1', 'a', LONG));
@@ -92,7 +92,7 @@ test('a waiter whose key is deleted queues again, while the holder keeps the loc
   expect((await cluster.settle(next)).token).toBe(again?.token);
 });
 
-describe('an answer that comes late', () => {
+describe('a delayed response', () => {
   const calls = {
     lock: (client: FlotillaClient) => client.lock('job', { keyspace: 1, ttlMs: 2_000 }),
     tryLock: (client: FlotillaClient) => client.tryLock('job', { keyspace: 1, ttlMs: 2_000 }),
@@ -107,7 +107,7 @@ describe('an answer that comes late', () => {
     ['tryLock', 'revoke'],
     ['lease', 'expiry'],
     ['lease', 'revoke'],
-  ] as const)('does not make %s return what was lost by %s', async (call, loss) => {
+  ] as const)('does not make %s return a lease that was lost by %s', async (call, loss) => {
     const cluster = await start(6);
     const { client } = await clientProcess(cluster, 'late');
     const other = await cluster.connect();

@@ -23,7 +23,7 @@ describe('during an outage', () => {
     expect([leaders.seen.at(-1), workers.seen]).toEqual(['early', [0]]);
   });
 
-  test('a timeout or a signal ends a wait on time, and a timeout names the outage', async () => {
+  test('a timeout or an abort signal ends a wait on time, and the timeout error names the outage', async () => {
     const cluster = await start(2);
     const client = await cluster.connect();
     for (const name of ['n1', 'n2']) cluster.named(name).crash();
@@ -42,7 +42,7 @@ describe('during an outage', () => {
     for (const { error } of signalled) expect(error).toMatchObject({ code: 'Aborted' });
   });
 
-  test('release waits only while the lock can be relied on', async () => {
+  test('release waits only as long as the lock is still valid', async () => {
     const cluster = await start(3);
     const { client } = await clientProcess(cluster, 'holder');
     const [first, second] = await cluster.settle(
@@ -55,7 +55,7 @@ describe('during an outage', () => {
   });
 });
 
-test('an error that waiting cannot cure ends the wait', async () => {
+test('a non-retryable error ends the wait', async () => {
   const cluster = await start(4);
   const client = await cluster.connect();
   await expect(cluster.settle(client.lock('job', { value: new Uint8Array(1_100_000) }))).rejects.toThrow(
@@ -68,8 +68,8 @@ test('an error that waiting cannot cure ends the wait', async () => {
   });
 });
 
-describe('close', () => {
-  test('leaves nothing behind, at whatever moment of the calls it comes', async () => {
+describe('closing a client', () => {
+  test('leaves no lease or timer behind, at whichever moment it interrupts a call', async () => {
     const cluster = await start(5);
     const other = await cluster.connect();
     const long = { ttlMs: 600_000 };
@@ -95,7 +95,7 @@ describe('close', () => {
     }
   });
 
-  test('waits for the successor of a frozen leader', async () => {
+  test('waits for a new leader if the current one is paused', async () => {
     const cluster = await start(7);
     const client = await cluster.connect();
     await cluster.settle(client.lock('job', { keyspace: 1, ttlMs: 600_000 }));

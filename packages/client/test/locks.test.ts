@@ -6,7 +6,7 @@ import { clientProcess, start } from './lock-cluster.js';
 const TTL_MS = 5_000;
 
 describe('locks', () => {
-  test('go to those who wait in the order in which they asked, with rising tokens', async () => {
+  test('are granted in request order, with increasing fencing tokens', async () => {
     const cluster = await start(1);
     const clients = [await cluster.connect(), await cluster.connect(), await cluster.connect()];
     const order: number[] = [];
@@ -32,7 +32,7 @@ describe('locks', () => {
     expect(new Set(tokens).size).toBe(9);
   });
 
-  test('can be tried, waited for up to a time, and given up', async () => {
+  test('support tryLock, a timeout and cancellation', async () => {
     const cluster = await start(2);
     const [first, second] = [await cluster.connect(), await cluster.connect()];
     const lock = (await cluster.settle(first.tryLock('job'))) as Lock;
@@ -47,7 +47,7 @@ describe('locks', () => {
     expect((await cluster.settle(second.tryLock('job')))?.token).toBeGreaterThan(lock.token);
   });
 
-  test('are shared by readers, and a writer waits for all of them and holds up later ones', async () => {
+  test('are shared by readers; a writer waits for all current readers and blocks later ones', async () => {
     const cluster = await start(3);
     const client = await cluster.connect();
     const readers = await cluster.settle(Promise.all([1, 2].map(() => client.lock('table', { shared: true }))));
@@ -65,7 +65,7 @@ describe('locks', () => {
     expect(events).toEqual(['writer', 'late reader']);
   });
 
-  test('are kept through the crash of a leader, and while nobody calls', async () => {
+  test('stay held through a leader crash and while the client is idle', async () => {
     const cluster = await start(4);
     const client = await cluster.connect();
     const lock = await cluster.settle(client.lock('job', { ttlMs: TTL_MS }));
@@ -81,7 +81,7 @@ describe('locks', () => {
     expect(await cluster.settle(client.tryLock('job'))).toBeUndefined();
   });
 
-  test('a holder that was paused for longer than the time to live knows it at its next look, and another one has the lock', async () => {
+  test('a holder paused for longer than the TTL sees at its next check that it lost the lock to another client', async () => {
     const cluster = await start(5);
     const { client, runtime } = await clientProcess(cluster, 'paused');
     const other = await cluster.connect();
@@ -137,7 +137,7 @@ describe('locks', () => {
     await cluster.settle(next);
   });
 
-  test('tell who holds them and who waits, in order of arrival', async () => {
+  test('report their holders and waiters in order of arrival', async () => {
     const cluster = await start(14);
     const client = await cluster.connect();
     const first = await cluster.settle(client.lock('job', { shared: true, value: 'a' }));
@@ -157,12 +157,12 @@ describe('locks', () => {
     ]);
   });
 
-  test('refuse a misspelt option', async () => {
+  test('reject a misspelt option', async () => {
     const client = await (await start(13)).connect();
     await expect(client.lock('job', { ttl: 5_000 } as never)).rejects.toThrow(/ttlMs.*got "ttl"/);
   });
 
-  test('names may have any characters, and do not meet', async () => {
+  test('names may contain any characters without colliding', async () => {
     const cluster = await start(6);
     const client = await cluster.connect();
     const names = ['a', 'a}', 'a}/w', 'a%7D', '%', '{', 'a/b', ' ', 'ü'];
@@ -170,7 +170,7 @@ describe('locks', () => {
     expect(locks.every((lock) => lock !== undefined)).toBe(true);
   });
 
-  test('a client that closes leaves its locks to others at once', async () => {
+  test('closing a client releases its locks at once', async () => {
     const cluster = await start(7);
     const [first, second] = [await cluster.connect(), await cluster.connect()];
     const lock = await cluster.settle(first.lock('job'));
@@ -180,7 +180,7 @@ describe('locks', () => {
   });
 });
 
-test('an election has one leader at a time, whom others observe', async () => {
+test('an election has one leader at a time, and other clients can observe it', async () => {
   const cluster = await start(8);
   const [first, second, third] = [await cluster.connect(), await cluster.connect(), await cluster.connect()];
   const seen: (string | undefined)[] = [];
@@ -205,7 +205,7 @@ test('an election has one leader at a time, whom others observe', async () => {
   ]);
 });
 
-test('a registration is there while its process is, and again after an interruption', async () => {
+test('a registration exists while its process lives, and returns after an interruption', async () => {
   const cluster = await start(9);
   const { client, runtime } = await clientProcess(cluster, 'paused');
   const watcher = await cluster.connect();
@@ -227,7 +227,7 @@ test('a registration is there while its process is, and again after an interrupt
   view.close();
 });
 
-test('leases of a client keep keys, and operators see and revoke them', async () => {
+test('a client’s leases keep its keys alive, and operators can list and revoke them', async () => {
   const cluster = await start(10);
   const client = await cluster.connect();
   await expect(client.lease()).rejects.toThrow('key must be given');

@@ -3,7 +3,7 @@ import { outcomeOf, start } from './lock-cluster.js';
 
 const LONG = { ttlMs: 600_000 };
 
-test('more waiters than one client may queue are served in order, and leave the watches to the program', async () => {
+test('waiters beyond a client’s queue limit are served in order, and do not use up its watches', async () => {
   const cluster = await start(1);
   const client = await cluster.connect({ limits: { watchesMax: 1 } });
   const held = await cluster.settle(client.lock('job', LONG));
@@ -23,7 +23,7 @@ test('more waiters than one client may queue are served in order, and leave the 
   expect(order).toEqual(numbers);
 });
 
-test('more locks and registrations than a node takes watches notice the deletion of their keys', async () => {
+test('locks and registrations beyond a node’s watch limit still detect that their keys were deleted', async () => {
   const cluster = await start(2);
   const [client, other] = [await cluster.connect(), await cluster.connect()];
   const locks = await cluster.settle(

@@ -20,7 +20,7 @@ describe('a registered key', () => {
     expect(await cluster.settle(client.leases.list())).toEqual([]);
   });
 
-  test('stays with the later of two registrants, and returns to the earlier when that one ends', async () => {
+  test('belongs to the later of two registrants, and returns to the earlier one when the later one ends', async () => {
     const cluster = await start(2);
     const old = await clientProcess(cluster, 'old');
     const [fresh, reader] = [await cluster.connect(), await cluster.connect()];
@@ -37,7 +37,7 @@ describe('a registered key', () => {
     expect(seen).toEqual(['old', 'new', 'delete', 'old']);
   });
 
-  test('is never absent after an outage that outlasted its lease', async () => {
+  test('is never absent after an outage longer than its lease', async () => {
     const cluster = await start(3);
     const client = await cluster.connect();
     await cluster.settle(client.register('worker', 'a'));
@@ -50,7 +50,7 @@ describe('a registered key', () => {
   });
 });
 
-test('slow readers of follow and observe get the newest state', async () => {
+test('slow consumers of follow and observe get the latest state', async () => {
   const cluster = await start(4);
   const client = await cluster.connect();
   const office = await cluster.settle(client.elect('job'));

@@ -65,7 +65,7 @@ async function breakConnections(cluster: RealCluster, running: () => boolean): P
 
 describe('with real nodes that fail', () => {
   test.each([1, 2])(
-    'leaders die and connections break under load: no acknowledged write is lost, none is applied twice (seed %i)',
+    'leader crashes and broken connections under load neither lose nor repeat an acknowledged write (seed %i)',
     async (seed) => {
       const cluster = await RealCluster.start({ seed });
       const client = await cluster.connect();
@@ -107,7 +107,7 @@ describe('with real nodes that fail', () => {
     },
   );
 
-  test('without sessions no write is applied twice either, and an unknown outcome is told', async () => {
+  test('without sessions no write is applied twice, and an unknown outcome is reported', async () => {
     const cluster = await RealCluster.start({ seed: 9 });
     const client = await cluster.connect({ sessions: 'off' });
     let running = true;

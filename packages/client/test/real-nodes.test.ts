@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest';
 import { RealCluster } from './real-cluster.js';
 
 describe('with real nodes', () => {
-  test('what is put is read back, scanned in order, changed in transactions and watched', async () => {
+  test('written keys can be read, scanned in order, changed in transactions and watched', async () => {
     const cluster = await RealCluster.start();
     const client = await cluster.connect();
     const watch = client.watch({ prefix: 'k' }, { prevKv: true });
@@ -29,7 +29,7 @@ describe('with real nodes', () => {
     await cluster.settle(client.close());
   });
 
-  test('an idle session expires on the servers, and the next write goes on in a new one', async () => {
+  test('an idle session expires on the servers, and the next write opens a new one', async () => {
     const cluster = await RealCluster.start({ seed: 5 });
     const client = await cluster.connect({ requestTimeoutMs: 2_000, sessionTtlMs: 4_000 });
     await cluster.settle(client.put('a', '1'));
@@ -39,7 +39,7 @@ describe('with real nodes', () => {
     expect([pair?.text(), pair?.version]).toEqual(['2', 2]);
   });
 
-  test('operators see every node and group, also while one is down, and hand leadership over', async () => {
+  test('the admin client lists all nodes and groups while a node is down, and transfers leadership', async () => {
     const cluster = await RealCluster.start({ seed: 6 });
     const admin = cluster.admin();
     const up = await cluster.settle(admin.statuses());

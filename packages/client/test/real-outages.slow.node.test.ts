@@ -3,7 +3,7 @@ import { RealCluster } from './real-cluster.js';
 
 const KEYS = Array.from({ length: 9 }, (_, at) => `key${at}`);
 
-test('without a quorum calls say what is missing, and stale reads go on, also after a restart', async () => {
+test('without a quorum, errors name what is missing and stale reads still work, even after a restart', async () => {
   const cluster = await RealCluster.start();
   const client = await cluster.connect();
   for (const key of KEYS) await cluster.settle(client.put(key, key));
@@ -32,7 +32,7 @@ test('without a quorum calls say what is missing, and stale reads go on, also af
   await cluster.settle(client.close());
 });
 
-test('a frozen leader costs a client one election, and its watch a few seconds', async () => {
+test('a paused leader delays a client by one election, and its watch by a few seconds', async () => {
   const cluster = await RealCluster.start();
   const client = await cluster.connect();
   await cluster.settle(client.put('key0', '0'));
@@ -50,7 +50,7 @@ test('a frozen leader costs a client one election, and its watch a few seconds',
   await cluster.settle(client.close());
 });
 
-test('a full disk costs a watch a few seconds, whichever node has it', async () => {
+test('a full disk on any node delays a watch by only a few seconds', async () => {
   const cluster = await RealCluster.start();
   const client = await cluster.connect();
   const watch = client.watch('key0');
@@ -72,7 +72,7 @@ test('a full disk costs a watch a few seconds, whichever node has it', async () 
   await cluster.settle(client.close());
 });
 
-test('an idle client follows members that are replaced one by one', async () => {
+test('an idle client keeps up when all members are replaced one by one', async () => {
   const cluster = await RealCluster.start();
   const client = await cluster.connect({ endpoints: ['mem://n1:1'] });
   await cluster.settle(client.put('key0', '0'));

@@ -24,7 +24,7 @@ async function loseMajority(cluster: RealCluster): Promise<void> {
   await cluster.world.advance(5_000);
 }
 
-test('after a repair that lost writes, tokens rise, locks and watches end, and waiting writes go on', async () => {
+test('after a repair that lost writes, fencing tokens increase, locks and watches end, and pending writes continue', async () => {
   const { cluster, client } = await started(1);
   const kept = await cluster.settle(client.lock('kept', { ttlMs: 600_000 }));
   const watch = client.watch({ prefix: 'key/' });
@@ -50,7 +50,7 @@ test('after a repair that lost writes, tokens rise, locks and watches end, and w
   }
 });
 
-test('a group on the same survivor serves without a pause during a repair', async () => {
+test('another group on the surviving node keeps serving during a repair', async () => {
   const { cluster, client } = await started(3);
   const { group } = await cluster.settle(client.admin.migrate(vshardOfKey(utf8Encode('other')), 4));
   const voters = (id: number) => cluster.named('n4').node?.routing().groups.get(id)?.voters ?? [];
@@ -67,7 +67,7 @@ test('a group on the same survivor serves without a pause during a repair', asyn
   expect(await cluster.settle(repairing)).toMatchObject({ groups: [{ group: 1, node: survivor }] });
 });
 
-test('a repair finishes a split that its survivor missed', async () => {
+test('a repair finishes a split that the surviving replica missed', async () => {
   const { cluster, client } = await started(2);
   cluster.named('n3').crash();
   await cluster.settle(client.admin.split(1));
@@ -79,7 +79,7 @@ test('a repair finishes a split that its survivor missed', async () => {
   await cluster.settled();
 });
 
-test('a repair finishes a split at whatever step the majority was lost', async () => {
+test('a repair finishes a split, at whichever step the quorum was lost', async () => {
   for (let ms = 0, isSplit = false; !isSplit; ms += 4) {
     const { cluster, client } = await started(ms);
     const { node } = cluster.named('n4');

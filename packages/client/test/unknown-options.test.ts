@@ -37,7 +37,7 @@ test.each<[string, () => unknown]>([
   ['dryRun', () => db.admin.split(1, loose({ dryRun: true }))],
   ['id', () => db.admin.members.add(loose({ id: 9 }))],
   ['keyspace', () => FlotillaClient.connect(loose({ endpoints: cluster.seeds, transports: [{}], keyspace: 1 }))],
-])('a call that would have to ignore %s is refused, and changes nothing (%#)', async (argument, call) => {
+])('a call with the unsupported option %s is rejected and changes nothing (%#)', async (argument, call) => {
   await expect(cluster.settle((async () => call())())).rejects.toMatchObject({
     code: 'InvalidArgument',
     details: { argument },
@@ -45,7 +45,7 @@ test.each<[string, () => unknown]>([
   expect((await cluster.settle(db.get('owner')))?.text()).toBe('first');
 });
 
-test('one object of options serves several calls, and a pair that was read selects its key', async () => {
+test('one options object can be reused across calls, and a key-value pair from a read selects its key', async () => {
   const warn = vi.spyOn(console, 'warn').mockImplementation(() => undefined);
   const options = { keyspace: 1, consistency: 'linearizable' } as const;
   await cluster.settle(db.txn({ success: [op.put('a', '1', loose(options))] }, options));

@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest';
 import { ClusterWorld } from './world/cluster-world.js';
 
 describe('bootstrap and join', () => {
-  test('a single node founds a cluster, leads all its groups and is ready', async () => {
+  test('a single node bootstraps a cluster, leads all its groups and becomes ready', async () => {
     const world = new ClusterWorld();
     const [one] = await world.startCluster('a');
     expect(one?.node.nodeId).toBe(1);
@@ -20,7 +20,7 @@ describe('bootstrap and join', () => {
     expect(nodes.map(({ node }) => node.nodeId).toSorted()).toEqual([1, 2, 3]);
   });
 
-  test('a joiner is joining until it serves; it saves what it was told before it opens any group; both then see two nodes', async () => {
+  test('a new node reports “joining” until it serves, and persists the join response before it opens any group', async () => {
     const world = new ClusterWorld({ config: { numGroups: 2 } });
     const [a] = await world.startCluster('a');
     const b = world.node('b');

@@ -14,7 +14,7 @@ async function grown(): Promise<{ world: ClusterWorld; nodes: ClusterWorldNode[]
 
 const votersOf = (world: ClusterWorld, group: number) => world.leader(group)?.node.groupStatus(group).members ?? [];
 
-test('a removal that is called off leaves the node in its groups, and tells whoever waits for it', async () => {
+test('a cancelled removal leaves the node in its groups, and notifies the caller that waits for it', async () => {
   const { world, nodes, leader } = await grown();
   const [, , c, d, e] = nodes as [ClusterWorldNode, ClusterWorldNode, ...ClusterWorldNode[]];
   const leaving = [c, d, e].find((node) => node !== leader) as ClusterWorldNode;
@@ -36,7 +36,7 @@ test('a removal that is called off leaves the node in its groups, and tells whoe
   await expect(world.settle(leader.node.members.keep(99))).rejects.toMatchObject({ code: 'InvalidArgument' });
 });
 
-test('a removal that becomes a replacement gives what is left to the node that was named', async () => {
+test('a removal that is changed to a replacement moves the remaining replicas to the named node', async () => {
   const { world, nodes, leader } = await grown();
   const f = world.node('f');
   await f.start({ seeds: [leader.address] });
@@ -51,7 +51,7 @@ test('a removal that becomes a replacement gives what is left to the node that w
   await world.until(() => held.every((group) => votersOf(world, group).includes(f.node.nodeId)));
 });
 
-test('a node becomes ready although the empty replica of group 0 that it waits for is dropped', async () => {
+test('a node becomes ready even if the empty replica of group 0 that it waits for is dropped', async () => {
   const { world, nodes, leader } = await grown();
   const f = world.node('f');
   await f.start({ seeds: [leader.address] });

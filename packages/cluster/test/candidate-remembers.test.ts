@@ -5,7 +5,7 @@ import { RaftWorld } from './world/raft-world.js';
 
 const RULES = { preVote: false, checkQuorum: false };
 
-test('a candidate asks for votes only once its own is durable', async () => {
+test('a candidate requests votes only after its own vote is durable', async () => {
   const left: Message[] = [];
   const world = await RaftWorld.of(3, [1], {
     rules: RULES,
@@ -24,7 +24,7 @@ test('a candidate asks for votes only once its own is durable', async () => {
   expect(left.filter(({ type }) => type === MessageType.Vote)).toHaveLength(2);
 });
 
-test('a process that was elected, died and forgot it does not lead the same term twice with different entries', async () => {
+test('a leader that crashes right after its election does not lead the same term again with different entries', async () => {
   const world = await RaftWorld.of(3, [1], { rules: RULES, timing: { electionTicks: 1000 } });
   const [first, second, third] = [world.node(1), world.node(2), world.node(3)];
   await world.virtual.advance(100);

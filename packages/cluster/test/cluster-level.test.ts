@@ -27,7 +27,7 @@ async function restarted(
 }
 
 describe('the cluster level', () => {
-  test('a new cluster has it as soon as all its seeds are members', async () => {
+  test('is reached by a new cluster as soon as all its seeds are members', async () => {
     const world = new ClusterWorld();
     const nodes = ['a', 'b', 'c'].map((name) => world.node(name));
     const seeds = nodes.map(({ address }) => address);
@@ -38,7 +38,7 @@ describe('the cluster level', () => {
     expect(world.virtual.now() - begun).toBeLessThan(5_000);
   });
 
-  test('seeds that are addresses of one node count as one member', async () => {
+  test('counts several seed addresses of one node as one member', async () => {
     const world = new ClusterWorld();
     const node = world.node('a');
     const addresses = [node.address, node.address.replace(/\d+$/, '99')];
@@ -48,7 +48,7 @@ describe('the cluster level', () => {
     expect(world.virtual.now() - begun).toBeLessThan(5_000);
   });
 
-  test('rises only once the last node was upgraded, and status names those that hold it back', async () => {
+  test('rises only after the last node is upgraded, and the status names the nodes that block it', async () => {
     const { world, nodes, seeds } = await earlierCluster();
     for (const node of nodes) {
       await world.virtual.advance(60_000);
@@ -64,7 +64,7 @@ describe('the cluster level', () => {
     }
   });
 
-  test('an upgrade that is taken back before the last node leaves the cluster as it was', async () => {
+  test('stays unchanged if an upgrade is rolled back before the last node', async () => {
     const { world, nodes, seeds } = await earlierCluster();
     const [a, b, c] = nodes as [ClusterWorldNode, ClusterWorldNode, ClusterWorldNode];
     for (const node of [a, b]) await restarted(world, node, { seeds });
@@ -76,7 +76,7 @@ describe('the cluster level', () => {
     await world.until(() => world.settled(3));
   });
 
-  test('a member that is offline holds it back', async () => {
+  test('does not rise while a member is offline', async () => {
     const world = new ClusterWorld();
     const [, , c] = await world.startCluster('a', 'b', 'c');
     await world.until(() => world.settled(3));
@@ -88,7 +88,7 @@ describe('the cluster level', () => {
     await world.until(() => levels(world).join() === '3,3,3');
   });
 
-  test('a raised cluster refuses nodes of an earlier release: one that joins, one that was a member, and says why', async () => {
+  test('once raised, makes the cluster reject joiners and former members of an earlier release, with the reason', async () => {
     const world = new ClusterWorld();
     const [a, b] = (await world.startCluster('a', 'b', 'c')) as [ClusterWorldNode, ClusterWorldNode];
     await world.until(() => levels(world).join() === '3,3,3', 120_000);
@@ -103,7 +103,7 @@ describe('the cluster level', () => {
     expect(b.node.lifecycle).toMatchObject({ reason: expect.stringContaining('takes part up to level 1') });
   });
 
-  test('a node without a replica of group 0 learns the level too', async () => {
+  test('is also learned by a node without a replica of group 0', async () => {
     const world = new ClusterWorld({ config: { numGroups: 1 } });
     const nodes = await world.startCluster('a', 'b', 'c', 'd', 'e', 'f');
     await world.until(() => nodes.every(({ node }) => node.mayUse(3)), 180_000);
@@ -111,7 +111,7 @@ describe('the cluster level', () => {
   });
 });
 
-test('a new cluster reaches its level although one seed never comes', async () => {
+test('is reached by a new cluster even if one seed never starts', async () => {
   const world = new ClusterWorld({ config: { numGroups: 1 } });
   const nodes = [world.node('a'), world.node('b')];
   const seeds = [...nodes, world.node('c')].map(({ address }) => address);

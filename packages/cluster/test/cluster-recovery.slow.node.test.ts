@@ -39,7 +39,7 @@ function textsOf(node: ClusterWorldNode): string[] {
 
 const VALUES = [0, 2, 4, 6, 8, 1, 3, 5, 7, 9].map((value) => `value ${value}`);
 
-test('one of three goes on alone with all its data, others join, and the former members are refused', async () => {
+test('one of three nodes recovers alone with all its data; new nodes can join, and former members are rejected', async () => {
   const { world, nodes } = await threeWithData(1);
   const [a, b, c] = nodes as [ClusterWorldNode, ClusterWorldNode, ClusterWorldNode];
   const former = c.node.clusterId!;
@@ -91,7 +91,7 @@ test('one of three goes on alone with all its data, others join, and the former 
   expect(textsOf(a)).toEqual([...VALUES.slice(0, 5), 'after', ...VALUES.slice(5)]);
 });
 
-test('entries at the end of the log that are not known to be committed are kept', async () => {
+test('recovery keeps entries at the end of the log that are not known to be committed', async () => {
   const { world, nodes } = await threeWithData(2);
   const [a, b, c] = nodes as [ClusterWorldNode, ClusterWorldNode, ClusterWorldNode];
   await world.until(() => world.leader(1) !== undefined);
@@ -112,7 +112,7 @@ test('entries at the end of the log that are not known to be committed are kept'
   expect([a, b, c]).toContain(leader);
 });
 
-test('a crash at any call of the disk leaves the node as it was, or recovered; then it can be done again', async () => {
+test('recovery is atomic under a crash at any disk call, and can be repeated', async () => {
   const outcomes = { before: 0, recovered: 0 };
   const { world, nodes } = await threeWithData(3);
   const c = nodes[2]!;
@@ -148,7 +148,7 @@ test('a crash at any call of the disk leaves the node as it was, or recovered; t
   expect(outcomes.recovered).toBeGreaterThan(2);
 });
 
-test('a learner of some groups goes on as their voter; groups that it does not hold refuse that, unless they are to start empty', async () => {
+test('recovery makes a learner the voter of its groups, and fails for missing groups unless they may start empty', async () => {
   const world = new ClusterWorld({ seed: 4, config: { numGroups: 4 } });
   const nodes = await world.startCluster('a', 'b', 'c');
   await world.until(() => world.settled(3));

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { ClusterWorld, type ClusterWorldNode } from './world/cluster-world.js';
 
-test('a server that is started with a copy of the data folder of one that runs: the one started earlier ends, and says why', async () => {
+test('when a second server starts with a copy of a running server’s data folder, the first one stops and says why', async () => {
   const world = new ClusterWorld({ config: { numGroups: 1 } });
   const [, b] = (await world.startCluster('a', 'b', 'c')) as [ClusterWorldNode, ClusterWorldNode, ClusterWorldNode];
   await world.until(() => world.settled(3));

@@ -42,8 +42,8 @@ function replicas(world: ClusterWorld, group: number): number | undefined {
   return status === undefined ? undefined : status.members.length + status.learners.length;
 }
 
-describe('a crash between any two steps recovers', () => {
-  test('of the founder: it restarts or founds, and in the end there is one cluster with all its groups', async () => {
+describe('recovery from a crash between any two steps', () => {
+  test('a crashed bootstrap node restarts or bootstraps again, and the result is one cluster with all its groups', async () => {
     for (let call = 1; ; call += 13) {
       const world = new ClusterWorld({ seed: call, config: small });
       const a = world.node('a');
@@ -58,7 +58,7 @@ describe('a crash between any two steps recovers', () => {
     }
   });
 
-  test('of a joiner: it is let in once, whatever it had saved, and every group ends with a replica on both', async () => {
+  test('a crashed joiner is admitted only once, whatever it had saved, and every group gets a replica on both nodes', async () => {
     for (let call = 1; ; call += 23) {
       const world = new ClusterWorld({ seed: call, config: small });
       const [a] = (await world.startCluster('a')) as [ClusterWorldNode];
@@ -73,7 +73,7 @@ describe('a crash between any two steps recovers', () => {
     }
   });
 
-  test('of the server, at any moment of a join: the joiner gets in all the same', async () => {
+  test('a joiner is admitted even if the existing node crashes at any moment of the join', async () => {
     for (let ms = 0; ms < 120; ms += 41) {
       const world = new ClusterWorld({ seed: ms, config: small });
       const nodes = await world.startCluster('a', 'b', 'c');

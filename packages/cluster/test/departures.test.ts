@@ -19,8 +19,8 @@ async function standsAlone(world: ClusterWorld, node: ClusterWorldNode): Promise
   await world.settle(node.node.proposeToGroup(1, utf8Encode('x')), 5_000);
 }
 
-describe('a node that leaves', () => {
-  test('and never came to vote may be dead: one server gets rid of a second one that died young', async () => {
+describe('removing a node', () => {
+  test('a single server can remove a second one that died before it became a voter', async () => {
     const world = newWorld();
     const [a] = (await world.startCluster('a')) as [ClusterWorldNode];
     const b = world.node('b');
@@ -33,7 +33,7 @@ describe('a node that leaves', () => {
     await standsAlone(world, a);
   });
 
-  test('can be replaced although two other nodes died before they ever voted', async () => {
+  test('a dead voter can be replaced although two other nodes died before they became voters', async () => {
     const world = newWorld({ maxClusterLevel: 1 });
     const [a, dead] = (await world.startCluster('a', 'b', 'c')) as Two;
     await world.until(() => world.settled(3));
@@ -54,7 +54,7 @@ describe('a node that leaves', () => {
     expect([nodeId, 4, 5].map((id) => stateOf(a, id))).toEqual(Array(3).fill('decommissioned'));
   });
 
-  test('leaves the other of two servers alone, whichever goes', async () => {
+  test('either of two servers can be removed, and the other continues alone', async () => {
     for (const leaving of [1, 2]) {
       const world = newWorld();
       const [a, b] = (await world.startCluster('a', 'b')) as Two;
@@ -66,7 +66,7 @@ describe('a node that leaves', () => {
     }
   });
 
-  test('may be one of two voters while both are alive', async () => {
+  test('one of two voters can be removed while both are alive', async () => {
     const world = newWorld({ replicationFactor: 2 });
     const [a, b] = (await world.startCluster('a', 'b')) as Two;
     await world.until(() => GROUPS.every((group) => a.node.groupStatus(group).confState.voters.length === 2));
@@ -74,7 +74,7 @@ describe('a node that leaves', () => {
     await standsAlone(world, b);
   });
 
-  test('may be a dead one of three voters, for which there is no other node', async () => {
+  test('a dead voter of three can be removed without a replacement', async () => {
     const world = newWorld();
     const [a, b, c] = (await world.startCluster('a', 'b', 'c')) as [...Two, ClusterWorldNode];
     await world.until(() => world.settled(3) && world.leader(0)?.node.groupStatus(0).members.length === 3);
@@ -90,7 +90,7 @@ describe('a node that leaves', () => {
     await world.settle((world.leader(1) as ClusterWorldNode).node.proposeToGroup(1, utf8Encode('x')), 5_000);
   });
 
-  test('and is one of two voters must be alive', async () => {
+  test('a dead voter of two cannot be removed', async () => {
     const world = newWorld({ replicationFactor: 2 });
     const [a, b] = (await world.startCluster('a', 'b')) as Two;
     await world.until(() => GROUPS.every((group) => a.node.groupStatus(group).confState.voters.length === 2));
@@ -99,7 +99,7 @@ describe('a node that leaves', () => {
     await expect(world.settle(a.node.members.remove(2))).rejects.toMatchObject({ name: 'FlotillaError' });
   });
 
-  test('is the last one: that is refused', async () => {
+  test('the last node cannot be removed', async () => {
     const world = newWorld();
     const [a] = (await world.startCluster('a')) as [ClusterWorldNode];
     await world.virtual.advance(1_000);
@@ -107,7 +107,7 @@ describe('a node that leaves', () => {
     await standsAlone(world, a);
   });
 
-  test('cannot leave a group below its voters while nodes of an earlier release would read of it', async () => {
+  test('a removal may not shrink a group below its replication factor while nodes run an earlier release', async () => {
     const world = newWorld({ maxClusterLevel: 1 });
     const [a] = (await world.startCluster('a', 'b')) as Two;
     await world.virtual.advance(2_000);
@@ -118,7 +118,7 @@ describe('a node that leaves', () => {
     expect(stateOf(a, 2)).toBe('active');
   });
 
-  test('keeps running if it is the only voter and of an earlier release', async () => {
+  test('the only voter cannot be removed if it runs an earlier release, and keeps serving', async () => {
     const world = newWorld();
     const [a, b] = [world.node('a'), world.node('b')];
     await a.start({ seeds: [a.address], maxClusterLevel: 1 });
@@ -129,7 +129,7 @@ describe('a node that leaves', () => {
     await world.settle(a.node.proposeToGroup(1, utf8Encode('x')), 5_000);
   });
 
-  test('has left: said again, that is no error, wherever it is asked for', async () => {
+  test('removing a removed node again succeeds on any node', async () => {
     const world = newWorld();
     const nodes = await world.startCluster('a', 'b', 'c', 'd');
     await world.until(() => world.settled(3));

@@ -44,8 +44,8 @@ const holds = (node: ClusterWorldNode, group: number, text: string): boolean =>
 const isIdle = (node: ClusterWorldNode, group: number): boolean =>
   node.node.groupStatuses().some((status) => status.group === group && status.role === 'leader' && status.quiescent);
 
-describe('a node that dials and cannot be dialled', () => {
-  test('joins as a learner, is linked to all servers, advertises nothing, and counts for no quorum', async () => {
+describe('a dial-only node (no address of its own)', () => {
+  test('joins as a learner, connects to all servers, advertises no address, and counts towards no quorum', async () => {
     const { world, servers, page } = await withPage();
     expect(page.node.addresses).toEqual([]);
     await write(world, 1, 'for all');
@@ -67,7 +67,7 @@ describe('a node that dials and cannot be dialled', () => {
     await world.until(() => holds(page, 1, 'by two of three'));
   });
 
-  test('another that joins is ready, whenever: also when group 0 is about to fall asleep', async () => {
+  test('becomes ready whenever it joins, even as group 0 is about to quiesce', async () => {
     const { world, page } = await withPage({}, [1]);
     slow(world, page, 10);
     for (let afterMs = 730; afterMs < 790; afterMs += 10) {
@@ -82,7 +82,7 @@ describe('a node that dials and cannot be dialled', () => {
     }
   });
 
-  test('while it is away nobody looks for it, nothing is tried over and over, and idle groups stand still', async () => {
+  test('causes no dials or retries while it is offline, and idle groups stay quiescent', async () => {
     const { world, servers, page } = await withPage();
     await world.virtual.advance(5_000);
     page.crash();
@@ -100,7 +100,7 @@ describe('a node that dials and cannot be dialled', () => {
     }
   });
 
-  test('a new leader of group 0 does not ask it over and over to open what it has open', async () => {
+  test('is not asked repeatedly by a new leader of group 0 to open replicas that are already open', async () => {
     const { world, servers, page } = await withPage();
     page.crash();
     const old = world.leader(0) as ClusterWorldNode;
@@ -113,7 +113,7 @@ describe('a node that dials and cannot be dialled', () => {
     }
   });
 
-  test('it comes back, and has what was written meanwhile: by the log', async () => {
+  test('catches up from the log when it returns', async () => {
     const { world, page } = await withPage();
     await write(world, 1, 'before');
     await world.until(() => holds(page, 1, 'before'));
@@ -130,7 +130,7 @@ describe('a node that dials and cannot be dialled', () => {
     await world.until(() => isIdle(world.leader(1) as ClusterWorldNode, 1), 30_000);
   });
 
-  test('it comes back, and has what was written meanwhile: by a snapshot, where the log is gone', async () => {
+  test('catches up from a snapshot when it returns after the log was compacted', async () => {
     const { world, page } = await withPage({ config: { numGroups: 2, compaction: { entries: 20, bytes: 1_000_000 } } });
     await write(world, 1, 'before');
     page.crash();
@@ -141,7 +141,7 @@ describe('a node that dials and cannot be dialled', () => {
     expect(page.machines.get(1)?.restores).toBeGreaterThan(0);
   });
 
-  test('it reloads over and over, faster than anybody notices that it went, and leaders are never disturbed', async () => {
+  test('does not disturb leaders when it reloads repeatedly, faster than failure detection', async () => {
     const { world, servers, page } = await withPage();
     await world.virtual.advance(5_000);
     const terms = servers.flatMap(({ node }) => node.groupStatuses().map(({ term }) => term));
@@ -155,7 +155,7 @@ describe('a node that dials and cannot be dialled', () => {
     expect(page.node.nodeId).toBe(4);
   });
 
-  test('with its database gone it is another node; the old one is taken out', async () => {
+  test('joins as a new node after losing its database, and the old node is removed', async () => {
     const { world, servers, page } = await withPage();
     await write(world, 1, 'before');
     page.crash();
@@ -170,7 +170,7 @@ describe('a node that dials and cannot be dialled', () => {
     await world.until(() => holds(page, 1, 'after'));
   });
 
-  test('taken out while it is away, it is told so when it comes back', async () => {
+  test('learns on its return that it was removed while offline', async () => {
     const { world, servers, page } = await withPage();
     page.crash();
     await world.virtual.advance(10_000);
@@ -180,7 +180,7 @@ describe('a node that dials and cannot be dialled', () => {
     await expect(page.node.whenReady()).rejects.toMatchObject({ code: 'UnknownIncarnation' });
   });
 
-  test('leaders are spread although a learner comes and goes all the time', async () => {
+  test('does not prevent leader balancing when it connects and disconnects constantly', async () => {
     const world = new ClusterWorld({ config: { numGroups: 6 } });
     const [a] = (await world.startCluster('a', 'b', 'c')) as Nodes;
     await world.until(() => world.settled(3));

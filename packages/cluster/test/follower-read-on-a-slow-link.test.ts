@@ -2,7 +2,7 @@ import { utf8Encode } from '@flotilla/bytes';
 import { expect, test } from 'vitest';
 import { ClusterWorld, type ClusterWorldNode } from './world/cluster-world.js';
 
-test('a follower finishes a read although it asks again before each answer (thesis, section 6.4)', async () => {
+test('a follower read completes even if the follower retries before each response arrives (thesis, section 6.4)', async () => {
   const world = new ClusterWorld({ config: { numGroups: 1 } });
   const nodes = await world.startCluster('a', 'b', 'c');
   await world.until(() => world.settled(3));

@@ -35,8 +35,8 @@ class Machine {
   }
 }
 
-describe('a folder of another kind of node', () => {
-  test('a ClusterNode refuses the folder of a RaftNode, which keeps its data', async () => {
+describe('a data folder of another kind of node', () => {
+  test('a ClusterNode rejects the folder of a RaftNode and leaves its data intact', async () => {
     const machine = new Machine();
     const { world } = machine;
     const node = await machine.raftNode();
@@ -51,7 +51,7 @@ describe('a folder of another kind of node', () => {
     await world.settle(again.stop());
   });
 
-  test('RaftNode and MultiRaft refuse the folder of a ClusterNode', async () => {
+  test('RaftNode and MultiRaft reject the folder of a ClusterNode', async () => {
     const machine = new Machine();
     const { world } = machine;
     const node = await machine.clusterNode();
@@ -65,7 +65,7 @@ describe('a folder of another kind of node', () => {
     await expect(world.settle(many.start())).rejects.toMatchObject(refusal);
   });
 
-  test('storage must be given once', async () => {
+  test('storage must be passed in exactly one way', async () => {
     const machine = new Machine();
     const { storage, ...parts } = await machine.parts();
     const options = { config: { listen: [ADDRESS] }, stateMachine: () => new RecordingMachine(), ...parts };

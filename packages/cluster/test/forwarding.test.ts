@@ -24,8 +24,8 @@ async function threeNodes(): Promise<Three> {
 const isLinked = (node: ClusterWorldNode, id: number): boolean =>
   node.node.status().peers.some((peer) => peer.id === id && peer.connected);
 
-describe('a node that group 0 must hear, where its leader and that node cannot reach each other', () => {
-  test('a member that comes back at another address is dialled there, since a member between them forwards its word', async () => {
+describe('forwarding to the leader of group 0 when a node has no direct connection to it', () => {
+  test('a member that restarts at a new address is dialled there, because another member forwards its registration', async () => {
     const { world, leader, between, apart } = await threeNodes();
     const id = apart.node.nodeId;
     await apart.stop();
@@ -40,7 +40,7 @@ describe('a node that group 0 must hear, where its leader and that node cannot r
     expect(isLinked(between, id)).toBe(true);
   });
 
-  test('members are added from a node that is not linked with the leader', async () => {
+  test('members can be added from a node that is not connected to the leader', async () => {
     const { world, leader, apart } = await threeNodes();
     world.network.disconnect(apart.name, leader.name);
     await world.until(() => !isLinked(apart, leader.node.nodeId));
@@ -50,7 +50,7 @@ describe('a node that group 0 must hear, where its leader and that node cannot r
     await expect(world.settle(apart.node.members.remove(77))).rejects.toMatchObject({ code: 'InvalidArgument' });
   });
 
-  test('a joiner that cannot dial the leader is let in by way of a member', async () => {
+  test('a joiner that cannot dial the leader is admitted through another member', async () => {
     const { world, leader, between } = await threeNodes();
     const joiner = world.node('d');
     joiner.cannotDial = [leader];
@@ -61,7 +61,7 @@ describe('a node that group 0 must hear, where its leader and that node cannot r
     await world.until(() => isLinked(leader, 4));
   });
 
-  test('one hop and no further: a member that has no way to the leader either does not ask the next', async () => {
+  test('a request is forwarded at most one hop', async () => {
     const { world, leader, between, apart } = await threeNodes();
     world.network.disconnect(between.name, leader.name);
     await world.until(() => !isLinked(between, leader.node.nodeId));

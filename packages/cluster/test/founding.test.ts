@@ -17,8 +17,8 @@ const clusters = (world: ClusterWorld): Set<string | undefined> =>
 const founders = (world: ClusterWorld): string[] =>
   [...world.nodes.values()].flatMap((node) => node.eventsNamed('founding.founded').map(() => node.name));
 
-describe('founding a cluster', () => {
-  test('takes a majority of the seeds: one of three waits, says for whom, and founds as soon as a second one is there', async () => {
+describe('bootstrapping a cluster', () => {
+  test('needs a majority of the seeds: one of three reports which seeds it waits for, and proceeds when a second starts', async () => {
     const { world, nodes, seeds } = three();
     const [a, b] = nodes as [ClusterWorldNode, ClusterWorldNode];
     await a.start({ seeds });
@@ -35,7 +35,7 @@ describe('founding a cluster', () => {
     expect(founders(world)).toEqual(['a']);
   });
 
-  test('is for the smallest seed only: the others wait for it, however long it is away', async () => {
+  test('is done only by the smallest seed, and the others wait for it indefinitely', async () => {
     const { world, nodes, seeds } = three();
     const [a, b, c] = nodes as [ClusterWorldNode, ClusterWorldNode, ClusterWorldNode];
     for (const node of [b, c]) await node.start({ seeds });
@@ -47,7 +47,7 @@ describe('founding a cluster', () => {
     expect(founders(world)).toEqual(['a']);
   });
 
-  test('is forced on one seed where the smallest is gone for good; that one joins when it comes back', async () => {
+  test('can be forced on another seed while the smallest is down, which joins when it returns', async () => {
     const { world, nodes, seeds } = three();
     const [a, b, c] = nodes as [ClusterWorldNode, ClusterWorldNode, ClusterWorldNode];
     await c.start({ seeds });
@@ -59,7 +59,7 @@ describe('founding a cluster', () => {
     expect(founders(world)).toEqual(['b']);
   });
 
-  test('gives one cluster where all seeds are forced and start together', async () => {
+  test('yields one cluster if all seeds are forced and start together', async () => {
     for (let seed = 1; seed <= 8; seed++) {
       const { world, nodes, seeds } = three(seed);
       await world.settle(Promise.all(nodes.map((node) => node.launch({ seeds, forceBootstrap: true }))));
@@ -68,7 +68,7 @@ describe('founding a cluster', () => {
     }
   });
 
-  test('is no option for a node that was told that its cluster exists', async () => {
+  test('is never done by a node with existingCluster set', async () => {
     const { world, nodes, seeds } = three();
     const joinRetry = { maxAttempts: 4, maxBackoffMs: 1_000 };
     for (const node of nodes) await node.start({ seeds, existingCluster: true, joinRetry });
@@ -77,7 +77,7 @@ describe('founding a cluster', () => {
     await expect(nodes[0]?.node.whenReady()).rejects.toMatchObject({ code: 'JoinExhausted' });
   });
 
-  test('is no option for the only seed either, if its cluster exists', async () => {
+  test('is never done with existingCluster set, even by the only seed', async () => {
     const a = new ClusterWorld(SMALL).node('a');
     await a.start({ seeds: [a.address], existingCluster: true });
     await expect(a.world.settle(a.node.whenReady())).rejects.toThrow('Check that its disk is mounted');
@@ -88,8 +88,8 @@ describe('founding a cluster', () => {
 const isWhole = ({ members, learners, confState }: GroupStatus): boolean =>
   members.length === 3 && learners.length === 0 && confState.votersOutgoing.length === 0;
 
-describe('a lost disk at founding', () => {
-  test('of the smallest seed, which starts before the others: it waits for them and joins the cluster that they remember', async () => {
+describe('the smallest seed with a lost disk', () => {
+  test('waits for the other seeds if it starts first, and joins their existing cluster', async () => {
     const world = new ClusterWorld(SMALL);
     const nodes = (await world.startCluster('a', 'b', 'c')) as [ClusterWorldNode, ClusterWorldNode, ClusterWorldNode];
     // Also the followers must have heard that there are three voters.
@@ -108,7 +108,7 @@ describe('a lost disk at founding', () => {
 });
 
 describe('a member of another cluster at a known address', () => {
-  test('is refused as WrongCluster on both sides, in events and in the status', async () => {
+  test('is rejected with WrongCluster on both sides, in events and in the status', async () => {
     const world = new ClusterWorld(SMALL);
     const nodes = (await world.startCluster('a', 'b', 'c')) as [ClusterWorldNode, ClusterWorldNode, ClusterWorldNode];
     await world.until(() => world.settled(3));
@@ -134,8 +134,8 @@ describe('a member of another cluster at a known address', () => {
   });
 });
 
-describe('a seed that is spelled otherwise', () => {
-  test('is recognised by who answers there', async () => {
+describe('a seed address with a different spelling', () => {
+  test('is recognised by the identity of the node that answers', async () => {
     const { world, nodes } = three();
     const { transport } = world.network;
     // Whoever dials mem://gate:1 comes to a, as through a host name or a forwarded port.

@@ -9,8 +9,8 @@ function outcomeOf(promise: Promise<unknown>): Promise<unknown> {
   return promise.catch((error: unknown) => error);
 }
 
-describe('a disk that is full', () => {
-  test('moves leadership away, and the node goes on when there is room again, with all that it owed its disk, in order', async () => {
+describe('a full disk', () => {
+  test('moves leadership away; when space is freed, the node completes its pending writes in order', async () => {
     const world = await RaftWorld.of(3, [1, 2]);
     await world.elect(1, 1);
     await world.elect(1, 2);
@@ -37,7 +37,7 @@ describe('a disk that is full', () => {
     await world.settle(full.groups.proposeToGroup(1, utf8Encode('d')));
   });
 
-  test('is told at once to who proposes: definitely not done', async () => {
+  test('fails proposals at once with a definite error', async () => {
     const world = await RaftWorld.of(1, [1]);
     const node = await world.awaitLeader(1);
     await world.settle(node.groups.proposeToGroup(1, utf8Encode('a')));
@@ -58,7 +58,7 @@ describe('a disk that is full', () => {
     expect(node.machine(1).texts).toEqual(['a', 'owed', 'c']);
   });
 
-  test('and a crash in that state: nothing that was acknowledged is lost', async () => {
+  test('loses no acknowledged write if the node crashes while it is full', async () => {
     const world = await RaftWorld.of(3, [1]);
     const full = await world.elect(1, 1);
     await world.settle(full.groups.proposeToGroup(1, utf8Encode('a')));
@@ -72,7 +72,7 @@ describe('a disk that is full', () => {
     expect(full.machine(1).texts).toEqual(world.leader(1)!.machine(1).texts);
   });
 
-  test('a node that stops while it waits for room fails what waits for the disk', async () => {
+  test('fails pending writes if the node stops while it waits for space', async () => {
     const world = await RaftWorld.of(1, [1]);
     const node = await world.awaitLeader(1);
     node.log.full = true;
@@ -84,7 +84,7 @@ describe('a disk that is full', () => {
     expect(await owed).toBeInstanceOf(FlotillaError);
   });
 
-  test('of a real engine: idle groups leave the node too, nothing is lost, and it goes on without a restart', async () => {
+  test('with the real engine, moves idle groups away too, loses nothing, and needs no restart', async () => {
     const world = new ClusterWorld({ config: { numGroups: 3 } });
     const nodes = await world.startCluster('a', 'b', 'c');
     await world.until(() => world.settled(3));

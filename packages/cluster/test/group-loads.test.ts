@@ -2,7 +2,7 @@ import { utf8Encode } from '@flotilla/bytes';
 import { expect, test } from 'vitest';
 import { RaftWorld } from './world/raft-world.js';
 
-test('what waits in a group is counted, and nothing is once all have an outcome', async () => {
+test('a group’s load counts pending requests, and drops to zero when all have completed', async () => {
   const world = await RaftWorld.of(3, [1]);
   const leader = await world.elect(1, 1);
   const before = leader.groups.loads()[0]?.logEntries ?? 0;

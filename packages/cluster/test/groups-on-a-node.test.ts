@@ -11,7 +11,7 @@ function addLearner(nodeId: number) {
   return { kind: 'v1', type: ConfChangeType.AddLearnerNode, nodeId, context: NO_BYTES } as const;
 }
 
-describe('rules that the seed system stated by its tests', () => {
+describe('basic behaviour of several groups on a node', () => {
   test('one node with four groups leads all four after one forced tick', async () => {
     const world = await RaftWorld.of(1, [0, 1, 2, 3]);
     const { groups } = world.node(1);
@@ -22,7 +22,7 @@ describe('rules that the seed system stated by its tests', () => {
     expect(world.virtual.now()).toBeLessThan(50);
   });
 
-  test('proposals to different groups get indexes of their own groups', async () => {
+  test('each group numbers its proposals with its own log indexes', async () => {
     const world = await RaftWorld.of(1, [1, 2]);
     const { groups } = world.node(1);
     groups.campaignAll();
@@ -38,7 +38,7 @@ describe('rules that the seed system stated by its tests', () => {
     ]);
   });
 
-  test('three nodes, two groups: a forced election of node 1 makes it leader of both on all of them', async () => {
+  test('a forced election makes node 1 the leader of both groups, as seen by all three nodes', async () => {
     const world = await RaftWorld.of(3, [1, 2]);
     const { groups } = world.node(1);
     groups.campaignAll();
@@ -71,7 +71,7 @@ describe('rules that the seed system stated by its tests', () => {
 });
 
 describe('groups on a running node', () => {
-  test('addGroup and removeGroup are idempotent; a removed group closes its watchers with gone', async () => {
+  test('addGroup and removeGroup are idempotent, and removing a group closes its watchers with “gone”', async () => {
     const world = await RaftWorld.of(1, [1]);
     const { groups } = world.node(1);
     groups.addGroup(2, [1]);
@@ -112,7 +112,7 @@ describe('groups on a running node', () => {
     expect(world.node(1).machine(1).texts).toEqual(['new']);
   });
 
-  test('ids that are none are refused, and nothing is added', async () => {
+  test('invalid group ids are rejected, and no group is added', async () => {
     const world = await RaftWorld.of(1, []);
     const { groups } = world.node(1);
     expect(() => groups.addGroup(-1, [1])).toThrowError(/InvalidArgument/);
@@ -144,7 +144,7 @@ describe('groups on a running node', () => {
     expect(world.node(2).groups.matchIndex(1, 4)).toBeUndefined();
   });
 
-  test('frames of an unknown group or another incarnation are refused and counted', async () => {
+  test('frames for an unknown group or another incarnation are dropped and counted', async () => {
     const world = new RaftWorld();
     await world.node(1).start([
       { group: 1, incarnation: 3, founders: [1, 2] },
@@ -160,8 +160,8 @@ describe('groups on a running node', () => {
   });
 });
 
-describe('a replica whose log is not the one that it had', () => {
-  test('stops, for it may have forgotten what it promised: the leader has seen it acknowledge more', async () => {
+describe('a replica that lost part of its log', () => {
+  test('stops when the leader has seen it acknowledge more entries than it has', async () => {
     const world = await RaftWorld.of(3, [1]);
     const leader = await world.elect(1, 1);
     for (const text of ['a', 'b', 'c']) await world.settle(leader.groups.proposeToGroup(1, utf8Encode(text)));
@@ -179,7 +179,7 @@ describe('a replica whose log is not the one that it had', () => {
     await world.settle(leader.groups.proposeToGroup(1, utf8Encode('d')));
   });
 
-  test('a heartbeat that was meant for a former replica of the node does no harm', async () => {
+  test('ignores a heartbeat meant for an earlier replica on the same node', async () => {
     const world = await RaftWorld.of(3, [1]);
     await world.elect(1, 1);
     const group = world.node(3).groups.set.get(1)!;
@@ -200,7 +200,7 @@ describe('a replica whose log is not the one that it had', () => {
 });
 
 describe('proposals', () => {
-  test('100 proposals of one turn leave as one message for each peer and group', async () => {
+  test('100 proposals in one loop turn are sent as one message per peer and group', async () => {
     const world = await RaftWorld.of(3, [1, 2]);
     const leader = await world.elect(1, 1);
     await world.elect(1, 2);
@@ -230,7 +230,7 @@ describe('proposals', () => {
     expect(leader.machine(1).batches.at(-1)).toBe(100);
   });
 
-  test('two proposals of a lone voter are applied once each', async () => {
+  test('two proposals to a single voter are each applied once', async () => {
     const world = await RaftWorld.of(1, [1]);
     const { groups } = world.node(1);
     groups.campaign(1);
@@ -240,7 +240,7 @@ describe('proposals', () => {
     expect(world.node(1).machine(1).texts).toEqual(['a', 'b']);
   });
 
-  test('leadership lost before an outcome is an unknown outcome', async () => {
+  test('a proposal has an unknown outcome if leadership is lost before it commits', async () => {
     const world = await RaftWorld.of(3, [1]);
     const leader = await world.elect(1, 1);
     world.network.isolate(1);
@@ -255,7 +255,7 @@ describe('proposals', () => {
     for (const node of world.alive()) expect(node.machine(1).texts).toEqual(['kept']);
   });
 
-  test('bounds are kept: too long, empty, too many', async () => {
+  test('oversized, empty and too many proposals are rejected', async () => {
     const world = await RaftWorld.of(1, [1], { limits: { proposalBytesMax: 10, proposalsPendingMax: 3 } });
     const { groups } = world.node(1);
     groups.campaign(1);
@@ -277,7 +277,7 @@ describe('proposals', () => {
     expect(world.node(1).machine(1).applied).toHaveLength(3);
   });
 
-  test('giving up waiting takes nothing back', async () => {
+  test('aborting the wait does not withdraw the proposal', async () => {
     const world = await RaftWorld.of(1, [1]);
     const { groups } = world.node(1);
     groups.campaign(1);
@@ -291,7 +291,7 @@ describe('proposals', () => {
 });
 
 describe('membership changes', () => {
-  test('a change while another one is in flight resolves as ConfChangeInProgress, definite', async () => {
+  test('a change fails definitely with ConfChangeInProgress while another is in flight', async () => {
     const world = await RaftWorld.of(3, [1]);
     const leader = await world.elect(1, 1);
     const first = leader.groups.proposeConfChange(1, addLearner(4));
@@ -302,7 +302,7 @@ describe('membership changes', () => {
     expect(leader.groups.status(1).learners).toEqual([4, 5]);
   });
 
-  test('a change that the configuration does not allow is refused, and the group lives', async () => {
+  test('an invalid change is rejected, and the group keeps running', async () => {
     const world = await RaftWorld.of(1, [1]);
     const { groups } = world.node(1);
     groups.campaign(1);
@@ -312,7 +312,7 @@ describe('membership changes', () => {
     await world.settle(groups.proposeToGroup(1, utf8Encode('lives')));
   });
 
-  test('conf changes and empty entries never reach the state machine, and the watermark passes them', async () => {
+  test('conf changes and empty entries never reach the state machine, but advance the applied index', async () => {
     const world = await RaftWorld.of(1, [1]);
     const { groups } = world.node(1);
     groups.campaign(1);
@@ -323,7 +323,7 @@ describe('membership changes', () => {
     expect(groups.status(1).appliedIndex).toBe(groups.status(1).commitIndex);
   });
 
-  test('a proposal during a transfer learns the next leader, or is applied if the transfer fails', async () => {
+  test('a proposal during a leadership transfer is redirected to the new leader, or applied if the transfer fails', async () => {
     const world = await RaftWorld.of(3, [1]);
     await world.elect(1, 1);
     const proposeWhileMoving = (from: number, to: number) => {
@@ -341,7 +341,7 @@ describe('membership changes', () => {
     expect(world.node(3).machine(1).texts).toEqual(['at 3']);
   });
 
-  test('leadership moves on request, and only to voters', async () => {
+  test('leadership is transferred on request, and only to voters', async () => {
     const world = await RaftWorld.of(3, [1]);
     const leader = await world.elect(1, 1);
     await world.settle(leader.groups.transferLeadership(1, 3));
@@ -357,7 +357,7 @@ describe('membership changes', () => {
 });
 
 describe('reads', () => {
-  test('all reads of a turn share one ReadIndex', async () => {
+  test('all reads in one loop turn share one ReadIndex', async () => {
     const world = await RaftWorld.of(3, [1]);
     const leader = await world.elect(1, 1);
     await world.virtual.advance(100);
@@ -377,7 +377,7 @@ describe('reads', () => {
     expect(follower.machine(1).texts).toEqual(['a']);
   });
 
-  test('a leader that was cut off confirms no read, and says so when it learns of its end', async () => {
+  test('a partitioned leader confirms no read, and fails the reads when it steps down', async () => {
     const world = await RaftWorld.of(3, [1]);
     const old = await world.elect(1, 1);
     world.network.isolate(1);
@@ -388,7 +388,7 @@ describe('reads', () => {
     await world.settle(next.groups.readIndex(1));
   });
 
-  test('a read that a lost message swallowed is asked again', async () => {
+  test('a read is retried if its message is lost', async () => {
     const world = await RaftWorld.of(3, [1]);
     await world.elect(1, 1);
     let losses = 0;
@@ -399,7 +399,7 @@ describe('reads', () => {
     expect(index).toBeGreaterThan(0);
   });
 
-  test('without a known leader a read is refused at once', async () => {
+  test('without a known leader, a read fails at once', async () => {
     const world = await RaftWorld.of(3, [1]);
     expect(await world.outcome(world.node(2).groups.readIndex(1))).toMatchObject({
       code: 'NotLeader',
@@ -409,7 +409,7 @@ describe('reads', () => {
 });
 
 describe('applying', () => {
-  test('a throw of the state machine stops that group, keeps its applied index, and is reported', async () => {
+  test('an exception in the state machine stops that group, keeps its applied index, and is reported', async () => {
     const stopped: [number, number, string][] = [];
     const world = await RaftWorld.of(3, [1, 2], {
       observer: (node) => ({ groupStopped: (group, error) => stopped.push([node, group, error.message]) }),
@@ -434,7 +434,7 @@ describe('applying', () => {
     expect(leader.data.metrics.errors.group_stopped).toBe(1);
   });
 
-  test('delivery is bounded by entries a turn, and a busy group 0 does not hold up data groups for more than a turn', async () => {
+  test('entries applied per loop turn are limited, so a busy group 0 delays data groups by at most one turn', async () => {
     const world = await RaftWorld.of(1, [0, 1], { limits: { applyEntriesMax: 10 } });
     const node = world.node(1);
     node.groups.campaignAll();
@@ -450,7 +450,7 @@ describe('applying', () => {
     expect(order.filter((group) => group === '0')).toHaveLength(10);
   });
 
-  test('waitApplied: reached, aborted, and monotonic', async () => {
+  test('waitApplied resolves at its index, can be aborted, and is monotonic', async () => {
     const world = await RaftWorld.of(3, [1]);
     const leader = await world.elect(1, 1);
     const { lastIndex } = leader.groups.status(1);

@@ -26,7 +26,7 @@ function voterCounts(node: ClusterWorldNode): Set<number> {
 }
 
 describe('growing from one server to three', () => {
-  test('a second server that dies stops nothing, however early or late it dies', async () => {
+  test('the cluster stays available whenever the second server dies', async () => {
     for (const aliveMs of [0, 100, 1_000, 5_000]) {
       const world = newWorld();
       const [a] = (await world.startCluster('a')) as [ClusterWorldNode];
@@ -40,7 +40,7 @@ describe('growing from one server to three', () => {
     }
   });
 
-  test('the second and the third become voters together, and then each of the three may die', async () => {
+  test('the second and third servers become voters together, after which any one of the three may die', async () => {
     const world = newWorld();
     const [a, b, c] = (await world.startCluster('a', 'b', 'c')) as [
       ClusterWorldNode,
@@ -56,7 +56,7 @@ describe('growing from one server to three', () => {
     expect([b, c]).toContain(leader);
   });
 
-  test('a third server that dies at any moment of its first second stops nothing', async () => {
+  test('the cluster stays available if the third server dies at any moment of its first second', async () => {
     for (const aliveMs of [20, 60, 120, 400]) {
       const world = newWorld();
       const [a] = (await world.startCluster('a', 'b')) as [ClusterWorldNode];
@@ -73,7 +73,7 @@ describe('growing from one server to three', () => {
     }
   });
 
-  test('with the fourth server group 0 keeps three voters, and with the fifth it has five', async () => {
+  test('group 0 keeps three voters with four servers, and has five with five', async () => {
     const world = newWorld();
     const [a] = (await world.startCluster('a', 'b', 'c', 'd')) as [ClusterWorldNode];
     await world.until(() => world.settled(3));
@@ -83,7 +83,7 @@ describe('growing from one server to three', () => {
     await world.until(() => world.leader(0)?.node.groupStatus(0).members.length === 5);
   });
 
-  test('two servers that are to hold two copies vote both', async () => {
+  test('with replication factor 2, both of two servers are voters', async () => {
     const world = new ClusterWorld({ config: { numGroups: 2, replicationFactor: 2 } });
     const [a] = (await world.startCluster('a', 'b')) as [ClusterWorldNode];
     await world.until(() => GROUPS.every((group) => votersOf(a, group).length === 2));

@@ -7,7 +7,7 @@ const ledBy = ({ node }: ClusterWorldNode): number[] =>
     .filter(({ role }) => role === 'leader')
     .map(({ group }) => group);
 
-describe('a node that hands over before it stops (thesis, section 3.10)', () => {
+describe('a node that transfers its leaderships before it stops (thesis, section 3.10)', () => {
   async function cluster(...names: string[]): Promise<{ world: ClusterWorld; nodes: ClusterWorldNode[] }> {
     const world = new ClusterWorld({ config: { numGroups: 8 } });
     const nodes = await world.startCluster(...names);
@@ -15,7 +15,7 @@ describe('a node that hands over before it stops (thesis, section 3.10)', () => 
     return { world, nodes };
   }
 
-  test('leads nothing any more, group 0 included, and no group waits for an election', async () => {
+  test('leads no group afterwards, including group 0, and no group needs an election timeout', async () => {
     const { world, nodes } = await cluster('a', 'b', 'c');
     for (const leaving of nodes) {
       const others = nodes.filter((node) => node !== leaving);
@@ -30,7 +30,7 @@ describe('a node that hands over before it stops (thesis, section 3.10)', () => 
     }
   });
 
-  test('waits for nothing where nobody could take over: alone, without a quorum, before it belongs to a cluster', async () => {
+  test('does not wait if no node can take over: when alone, without a quorum, or before it has joined', async () => {
     const { world, nodes } = await cluster('a', 'b', 'c');
     const [a, b, c] = nodes as [ClusterWorldNode, ClusterWorldNode, ClusterWorldNode];
     b.crash();
@@ -47,7 +47,7 @@ describe('a node that hands over before it stops (thesis, section 3.10)', () => 
     expect(await world.settle(joining.node.handOver())).toEqual({ handedOver: [], kept: [] });
   });
 
-  test('ends in time when all nodes hand over to each other', async () => {
+  test('finishes in time when all nodes transfer to each other at once', async () => {
     const { world, nodes } = await cluster('a', 'b', 'c');
     const at = world.virtual.now();
     await world.settle(Promise.all(nodes.map(({ node }) => node.handOver({ timeoutMs: 3_000 }))));

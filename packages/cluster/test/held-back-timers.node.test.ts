@@ -43,9 +43,9 @@ async function background(): Promise<{
 const termsOf = (nodes: readonly ClusterWorldNode[]): number[] =>
   nodes.flatMap(({ node }) => node.groupStatuses().map(({ term }) => term));
 
-describe('a node whose timers are held back', () => {
+describe('a node whose timers are throttled, as in a background tab', () => {
   test.each([1_000, 60_000])(
-    'by %i ms: idle or busy, it leads on, nobody takes it for dead, and nothing is elected',
+    'by %i ms stays leader, idle or busy: it is not suspected, and no election starts',
     async (everyMs) => {
       const { world, nodes, page, hide } = await background();
       const terms = termsOf(nodes);
@@ -68,7 +68,7 @@ describe('a node whose timers are held back', () => {
     },
   );
 
-  test('it dies as fast as any other when its page is closed, and comes back to the front as it was', async () => {
+  test('is detected as dead without extra delay when its page closes, and becomes ready after a restart', async () => {
     const { world, nodes, page, hide } = await background();
     hide(60_000);
     await world.virtual.advance(30_000);

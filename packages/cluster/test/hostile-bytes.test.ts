@@ -107,12 +107,12 @@ function survives<T>(codec: Codec<T>, value: NoInfer<T>): void {
   expect(refusals).toBeGreaterThan(0);
 }
 
-describe('requests between nodes', () => {
-  test('join', () => {
+describe('malformed requests between nodes', () => {
+  test('join requests', () => {
     survives(JOIN.question, { node, learnerOf: [1, 2] });
     survives(JOIN.answer, { node: 3, metadata });
   });
-  test('group 0', () => {
+  test('requests to group 0', () => {
     survives(METADATA_PROPOSE.question, utf8Encode('command'));
     survives(METADATA_PROPOSE.answer, { index: 3, term: 2, result: utf8Encode('result') });
     survives(METADATA_PULL.answer, metadata);
@@ -121,7 +121,7 @@ describe('requests between nodes', () => {
       { group: 2, term: 2 ** 40 },
     ]);
   });
-  test('membership', () => {
+  test('membership requests', () => {
     survives(CHANGE_MEMBERSHIP.question, { group: 1, incarnation: 5, change: 'remove', node: 3 });
     survives(CHANGE_MEMBERSHIP.answer, { confIndex: 9, voters: [1, 2, 3], learners: [4] });
     survives(OPEN_REPLICA.question, { group: 1, incarnation: 5, voters: [1], learners: [2], metadataIndex: 7 });
@@ -130,31 +130,31 @@ describe('requests between nodes', () => {
     survives(MEMBER_COMMAND.question, { kind: 'pin', node: 1, add: ['ab'.repeat(32)], remove: ['cd'.repeat(32)] });
     survives(MEMBER_COMMAND.answer, { node: 4, index: 10 });
   });
-  test('survey of replicas', () => {
+  test('replica surveys', () => {
     const log = { term: 9, lastTerm: 8, lastIndex: 300, commitIndex: 7, appliedIndex: 6 };
     const replica = { group: 1, node: 2, ...log, voters: [2, 3], votersOutgoing: [4], released: [5] };
     expect(REPLICA_SURVEY.id).toBe(19);
     pinned(REPLICA_SURVEY.question, [1, 5], [2, 1, 5]);
     pinned(REPLICA_SURVEY.answer, [replica], [1, 1, 2, 9, 8, 0xac, 2, 7, 6, 2, 2, 3, 1, 4, 1, 5]);
   });
-  test('load and memory of a node', () => {
+  test('load and memory reports', () => {
     const memory = { quotas: [{ quota: 'q', used: 5, limit: 9 }], replicas: new Map([[2, new Map([['q', 4]])]]) };
     const groups = [{ group: 2, canFork: true, isShortOfMemory: false, writes: 3, reads: 4, bytes: 5 }];
     expect(NODE_LOAD_WITH_MEMORY.id).toBe(20);
     survives(NODE_LOAD_WITH_MEMORY.answer, { node: 7, labels: ['zone=a'], hears: [1], cpu: 0.5, groups, memory });
   });
-  test('sizes of vShards', () => {
+  test('vShard size reports', () => {
     expect(VSHARD_SIZES.id).toBe(21);
     pinned(VSHARD_SIZES.question, 300, [0xac, 2]);
     pinned(VSHARD_SIZES.answer, [300, 0, 7, 7], [4, 0xac, 2, 0, 7, 7]);
   });
 });
 
-describe('what is stored', () => {
+describe('malformed stored data', () => {
   test.each([
     { name: 'without', repairs: [] },
     { name: 'with', repairs: [{ group: 1, node: 1, learners: [3], source: 'parent' as const, index: 8, term: 9 }] },
-  ])('the state of group 0 $name repairs, its entries and their results', ({ repairs }) => {
+  ])('the state, entries and results of group 0 ($name repairs)', ({ repairs }) => {
     const state = encodeMetadataState({ ...metadata, repairs });
     const admission = encodeMetadataEntry({ kind: 'admit-empty', request: node });
     const result = encodeMetadataResult({ node: 3, value: utf8Encode('value') });
@@ -168,7 +168,7 @@ describe('what is stored', () => {
     );
   });
 
-  test('a catalog whose values are nonsense is StorageCorrupt or of another version, or is read', async () => {
+  test('a catalog with garbage values is either read, or rejected as corrupt or of another version', async () => {
     const values = new Map<string, Uint8Array>();
     const disk: Catalog = {
       load: () => Promise.resolve(new Map(values)),

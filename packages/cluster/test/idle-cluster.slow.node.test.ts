@@ -54,8 +54,8 @@ function leaderAndOthers({ world, nodes }: Idle): [ClusterWorldNode, ClusterWorl
   return [leader, nodes.filter((node) => node !== leader)];
 }
 
-describe('a cluster in which nothing happens', () => {
-  test('stops the clocks of all its groups, and keeps its leaders for ever', async () => {
+describe('an idle cluster', () => {
+  test('quiesces all its groups and keeps its leaders indefinitely', async () => {
     const cluster = await idle();
     const before = terms(cluster);
     const turns = (): number =>
@@ -70,7 +70,7 @@ describe('a cluster in which nothing happens', () => {
     expect(turns()).toBe(turned);
   });
 
-  test('serves at once when something is asked of it, wherever', async () => {
+  test('serves a request at once on any node', async () => {
     const cluster = await idle();
     const before = terms(cluster);
     for (const { node } of cluster.nodes) await cluster.world.settle(node.readIndex(1));
@@ -80,7 +80,7 @@ describe('a cluster in which nothing happens', () => {
     expect(terms(cluster)).toEqual(before);
   });
 
-  test('a request at a follower wakes the group, whose leader may be gone without anybody having noticed', async () => {
+  test('wakes a group for a request at a follower, even if the leader failed undetected', async () => {
     const cluster = await idle();
     const follower = cluster.nodes.find(({ node }) => node.groupStatus(1).role === 'follower') as ClusterWorldNode;
     const before = terms(cluster);
@@ -94,7 +94,7 @@ describe('a cluster in which nothing happens', () => {
     expect(terms(cluster)).toEqual(before);
   });
 
-  test('with lease reads every clock runs', async () => {
+  test('does not quiesce with lease reads', async () => {
     const world = new ClusterWorld({ config: { numGroups: 1, leaseReads: true } });
     await world.startCluster('a', 'b', 'c');
     await world.virtual.advance(20_000);
@@ -103,7 +103,7 @@ describe('a cluster in which nothing happens', () => {
 });
 
 describe('a leader whose process dies', () => {
-  test('is followed by another sooner than an election timeout would find out: its address refuses', async () => {
+  test('is replaced before the election timeout, because its address refuses connections', async () => {
     for (const seed of [1, 2, 3]) {
       const cluster = await idle(seed);
       const [leader, others] = leaderAndOthers(cluster);
@@ -118,7 +118,7 @@ describe('a leader whose process dies', () => {
     }
   });
 
-  test('is followed by another also where a group was busy', async () => {
+  test('is also replaced in a busy group', async () => {
     const cluster = await idle();
     const [leader, others] = leaderAndOthers(cluster);
     await cluster.world.settle(leader.node.metadata.propose(new Uint8Array([1])));
@@ -131,7 +131,7 @@ describe('a leader whose process dies', () => {
     expect(followed(others, 0)).not.toBe(gone);
   });
 
-  test('is followed by another when its machine just falls silent', async () => {
+  test('is replaced if its machine just stops responding', async () => {
     const cluster = await idle();
     const [leader, others] = leaderAndOthers(cluster);
     const orphans = led(cluster, leader);
@@ -145,7 +145,7 @@ describe('a leader whose process dies', () => {
     expect(cluster.world.virtual.now() - start).toBeLessThan(FAILOVER_MS);
   });
 
-  test('and starts again before anybody noticed, is not waited for', async () => {
+  test('is replaced promptly even if it restarts before the failure is detected', async () => {
     const cluster = await idle();
     const [leader, others] = leaderAndOthers(cluster);
     const orphans = led(cluster, leader);
@@ -163,8 +163,8 @@ describe('a leader whose process dies', () => {
   });
 });
 
-describe('a leader that lives', () => {
-  test('is not deposed because connections are reset, and no group is woken for long', async () => {
+describe('a live leader', () => {
+  test('is not deposed by connection resets, and groups soon quiesce again', async () => {
     for (const seed of [1, 2, 3]) {
       const cluster = await idle(seed);
       const before = terms(cluster);
@@ -178,7 +178,7 @@ describe('a leader that lives', () => {
     }
   });
 
-  test('is not deposed because a follower’s process stood still', async () => {
+  test('is not deposed because a follower’s process was paused', async () => {
     const cluster = await idle();
     const before = terms(cluster);
     const [, others] = leaderAndOthers(cluster);
@@ -195,7 +195,7 @@ describe('a leader that lives', () => {
     await cluster.world.until(() => allQuiescent(cluster.world));
   });
 
-  test('is deposed when it stands still, and follows when it goes on', async () => {
+  test('is deposed while it is paused, and becomes a follower when it resumes', async () => {
     const cluster = await idle();
     const [leader, others] = leaderAndOthers(cluster);
     const orphans = led(cluster, leader);
@@ -215,7 +215,7 @@ describe('a leader that lives', () => {
     await cluster.world.until(() => allQuiescent(cluster.world));
   });
 
-  test('steps down where it can send and not hear, and where it can hear and not send', async () => {
+  test('steps down if it can only send, or only receive', async () => {
     for (const deaf of [true, false]) {
       const cluster = await idle();
       const [leader, others] = leaderAndOthers(cluster);
@@ -237,7 +237,7 @@ describe('a leader that lives', () => {
     }
   });
 
-  test('leads on while one of two followers can be reached one way only', async () => {
+  test('stays leader while the link to one of two followers works in one direction only', async () => {
     for (const deaf of [true, false]) {
       const cluster = await idle();
       const [leader, [cutOff]] = leaderAndOthers(cluster) as [ClusterWorldNode, [ClusterWorldNode]];
@@ -253,7 +253,7 @@ describe('a leader that lives', () => {
   });
 });
 
-test('who leads a group is not forgotten because its host was silent for a while: it would not be told again', async () => {
+test('is still known as leader after its host was silent for a while, since a quiescent group would not announce it again', async () => {
   const world = new ClusterWorld({ config: { numGroups: 3 } });
   const nodes = await world.startCluster('a', 'b', 'c', 'd');
   await world.until(() => world.settled(3));

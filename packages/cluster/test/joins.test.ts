@@ -5,15 +5,15 @@ import { ClusterWorld, type ClusterWorldNode } from './world/cluster-world.js';
 const viewOf = ({ node }: ClusterWorldNode) =>
   [...node.topology().nodes.values()].map(({ id, state }) => `${id} ${state}`);
 
-describe('scenarios of joining', () => {
-  test('one node founds, two join, and all see three active members', async () => {
+describe('joining a cluster', () => {
+  test('one node bootstraps, two join, and all see three active members', async () => {
     const world = new ClusterWorld();
     const nodes = await world.startCluster('a', 'b', 'c');
     await world.until(() => nodes.every((node) => viewOf(node).join() === '1 active,2 active,3 active'), 10_000);
     for (const node of nodes) expect(node.node.lifecycle).toEqual({ phase: 'ready', nodes: 3 });
   });
 
-  test('a node that is stopped and started again without seeds restarts from its catalog, and nothing changes for the others', async () => {
+  test('a node restarted without seeds starts from its catalog, and nothing changes for the others', async () => {
     const world = new ClusterWorld();
     const nodes = await world.startCluster('a', 'b', 'c');
     await world.until(() => world.settled(3));
@@ -30,7 +30,7 @@ describe('scenarios of joining', () => {
     await world.until(() => b.node.groupStatuses().every(({ leader }) => leader !== undefined));
   });
 
-  test('after the founder died a fourth node joins through a follower', async () => {
+  test('after the bootstrap node has died, a fourth node joins through a follower', async () => {
     const world = new ClusterWorld();
     const [a, b] = (await world.startCluster('a', 'b', 'c')) as [ClusterWorldNode, ClusterWorldNode];
     await world.until(() => world.settled(3));
@@ -63,7 +63,7 @@ describe('scenarios of joining', () => {
     }
   });
 
-  test('a node that asks a follower follows its redirect', async () => {
+  test('a joiner that asks a follower is redirected to the leader', async () => {
     const world = new ClusterWorld();
     const [, b] = (await world.startCluster('a', 'b', 'c')) as [ClusterWorldNode, ClusterWorldNode];
     const leader = world.leader(0);
@@ -99,7 +99,7 @@ describe('scenarios of joining', () => {
     expect(world.settled(3)).toBe(true);
   });
 
-  test('opaque commands of group 0 reach the applier of every node, in one order, from any node', async () => {
+  test('custom commands of group 0, proposed on any node, are applied on every node in the same order', async () => {
     const applied: string[][] = [];
     const world = new ClusterWorld({
       metadataStateMachine: () => {

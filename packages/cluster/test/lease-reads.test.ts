@@ -8,7 +8,7 @@ import { RaftWorld } from './world/raft-world.js';
 const RULES = { leaseReads: true };
 
 describe('a read lease', () => {
-  test('lasts for all ticks of an election timeout but one, less a tenth, from when its round was asked for', () => {
+  test('lasts 90% of an election timeout minus one tick, from the start of its heartbeat round', () => {
     let nowMs = 1_000;
     const lease = new ReadLease({ enabled: true, electionTicks: 10, tickMs: 50, now: () => nowMs });
     expect(lease.isHeld(3)).toBe(false);
@@ -19,7 +19,7 @@ describe('a read lease', () => {
     expect(lease.isHeld(3)).toBe(false);
   });
 
-  test('is not shortened by an older round that is confirmed later, but ends with term, membership and transfer', () => {
+  test('is not shortened by a late confirmation of an older round, but ends on a term change, conf change or transfer', () => {
     const lease = new ReadLease({ enabled: true, electionTicks: 10, tickMs: 50, now: () => 1_000 });
     lease.confirmed(3, 900);
     lease.confirmed(3, 100);
@@ -36,7 +36,7 @@ describe('a read lease', () => {
   });
 });
 
-describe('the clock of leases', () => {
+describe('the lease clock', () => {
   /** A machine whose clocks the test moves: the monotonic one, and the one on the wall. */
   function machine() {
     const clocks = { now: 100, wall: 1_700_000_000_000 };
@@ -49,7 +49,7 @@ describe('the clock of leases', () => {
     return { clock, pass };
   }
 
-  test('counts the time for which the machine was suspended, so that a lease does not outlive it', () => {
+  test('includes time during which the machine was suspended, so that a lease expires during a suspension', () => {
     const { clock, pass } = machine();
     const lease = new ReadLease({ enabled: true, electionTicks: 10, tickMs: 50, now: clock });
     lease.confirmed(3, clock());
@@ -59,7 +59,7 @@ describe('the clock of leases', () => {
     expect(lease.isHeld(3)).toBe(false);
   });
 
-  test('never goes back, and follows no wall clock that does', () => {
+  test('is monotonic, even if the wall clock goes back', () => {
     const { pass } = machine();
     expect(pass(50)).toBe(150);
     expect(pass(50, -3_600_000)).toBe(200);
@@ -67,8 +67,8 @@ describe('the clock of leases', () => {
   });
 });
 
-describe('reads under a lease', () => {
-  test('cost no message while it lasts', async () => {
+describe('lease reads', () => {
+  test('need no message while the lease lasts', async () => {
     const world = await RaftWorld.of(3, [1], { rules: RULES });
     const leader = await world.elect(1, 1);
     await world.settle(leader.groups.proposeToGroup(1, utf8Encode('a')));
@@ -83,7 +83,7 @@ describe('reads under a lease', () => {
     expect(sent.filter(({ context }) => context > 0)).toEqual([]);
   });
 
-  test('end before another leader can be elected, however the leader is cut off', async () => {
+  test('stop before another leader can be elected, however the leader is partitioned', async () => {
     let longestMs = 0;
     for (let seed = 1; seed <= 12; seed++) {
       const world = await RaftWorld.of(3, [1], { rules: RULES, seed });
@@ -113,7 +113,7 @@ describe('reads under a lease', () => {
     expect(longestMs).toBeGreaterThan(100);
   });
 
-  test('a voter that was started again withholds its votes for an election timeout: it has forgotten what it promised', async () => {
+  test('a restarted voter grants no vote for an election timeout, because it may have supported a lease', async () => {
     for (const leaseReads of [true, false]) {
       const world = await RaftWorld.of(3, [1], { rules: { leaseReads, preVote: false } });
       const leader = await world.elect(1, 1);
@@ -133,7 +133,7 @@ describe('reads under a lease', () => {
     }
   });
 
-  test('after a transfer was tried there is no lease for the rest of the term', async () => {
+  test('are disabled for the rest of the term after a leadership transfer was attempted', async () => {
     const world = await RaftWorld.of(3, [1], { rules: RULES });
     const leader = await world.elect(1, 1);
     await world.settle(leader.groups.proposeToGroup(1, utf8Encode('a')));
@@ -149,7 +149,7 @@ describe('reads under a lease', () => {
     }
   });
 
-  test('clocks of idle groups run, and a host that is taken for dead is not forgotten as leader', async () => {
+  test('keep idle groups ticking, and followers remember a leader whose host is suspected', async () => {
     const world = await RaftWorld.of(3, [1], { rules: RULES, quiescence: true });
     await world.elect(1, 1);
     await world.virtual.advance(30_000);

@@ -32,7 +32,7 @@ test.each([
   ['another member in the place of one', [1, 2, 3], 1, { members: membersOf(1, 2, 4) }, 'members'],
   ['the id of another member', [1, 2, 3], 2, { folder: '1' }, 'id'],
   ['another cluster id', [1, 2, 3], 1, { clusterId: 'cd'.repeat(16) }, 'clusterId'],
-])('a folder refuses %s, and keeps its data', async (_, ids, id, options, key) => {
+])('a data folder rejects %s and keeps its data', async (_, ids, id, options, key) => {
   const group = await usedGroup(ids, { clusterId: CLUSTER });
   await expect(group.start(id, { clusterId: CLUSTER, ...options })).rejects.toMatchObject({
     code: 'InvalidConfig',
@@ -46,7 +46,7 @@ test('the addresses of members may change', async () => {
   await expectCommandKept(await usedGroup([1, 2, 3]), [1, 2, 3], { members });
 });
 
-test('a folder of release 0.2.0, which does not name its member, opens and then names it', async () => {
+test('a folder of release 0.2.0, which has no member id, opens and then records the id', async () => {
   const group = await usedGroup([1, 2, 3]);
   for (const files of group.folders.values()) {
     const storage = await group.world.settle(openStorage({ files, runtime: group.world.createRuntime() }));
@@ -59,7 +59,7 @@ test('a folder of release 0.2.0, which does not name its member, opens and then 
   await expectCommandKept(group, [1, 2, 3]);
 });
 
-test('members that return with empty folders stop, and cannot outvote the one with the data', async () => {
+test('members that restart with empty folders stop, and cannot outvote the member that has the data', async () => {
   const group = await usedGroup([1, 2, 3]);
   const nodes = await group.startAll([1, 2, 3], (id) => ({ folder: id === 1 ? '1' : `empty${id}` }));
   await expect(group.world.settle(nodes[1]!.propose(COMMAND))).rejects.toThrow('member 2 has another folder');
@@ -69,7 +69,7 @@ test('members that return with empty folders stop, and cannot outvote the one wi
   await expectCommandKept(group, [1, 2, 3]);
 });
 
-test('a folder of another group with the same ids is kept out, and the others go on', async () => {
+test('a folder of another group with the same member ids is rejected, and the other members continue', async () => {
   const group = await usedGroup([1, 2, 3], {}, await usedGroup([1, 2, 3]), 'other');
   const nodes = await group.startAll([1, 2, 3], (id) => ({ folder: id === 3 ? 'other3' : `${id}` }));
   await group.world.settle(nodes[0]!.propose(COMMAND));

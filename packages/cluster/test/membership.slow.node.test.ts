@@ -24,7 +24,7 @@ async function grown(world: ClusterWorld, ...names: string[]): Promise<ClusterWo
 const votersOf = ({ node }: ClusterWorldNode) => [...node.routing().groups.values()].map(({ voters }) => voters);
 
 describe('membership', () => {
-  test('a removed node hands its leaderships over, its replicas go to others, and it is told that it is out', async () => {
+  test('a removed node transfers its leaderships, its replicas move to other nodes, and it learns of its removal', async () => {
     const world = new ClusterWorld({ config: { numGroups: 5 } });
     const [a, , , d] = (await grown(world, 'd')) as [
       ClusterWorldNode,
@@ -43,7 +43,7 @@ describe('membership', () => {
     await world.until(() => world.settled(3));
   });
 
-  test('a node that is to replace another at the moment in which it becomes ready opens its replicas', async () => {
+  test('a node that is named as a replacement just as it becomes ready opens its replicas', async () => {
     // Five voters everywhere: the newcomer enters no group by its join, and hears of none in the answer.
     const world = new ClusterWorld({ config: { numGroups: 2, replicationFactor: 5 } });
     const nodes = await world.startCluster('a', 'b', 'c', 'd', 'e');
@@ -56,7 +56,7 @@ describe('membership', () => {
     for (const voters of votersOf(a)) expect(voters).toEqual([1, 3, 4, 5, 6]);
   });
 
-  test('a removed node that was away learns that it is out when it comes back', async () => {
+  test('a node that was removed while offline learns of its removal when it returns', async () => {
     const world = new ClusterWorld({ config: { numGroups: 5 } });
     const [, b, c, d] = (await grown(world, 'd')) as [
       ClusterWorldNode,
@@ -73,7 +73,7 @@ describe('membership', () => {
     await expect(c.node.whenReady()).rejects.toMatchObject({ code: 'UnknownIncarnation', details: { node: out } });
   });
 
-  test('a removal that would leave a group with too few voters is refused, with the numbers, and changes nothing', async () => {
+  test('a removal that would leave a group with too few voters is rejected with the counts, and changes nothing', async () => {
     const world = new ClusterWorld({ config: { numGroups: 5 } });
     const [a] = (await grown(world)) as [ClusterWorldNode];
     await world.until(() => votersOf(a).every((voters) => voters.length === 3));
@@ -86,7 +86,7 @@ describe('membership', () => {
     expect(a.node.topology().nodes.get(2)?.state).toBe('active');
   });
 
-  test('a removal while too few voters can be reached is refused with QuorumLost', async () => {
+  test('a removal fails with QuorumLost while too few voters are reachable', async () => {
     const world = new ClusterWorld({ config: { numGroups: 5 } });
     const [a, b, c, d, e] = (await grown(world, 'd', 'e')) as ClusterWorldNode[];
     await world.until(() => world.leader(0)?.node.groupStatus(0).members.length === 5);
@@ -103,7 +103,7 @@ describe('membership', () => {
     });
   });
 
-  test('unknown nodes, and a replacement that is none, are refused', async () => {
+  test('unknown nodes and invalid replacements are rejected', async () => {
     const world = new ClusterWorld({ config: { numGroups: 5 } });
     const [a] = (await grown(world)) as [ClusterWorldNode];
     await expect(world.settle(a.node.members.remove(77))).rejects.toMatchObject({ code: 'InvalidArgument' });
@@ -111,7 +111,7 @@ describe('membership', () => {
     await expect(world.settle(a.node.members.replace(2, 2))).rejects.toMatchObject({ code: 'InvalidArgument' });
   });
 
-  test('a node of four is removed and another added, over and over, and no data group ever settles above three voters', async () => {
+  test('repeatedly removing one of four nodes and adding another never leaves a data group with more than three voters', async () => {
     const world = new ClusterWorld({ config: { numGroups: 5 } });
     const nodes = await grown(world, 'd');
     for (const [round, name] of ['e', 'f'].entries()) {
@@ -129,7 +129,7 @@ describe('membership', () => {
     expect(leaver?.node.topology().lastNodeId).toBe(6);
   });
 
-  test('an id is reserved for a node to come, and is not given to another', async () => {
+  test('an id that is reserved for a future node is not assigned to another', async () => {
     const world = new ClusterWorld({ config: { numGroups: 5 } });
     const [, b] = (await grown(world)) as [ClusterWorldNode, ClusterWorldNode];
     const added = await world.settle(b.node.members.add());
@@ -146,7 +146,7 @@ describe('membership', () => {
     expect(d.node.nodeId).toBe(4);
   });
 
-  test('a node with voter false follows group 0 and the groups that it names, and is never promoted', async () => {
+  test('a node with `voter: false` is a learner of group 0 and of the groups it names, and is never promoted', async () => {
     const world = new ClusterWorld({ config: { numGroups: 5 } });
     await world.startCluster('a', 'b', 'c');
     await world.until(() => world.settled(3));
@@ -166,7 +166,7 @@ describe('membership', () => {
     for (const voters of votersOf(d)) expect(voters).toEqual([1, 2, 3]);
   });
 
-  test('a leadership is handed over on request, from any node', async () => {
+  test('leadership is transferred on a request to any node', async () => {
     const world = new ClusterWorld({ config: { numGroups: 5 } });
     const nodes = await grown(world);
     await world.virtual.advance(5_000);
@@ -177,7 +177,7 @@ describe('membership', () => {
     await expect(world.settle(asked.node.transfer(1, 99))).rejects.toMatchObject({ code: 'InvalidArgument' });
   });
 
-  test('a group of one voter moves to another node', async () => {
+  test('a single-voter group moves to another node', async () => {
     const world = new ClusterWorld({ config: { replicationFactor: 1, numGroups: 2 } });
     const [a] = (await world.startCluster('a')) as [ClusterWorldNode];
     await world.until(() => world.leader(1) === a);
@@ -197,7 +197,7 @@ describe('membership', () => {
     await world.until(() => b.node.groupStatuses().every(({ role }) => role === 'leader'));
   });
 
-  test('a replica is opened and filled on a running node that held none', async () => {
+  test('a running node without replicas opens one and catches up', async () => {
     const world = new ClusterWorld({ config: { numGroups: 5 } });
     const [a, b, c, d] = (await grown(world, 'd')) as [
       ClusterWorldNode,

@@ -55,7 +55,7 @@ class Fleet {
 }
 
 describe('MultiRaft: many groups, placed by the caller', () => {
-  test('commands of any node reach the leader of each group, and a restart reopens the groups', async () => {
+  test('commands from any node reach the leader of each group, and a restart reopens the groups', async () => {
     const fleet = new Fleet();
     const { world } = fleet;
     const groups = [1, 2, 3, 4, 5];
@@ -79,7 +79,7 @@ describe('MultiRaft: many groups, placed by the caller', () => {
     await fleet.stopAll();
   });
 
-  test('a replica moves: joined as learner, promoted and the old one removed in one step', async () => {
+  test('a replica moves: the new one joins as a learner, and one conf change promotes it and removes the old one', async () => {
     const fleet = new Fleet();
     const { world } = fleet;
     for (const id of [1, 2, 3]) await fleet.start(id, [1, 2, 3]);
@@ -104,7 +104,7 @@ describe('MultiRaft: many groups, placed by the caller', () => {
     await fleet.stopAll();
   });
 
-  test('a proposal waits for a leader, and says that nothing was applied if none comes', async () => {
+  test('a proposal waits for a leader, and fails definitely if none is elected', async () => {
     const fleet = new Fleet();
     const { world } = fleet;
     const node = await fleet.start(1, [1, 2, 3]);
@@ -130,7 +130,7 @@ describe('MultiRaft: many groups, placed by the caller', () => {
     await fleet.stopAll();
   });
 
-  test('bad arguments and calls out of turn are refused at once', async () => {
+  test('invalid arguments and calls in the wrong state are rejected at once', async () => {
     const fleet = new Fleet();
     const node = await fleet.start(1, [1, 2]);
     await expect(node.addGroup(1, [2])).rejects.toMatchObject({ code: 'InvalidArgument' });
@@ -158,7 +158,7 @@ describe('MultiRaft: a group of three', () => {
     return { fleet, world, leader, followers };
   }
 
-  test('sleeps when idle, and still replaces a leader that is gone', async () => {
+  test('quiesces when idle, and still replaces a failed leader', async () => {
     const { fleet, world, leader, followers } = await elected();
     await world.runUntil(() => [leader, ...followers].every((node) => node.status(1).quiescent));
     await fleet.stop(leader.id);
@@ -167,7 +167,7 @@ describe('MultiRaft: a group of three', () => {
     await fleet.stopAll();
   });
 
-  test('a proposal at the leader times out with an unknown outcome, and its late result goes to nobody else', async () => {
+  test('a proposal at the leader times out with an unknown outcome, and its late result is not given to another proposal', async () => {
     const { fleet, world, leader } = await elected();
     const hasty = world.settle(leader.propose(1, command, { timeoutMs: 1 }));
     await expect(hasty).rejects.toMatchObject({ code: 'Timeout', outcome: 'unknown' });
@@ -183,7 +183,7 @@ describe('MultiRaft: a group of three', () => {
   });
 
   test.each([
-    ['at once from a calm leader', 1, 0],
+    ['at once from an idle leader', 1, 0],
     ['after a bounded wait from a busy one', 2 * BUSY_SENDS, LINGER_MS],
   ])('followers learn the last commit %s', async (_, proposals, waitMs) => {
     const { fleet, world, leader, followers } = await elected();

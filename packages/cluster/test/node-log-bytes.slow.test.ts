@@ -6,7 +6,7 @@ import { RaftWorld } from './world/raft-world.js';
 
 const MIB = 1024 * 1024;
 
-test('many groups share what a node may hold of logs; few keep what each may hold', () => {
+test('many groups share the node’s log budget, while a few groups each get the full per-group limit', () => {
   expect(sharedPolicy(DEFAULT_SNAPSHOT_POLICY, 1024 * MIB, 3)).toEqual(DEFAULT_SNAPSHOT_POLICY);
   for (const groups of [10, 100, 1_000]) {
     const { bytesMax, keepBytes } = sharedPolicy(DEFAULT_SNAPSHOT_POLICY, 1024 * MIB, groups);
@@ -15,7 +15,7 @@ test('many groups share what a node may hold of logs; few keep what each may hol
   }
 });
 
-test('where the heap is small, groups compact after fewer entries', () => {
+test('with a small heap, groups compact after fewer entries', () => {
   const of = (heapMiB: number): SnapshotPolicy => {
     const memory = { heapLimitBytes: heapMiB * MIB, heapUsedBytes: 0, totalBytes: 8_192 * MIB };
     const { nodeBytesMax, nodeEntriesMax } = nodeLogBounds(memory);
@@ -27,7 +27,7 @@ test('where the heap is small, groups compact after fewer entries', () => {
   expect((entriesMax + keepEntries) * 5 * 200).toBeLessThanOrEqual(8 * MIB);
 });
 
-test('the logs of all groups of a node stay within its bound, and none waits for another', async () => {
+test('the logs of all groups stay within the node’s budget, and no group blocks another', async () => {
   const groups = [1, 2, 3, 4];
   const world = await RaftWorld.of(1, groups, {
     limits: { nodeLogBytesMax: MIB },
@@ -45,7 +45,7 @@ test('the logs of all groups of a node stay within its bound, and none waits for
   expect(groups.map((group) => node.machine(group).applied.length)).toEqual([100, 100, 100, 100]);
 });
 
-test('what would exceed the bound is refused, definitely, and taken again once a snapshot has made the logs shorter', async () => {
+test('a proposal over the log budget fails definitely, and is accepted once a snapshot has compacted the logs', async () => {
   const world = await RaftWorld.of(1, [1, 2], {
     limits: { nodeLogBytesMax: 100_000 },
     // No snapshot comes by itself.

@@ -65,8 +65,8 @@ class SizedCluster {
   }
 }
 
-describe('a small server', () => {
-  test('gets what fits, makes a removal that would not fit fail, and asks for relief when data grows', async () => {
+describe('a server with little memory', () => {
+  test('gets only the replicas that fit, fails a removal that would not fit, and sheds replicas when data grows', async () => {
     const cluster = new SizedCluster({ rebalanceIntervalMs: 3_600_000 });
     const { world } = cluster;
     await cluster.found('a', 'b', 'c');
@@ -89,7 +89,7 @@ describe('a small server', () => {
   });
 
   test.each([30_000, 0])(
-    'opens no more than fits when it joins groups that lack replicas (interval %i)',
+    'opens only the replicas that fit when it joins under-replicated groups (interval %i)',
     async (ms) => {
       const cluster = new SizedCluster({ rebalanceIntervalMs: ms });
       await cluster.found('a');
@@ -105,7 +105,7 @@ describe('a small server', () => {
   );
 });
 
-test('no zone stops a group, also not group 0 with three of five servers in one zone', async () => {
+test('every group survives the loss of any zone, even group 0 with three of five servers in one zone', async () => {
   const world = new ClusterWorld({ config: { numGroups: GROUPS.length } });
   const names = ['a1', 'a2', 'a3', 'b1', 'c1'];
   const seeds = names.map((name) => world.node(name).address);
@@ -119,7 +119,7 @@ test('no zone stops a group, also not group 0 with three of five servers in one 
   await world.until(() => [0, ...GROUPS].every((group) => world.leader(group) !== undefined));
 });
 
-describe('a server that returns empty', () => {
+describe('a server that restarts with an empty disk', () => {
   async function returnEmpty(cluster: SizedCluster, name: string, awayMs: number): Promise<number> {
     const server = cluster.world.node(name);
     server.crash();
@@ -128,7 +128,7 @@ describe('a server that returns empty', () => {
     return cluster.add(name, undefined, { nodeName: name, existingCluster: true });
   }
 
-  test('takes the place of its former node, also twice in a row', async () => {
+  test('replaces its former node, even twice in a row', async () => {
     const cluster = new SizedCluster();
     await cluster.found('a', 'b', 'c');
     await returnEmpty(cluster, 'c', 0);
@@ -138,7 +138,7 @@ describe('a server that returns empty', () => {
     expect(cluster.votesOf(last)).toBe(GROUPS.length);
   });
 
-  test('gets no only copy of a group while its own disk may come back', async () => {
+  test('is not given the only replica of a group while its old disk may return', async () => {
     const cluster = new SizedCluster({ replicationFactor: 1 });
     await cluster.found('a');
     await cluster.add('b');
@@ -151,7 +151,7 @@ describe('a server that returns empty', () => {
     expect(cluster.members()).toEqual([1, 2, 3, empty]);
   });
 
-  test('is known by its name if all servers restart before its former node is out', async () => {
+  test('is recognised by its name if all servers restart before its former node is removed', async () => {
     const cluster = new SizedCluster();
     await cluster.found('a', 'b');
     await cluster.add('c', undefined, { nodeName: 'c' });
@@ -164,7 +164,7 @@ describe('a server that returns empty', () => {
     await cluster.world.until(() => cluster.members().join() === '1,2,4');
   });
 
-  test('after its replicas found new homes leaves no ghost in group 0', async () => {
+  test('leaves no stale member in group 0 if its replicas have already moved', async () => {
     const cluster = new SizedCluster({ replaceDeadAfterMs: 100_000, rebalanceIntervalMs: 5_000 });
     await cluster.found('a', 'b', 'c');
     await cluster.add('d');

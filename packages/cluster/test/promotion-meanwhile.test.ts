@@ -10,7 +10,7 @@ const change = (type: ConfChangeType, nodeId: number): ConfChange => ({
   context: new Uint8Array(0),
 });
 
-test('a promotion that is refused, such as during a transfer of leadership, is proposed again a tick later, not in the same instant', async () => {
+test('a rejected promotion, for example during a leadership transfer, is retried a tick later instead of at once', async () => {
   let refused = 0;
   let wanted = false;
   const world = await RaftWorld.of(3, [1], {

@@ -30,7 +30,7 @@ function turns(world: RaftWorld): number {
 }
 
 describe('idle groups', () => {
-  test('cost nothing: no turn, no message, no timer', async () => {
+  test('cause no loop turn, message or timer', async () => {
     const world = await idle([1, 2, 3]);
     await world.virtual.advance(100);
     const before = turns(world);
@@ -42,7 +42,7 @@ describe('idle groups', () => {
     expect(world.alive().map((node) => node.groups.status(1).leader)).toEqual([1, 1, 1]);
   });
 
-  test('a proposal starts the clocks; the leader keeps its term; then they stop again', async () => {
+  test('a proposal wakes the group, the leader keeps its term, and the group quiesces again', async () => {
     const world = await idle([1]);
     const { term } = world.node(1).groups.status(1);
     await world.virtual.advance(600_000);
@@ -54,7 +54,7 @@ describe('idle groups', () => {
     expect(world.node(1).groups.status(1)).toMatchObject({ role: 'leader', term });
   });
 
-  test('a read just after the leader has asked for sleep causes no election', async () => {
+  test('a read just after the leader’s quiesce request causes no election', async () => {
     const world = await idle([1]);
     const { groups } = world.node(1);
     const { term } = groups.status(1);
@@ -77,7 +77,7 @@ describe('idle groups', () => {
     expect(groups.status(1)).toMatchObject({ role: 'leader', term, quiescent: true });
   });
 
-  test('a read on a follower starts the clocks and is linearizable', async () => {
+  test('a read on a follower wakes the group and is linearizable', async () => {
     const world = await idle([1]);
     await world.virtual.advance(60_000);
     await world.settle(world.node(2).groups.readIndex(1));
@@ -92,7 +92,7 @@ describe('idle groups', () => {
     await world.settle(world.leader(1)!.groups.proposeToGroup(1, utf8Encode('a')));
   });
 
-  test('while a member’s host is dead the group beats, and it stops again when the member is back', async () => {
+  test('a group keeps sending heartbeats while a member’s host is dead, and quiesces when it returns', async () => {
     const world = await idle([1]);
     await world.node(3).crash();
     await world.virtual.advance(5_000);
@@ -102,7 +102,7 @@ describe('idle groups', () => {
     expect(world.alive()).toHaveLength(3);
   });
 
-  test('a question or a confirmation that is lost delays it, and harms nothing', async () => {
+  test('a lost quiesce request or response only delays quiescence', async () => {
     const world = await RaftWorld.of(3, [1], { quiescence: true });
     let n = 0;
     world.network.faults.lost = () => n++ % 3 === 0;
@@ -114,13 +114,13 @@ describe('idle groups', () => {
     expect(allQuiescent(world)).toBe(true);
   });
 
-  test('a learner stops and starts with the others', async () => {
+  test('a learner quiesces and wakes with the voters', async () => {
     const world = await withLearner();
     await world.settle(world.node(1).groups.proposeToGroup(1, utf8Encode('a')));
     await world.until(() => world.node(4).machine(1).texts.includes('a'));
   });
 
-  test('a learner that wrongly took its sleeping leader for dead finds it again', async () => {
+  test('a learner that wrongly suspected its quiescent leader finds it again', async () => {
     const world = await withLearner();
     const { groups } = world.node(4);
     groups.hostDead(1);
@@ -130,7 +130,7 @@ describe('idle groups', () => {
     await world.until(() => groups.status(1).leader === 1, 5_000);
   });
 
-  test('a learner that comes back while its leader asks the others to stop gets what it lacks', async () => {
+  test('a learner that returns while the leader is quiescing the group catches up', async () => {
     const world = await withLearner();
     world.network.isolate(4);
     await world.settle(world.node(1).groups.proposeToGroup(1, utf8Encode('while it was away')));
@@ -141,7 +141,7 @@ describe('idle groups', () => {
     await world.until(() => allQuiescent(world));
   });
 
-  test('a voter that agrees to stop, and dies before the others have agreed, keeps its leader awake', async () => {
+  test('a voter that agrees to quiesce, then dies before the others agree, keeps its leader awake', async () => {
     const world = await idle([1]);
     world.network.faults.delay = () => 5;
     const leader = world.node(1).groups.set.get(1)!;
@@ -156,28 +156,28 @@ describe('idle groups', () => {
     expect(world.node(1).groups.status(1)).toMatchObject({ role: 'leader', quiescent: false });
   });
 
-  test('without liveness of hosts no clock stops', async () => {
+  test('no group quiesces without host liveness', async () => {
     const world = await RaftWorld.of(3, [1]);
     await world.awaitLeader(1);
     await world.virtual.advance(60_000);
     expect(world.alive().some((node) => node.groups.status(1).quiescent)).toBe(false);
   });
 
-  test('a leader that stops by its own fault wakes its followers, which elect another', async () => {
+  test('a leader that stops on an error wakes its followers, which elect another', async () => {
     const world = await idle([1]);
     await world.virtual.advance(60_000);
     world.node(1).groups.set.get(1)!.fail(new Error('broken'));
     await world.until(() => [2, 3].some((id) => world.node(id).leads(1)), 5_000);
   });
 
-  test('a replica that leaves its node while it leads wakes its followers, which elect another', async () => {
+  test('a leader that is removed from its node wakes its followers, which elect another', async () => {
     const world = await idle([1]);
     await world.virtual.advance(60_000);
     await world.settle(world.node(1).groups.removeGroup(1));
     await world.until(() => [2, 3].some((id) => world.node(id).leads(1)), 5_000);
   });
 
-  test('a host that dies right after its question was answered is noticed, though the turn has not come to an end', async () => {
+  test('a follower notices the death of the leader’s host in the same loop turn in which it agreed to quiesce', async () => {
     const world = await RaftWorld.of(3, [1], { quiescence: true });
     await world.elect(1, 1);
     const group = world.node(2).groups.set.get(1)!;
@@ -191,7 +191,7 @@ describe('idle groups', () => {
     expect([group.raw.quiesced, group.raw.leader]).toEqual([false, 0]);
   });
 
-  test('a candidate that wakes a follower does not depose the leader that sleeps on: it is woken too', async () => {
+  test('a vote request to a follower also wakes the quiescent leader, which keeps its term', async () => {
     for (const preVote of [true, false]) {
       const world = await idle([1], { rules: { preVote } });
       await world.virtual.advance(60_000);
@@ -207,7 +207,7 @@ describe('idle groups', () => {
     }
   });
 
-  test('a broken connection wakes only the groups that both hosts have a part in', async () => {
+  test('a broken connection wakes only the groups with replicas on both hosts', async () => {
     const world = new RaftWorld({ quiescence: true });
     for (const id of [1, 2, 3, 4]) {
       const groups = [1, ...(id < 4 ? [2] : []), ...(id > 1 ? [3] : [])];
@@ -225,8 +225,8 @@ describe('idle groups', () => {
   });
 });
 
-describe('a leader whose host is dead is not waited for', () => {
-  test('of the election timeout only the random part passes, whether the clocks stood or not', async () => {
+describe('when the leader’s host is reported dead', () => {
+  test('followers wait only for the random part of the election timeout, quiescent or not', async () => {
     for (const isIdle of [true, false]) {
       for (let seed = 1; seed <= 5; seed++) {
         const world = await idle([1], { seed });
@@ -239,7 +239,7 @@ describe('a leader whose host is dead is not waited for', () => {
     }
   });
 
-  test('but where a leader that lives would be deposed by that, the whole timeout passes', async () => {
+  test('followers wait for the whole election timeout without pre-vote, since they could depose a live leader', async () => {
     const world = await idle([1], { rules: { preVote: false } });
     await world.node(1).crash();
     await world.virtual.advance(495);
@@ -248,7 +248,7 @@ describe('a leader whose host is dead is not waited for', () => {
     await world.until(() => world.leader(1) !== undefined, 5_000);
   });
 
-  test('and if it lives after all, it leads on', async () => {
+  test('a leader that is in fact alive keeps its term', async () => {
     const world = await idle([1]);
     const { term } = world.node(1).groups.status(1);
     for (let at = 0; at < 20; at++) {

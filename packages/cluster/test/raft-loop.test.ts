@@ -3,7 +3,7 @@ import { describe, expect, test } from 'vitest';
 import { RaftWorld } from './world/raft-world.js';
 
 describe('three nodes', () => {
-  test('elect, replicate, apply everywhere in the same order', async () => {
+  test('elect a leader, replicate, and apply in the same order everywhere', async () => {
     const world = await RaftWorld.of(3, [1]);
     const leader = await world.awaitLeader(1);
     const outcomes = await world.settle(

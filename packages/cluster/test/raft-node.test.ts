@@ -67,7 +67,7 @@ class Trio {
   }
 }
 
-describe('RaftNode: one group alone', () => {
+describe('RaftNode: a single group', () => {
   test('three members over sockets and files: submit, read, leader stopped, restart, catch up by snapshot', async () => {
     const trio = new Trio();
     for (const id of [1, 2, 3]) await trio.start(id);
@@ -104,7 +104,7 @@ describe('RaftNode: one group alone', () => {
     for (const id of [1, 2, 3]) await trio.stop(id);
   });
 
-  test('propose and whenLeader work on every member; storage and transports are closed by stop', async () => {
+  test('propose and whenLeader work on every member, and stop closes storage and transports', async () => {
     const world = new VirtualWorld({ seed: 5 });
     const network = new MemoryNetwork({ runtime: world.createRuntime(), latency: 1 });
     const files = [1, 2, 3].map(() => new MemoryFiles());
@@ -128,7 +128,7 @@ describe('RaftNode: one group alone', () => {
     await world.settle(again.stop());
   });
 
-  test('a log with groups of another kind of node is refused, and keeps them', async () => {
+  test('a log with groups of another kind of node is rejected and left intact', async () => {
     const world = new VirtualWorld();
     const runtime = world.createRuntime();
     const files = new MemoryFiles();
@@ -156,7 +156,7 @@ describe('RaftNode: one group alone', () => {
     await world.settle(storage.close());
   });
 
-  test('before start: NotReady; after stop: Shutdown, definite', async () => {
+  test('calls fail with NotReady before start, and definitely with Shutdown after stop', async () => {
     const trio = new Trio();
     const node = await trio.start(1);
     await trio.world.settle(node.stop());
@@ -167,7 +167,7 @@ describe('RaftNode: one group alone', () => {
     }
   });
 
-  test('members that make no sense are refused', () => {
+  test('invalid member lists are rejected', () => {
     const trio = new Trio();
     const rest = {
       transport: trio.network.transport('z'),
@@ -189,7 +189,7 @@ describe('RaftNode: one group alone', () => {
   });
 });
 
-test('read waits for a leader, also through an election, until its timeout or its signal', async () => {
+test('read waits for a leader, even through an election, until it times out or is aborted', async () => {
   const group = new RaftNodes();
   const { world } = group;
   const first = await group.start(1);

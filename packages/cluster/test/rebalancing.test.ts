@@ -37,8 +37,8 @@ function loads(world: ClusterWorld): number[] {
   return counts.toSorted((a, b) => a - b);
 }
 
-describe('a cluster that grows', () => {
-  test('from three nodes to six spreads its groups evenly, each keeps three voters, and what was written stays', async () => {
+describe('a growing cluster', () => {
+  test('spreads its groups evenly from three nodes to six, keeping three voters per group and all data', async () => {
     const { world, seeds } = await threeNodes();
     for (const group of GROUPS) {
       await world.settle((world.leader(group) as ClusterWorldNode).node.proposeToGroup(group, utf8Encode(`g${group}`)));
@@ -64,7 +64,7 @@ describe('a cluster that grows', () => {
     expect(Math.max(...counts) - Math.min(...counts)).toBeLessThanOrEqual(1);
   });
 
-  test('by nodes that join two seconds apart copies no replica in vain', async () => {
+  test('copies no replica needlessly when nodes join two seconds apart', async () => {
     const { world, seeds } = await threeNodes();
     for (const name of ['d', 'e', 'f']) {
       await world.node(name).start({ seeds });
@@ -76,7 +76,7 @@ describe('a cluster that grows', () => {
     expect(reports.flatMap(({ moves }) => moves).length).toBe(12);
   });
 
-  test('over zones has each group in all of them', async () => {
+  test('places a replica of each group in every zone', async () => {
     const world = new ClusterWorld({ config: QUICK });
     const names = ['a', 'b', 'c', 'd', 'e', 'f'];
     const seeds = names.slice(0, 3).map((name) => world.node(name).address);
@@ -91,8 +91,8 @@ describe('a cluster that grows', () => {
   });
 });
 
-describe('a node that dies', () => {
-  test('is replaced after a while, and comes back as one that has room', async () => {
+describe('a dead node', () => {
+  test('has its replicas replaced after a delay, and receives replicas again when it returns', async () => {
     const { world, seeds } = await threeNodes();
     const d = world.node('d');
     await d.start({ seeds });
@@ -112,7 +112,7 @@ describe('a node that dies', () => {
     expect(dead.node.groupStatuses().filter(({ group }) => group !== 0).length).toBe(6);
   });
 
-  test('is waited for if it is told so', async () => {
+  test('keeps its replicas if automatic replacement is turned off', async () => {
     const { world, seeds } = await threeNodes({ replaceDeadAfterMs: 0 });
     await world.node('d').start({ seeds });
     await eventually(world, () => loads(world).join() === '6,6,6,6');

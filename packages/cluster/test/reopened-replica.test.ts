@@ -42,7 +42,7 @@ test.each([
   { restarts: false, checkQuorum: true },
   { restarts: true, checkQuorum: true },
   { restarts: false, checkQuorum: false },
-])('a node that returns to a group does not use its former terms again: %j', async ({ restarts, checkQuorum }) => {
+])('a node that rejoins a group does not reuse its earlier terms: %j', async ({ restarts, checkQuorum }) => {
   const { world, leader, stale, returning, substitute, move } = await fiveNodes({ preVote: false, checkQuorum });
   // It campaigns in vain, and the group never hears of these terms.
   for (const { name } of [leader, stale, substitute]) world.network.disconnect(returning.name, name);
@@ -62,7 +62,7 @@ test.each([
   expect(returning.node.groupStatus(1).term).toBeGreaterThan(term);
 });
 
-test('a node that returns to a group with an empty log does not elect a candidate that missed its removal', async () => {
+test('a node that rejoins a group with an empty log does not elect a candidate that missed its removal', async () => {
   const { world, leader, stale, returning, substitute, move } = await fiveNodes();
   world.network.isolate(stale.name);
   await move(returning, substitute);

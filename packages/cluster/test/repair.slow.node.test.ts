@@ -40,8 +40,8 @@ async function converged(world: ClusterWorld, nodes: readonly ClusterWorldNode[]
   expect(nodes.map(({ machines }) => machines.get(1)?.texts)).toEqual(nodes.map(() => texts));
 }
 
-describe('a group that lost its majority', () => {
-  test('is planned without a change, continues on its survivor, grows back, and refuses the lost nodes', async () => {
+describe('repairing a group that lost its quorum', () => {
+  test('a dry run changes nothing; the repaired group continues on its survivor, regrows, and rejects the lost nodes', async () => {
     const { world, a, b, c, d, e } = await started();
     const lostNodes = [a.node.nodeId, b.node.nodeId].toSorted((x, y) => x - y);
     await expect(world.settle(d.node.repair({ groups: [1] }))).rejects.toThrow('group 1 needs no repair: 3 of its 3');
@@ -73,7 +73,7 @@ describe('a group that lost its majority', () => {
     await converged(world, [c, d, e], ['before', 'after']);
   });
 
-  test('continues on the survivor with the newest log, and the other takes its history', async () => {
+  test('the survivor with the newest log is chosen, and the other survivor adopts its log', async () => {
     const { world, a, b, c, d, e } = await started({ config: { replicationFactor: 4 } });
     await world.until(() => world.settled(4));
     c.crash();
@@ -86,7 +86,7 @@ describe('a group that lost its majority', () => {
     await converged(world, [c, d, e], ['before', 'missed by c']);
   });
 
-  test('continues on a learner, and starts empty only when told to', async () => {
+  test('a learner can be the survivor, and a group restarts empty only on request', async () => {
     const { world, a, b, c, d, e } = await started({ config: { replicationFactor: 1 } });
     const page = world.node('page');
     await page.start({ seeds: [b.address], voter: false, learnerGroups: [1] });
@@ -105,7 +105,7 @@ describe('a group that lost its majority', () => {
     expect(world.leader(1)?.machines.get(1)?.texts).toEqual(['anew']);
   });
 
-  test('is repaired at whatever moment its survivor, or the leader of group 0, crashes and restarts', async () => {
+  test('the repair completes whenever the survivor or the leader of group 0 crashes and restarts', async () => {
     for (let steps = 0, isOver = false; !isOver; steps += 1 + steps) {
       const { world, a, b, c, d, e } = await started({ seed: steps });
       await lose(world, a, b);
@@ -121,7 +121,7 @@ describe('a group that lost its majority', () => {
     }
   });
 
-  test('is repaired again from the other survivor if the chosen one is lost halfway', async () => {
+  test('the repair is repeated from the other survivor if the chosen one is lost halfway', async () => {
     const { world, a, b, c, d, e } = await started({ config: { replicationFactor: 4 } });
     const [f, g] = [world.node('f'), world.node('g')];
     for (const node of [f, g]) await node.start({ seeds: [e.address] });
@@ -143,7 +143,7 @@ describe('a group that lost its majority', () => {
     await converged(world, [other, e, f, g], ['before']);
   });
 
-  test('cannot be repaired online while group 0 has no majority', async () => {
+  test('an online repair is impossible while group 0 has no quorum', async () => {
     const { world, a, b, c, d } = await started();
     await lose(world, a, b, d);
     await expect(world.settle(c.node.repair())).rejects.toThrow('use "flotilla recover"');

@@ -19,7 +19,7 @@ const replaceTwoByFour: ConfChangeV2 = {
   context: new Uint8Array(0),
 };
 
-test('a policy hears who was heard of lately, and one that says later is asked again', async () => {
+test('a promotion policy is told which nodes were recently active, and is asked again if it answers “later”', async () => {
   const heard: string[] = [];
   let wanted = false;
   const world = await RaftWorld.of(3, [1], {

@@ -12,7 +12,7 @@ async function started(replicationFactor: number): Promise<{ world: ClusterWorld
   return { world, a: world.node('a') };
 }
 
-test('the replication factor goes up and down, keeps the data, and outlives a restart with the founding value', async () => {
+test('the replication factor can be raised and lowered without data loss, and survives a restart with the initial setting', async () => {
   const { world, a } = await started(1);
   await world.settle(a.node.proposeToGroup(1, Uint8Array.of(7)));
   for (const factor of [3, 5, 4, 1, 2, 3]) {
@@ -28,7 +28,7 @@ test('the replication factor goes up and down, keeps the data, and outlives a re
   await world.until(() => world.leader(1)?.machines.get(1)?.applied.length === 1);
 });
 
-test('a lower factor drops the replicas of dead nodes, and a higher one does not count on them', async () => {
+test('lowering the replication factor drops replicas on dead nodes, and raising it does not rely on dead nodes', async () => {
   const { world, a } = await started(5);
   for (const name of ['d', 'e']) world.node(name).crash();
   await world.virtual.advance(5_000);
@@ -41,7 +41,7 @@ test('a lower factor drops the replicas of dead nodes, and a higher one does not
   expect(a.node.status().replicationFactor).toBe(1);
 });
 
-test('the replication factor stays as it is below cluster level 3', async () => {
+test('the replication factor cannot change below cluster level 3', async () => {
   const world = new ClusterWorld({ config: { numGroups: 1, maxClusterLevel: 2 } });
   const [a] = (await world.startCluster('a')) as [ClusterWorldNode];
   await expect(a.node.setReplicationFactor(1)).rejects.toThrow(/IncompatibleVersion.*needs cluster level 3/);

@@ -6,7 +6,7 @@ function hasLeader({ node }: ClusterWorldNode, group: number): number | undefine
   return family?.samples.find(({ labels }) => labels['group'] === String(group))?.value;
 }
 
-test('nodes without a replica report a group whose replicas are all down, and its leader when it is back', async () => {
+test('nodes without a replica report that all replicas of a group are down, and report its leader when it returns', async () => {
   const world = new ClusterWorld({ config: { numGroups: 1, replicationFactor: 1, rebalanceIntervalMs: 0 } });
   const nodes = await world.startCluster('a', 'b', 'c');
   await world.until(() => world.settled(1) && nodes.every(({ node }) => node.groupStatus(0).members.length === 3));
@@ -32,7 +32,7 @@ test('nodes without a replica report a group whose replicas are all down, and it
   await world.until(() => leader() === nodeId);
 });
 
-test('a learner that remembers the leader of a group without a majority is not ready', async () => {
+test('a learner is not ready if its group has no quorum, even if it remembers a leader', async () => {
   const world = new ClusterWorld({ config: { numGroups: 1, rebalanceIntervalMs: 0 } });
   const nodes = await world.startCluster('a', 'b', 'c', 'd', 'e', 'f');
   await world.until(() => world.settled(3) && world.leader(0)?.node.groupStatus(0).members.length === 5, 180_000);

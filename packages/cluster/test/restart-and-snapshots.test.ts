@@ -24,7 +24,7 @@ function numbered(prefix: string, count: number): string[] {
 }
 
 describe('restart', () => {
-  test('three nodes killed at once come back with all that was acknowledged', async () => {
+  test('three nodes killed at once restart with all acknowledged writes', async () => {
     const world = await RaftWorld.of(3, [1]);
     const leader = await world.awaitLeader(1);
     const texts = numbered('t', 30);
@@ -50,7 +50,7 @@ describe('restart', () => {
     expect([raw.term, raw.vote]).toEqual([term, 1]);
   });
 
-  test('the leader crashes under load: nothing acknowledged is lost, and it catches up', async () => {
+  test('a leader that crashes under load loses no acknowledged write, and catches up', async () => {
     const world = await RaftWorld.of(3, [1]);
     const first = await world.awaitLeader(1);
     const acknowledged: string[] = [];
@@ -94,8 +94,8 @@ describe('restart', () => {
   });
 });
 
-describe('membership changes and the disk', () => {
-  test('a change is applied only once the disk knows that it is committed: two voters that shrink to one elect after a crash', async () => {
+describe('durability of membership changes', () => {
+  test('a change is applied only after its commit is durable, so two voters that shrink to one can elect after a crash', async () => {
     const world = await RaftWorld.of(2, [1]);
     const leader = await world.elect(1, 1);
     await proposeAll(world, leader, 1, ['a']);
@@ -112,7 +112,7 @@ describe('membership changes and the disk', () => {
 });
 
 describe('snapshots and compaction', () => {
-  test('the log is cut by policy, and a restart delivers just behind the restored snapshot, nothing twice', async () => {
+  test('the log is compacted by policy, and a restart applies only the entries after the snapshot', async () => {
     const world = await RaftWorld.of(1, [1], { snapshotting: SMALL });
     const node = world.node(1);
     node.groups.campaign(1);
@@ -132,7 +132,7 @@ describe('snapshots and compaction', () => {
     expect(node.machine(1).batches.reduce((a, b) => a + b, 0)).toBeLessThan(40);
   });
 
-  test('a follower behind the log gets a snapshot, then entries, once', async () => {
+  test('a follower behind the compacted log gets one snapshot, then entries', async () => {
     const world = await RaftWorld.of(3, [1], { snapshotting: SMALL });
     const leader = await world.elect(1, 1);
     await world.node(3).crash();
@@ -195,7 +195,7 @@ describe('snapshots and compaction', () => {
     expect(world.node(3).machine(1).applied).toEqual(leader.machine(1).applied);
   });
 
-  test('a read that fails while a snapshot is installed, or at a restart, is tried again; one that goes on failing stops the group', async () => {
+  test('a failed snapshot read is retried during installation and restart, and persistent failure stops the group', async () => {
     const world = await RaftWorld.of(3, [1], { snapshotting: SMALL });
     const leader = await world.elect(1, 1);
     const behind = world.node(3);
@@ -215,7 +215,7 @@ describe('snapshots and compaction', () => {
     expect(behind.groups.status(1).stopped).toContain('a bad read');
   });
 
-  test('a crash between the stored file and the log of an installation is mended at the next start', async () => {
+  test('a crash between storing a received snapshot and logging it is repaired at the next start', async () => {
     const world = await RaftWorld.of(3, [1], { snapshotting: SMALL });
     const leader = await world.elect(1, 1);
     await world.node(3).crash();
@@ -235,7 +235,7 @@ describe('snapshots and compaction', () => {
     expect(world.node(3).machine(1).applied).toEqual(leader.machine(1).applied);
   });
 
-  test('a transfer that breaks goes on where it broke', async () => {
+  test('an interrupted snapshot transfer resumes at its offset', async () => {
     const world = await RaftWorld.of(3, [1], { snapshotting: { ...SMALL, chunkBytes: 1000 } });
     const leader = await world.elect(1, 1);
     for (const node of world.alive()) node.machine(1).ballast = 50_000;
@@ -258,7 +258,7 @@ describe('snapshots and compaction', () => {
     await world.until(() => world.node(3).machine(1).applied.length === 100);
   });
 
-  test('a group that is dropped while its snapshot arrives is gone at once', async () => {
+  test('a group that is removed while it receives a snapshot is gone at once', async () => {
     const world = await RaftWorld.of(3, [1], { snapshotting: { ...SMALL, chunkBytes: 1000, bytesPerSecond: 20_000 } });
     const leader = await world.elect(1, 1);
     for (const node of world.alive()) node.machine(1).ballast = 50_000;
@@ -272,7 +272,7 @@ describe('snapshots and compaction', () => {
     expect([world.node(3).snapshots.partials.size, world.node(3).snapshots.contents.size]).toEqual([0, 0]);
   });
 
-  test('a damaged chunk is refused, and the transfer is tried again', async () => {
+  test('a corrupt chunk is rejected, and the transfer is retried', async () => {
     const world = await RaftWorld.of(3, [1], { snapshotting: { ...SMALL, chunkBytes: 1000 } });
     const leader = await world.elect(1, 1);
     await world.node(3).crash();
@@ -292,7 +292,7 @@ describe('snapshots and compaction', () => {
     expect(leader.data.metrics.errors.snapshot).toBeGreaterThan(0);
   });
 
-  test('a snapshot carries the configuration as of its index, and one from before a member was added is not sent to it', async () => {
+  test('a snapshot carries the configuration at its index, and is not sent to a member that was added later', async () => {
     const world = await RaftWorld.of(1, [1], { snapshotting: SMALL });
     const leader = world.node(1);
     leader.groups.campaign(1);
@@ -307,7 +307,7 @@ describe('snapshots and compaction', () => {
     expect(world.node(2).groups.status(1)).toMatchObject({ members: [1], learners: [2] });
   });
 
-  test('a snapshot that was asked for is durable when it resolves', async () => {
+  test('a requested snapshot is durable when the call resolves', async () => {
     const world = await RaftWorld.of(1, [1]);
     const node = world.node(1);
     node.groups.campaign(1);
@@ -321,7 +321,7 @@ describe('snapshots and compaction', () => {
     expect(await world.outcome(node.data.snapshotNow(9))).toMatchObject({ code: 'GroupNotFound' });
   });
 
-  test('a missing snapshot file stops its group at start, and no other', async () => {
+  test('a missing snapshot file stops only its own group at start', async () => {
     const world = await RaftWorld.of(1, [1, 2], { snapshotting: SMALL });
     const node = world.node(1);
     node.groups.campaignAll();
@@ -355,7 +355,7 @@ describe('the disk', () => {
     expect(next.id).not.toBe(1);
   });
 
-  test('a stalled disk of the leader does not stop heartbeats of the loop, nor commits by the others', async () => {
+  test('a stalled disk on the leader stops neither its heartbeats nor commits by the followers', async () => {
     const world = await RaftWorld.of(3, [1]);
     const leader = await world.elect(1, 1);
     leader.log.stalled = true;
@@ -368,7 +368,7 @@ describe('the disk', () => {
     expect(await world.settle(outcome)).toMatchObject({ group: 1 });
   });
 
-  test('a disk that hangs for long silences its node, so that leadership moves; it comes back when the disk does', async () => {
+  test('a node whose disk hangs for long goes silent so that leadership moves, and returns when the disk does', async () => {
     const world = await RaftWorld.of(3, [1]);
     const leader = await world.elect(1, 1);
     leader.log.stalled = true;
@@ -384,7 +384,7 @@ describe('the disk', () => {
     await world.until(() => leader.leads(1));
   });
 
-  test('writes of a turn go to the disk as one batch, queued ones merge, and a moved commit index alone is never written', async () => {
+  test('a loop turn’s writes form one batch, queued batches merge, and a commit index alone is never written', async () => {
     const world = await RaftWorld.of(1, [1, 2, 3]);
     const node = world.node(1);
     node.groups.campaignAll();
@@ -416,7 +416,7 @@ describe('the disk', () => {
 });
 
 describe('the network', () => {
-  test('a peer that is down costs a bounded queue, nothing more', async () => {
+  test('the send queue for a peer that is down stays bounded', async () => {
     const world = await RaftWorld.of(3, [1]);
     const leader = await world.elect(1, 1);
     await world.node(3).crash();
@@ -447,7 +447,7 @@ describe('the network', () => {
 });
 
 describe('promotion', () => {
-  test('a learner that has caught up is promoted, one conf change at a time, and others when asked again', async () => {
+  test('caught-up learners are promoted one conf change at a time, and others when promotions are reconsidered', async () => {
     const wanted = new Set([4]);
     const world = await RaftWorld.of(3, [1], {
       promotion: {
@@ -478,7 +478,7 @@ describe('promotion', () => {
   });
 });
 
-test('stop fails what waits with Shutdown, and nothing is taken afterwards', async () => {
+test('stop fails pending requests with Shutdown, and rejects new ones', async () => {
   const world = await RaftWorld.of(3, [1]);
   const leader = await world.elect(1, 1);
   for (const id of [2, 3]) await world.node(id).crash();

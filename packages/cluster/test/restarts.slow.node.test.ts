@@ -20,7 +20,7 @@ async function put(world: ClusterWorld, group: number, text: string): Promise<vo
 const texts = (node: ClusterWorldNode, group: number) => node.machines.get(group)?.texts ?? [];
 
 describe('restarts', () => {
-  test('all three killed at once come back with all acknowledged data', async () => {
+  test('three nodes killed at once restart with all acknowledged data', async () => {
     const world = new ClusterWorld();
     const nodes = await settledThree(world);
     for (let i = 0; i < 16; i++) await put(world, 1 + (i % 8), `put ${i}`);
@@ -33,7 +33,7 @@ describe('restarts', () => {
     }
   });
 
-  test('a node whose snapshot of group 0 is as new as its log is ready again although nothing more is committed', async () => {
+  test('a node whose snapshot of group 0 covers its whole log becomes ready without a new commit', async () => {
     const world = new ClusterWorld({ config: { numGroups: 1, compaction: { entries: 4 } } });
     const nodes = await settledThree(world);
     const [a, b] = nodes;
@@ -49,7 +49,7 @@ describe('restarts', () => {
     expect(isAtEnd()).toBe(true);
   });
 
-  test('all three come back at other addresses, find each other by the seeds, and the topology follows', async () => {
+  test('three nodes that restart at new addresses find each other through the seeds, and the topology is updated', async () => {
     const world = new ClusterWorld();
     const nodes = await settledThree(world);
     await put(world, 1, 'before');
@@ -66,7 +66,7 @@ describe('restarts', () => {
     expect(nodes.map(({ node }) => node.nodeId).toSorted()).toEqual([1, 2, 3]);
   });
 
-  test('one node comes back at another address, and the others, which do not know where, are found by it', async () => {
+  test('a node that restarts at a new address reconnects to the others, which do not know that address', async () => {
     const world = new ClusterWorld();
     const [, b] = await settledThree(world);
     b.crash();
@@ -77,7 +77,7 @@ describe('restarts', () => {
     );
   });
 
-  test('leadership of data groups becomes even within one after start, and again after a crash and a restart', async () => {
+  test('leader counts differ by at most one between nodes after start, and again after a crash and restart', async () => {
     const world = new ClusterWorld();
     const [, b] = await settledThree(world);
     const isEven = (): boolean => {
@@ -96,7 +96,7 @@ describe('restarts', () => {
     expect(world.running.map((node) => node.eventsNamed('leader.changed').length)).toEqual(before);
   });
 
-  test('each acquisition of the leadership of group 0 has an epoch of its own, the same for all nodes, and kept', async () => {
+  test('each new leadership of group 0 gets its own epoch, which is durable and the same on all nodes', async () => {
     const world = new ClusterWorld();
     const nodes = await settledThree(world);
     const epochs = new Set<number>();
@@ -124,7 +124,7 @@ describe('restarts', () => {
     }
   });
 
-  test('a wiped node is refused under its old identity, then replaced by a new one', async () => {
+  test('a wiped node is rejected under its old identity, then replaced by a new node', async () => {
     const world = new ClusterWorld();
     const [a, b, c] = await settledThree(world);
     await put(world, 1, 'kept');
@@ -148,7 +148,7 @@ describe('restarts', () => {
     await world.until(() => texts(c, 1).includes('kept'));
   });
 
-  test('the smallest seed does not found a second cluster when its disk is wiped', async () => {
+  test('the smallest seed does not bootstrap a second cluster after its disk is wiped', async () => {
     const world = new ClusterWorld();
     const [a, b] = await settledThree(world);
     const { clusterId } = b.node;
@@ -164,7 +164,7 @@ describe('restarts', () => {
     expect(a.node.nodeId).toBe(4);
   });
 
-  test('a log that was lost beside its catalog is not taken for a new one', async () => {
+  test('a node that has its catalog but lost its log does not treat the log as new', async () => {
     const world = new ClusterWorld();
     const [, b] = await settledThree(world);
     await world.virtual.advance(1_000);
@@ -175,7 +175,7 @@ describe('restarts', () => {
     await expect(b.node.whenReady()).rejects.toMatchObject({ code: 'StorageCorrupt' });
   });
 
-  test('a node whose catalog failed ends, as one whose log failed does, and goes on when it is started again', async () => {
+  test('a catalog failure stops the node, as a log failure does, and the node works after a restart', async () => {
     const world = new ClusterWorld();
     const [a, b] = await settledThree(world);
     b.files.onCall = ({ path, operation }) =>
@@ -191,7 +191,7 @@ describe('restarts', () => {
     await world.until(() => b.node.topology().version === a.node.topology().version);
   });
 
-  test('a node with another id in its configuration than on its disk does not start', async () => {
+  test('a node does not start if its configured id differs from the id on its disk', async () => {
     const world = new ClusterWorld();
     const [, b] = await settledThree(world);
     await b.stop();

@@ -44,7 +44,7 @@ function threeNodes(seed: number): { world: ClusterWorld; nodes: ClusterWorldNod
 
 const phases = (nodes: readonly ClusterWorldNode[]): string[] => nodes.map(({ node }) => node.lifecycle.phase);
 
-test('a restored node comes up while its seeds are down, and they join it with empty disks', async () => {
+test('a restored node starts while its seeds are down, and they join it with empty disks', async () => {
   const { world, nodes, seeds } = threeNodes(1);
   const [a, b, c] = nodes as [ClusterWorldNode, ClusterWorldNode, ClusterWorldNode];
   const clusterId = await restore([c]);
@@ -63,7 +63,7 @@ test('a restored node comes up while its seeds are down, and they join it with e
   expect(a.node.topology().nodes.get(1)?.addresses).toEqual([c.address]);
 });
 
-test('empty seeds that start a moment before a restored node join it, and found no cluster of their own', async () => {
+test('empty seeds that start just before a restored node join it instead of bootstrapping their own cluster', async () => {
   const { world, nodes, seeds } = threeNodes(6);
   const [a, b, c] = nodes as [ClusterWorldNode, ClusterWorldNode, ClusterWorldNode];
   const clusterId = await restore([c]);
@@ -74,7 +74,7 @@ test('empty seeds that start a moment before a restored node join it, and found 
   expect(nodes.map(({ node }) => node.clusterId)).toEqual([clusterId, clusterId, clusterId]);
 });
 
-test('the shares of several nodes form one cluster, in which no node holds all groups', async () => {
+test('backups of several nodes restore into one cluster, even though no node holds all groups', async () => {
   const world = new ClusterWorld({ seed: 2 });
   const nodes = ['a', 'b', 'c', 'd'].map((name) => world.node(name));
   const voters = [1, 2, 3, 4].map((without) => [1, 2, 3, 4].filter((id) => id !== without));
@@ -91,11 +91,11 @@ test('the shares of several nodes form one cluster, in which no node holds all g
   );
 });
 
-describe('nodes that were each restored', () => {
+describe('nodes that were restored separately', () => {
   test.each([
     { ids: [1, 2, 3], options: { replaces: LOST } },
     { ids: [1, 1, 1], options: {} },
-  ])('and start together all wait, until all but one are empty: %j', async ({ ids, options }) => {
+  ])('all wait if they start together, until all but one are wiped: %j', async ({ ids, options }) => {
     const { world, nodes, seeds } = threeNodes(3);
     for (const [at, node] of nodes.entries()) await restore([node], { ...options, nodeId: ids[at]! });
     await world.settle(Promise.all(nodes.map((node) => node.launch({ seeds }))));
@@ -114,7 +114,7 @@ describe('nodes that were each restored', () => {
     await world.until(() => nodes.every(({ machines }) => machines.get(1)?.texts[0] === 'restored 1'));
   });
 
-  test('and start in turn leave the first one serving, and keep waiting when it stops', async () => {
+  test('leave the first one serving if they start in turn, and keep waiting when it stops', async () => {
     const { world, nodes, seeds } = threeNodes(4);
     for (const node of nodes.slice(0, 2)) await restore([node], { replaces: LOST });
     // A copy has the same ids.
@@ -130,7 +130,7 @@ describe('nodes that were each restored', () => {
     expect(phases(nodes.slice(1))).toEqual(['bootstrapping', 'bootstrapping']);
   });
 
-  test('and start cut off from each other do not go on once they meet', async () => {
+  test('stop serving when they meet after starting in separate partitions', async () => {
     const { world, nodes, seeds } = threeNodes(5);
     world.network.partition([['a'], ['b'], ['c']]);
     for (const node of nodes) {

@@ -82,14 +82,14 @@ test('a live voter stays until its replacement has restored its snapshot', async
   expect(learner.machines.get(1)?.texts.length).toBe(50);
 });
 
-test('a dead voter is replaced during that restore', async () => {
+test('a dead voter is replaced while its replacement is still restoring its snapshot', async () => {
   const { world, follower, learner, isReplaced } = await withRestoringLearner();
   follower.crash();
   await world.until(isReplaced);
   expect(learner.machines.get(1)?.texts).toEqual([]);
 });
 
-test('a group forks after its voters have restored their snapshots, so none needs the child sent', async () => {
+test('a group forks only after its voters have restored their snapshots, so none needs a snapshot of the child', async () => {
   const { world, leader, endRestore } = await withRestoringVoter();
   const split = leader.node.split(1);
   await world.virtual.advance(2_000);
@@ -100,7 +100,7 @@ test('a group forks after its voters have restored their snapshots, so none need
   expect(world.leader(2)).toBe(leader);
 });
 
-test('a restore that does not end delays a split, and does not block it', async () => {
+test('a restore that never finishes delays a split but does not block it', async () => {
   const { world, leader } = await withRestoringVoter();
   expect(await world.settle(leader.node.split(1), 10_000)).toMatchObject({ child: 2 });
 });

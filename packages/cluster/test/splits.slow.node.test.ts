@@ -67,7 +67,7 @@ function preparing(machine: RecordingMachine): StateMachine {
   );
 }
 
-test('a prepared child starts from memory, and from its snapshot after a restart', async () => {
+test('a prepared child group starts from memory, and from its snapshot after a restart', async () => {
   const { world, nodes } = await started(preparing);
   await world.settle(nodes[2]!.node.split(1));
   await world.virtual.advance(1_000);

@@ -37,7 +37,7 @@ test.each<[string, object, string]>([
   }
 });
 
-test('without onFailed a mistake goes to the console, and the mended state machine finds all commands', async () => {
+test('without onFailed the error is logged to the console, and a fixed state machine replays all commands', async () => {
   const report = vi.spyOn(console, 'error').mockImplementation(() => undefined);
   const group = new RaftNodes();
   const options = { members: membersOf(1), snapshotting, onFailed: undefined as never };
@@ -54,7 +54,7 @@ test('without onFailed a mistake goes to the console, and the mended state machi
   expect(stateMachine.texts).toHaveLength(12);
 });
 
-test('a throw in refusal refuses the command in the same way on leader and followers', async () => {
+test('an exception in refusal() rejects the command identically on leader and followers', async () => {
   const group = new RaftNodes();
   for (const node of await group.startAll([1, 2, 3], () => ({ stateMachine: machineWith({ refusal: bug }) }))) {
     await expect(group.world.settle(node.propose(COMMAND))).rejects.toMatchObject({

@@ -2,9 +2,9 @@ import type { Runtime, Timer } from '@flotilla/runtime';
 import { describe, expect, test } from 'vitest';
 import { ClusterWorld } from './world/cluster-world.js';
 
-describe('a node that is stopped', () => {
+describe('stopping a node', () => {
   test.each([0, 1, 10, 500])(
-    'while it asks its neighbours whether there is a cluster, %i ms after its start, founds none beside theirs',
+    '%i ms after its start, while it probes its seeds, does not bootstrap a second cluster',
     async (ms) => {
       const world = new ClusterWorld({ config: { numGroups: 1 } });
       const [a, b] = await world.startCluster('a', 'b');
@@ -24,7 +24,7 @@ describe('a node that is stopped', () => {
     },
   );
 
-  test('at any moment of a join or a restart, twice and from two sides, ends, leaves no timers, and comes back', async () => {
+  test('twice and concurrently, at any moment of a join or restart, completes, leaves no timers and allows a restart', async () => {
     const problems: unknown[] = [];
     const world = new ClusterWorld({ config: { numGroups: 2 } });
     const [a] = await world.startCluster('a', 'b', 'c');
@@ -51,7 +51,7 @@ describe('a node that is stopped', () => {
     await world.allReady(d);
   });
 
-  test('closes what it was given although a listener cannot be closed, and says so; also where it failed before', async () => {
+  test('closes storage and transports and reports the error if a listener fails to close, even after the node failed', async () => {
     for (const before of ['running', 'failed'] as const) {
       const world = new ClusterWorld({ config: { numGroups: 1 } });
       const { transport } = world.network;

@@ -18,7 +18,7 @@ async function startedWithoutDisk(node: ClusterWorldNode, seeds: readonly string
 }
 
 describe('a server that starts once without its disk', () => {
-  test('has its address back when it is back with it, and the node that it was meanwhile is taken out', async () => {
+  test('regains its address when its disk returns, and the temporary node is removed', async () => {
     const world = new ClusterWorld({ config: { numGroups: 2 } });
     const [a, b, c] = (await world.startCluster('a', 'b', 'c')) as Three;
     await world.until(() => world.settled(3));
@@ -40,7 +40,7 @@ describe('a server that starts once without its disk', () => {
     ]);
   });
 
-  test('where there are two: the other one serves all the time, and the stray goes', async () => {
+  test('leaves the other of two servers serving throughout, and the temporary node is removed', async () => {
     const world = new ClusterWorld({ config: { numGroups: 2 } });
     const [a, b] = (await world.startCluster('a', 'b')) as [ClusterWorldNode, ClusterWorldNode];
     await world.virtual.advance(2_000);
@@ -56,7 +56,7 @@ describe('a server that starts once without its disk', () => {
     await world.settle(a.node.proposeToGroup(1, utf8Encode('x')), 5_000);
   });
 
-  test('is not taken out while it is the only node at its address', async () => {
+  test('is not removed while it is the only node at its address', async () => {
     const world = new ClusterWorld({ config: { numGroups: 2 } });
     const [a, b, c] = (await world.startCluster('a', 'b', 'c')) as Three;
     await world.until(() => world.settled(3));
@@ -68,7 +68,7 @@ describe('a server that starts once without its disk', () => {
   });
 });
 
-test('two nodes that advertise one address do not take it from each other for ever', async () => {
+test('two nodes that advertise the same address do not take it from each other forever', async () => {
   const world = new ClusterWorld({ config: { numGroups: 2 } });
   const [a, b, c] = (await world.startCluster('a', 'b', 'c')) as Three;
   await world.until(() => world.settled(3));

@@ -38,7 +38,7 @@ function follow(replica: Followed, event: TraceEvent): void {
   }
 }
 
-test('the trace of a node tells the whole log, term, vote, role, commit and applied index of each of its replicas', async () => {
+test('a node’s trace reports the whole log, term, vote, role, commit index and applied index of each replica', async () => {
   const replicas = new Map<string, Followed>();
   const of = (name: string, group: number): Followed => {
     const key = `${name}/${group}`;
@@ -79,7 +79,7 @@ test('the trace of a node tells the whole log, term, vote, role, commit and appl
   }
 });
 
-test('an observer given to a node hears of its first group, and of every message that leaves', async () => {
+test('a node’s observer is notified of its first group and of every outgoing message', async () => {
   const opened: number[] = [];
   const left: Message[] = [];
   const world = new ClusterWorld({

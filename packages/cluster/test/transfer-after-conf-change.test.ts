@@ -18,13 +18,13 @@ async function transferToLaggingNode(lagMs: number) {
   return { world, leader, term, transfer };
 }
 
-test('a successor campaigns as soon as it has applied a membership change', async () => {
+test('a transfer target campaigns as soon as it has applied a pending conf change', async () => {
   const { world, transfer } = await transferToLaggingNode(50);
   await world.virtual.settle(transfer, { deadlineMs: 100 });
   expect(world.node(2).groups.status(1).role).toBe('leader');
 });
 
-test('a successor that is too late does not disturb the leader', async () => {
+test('a transfer target that applies the conf change too late does not disrupt the leader', async () => {
   const { world, leader, term, transfer } = await transferToLaggingNode(2_000);
   await expect(world.settle(transfer)).rejects.toMatchObject({ code: 'Timeout' });
   await world.virtual.advance(3_000);

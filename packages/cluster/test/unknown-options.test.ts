@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { ClusterWorld } from './world/cluster-world.js';
 
-test('a change of the cluster refuses a dry run that it does not have, or a misspelt one', async () => {
+test('cluster changes reject an unsupported or misspelt dry-run option', async () => {
   const world = new ClusterWorld({ config: { numGroups: 1 } });
   const [first] = await world.startCluster('a');
   const { node } = first!;

@@ -64,7 +64,7 @@ function contents(store: KvStore, revision: number): unknown[] {
     .map(({ key, create, mod, version, lease, value }) => [key, create, mod, version, lease, [...value]]);
 }
 
-test('what was written by any commands is the same after a backup and a restore', async () => {
+test('backup and restore preserve the state that any sequence of commands produced', async () => {
   await fc.assert(
     fc.asyncProperty(
       fc.array(anyCommand(), { maxLength: 60 }),

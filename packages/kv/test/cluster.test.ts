@@ -72,7 +72,7 @@ describe('three nodes', () => {
     }
   });
 
-  test('a deposed leader never answers a linearizable read with what was overwritten elsewhere', async () => {
+  test('a deposed leader never answers a linearizable read with a value that was overwritten', async () => {
     const world = await threeNodes(2);
     const old = world.leader(1)!;
     const inside = world.client();
@@ -95,7 +95,7 @@ describe('three nodes', () => {
     for (const read of reads) if (typeof read !== 'string') expect(valueOf(read)).toBe('new');
   });
 
-  test('a leader that was cut off before it won reads only what its predecessor had acknowledged, or more', async () => {
+  test('a new leader that was partitioned before its election reads at least what its predecessor acknowledged', async () => {
     const world = await threeNodes(3);
     const client = world.client();
     for (let round = 0; round < 5; round++) {
@@ -119,7 +119,7 @@ describe('three nodes', () => {
     }
   });
 
-  test('a node that restarts never shows an empty or half-replayed state, at any step', async () => {
+  test('a restarting node never exposes an empty or half-replayed state', async () => {
     const world = await threeNodes(4);
     const client = world.client();
     for (let i = 0; i < 50; i++) await world.settle(client.propose(world.leader(1)!, 1, bare(put('k', `${i}`))));
@@ -268,7 +268,7 @@ const FAULTS: Readonly<Record<string, Fault>> = {
 
 describe('under load', () => {
   test.each(Object.keys(FAULTS))(
-    '%s: no acknowledged write is lost, no refused one appears, no read is stale',
+    '%s: no acknowledged write is lost, no rejected write appears, and no read is stale',
     async (fault) => {
       const world = await threeNodes(fault.length);
       const load = startLoad(world, 3);
@@ -338,8 +338,8 @@ async function equalStates(world: KvWorld): Promise<void> {
   }
 }
 
-describe('a watch over failures', () => {
-  test('goes on at another node from the last revision it has: every event once, in order, whole by revision', async () => {
+describe('a watch during failures', () => {
+  test('resumes on another node from its last revision, with every event once, in order, and whole revisions', async () => {
     const world = await threeNodes(9);
     const load = startLoad(world, 3);
     const client = world.client();
@@ -392,7 +392,7 @@ describe('a watch over failures', () => {
 });
 
 describe('sessions', () => {
-  test('a write that is repeated after every doubt is applied once, whichever leader dies, also under new leaders', async () => {
+  test('a write retried after each unknown outcome is applied once, across leader crashes', async () => {
     const world = await threeNodes(11);
     const client = world.client();
     const clientId = client.runtime.randomBytes(16);
@@ -440,7 +440,7 @@ describe('sessions', () => {
     await equalStates(world);
   });
 
-  test('a command of a session that was never opened is refused, and never applied', async () => {
+  test('a command of an unopened session is rejected and never applied', async () => {
     const world = await threeNodes(12);
     const client = world.client();
     const envelope = encodeSessionEnvelope({

@@ -111,7 +111,7 @@ class LeaseWorld {
 }
 
 describe('leases in a cluster', () => {
-  test('a lease that nobody keeps alive ends after its time, with its keys, on every replica', async () => {
+  test('a lease without keep-alives expires after its TTL, with its keys, on every replica', async () => {
     const leases = await LeaseWorld.start(1);
     await leases.leased(7);
     await leases.pass(TTL_MS - 500);
@@ -123,7 +123,7 @@ describe('leases in a cluster', () => {
     expect(new Set(hashes).size).toBe(1);
   });
 
-  test('keep-alives of many leases travel in one message, and write nothing once they are regular', async () => {
+  test('keep-alives of many leases share one message, and write nothing to the log once they are regular', async () => {
     const leases = await LeaseWorld.start(2);
     const ids = Array.from({ length: 1_000 }, (_, at) => at + 1);
     for (let at = 0; at < ids.length; at += 100) {
@@ -143,7 +143,7 @@ describe('leases in a cluster', () => {
     expect(leases.entries).toBe(entries);
   });
 
-  test('below cluster level 3, a new leader gives a lease its whole time again', async () => {
+  test('below cluster level 3, a new leader resets a lease to its full TTL', async () => {
     const leases = await LeaseWorld.start(3, 2);
     await leases.leased(7, TTL_MS + 1);
     await leases.pass(TTL_MS - 1_000);
@@ -169,7 +169,7 @@ describe('leases in a cluster', () => {
   });
 
   test.each([100, TTL_MS / 3, TTL_MS * 0.8])(
-    'a lease that is kept alive every %i ms survives changes of leader, and has its whole time after the last one',
+    'a lease that is kept alive every %i ms survives leader changes, and has its full TTL after the last keep-alive',
     async (everyMs) => {
       const leases = await LeaseWorld.start(7);
       await leases.leased(7);
@@ -184,7 +184,7 @@ describe('leases in a cluster', () => {
     },
   );
 
-  test('a lease of a year keeps its time through snapshots and restarts of all nodes; downtime does not count', async () => {
+  test('a one-year lease keeps its remaining time through snapshots and full restarts, not counting downtime', async () => {
     const leases = await LeaseWorld.start(8);
     await leases.leased(7, YEAR_MS);
     await leases.pass(20_000);
@@ -200,7 +200,7 @@ describe('leases in a cluster', () => {
     expect(Math.abs(((await leases.remainingMs(7)) ?? 0) - beforeMs)).toBeLessThan(2_000);
   });
 
-  test('a leader that stops logs the time first', async () => {
+  test('a leader logs the elapsed lease time before it stops', async () => {
     const leases = await LeaseWorld.start(12);
     await leases.leased(7, YEAR_MS);
     await leases.pass(16_000);
@@ -209,7 +209,7 @@ describe('leases in a cluster', () => {
     expect(await leases.remainingMs(7)).toBeLessThan(YEAR_MS - 15_900);
   });
 
-  test('a lease from before cluster level 3 keeps its time once the level has risen', async () => {
+  test('a lease granted before cluster level 3 keeps its remaining time after the level rises', async () => {
     const leases = await LeaseWorld.start(13, 2);
     await leases.leased(7, 100_000);
     Object.assign(leases.world.options.config ?? {}, { maxClusterLevel: 3 });
@@ -222,14 +222,14 @@ describe('leases in a cluster', () => {
     expect(await leases.remainingMs(7)).toBeLessThanOrEqual(beforeMs);
   });
 
-  test('a lease ends although all nodes restart again and again', async () => {
+  test('a lease expires even if all nodes restart repeatedly', async () => {
     const leases = await LeaseWorld.start(9);
     await leases.leased(7);
     const lifeMs = await leases.lifeUnder(() => leases.pass(2_000).then(() => leases.restartAll()));
     expect(lifeMs).toBeLessThan(3 * TTL_MS);
   });
 
-  test('no jump of a clock ends a lease early, on the leader or on the next one', async () => {
+  test('a clock jump on the current or the next leader does not expire a lease early', async () => {
     const leases = await LeaseWorld.start(10);
     await leases.leased(7, 60_000);
     await leases.pass(1_000);
@@ -239,7 +239,7 @@ describe('leases in a cluster', () => {
     expect(await leases.remainingMs(7)).toBeGreaterThan(53_000);
   });
 
-  test('a group whose leases are long writes once a minute', async () => {
+  test('a group with only long leases writes to its log once a minute', async () => {
     const leases = await LeaseWorld.start(11);
     await leases.leased(7, YEAR_MS);
     await leases.pass(130_000);
@@ -248,7 +248,7 @@ describe('leases in a cluster', () => {
     expect(leases.entries - entries).toBeLessThanOrEqual(2);
   });
 
-  test('a leader that is cut off confirms no keep-alive, though it has not heard of the next one', async () => {
+  test('a partitioned leader confirms no keep-alive, even before it learns of its successor', async () => {
     const leases = await LeaseWorld.start(4);
     await leases.leased(7);
     const old = leases.leader;
@@ -275,7 +275,7 @@ describe('leases in a cluster', () => {
     expect(await leases.isThere()).toBe(false);
   });
 
-  test('leases are listed with their time and keys', async () => {
+  test('leases are listed with their remaining time and keys', async () => {
     const leases = await LeaseWorld.start(6);
     await leases.leased(7);
     await leases.pass(1_000);
@@ -285,7 +285,7 @@ describe('leases in a cluster', () => {
     expect(all).toMatchObject({ leases: [{ lease: 7 }], keys: [] });
   });
 
-  test('before cluster level 2 nothing with a lease enters a log', async () => {
+  test('below cluster level 2, no lease command enters a log', async () => {
     const world = new KvWorld(['a'], {
       config: { numGroups: 1, maxClusterLevel: 1 },
       wrap: (machine) => new SessionStateMachine(machine),

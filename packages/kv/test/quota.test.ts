@@ -7,7 +7,7 @@ import { KvWorld } from './kv-world.js';
 const proposal = (operation: Command['operation']): Uint8Array =>
   encodeSessionEnvelope({ kind: 'bare', command: encodeCommand({ keyspace: 1, operation }) });
 
-test('a leader that has room refuses what a follower has none for, until that has room again', async () => {
+test('a leader rejects writes while a follower is over its quota, until that follower has space again', async () => {
   const world = new KvWorld(['a', 'b', 'c'], {
     config: { numGroups: 1, electionTimeoutMs: 500 },
     wrap: (machine) => new SessionStateMachine(machine),

@@ -56,7 +56,7 @@ async function firstStep(client: FlotillaClient): Promise<void> {
 }
 
 describe('a delete that is too large for one command', () => {
-  it('takes steps, and reports each key once, also if the group is split meanwhile', () =>
+  it('runs in steps and reports each key once, even if the group splits meanwhile', () =>
     withKeys(async ({ cluster, client }) => {
       await client.put('old/5', new Uint8Array(MIB));
       const split = firstStep(client).then(() => cluster.node('n1').split(1));
@@ -75,7 +75,7 @@ describe('a delete that is too large for one command', () => {
       expect(await count(client)).toBe(61);
     }));
 
-  it('says how much it deleted if it is aborted', () =>
+  it('reports how many keys it deleted if it is aborted', () =>
     withKeys(async ({ client }) => {
       const abort = new AbortController();
       void firstStep(client).then(() => abort.abort());
@@ -85,7 +85,7 @@ describe('a delete that is too large for one command', () => {
       expect(String(error)).toContain(`partly done: ${deleted} keys were deleted`);
     }, 3));
 
-  it('is refused in a transaction, with the way out', () =>
+  it('is rejected in a transaction, with advice on what to do instead', () =>
     withKeys(async ({ client }) => {
       const txn = client.txn({ success: [op.delete({ prefix: 'old/{tag}' }, { prevKv: true })] });
       await expect(txn).rejects.toThrow(/nothing was written.*call delete\(\)/);
@@ -97,7 +97,7 @@ describe('deleted data', () => {
   it.each([
     ['by prefix', (client: FlotillaClient) => client.delete(OLD)],
     ['by small values', (client: FlotillaClient) => Promise.all(KEYS.map((key) => client.put(key, 'x')))],
-  ])('leaves history, log and snapshot, also on a follower that was down (%s)', (_how, remove) =>
+  ])('is removed from history, log and snapshot, also on a follower that was down (%s)', (_how, remove) =>
     withKeys(async ({ cluster, client, wait, storedBytes }) => {
       const leader = await cluster.leader('other');
       const follower = cluster.names.find((name) => name !== leader)!;
@@ -123,7 +123,7 @@ describe('deleted data', () => {
       expect(await count(client)).toBe(1);
     }));
 
-  it('stays in the history as long as a watch catches up', () =>
+  it('stays in the history while a watch is catching up', () =>
     withKeys(async ({ client, wait }) => {
       const { revision } = await client.put('other', '');
       await client.delete(OLD);

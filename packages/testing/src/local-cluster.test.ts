@@ -3,7 +3,7 @@ import { describe, expect, test } from 'vitest';
 import { LocalCluster } from './index.js';
 
 describe('LocalCluster', () => {
-  test('three nodes, put, crash the leader, get', async () => {
+  test('a value put on three nodes can be read after the leader crashes', async () => {
     const cluster = await LocalCluster.start();
     await cluster.client.put('greeting', 'hello');
     await cluster.crash(await cluster.leader('greeting'));
@@ -11,7 +11,7 @@ describe('LocalCluster', () => {
     await cluster.stop();
   });
 
-  test('the same in virtual time, twice with the same seed: the same moment', async () => {
+  test('in virtual time, two runs with the same seed end at the same moment', async () => {
     const moments: number[] = [];
     for (let run = 0; run < 2; run++) {
       const world = new VirtualWorld({ seed: 11 });
@@ -53,7 +53,7 @@ describe('LocalCluster', () => {
     await world.settle(cluster.stop());
   });
 
-  test('a node is added, and a wiped one comes back as a new one that takes its place', async () => {
+  test('a node can be added, and a wiped node rejoins as a new node that replaces the old one', async () => {
     const world = new VirtualWorld({ seed: 5 });
     const cluster = await world.settle(
       LocalCluster.start({ runtime: world.createRuntime(), config: { numGroups: 2 } }),
@@ -74,7 +74,7 @@ describe('LocalCluster', () => {
     await world.settle(cluster.stop());
   });
 
-  test('a leader that is cut off is replaced, and the old one yields when it is back', async () => {
+  test('a partitioned leader is replaced, and steps down when it reconnects', async () => {
     const world = new VirtualWorld({ seed: 9 });
     const cluster = await world.settle(
       LocalCluster.start({ runtime: world.createRuntime(), config: { numGroups: 2 } }),
@@ -89,7 +89,7 @@ describe('LocalCluster', () => {
     await world.settle(cluster.stop());
   });
 
-  test('unknown names, and nodes that are down, are refused by name', async () => {
+  test('errors name the node if it is unknown or down', async () => {
     const world = new VirtualWorld({ seed: 1 });
     const cluster = await world.settle(
       LocalCluster.start({ nodes: 1, runtime: world.createRuntime(), config: { numGroups: 1 } }),
@@ -103,7 +103,7 @@ describe('LocalCluster', () => {
 });
 
 describe('a node without its data', () => {
-  test('founds no second cluster while a node that is down remembers the first', async () => {
+  test('does not bootstrap a second cluster while a stopped node still has data of the first', async () => {
     const world = new VirtualWorld({ seed: 7 });
     const cluster = await world.settle(
       LocalCluster.start({
@@ -123,7 +123,7 @@ describe('a node without its data', () => {
     await world.settle(cluster.stop());
   });
 
-  test('founds a new one where nobody remembers any', async () => {
+  test('bootstraps a new cluster if no node has data', async () => {
     const world = new VirtualWorld({ seed: 8 });
     const cluster = await world.settle(
       LocalCluster.start({ nodes: 1, runtime: world.createRuntime(), config: { numGroups: 1 } }),

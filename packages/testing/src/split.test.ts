@@ -52,7 +52,7 @@ const byKey = (events: string[]) => events.toSorted((a, b) => a.slice(0, 6).loca
 const eventsOf = (...values: string[]) => KEYS.flatMap((key) => values.map((value) => `${key}=${value}`));
 
 describe('a split', () => {
-  it('does not start the time of a lease again', () =>
+  it('does not reset the TTL of a lease', () =>
     withCluster(async (cluster, wait) => {
       const { leases } = cluster.client;
       const { id } = await leases.grant({ key: 'k', ttlMs: 3_600_000 });
@@ -95,7 +95,7 @@ describe('a split', () => {
       expect(stores.reduce((sum, { keys }) => sum + keys, 0)).toBe(KEYS.length);
     }));
 
-  it('reaches a voter that was down, which then keeps the child alive', () =>
+  it('reaches a voter that was down, which then keeps the child group available', () =>
     withCluster(
       async (cluster, wait) => {
         await cluster.crash('n3');
@@ -110,7 +110,7 @@ describe('a split', () => {
       { config: { compaction: { entries: 3 } } },
     ));
 
-  it('takes leases along: a held one lives on, and an abandoned one ends', () =>
+  it('moves leases with their keys: a held lease survives, and an abandoned one expires', () =>
     withCluster(async (cluster, wait) => {
       const { client } = cluster;
       const locks = await Promise.all(KEYS.slice(0, 20).map((name) => client.lock(name, { ttlMs: 3_000 })));
@@ -130,7 +130,7 @@ describe('a split', () => {
     [1, [], '1 to 511 vShards may leave group 1, got 0'],
     [1, [1], 'group 1 does not own vShard 1'],
     [1, [1024], 'from 0 to 1023, got 1024'],
-  ])('of group %i with vShards %j is refused', (group, vshards, message) =>
+  ])('of group %i with vShards %j is rejected', (group, vshards, message) =>
     withCluster(async ({ client }) => {
       const refused = client.admin.split(group, vshards === undefined ? {} : { vshards });
       await expect(refused).rejects.toMatchObject({
@@ -140,7 +140,7 @@ describe('a split', () => {
     }),
   );
 
-  it('is refused below cluster level 2', () =>
+  it('is rejected below cluster level 2', () =>
     withCluster(
       (cluster) => expect(cluster.node('n1').split(1)).rejects.toMatchObject({ code: 'IncompatibleVersion' }),
       {
@@ -149,7 +149,7 @@ describe('a split', () => {
     ));
 });
 
-describe('a client that does not know of splits', () => {
+describe('a client that is unaware of a split', () => {
   it.each(['linearizable', 'stale'] as const)('reads each key of a %s range once', (consistency) =>
     withCluster(async (cluster) => {
       await splitThrice(cluster);
@@ -187,7 +187,7 @@ describe('a client that does not know of splits', () => {
       await expect(cluster.client.exportGroup(1).next()).rejects.toMatchObject({ code: 'WrongOwner' });
     }));
 
-  it('watches each event once and in order, and so does a watch from any cursor', () =>
+  it('watches each event once and in order, from any cursor', () =>
     withCluster(async (cluster, wait) => {
       const { client } = cluster;
       const unaware = await cluster.connect();
@@ -212,7 +212,7 @@ describe('a client that does not know of splits', () => {
       await unaware.close();
     }));
 
-  it('watches one key into its new group', () =>
+  it('keeps watching a key that moves to the new group', () =>
     withCluster(async (cluster) => {
       const watch = cluster.client.watch('k');
       await watch.started;
@@ -224,7 +224,7 @@ describe('a client that does not know of splits', () => {
 });
 
 describe('a migration', () => {
-  it('gives a vShard its own group on the node, and changes nothing when it is repeated', () =>
+  it('gives a vShard its own group on the target node, and is idempotent', () =>
     withCluster(
       async (cluster) => {
         const { client } = cluster;
@@ -241,7 +241,7 @@ describe('a migration', () => {
       { nodes: 5 },
     ));
 
-  it('that fails after its split says so, and is not definite', () =>
+  it('reports that its split succeeded if it fails later, with an outcome that is not definite', () =>
     withCluster(async (cluster) => {
       const first = cluster.node('n1');
       const victim =
@@ -257,7 +257,7 @@ describe('a migration', () => {
 });
 
 describe('the rebalancer', () => {
-  it('leaves a large tag alone, and sets it apart once when its neighbours are worth a group', () =>
+  it('does not split a large tag, and isolates it once when its neighbours are large enough for a group', () =>
     withCluster(
       async (cluster, wait) => {
         const { client } = cluster;

@@ -64,7 +64,7 @@ function ends(observations: readonly Observation[]): string[] {
 }
 
 describe('a simulated cluster', () => {
-  test('a process that is killed starts again over its disk, in a new life', async () => {
+  test('a killed process restarts from its disk as a new incarnation', async () => {
     const { cluster, observations } = await started(1);
     await add(cluster, 1, 5);
     const node = cluster.node('n2');
@@ -80,7 +80,7 @@ describe('a simulated cluster', () => {
     expect(ends(observations)).toEqual(['n2 1 killed']);
   });
 
-  test('a process that stands still is caught up with when it goes on', async () => {
+  test('a paused process catches up when it resumes', async () => {
     const { cluster } = await started(2);
     cluster.node('n3').pause();
     await add(cluster, 2, 4);
@@ -91,7 +91,7 @@ describe('a simulated cluster', () => {
     expect(totals(cluster, 2)).toEqual([4, 4, 4]);
   });
 
-  test('a machine that loses its disk joins anew, under another id, in the place of the node that it was', async () => {
+  test('a machine that loses its disk rejoins with a new id and replaces its former node', async () => {
     const { cluster, observations, crashes } = await started(3);
     await add(cluster, 1, 9);
     const before = cluster.node('n1').nodeId;
@@ -107,14 +107,14 @@ describe('a simulated cluster', () => {
     expect(cluster.operator.canLose('n2')).toBe(true);
   });
 
-  test('the disk of the only machine, or of one of two, may not be lost', async () => {
+  test('a disk may not be lost in a cluster of one or two machines', async () => {
     const { cluster } = await started(4, 1);
     expect(cluster.operator.canLose('n1')).toBe(false);
     const two = await started(4, 2);
     expect(two.cluster.operator.canLose('n1')).toBe(false);
   });
 
-  test('a disk that no fault has touched and that is found corrupt is a violation, no work for the operator', async () => {
+  test('a corrupt disk that no fault has touched is a violation, and the operator does not replace it', async () => {
     const { cluster, crashes } = await started(5);
     const node = cluster.node('n2');
     node.kill();
@@ -125,12 +125,12 @@ describe('a simulated cluster', () => {
     expect(crashes.map(({ message }) => message)).toEqual([expect.stringContaining('StorageCorrupt')]);
   });
 
-  test('reads of all replicas, and a command of group 0, are answered by machines at rest', async () => {
+  test('a settled cluster answers reads on all replicas and a command of group 0', async () => {
     const { cluster } = await started(6);
     await cluster.world.settle(serves(cluster, [...cluster.nodes.values()]));
   });
 
-  test('what is not at rest is named', async () => {
+  test('unrest() names what has not settled', async () => {
     const { cluster } = await started(7);
     const nodes = [...cluster.nodes.values()];
     cluster.node('n3').kill();
@@ -142,7 +142,7 @@ describe('a simulated cluster', () => {
     expect(unrest(cluster, nodes.slice(0, 1))).toBe('group 0: no leader');
   });
 
-  test('a name is taken once, and one that there is not is refused', async () => {
+  test('duplicate and unknown machine names are rejected', async () => {
     const { cluster } = await started(8, 1);
     expect(() => cluster.addMachine('n1')).toThrow('already');
     expect(() => cluster.node('n9')).toThrow('there is no machine n9; there are n1');

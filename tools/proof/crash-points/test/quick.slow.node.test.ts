@@ -12,7 +12,7 @@ async function quick(...layers: Layer[]): Promise<Tally> {
   return tally;
 }
 
-describe('every crash and every flip is recovered from, or refused', () => {
+describe('every crash and bit flip is either recovered from or detected', () => {
   test('crashes of the storage engines at every call', async () => {
     expect((await quick('storage')).crashStates).toBeGreaterThan(1_000);
   }, 120_000);
@@ -24,8 +24,8 @@ describe('every crash and every flip is recovered from, or refused', () => {
   }, 120_000);
 });
 
-describe('one state again', () => {
-  test('of each layer, by the arguments that a failure prints', async () => {
+describe('replaying one state', () => {
+  test('works for each layer with the arguments that a failure prints', async () => {
     const tally = new Tally();
     await replay({ seed: 1, layer: 'storage', call: '70', when: 'during', choices: '1,0,1' }, tally);
     await replay({ seed: 1, layer: 'storage', call: '70', when: 'before', choices: 'none', second: 9 }, tally);
@@ -38,7 +38,7 @@ describe('one state again', () => {
     expect(tally.unrecovered).toEqual([]);
     expect(tally.summary()).toBe('6 crash states, 3 flips, 0 unrecovered');
   }, 120_000);
-  test('what names no state is refused', async () => {
+  test('rejects arguments that name no state', async () => {
     const tally = new Tally();
     const node = { seed: 1, layer: 'node', node: 'n1', call: '1', when: 'before', choices: 'none' } as const;
     await expect(replay({ ...node, scenario: 'none' }, tally)).rejects.toThrow('unknown scenario');

@@ -28,7 +28,7 @@ async function judged(replica: DamagedReplica, damage: string): Promise<Tally> {
 }
 
 describe('damage', () => {
-  test('every kind has a name that means the same damage', async () => {
+  test('every kind of damage round-trips through its name', async () => {
     const { files, history } = await scriptReplica(3);
     const all = [...fileDamages(files, history), ...sectorDamages(files, 50, new Prng(1))];
     expect(new Set(all.map(({ kind }) => kind))).toEqual(
@@ -37,7 +37,7 @@ describe('damage', () => {
     for (const damage of all) expect(damageNamed(nameOfDamage(damage))).toEqual(damage);
     expect(() => damageNamed('burn:a')).toThrow(RangeError);
   });
-  test('a flipped bit of the log is refused, and a replica that would not see it is reported', async () => {
+  test('a flipped bit in the log is rejected, and a replica that misses it is reported', async () => {
     const replica = await scriptReplica(3);
     const { path, at } = lastBatchOf(replica);
     const flip = `flip:${path}:${at + 40}:1`;
@@ -60,7 +60,7 @@ describe('damage', () => {
       },
     ]);
   });
-  test('a last write that was lost is told from a flip, and counted as what the disk was before', async () => {
+  test('a lost last write is distinguished from a bit flip, and counted as an earlier state of the disk', async () => {
     const replica = await scriptReplica(3);
     const { path, at } = lastBatchOf(replica);
     const tally = await judged(replica, `misdirect:${path}:${at}:${path}:${at + 512}`);

@@ -14,7 +14,7 @@ async function afterScript(): Promise<{ files: MemoryFiles; truth: ReturnType<ty
   return { files: files.fork('none'), truth };
 }
 
-describe('what a crash left is held against what was acknowledged', () => {
+describe('checking the state after a crash against acknowledged writes', () => {
   test('the script reaches compaction, reuse of segments, and snapshots of several groups', async () => {
     const { files, truth } = await afterScript();
     await verifyStorage(files.fork('none'), await scriptOf(2), truth);
@@ -24,7 +24,7 @@ describe('what a crash left is held against what was acknowledged', () => {
     expect((await storage.snapshots.list()).map(({ group }) => group)).toEqual([1]);
     await storage.close();
   });
-  test('an acknowledged batch, save or snapshot that is not there is told', async () => {
+  test('a missing acknowledged batch, catalog save or snapshot is reported', async () => {
     const { files, truth } = await afterScript();
     const verify = async (): Promise<void> => verifyStorage(files.fork('none'), await scriptOf(2), truth);
     truth.batches.acknowledged = ++truth.batches.begun;
@@ -38,7 +38,7 @@ describe('what a crash left is held against what was acknowledged', () => {
     if (newest !== undefined) newest.reached.acknowledged = ++newest.reached.begun;
     await expect(verify()).rejects.toThrow('expected the newest snapshot of group 1');
   });
-  test('a batch or a snapshot that nobody wrote is told', async () => {
+  test('a batch or snapshot that was never written is reported', async () => {
     const { files, truth } = await afterScript();
     truth.batches.begun = truth.batches.acknowledged = 5;
     await expect(verifyStorage(files.fork('none'), await scriptOf(2), truth)).rejects.toThrow('not a prefix');
@@ -46,7 +46,7 @@ describe('what a crash left is held against what was acknowledged', () => {
     other.truth.newest.delete(1);
     await expect(verifyStorage(other.files, await scriptOf(2), other.truth)).rejects.toThrow('was never committed');
   });
-  test('a call that does not exist cannot be tried again', async () => {
+  test('replaying a call that does not exist fails', async () => {
     const options = { seed: 1, rounds: 2, survivals: 1, recoveryCrashEvery: 1 };
     const point = { call: 100_000, when: 'before', survival: 'none' } as const;
     await expect(storageCrash(options, point, new Tally())).rejects.toThrow(RangeError);

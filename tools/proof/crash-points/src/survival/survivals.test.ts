@@ -19,8 +19,8 @@ const contentOf = (files: MemoryFiles): string => {
   return Array.from({ length: bytes.length / 512 }, (_, sector) => bytes[512 * sector]).join('');
 };
 
-describe('survivals', () => {
-  test('few choices: every outcome once, and the death of the process', async () => {
+describe('which unsynced writes survive a crash', () => {
+  test('with few unsynced writes, every outcome is tried once, as is a process crash', async () => {
     const { remains, isComplete } = survivalsOf(await dirty(3), 8, new Prng(1));
     expect(isComplete).toBe(true);
     expect(remains.map(({ survival }) => survival).sort()).toHaveLength(9);
@@ -28,7 +28,7 @@ describe('survivals', () => {
       new Set(['000', '007', '070', '077', '700', '707', '770', '777']),
     );
   });
-  test('many choices: nothing, all, each thing alone or all but it, as many as fit, none twice', async () => {
+  test('with many, the sample has none, all, each write alone and all but each write, up to the limit and without repeats', async () => {
     const { remains, isComplete } = survivalsOf(await dirty(6), 20, new Prng(1));
     expect(isComplete).toBe(false);
     const contents = remains.slice(1).map(({ files }) => contentOf(files));
@@ -37,7 +37,7 @@ describe('survivals', () => {
     for (const needed of ['000000', '777777', '700000', '000007', '077777', '777770'])
       expect(contents).toContain(needed);
   });
-  test('a name gives the same remains again', async () => {
+  test('the name of an outcome reproduces the same disk state', async () => {
     const files = await dirty(6);
     for (const { survival, files: left } of survivalsOf(files, 20, new Prng(2)).remains) {
       expect(contentOf(files.fork(survivalNamed(survival)))).toBe(contentOf(left));
@@ -49,7 +49,7 @@ describe('survivals', () => {
     expect(await names(1)).toEqual(await names(1));
     expect(await names(1)).not.toEqual(await names(2));
   });
-  test('what is no name is refused', () => {
+  test('an invalid name is rejected', () => {
     for (const name of ['most', '0,x', '-1', '0.5']) expect(() => survivalNamed(name)).toThrow(RangeError);
   });
 });

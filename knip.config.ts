@@ -13,7 +13,6 @@ const manifestAt = (path: string): Manifest => JSON.parse(readFileSync(path, 'ut
 
 /** Besides `flotilla.entries` of package.json: what a test, a script or a benchmark bundles or starts by itself. */
 const STARTED_BY_PATH: Record<string, readonly string[]> = {
-  'apps/bench': ['src/browser/page/{page,node-worker,storage-worker}.ts!'],
   'apps/playground': ['src/{main,console/main}.tsx!', 'src/simulated/record-opening.ts!', 'examples/*/*.ts!'],
   'apps/server': ['build-console.mjs'],
   'packages/quic-transport-ponyfill': ['test/browser-servers.ts', 'test/processes/typescript-imports.mjs'],
@@ -28,7 +27,6 @@ const FOUND_BY_PATH = ['@arethetypeswrong/cli', '@currentspace/http3', 'workerd'
 
 /** Dependencies that only a bundle imports. */
 const BUNDLED: Record<string, string[]> = {
-  'apps/bench': ['@flotilla/quic-transport-ponyfill'],
   'apps/server': ['prom-client'],
   'packages/linearizability': ['@flotilla/bytes'],
 };

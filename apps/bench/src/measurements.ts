@@ -1,5 +1,4 @@
 import { CORE } from './core/core-command.js';
-import { EVENT_LOOP } from './event-loop/event-loop-command.js';
 import { FAILOVER } from './failover/failover-command.js';
 import type { Measurement } from './figures/measurement.js';
 import { GROUPS } from './groups/groups-command.js';
@@ -7,22 +6,17 @@ import { IDLE } from './groups/idle-command.js';
 import { RESTART } from './groups/restart-command.js';
 import { SNAPSHOT } from './groups/snapshot-command.js';
 import { LOCKS } from './locks/locks-command.js';
-import { CEILING } from './puts/ceiling-command.js';
 import { ONE_GROUP, PUTS } from './puts/puts-command.js';
-import { TIMELINE } from './timeline/timeline-command.js';
 
 /** The benchmarks behind docs/performance.md. */
 export const MEASUREMENTS: readonly Measurement[] = [
   PUTS,
   ONE_GROUP,
-  TIMELINE,
-  CEILING,
   LOCKS,
   GROUPS,
   FAILOVER,
   SNAPSHOT,
   RESTART,
-  EVENT_LOOP,
   IDLE,
   CORE,
 ];

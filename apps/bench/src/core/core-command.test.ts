@@ -1,10 +1,8 @@
 import { describe, expect, test } from 'vitest';
+import { median } from '../figures/load.js';
 import { parseFlags } from '../figures/measurement.js';
 import { compareCores, CORE } from './core-command.js';
-import type { CoreShape } from './core-shape.js';
 import { measureCore } from './measure-core.js';
-import { median } from './median.js';
-import { parseShape, shapeWords } from './parse-shape.js';
 
 const noPeer = () => ({ isMeasured: false, reason: 'no go' }) as const;
 
@@ -24,16 +22,16 @@ describe('bench core', () => {
     for (const row of rows) expect(row).toMatchObject({ own: 2000, 'own ratio': 2, slab: 2000, 'slab ratio': 2 });
   });
 
-  test('says where the peer is absent', () => {
+  test('adds a note if etcd/raft could not be measured', () => {
     expect(run(['--batches', '16']).notes).toContain('etcd/raft was not measured: no go');
   });
 
-  test('never says a figure of slabs without saying so', () => {
+  test('names each column after its kind of payload', () => {
     expect(Object.keys(run(['--payloads', 'slab']).rows[0] ?? {}).slice(4)).toEqual(['slab', 'slab ratio']);
     expect(() => run(['--payloads', 'free'])).toThrow(/payloads/);
   });
 
-  test('refuses numbers that are none', () => {
+  test('rejects invalid values and unknown flags', () => {
     expect(() => run(['--batches', '0'])).toThrow(/batches/);
     expect(() => run(['--modes', 'all'])).toThrow(/modes/);
     expect(() => run(['--speed', '9'])).toThrow(/speed/);
@@ -56,13 +54,7 @@ test.each([
   for (const rate of rates) expect(rate).toBeGreaterThan(0);
 });
 
-test('a shape is told to another process by words', () => {
-  const shape: CoreShape = { mode: 'one', payload: 'slab', groups: 64, batch: 16, seconds: 0.5, runs: 3 };
-  expect(parseShape(shapeWords(shape))).toEqual(shape);
-  expect(() => parseShape(['-mode=many'])).toThrow(/mode/);
-});
-
-test('median', () => {
+test('the median is the middle number, or the mean of the two middle ones', () => {
   expect(median([3, 1, 2])).toBe(2);
   expect(median([4, 1, 2, 3])).toBe(2.5);
 });

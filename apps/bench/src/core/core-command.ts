@@ -1,17 +1,15 @@
 import { execFileSync } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
+import { median } from '../figures/load.js';
 import type { Flags, Measurement } from '../figures/measurement.js';
 import type { Cell, Table } from '../figures/table.js';
+import { buildGoProgram, type Unmeasured } from '../peers/go-program.js';
 import type { CoreShape } from './core-shape.js';
-import { buildEtcdRaft } from './etcd-raft.js';
-import { ETCD_RAFT_VERSION } from './etcd-raft-program.js';
-import { median } from './median.js';
-import { shapeWords } from './parse-shape.js';
 
 export const CORE: Measurement = {
   name: 'core',
   description: `Measures how many entries of 256 bytes groups of three nodes commit and apply per second of CPU time, in one thread,
-without disk and encoding, in turns with etcd/raft ${ETCD_RAFT_VERSION}. Modes: one call per proposal, or one call per batch. Payloads
+without disk and encoding, in turns with etcd/raft. Modes: one call per proposal, or one call per batch. Payloads
 of our core: a new array per entry, as in etcd/raft, or parts of larger arrays, as in a real node.`,
   flags: { groups: '1,64', batches: '1,16,64', modes: 'calls,one', payloads: 'own,slab', seconds: '0.5', runs: '3' },
   measure: (flags) => Promise.resolve(compareCores(flags, measureInProcess, buildEtcdRaft)),
@@ -47,6 +45,29 @@ export function compareCores(
 
 function measureInProcess(shape: CoreShape): readonly number[] {
   const program = fileURLToPath(new URL('./core/cell.js', import.meta.url));
-  const output = execFileSync(process.execPath, [program, ...shapeWords(shape)], { encoding: 'utf8' });
+  const output = execFileSync(process.execPath, [program, JSON.stringify(shape)], { encoding: 'utf8' });
   return JSON.parse(output) as readonly number[];
+}
+
+/** A built program. Disposing deletes it. */
+interface EtcdRaft extends Disposable {
+  readonly isMeasured: true;
+  /** Entries per second of CPU time, for each run. */
+  measure(shape: CoreShape): readonly number[];
+}
+
+/** Builds a small program that uses etcd/raft in a temporary folder. Requires Go. */
+function buildEtcdRaft(): EtcdRaft | Unmeasured {
+  const program = buildGoProgram('etcd-raft');
+  if (!program.isMeasured) return program;
+  return {
+    ...program,
+    measure: ({ groups, batch, mode, seconds, runs }) => {
+      const args = Object.entries({ groups, batch, mode, seconds, runs }).map(([name, value]) => `-${name}=${value}`);
+      // A single processor, as for our core. The time of the garbage collector is included in both.
+      const env = { ...process.env, GOMAXPROCS: '1' };
+      const output = execFileSync(program.path, args, { env, encoding: 'utf8' });
+      return JSON.parse(output) as readonly number[];
+    },
+  };
 }

@@ -75,7 +75,7 @@ export class CoreGroup {
   }
 
   /** Whether all three nodes have applied the same entries. */
-  get isEven(): boolean {
+  get hasConverged(): boolean {
     return this.#nodes.every(({ applied, appliedBytes }) => {
       return applied === this.#leader.applied && appliedBytes === this.#leader.appliedBytes;
     });

@@ -29,6 +29,6 @@ export const COMPACT_AFTER = 4096;
 /** Number of entries that remain after a compaction. */
 export const KEEP_ENTRIES = 1024;
 /** Number of turns between two checks of the CPU time. */
-export const TURNS_BETWEEN_LOOKS = 512;
+export const TURNS_BETWEEN_CHECKS = 512;
 /** Duration of the warm-up before each run, in seconds of CPU time. */
 export const WARM_UP_SECONDS = 0.3;

@@ -1,7 +1,7 @@
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { CoreGroup } from './core-group.js';
-import { TURNS_BETWEEN_LOOKS, WARM_UP_SECONDS, type CoreShape } from './core-shape.js';
+import { TURNS_BETWEEN_CHECKS, WARM_UP_SECONDS, type CoreShape } from './core-shape.js';
 
 /**
  * Entries that a group commits and applies per second of CPU time of this process, including all threads, for each run.
@@ -16,7 +16,8 @@ export function measureCore(shape: CoreShape): readonly number[] {
     const before = appliedBy(groups);
     const used = drive(groups, shape, shape.seconds);
     rates.push((appliedBy(groups) - before) / used);
-    if (!groups.every(({ isEven }) => isEven)) throw new Error('the nodes have not applied the same entries');
+    if (!groups.every(({ hasConverged }) => hasConverged))
+      throw new Error('the nodes have not applied the same entries');
   }
   return rates;
 }
@@ -29,7 +30,7 @@ function drive(groups: readonly CoreGroup[], { batch, mode, payload }: CoreShape
   const start = process.cpuUsage();
   for (let turn = 0; ; turn++) {
     groups[turn % groups.length]?.turn(batch, mode, payload);
-    if (turn % TURNS_BETWEEN_LOOKS !== TURNS_BETWEEN_LOOKS - 1) continue;
+    if (turn % TURNS_BETWEEN_CHECKS !== TURNS_BETWEEN_CHECKS - 1) continue;
     const { user, system } = process.cpuUsage(start);
     const used = (user + system) / 1e6;
     if (used >= seconds) return used;

@@ -1,7 +1,6 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import type { FlotillaClient } from '@flotilla/client';
-import { median } from '../core/median.js';
-import { runLoad } from '../figures/load.js';
+import { median, runLoad } from '../figures/load.js';
 import type { Flags, Measurement } from '../figures/measurement.js';
 import type { Row, Table } from '../figures/table.js';
 import { LocalServers } from '../processes/local-servers.js';

@@ -1,5 +1,3 @@
-import { median } from '../core/median.js';
-
 /** The results of one run of clients that each wait for an answer. Times in ms. */
 export interface Load {
   readonly requests: number;
@@ -32,6 +30,22 @@ export async function runLoad(
   const sorted = Float64Array.from(latencies).sort();
   const at = (share: number): number => sorted[Math.min(requests - 1, Math.floor(requests * share))] ?? Number.NaN;
   return { requests, perSecond, p50: at(0.5), p99: at(0.99), worst: at(1) };
+}
+
+/** How long `work` takes, in ms. */
+export async function elapsedMs(work: () => Promise<unknown>): Promise<number> {
+  const begin = performance.now();
+  await work();
+  return performance.now() - begin;
+}
+
+/** The median. NaN if there are no numbers. */
+export function median(numbers: readonly number[]): number {
+  const sorted = numbers.toSorted((a, b) => a - b);
+  const middle = (sorted.length - 1) / 2;
+  const low = sorted[Math.floor(middle)] ?? Number.NaN;
+  const high = sorted[Math.ceil(middle)] ?? Number.NaN;
+  return (low + high) / 2;
 }
 
 /** The median of a field over several runs. NaN without runs. */

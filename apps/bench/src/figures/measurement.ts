@@ -20,7 +20,7 @@ export interface Measurement {
 
 export function usageOf({ name, description, flags }: Measurement): string {
   const words = Object.entries(flags).map(([flag, value]) => `[--${flag} ${value || '…'}]`);
-  return `bench ${name} ${words.join(' ')} [--json]\n\n${description}`;
+  return `bench ${[name, ...words].join(' ')} [--json]\n\n${description}`;
 }
 
 /** Reads the command line of a measurement. Throws for an unknown flag. */

@@ -1,5 +1,3 @@
-import { aligned } from '../text/aligned.js';
-
 /** A number, a name, or null for something that was not measured. */
 export type Cell = number | string | null;
 
@@ -20,23 +18,34 @@ export function cellText(cell: Cell | undefined): string {
   return cell.toPrecision(3);
 }
 
-/** The table for a terminal. */
-export function tableLines(table: Table): readonly string[] {
-  return [...aligned([columnsOf(table), ...textsOf(table)]), ...table.notes];
+/** The table as Markdown. `pad` aligns the columns, for a terminal. */
+export function tableText({ rows, notes }: Table, { pad = false }: { readonly pad?: boolean } = {}): string {
+  const columns = Object.keys(rows[0] ?? {}).map((name) => {
+    const isText = typeof rows[0]?.[name] === 'string';
+    const cells = [name, isText ? '---' : '--:', ...rows.map((row) => cellText(row[name]))];
+    const width = pad ? Math.max(...cells.map((cell) => cell.length)) : 0;
+    return cells.map((cell) => (isText ? cell.padEnd(width) : cell.padStart(width)));
+  });
+  const lines = (columns[0] ?? []).map((_, line) => `| ${columns.map((cells) => cells[line]).join(' | ')} |`);
+  return [lines.join('\n'), ...notes].join('\n\n');
 }
 
-/** The table for a page of the documentation. */
-export function tableMarkdown(table: Table): string {
-  const columns = columnsOf(table);
-  const rule = columns.map((name) => (typeof table.rows[0]?.[name] === 'string' ? '---' : '--:'));
-  const lines = [columns, rule, ...textsOf(table)].map((cells) => `| ${cells.join(' | ')} |`);
-  return [lines.join('\n'), ...table.notes].join('\n\n');
+/** A table, and the conditions under which it was measured. */
+export interface Figure extends Table {
+  readonly machine: string;
+  /** The load from other work, just before and just after the measurement. */
+  readonly busyPercent: readonly [before: number, after: number];
 }
 
-function columnsOf({ rows }: Table): readonly string[] {
-  return Object.keys(rows[0] ?? {});
+/** The content of figures.json, by the names of the benchmarks. */
+export type Figures = Readonly<Record<string, Figure>>;
+
+/** The rows of a benchmark that have these cells. */
+export function rowsOf(figures: Figures, name: string, where: Row = {}): readonly Row[] {
+  return (figures[name]?.rows ?? []).filter((row) => Object.keys(where).every((key) => row[key] === where[key]));
 }
 
-function textsOf({ rows }: Table): readonly (readonly string[])[] {
-  return rows.map((row) => Object.values(row).map(cellText));
+/** The number in a column. NaN if it was not measured. */
+export function numberIn(row: Row, column: string): number {
+  return Number(row[column] ?? Number.NaN);
 }

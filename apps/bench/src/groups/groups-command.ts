@@ -5,11 +5,9 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { medianOf } from '../figures/load.js';
 import type { Flags, Measurement } from '../figures/measurement.js';
 import type { Row, Table } from '../figures/table.js';
-import { GO_LOAD } from '../go/go-load.js';
-import { buildGoProgram, type GoProgram } from '../go/go-program.js';
+import { buildGoProgram, type GoProgram } from '../peers/go-program.js';
 import { endProcess } from '../processes/end-process.js';
 import { freePorts } from '../processes/free-ports.js';
-import { GO_MOD, GO_PROGRAM } from './dragonboat-program.js';
 import { type GroupsLoad, Members } from './members.js';
 
 export const GROUPS: Measurement = {
@@ -22,7 +20,7 @@ export const GROUPS: Measurement = {
 
 async function measure(flags: Flags): Promise<Table> {
   const [clients, seconds, runs] = [flags.number('clients'), flags.number('seconds'), flags.number('runs')];
-  const built = buildGoProgram({ 'go.mod': GO_MOD, 'main.go': GO_PROGRAM, 'load.go': GO_LOAD });
+  const built = buildGoProgram('dragonboat');
   using program = built.isMeasured ? built : undefined;
   const rows: Row[] = [];
   for (const groups of flags.numbers('groups')) {

@@ -1,7 +1,6 @@
 import { readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { elapsedMs } from '../figures/elapsed.js';
-import { medianOf } from '../figures/load.js';
+import { elapsedMs, medianOf } from '../figures/load.js';
 import type { Flags, Measurement } from '../figures/measurement.js';
 import type { Row, Table } from '../figures/table.js';
 import { Members } from './members.js';

@@ -1,7 +1,7 @@
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
-import { elapsedMs } from '../figures/elapsed.js';
+import { elapsedMs } from '../figures/load.js';
 import type { Flags, Measurement } from '../figures/measurement.js';
 import type { Row, Table } from '../figures/table.js';
 import { FILLER } from './filler-machine.js';

@@ -3,7 +3,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 import type { FlotillaClient } from '@flotilla/client';
 import { runLoad } from '../figures/load.js';
-import { aligned } from '../text/aligned.js';
+import { tableText } from '../figures/table.js';
 import { GrowingCluster, REPLICAS } from './growing-cluster.js';
 
 export const GROWTH_USAGE: string = `bench growth [throughput|spread] [--disk-ms 20] [--seconds 8] [--groups 64] [--group-mb 10]
@@ -67,14 +67,14 @@ async function measureThroughput(latencyMs: number, seconds: number, print: Prin
     }
     await cluster.useDisks(null);
   }
-  print(`puts/s of ${valueBytes} bytes, ${clients} clients, ${groups} groups`);
-  const rows = disks.map(({ name, rates: [before = 0, after = 0] }) => [
-    name,
-    before.toFixed(0),
-    after.toFixed(0),
-    `${(after / before).toFixed(2)} x`,
-  ]);
-  for (const row of aligned([['disk', `${BEFORE} servers`, `${AFTER} servers`, 'gain'], ...rows])) print(row);
+  const rows = disks.map(({ name, rates: [before = 0, after = 0] }) => ({
+    disk: name,
+    [`puts/s of ${BEFORE} servers`]: before,
+    [`puts/s of ${AFTER} servers`]: after,
+    gain: after / before,
+  }));
+  const notes = [`${clients} clients put values of ${valueBytes} bytes into ${groups} groups.`];
+  print(tableText({ rows, notes }, { pad: true }));
 }
 
 async function measureSpread(groups: number, groupBytes: number, print: Print): Promise<void> {

@@ -1,6 +1,6 @@
 import type { FlotillaClient } from '@flotilla/client';
 
-/** Which locks are taken: one for each locker, or one that all of them want. */
+/** Each locker has its own lock, or all lockers compete for one. */
 export type Share = 'own' | 'one';
 
 const WARM_UP_MS = 1_000;

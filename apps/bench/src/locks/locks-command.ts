@@ -1,8 +1,8 @@
 import { execFile } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
-import { median } from '../core/median.js';
-import { EtcdCluster } from '../etcd/etcd-cluster.js';
+import { median } from '../figures/load.js';
+import { EtcdCluster } from '../peers/etcd-cluster.js';
 import type { Flags, Measurement } from '../figures/measurement.js';
 import type { Row, Table } from '../figures/table.js';
 import { LocalServers } from '../processes/local-servers.js';

@@ -1,7 +1,7 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 
-/** A program that takes a lock and says so with a line; the others wait for the lock meanwhile. */
+/** A program that takes a lock, prints a line when it has the lock, and keeps it. */
 export interface LockProgram {
   readonly command: string;
   readonly args: readonly string[];
@@ -9,7 +9,7 @@ export interface LockProgram {
 
 const WAITING_MS = 1_500;
 
-/** Kills the holder of a lock for which another process waits; resolves to the time until that one has it, in ms. */
+/** Kills the holder of a lock. Resolves to the time until a waiting process has the lock, in ms. */
 export async function takeoverMs({ command, args }: LockProgram): Promise<number> {
   const start = async (): Promise<{ kill(): void; readonly held: Promise<unknown> }> => {
     const child = spawn(command, args, { stdio: ['ignore', 'pipe', 'ignore'] });

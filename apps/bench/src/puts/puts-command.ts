@@ -1,4 +1,3 @@
-import { ETCD_VERSION } from '../etcd/etcd-program.js';
 import { medianOf } from '../figures/load.js';
 import type { Flags, Measurement } from '../figures/measurement.js';
 import { cellText, type Row, type Table } from '../figures/table.js';
@@ -7,7 +6,7 @@ import { type Run, run, startEtcd, startFlotilla, warmUp } from './stores.js';
 
 export const PUTS: Measurement = {
   name: 'puts',
-  description: `Measures durable puts and linearizable gets through the client, in turns with etcd ${ETCD_VERSION}. Each side has three
+  description: `Measures durable puts and linearizable gets through the client, in turns with etcd. Each side has three
 local servers. --beside takes the flotilla command of another build, to compare with its servers instead.`,
   flags: {
     operations: 'put,get',

@@ -1,9 +1,9 @@
 import { execFile } from 'node:child_process';
 import { setTimeout as delay } from 'node:timers/promises';
 import { promisify } from 'node:util';
-import { EtcdCluster } from '../etcd/etcd-cluster.js';
+import { EtcdCluster } from '../peers/etcd-cluster.js';
 import { type Load, runLoad } from '../figures/load.js';
-import type { Unmeasured } from '../go/go-program.js';
+import type { Unmeasured } from '../peers/go-program.js';
 import { LocalServers } from '../processes/local-servers.js';
 
 const KEYS = 10_000;
@@ -38,8 +38,8 @@ export async function warmUp(stores: readonly (Store | undefined)[], seconds: nu
 }
 
 /** The key of a request. The factor is a prime, so the requests visit all keys, out of order. */
-export function keyOf(request: number, keys: number = KEYS): string {
-  return `key-${(request * 7_919) % keys}`;
+export function keyOf(request: number): string {
+  return `key-${(request * 7_919) % KEYS}`;
 }
 
 /** @param program The `flotilla` command of another build. */

@@ -1,5 +1,4 @@
-import { cellText, type Row, type Table, tableMarkdown } from '../figures/table.js';
-import { type Figures, numberIn, rowsOf } from './figures.js';
+import { cellText, type Figures, numberIn, type Row, rowsOf, type Table, tableText } from '../figures/table.js';
 import { targetsOf } from './targets.js';
 
 const SECTION = /<!-- figures: (\S+) -->[^]*?<!-- end -->/g;
@@ -13,13 +12,13 @@ export function fillPage(page: string, figures: Figures): string {
 }
 
 function section(name: string, figures: Figures): string {
-  if (name === 'targets') return tableMarkdown(targetsOf(figures));
-  if (name === 'headline') return tableMarkdown(headlineOf(figures));
+  if (name === 'targets') return tableText(targetsOf(figures));
+  if (name === 'headline') return tableText(headlineOf(figures));
   const figure = figures[name];
   if (figure === undefined) return 'Not measured.';
   const [before, after] = figure.busyPercent;
   const load = `Other work used ${before} % of the processors before the run and ${after} % after it.`;
-  return `${tableMarkdown(figure)}\n\n\`npm run bench -- ${name}\`, ${figure.machine}.\n${load}`;
+  return `${tableText(figure)}\n\n\`npm run bench -- ${name}\`, ${figure.machine}.\n${load}`;
 }
 
 function headlineOf(figures: Figures): Table {

@@ -1,19 +1,19 @@
 import { readFile, writeFile } from 'node:fs/promises';
+import { cpus, totalmem, type } from 'node:os';
+import { setTimeout as delay } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 import { type Measurement, parseFlags } from '../figures/measurement.js';
-import { tableLines } from '../figures/table.js';
+import { type Figure, type Figures, tableText } from '../figures/table.js';
 import { MEASUREMENTS } from '../measurements.js';
-import { barChartSvg } from './bar-chart.js';
-import { busyPercent, describeMachine } from './conditions.js';
-import type { Figure, Figures } from './figures.js';
 import { fillPage } from './fill-page.js';
-import { plotsOf } from './plots.js';
+import { barChartSvg, plotsOf } from './plots.js';
 
 export const REPORT_USAGE: string = `bench report [NAME…] [--draw-only]
 
 Runs the benchmarks of docs/performance.md, or the named ones, and stores the results in docs/performance/figures.json.
 Then makes that page's tables and plots, and the README's table, from the file. --draw-only measures nothing.`;
 
+const GIB = 1024 ** 3;
 const ROOT = new URL('../../../', import.meta.url);
 const FIGURES = new URL('docs/performance/figures.json', ROOT);
 const PAGES = ['README.md', 'docs/performance.md'].map((path) => new URL(path, ROOT));
@@ -28,7 +28,7 @@ export async function runReport(words: readonly string[], print: (line: string) 
   for (const measurement of values['draw-only'] === true ? [] : chosen) {
     print(`\n${measurement.name}`);
     const figure = await measureFigure(measurement);
-    print(tableLines(figure).join('\n'));
+    print(tableText(figure, { pad: true }));
     const figures = { ...(await readFigures()), [measurement.name]: figure };
     await writeFile(FIGURES, `${JSON.stringify(figures, rounded, 2)}\n`);
   }
@@ -46,6 +46,27 @@ async function measureFigure(measurement: Measurement): Promise<Figure> {
   const before = await busyPercent();
   const table = await measurement.measure(parseFlags(measurement, []));
   return { machine: describeMachine(), busyPercent: [before, await busyPercent()], ...table };
+}
+
+/** The day, the hardware and the software of a measurement. */
+function describeMachine(): string {
+  const day = new Date().toISOString().slice(0, 10);
+  const hardware = `${cpus().length} cores of ${cpus()[0]?.model.trim()}, ${Math.round(totalmem() / GIB)} GiB`;
+  return `${day}, ${hardware}, ${type()}, Node ${process.versions.node}`;
+}
+
+/** How busy the processors are during the next second, in percent. */
+async function busyPercent(): Promise<number> {
+  const before = processorTimes();
+  await delay(1_000);
+  const after = processorTimes();
+  return Math.round((100 * (after.busy - before.busy)) / (after.all - before.all));
+}
+
+function processorTimes(): { readonly busy: number; readonly all: number } {
+  const times = cpus().map((cpu) => cpu.times);
+  const busy = times.reduce((sum, { user, nice, sys, irq }) => sum + user + nice + sys + irq, 0);
+  return { busy, all: times.reduce((sum, { idle }) => sum + idle, busy) };
 }
 
 async function readFigures(): Promise<Figures> {

@@ -1,8 +1,7 @@
 import { expect, test } from 'vitest';
-import { barChartSvg } from './bar-chart.js';
-import type { Figures } from './figures.js';
+import type { Figures } from '../figures/table.js';
 import { fillPage } from './fill-page.js';
-import { plotsOf } from './plots.js';
+import { barChartSvg, plotsOf } from './plots.js';
 
 const rows = [
   { groups: 1, 'per s': 1234.5, ratio: 0.5 },
@@ -11,7 +10,7 @@ const rows = [
 const figures: Figures = { groups: { machine: 'a machine', busyPercent: [1, 2], rows, notes: [] } };
 const page = (name: string): string => `before\n<!-- figures: ${name} -->stale<!-- end -->\nafter`;
 
-test('a page gets the figures and keeps its own text', () => {
+test('filling a page replaces its figures and keeps the text around them', () => {
   const filled = fillPage(page('groups'), figures);
   expect(filled).toMatch(/^before\n.*\| 1 \| 1,235 \| 0.500 \|.*a machine.*\nafter$/s);
   expect(filled).not.toContain('stale');
@@ -25,6 +24,6 @@ test('a target is met, missed or not measured', () => {
   expect(filled).toContain('| killed leader, worst ms | ≤ 750 | - | not measured |');
 });
 
-test('plots are valid without the peer', () => {
+test('plots are valid when the other system was not measured', () => {
   for (const chart of Object.values(plotsOf(figures))) expect(barChartSvg(chart)).not.toMatch(/NaN|Infinity/);
 });

@@ -1,0 +1,124 @@
+// An etcd server, and loads for it with etcd's own client and its package concurrency. Commands:
+//
+//   - "serve" and the flags of etcd;
+//   - "put|get ENDPOINTS CLIENTS SECONDS KEYS VALUE_BYTES" prints a Load as JSON;
+//   - "pairs ENDPOINTS LOCKERS SECONDS own|one" prints lock-unlock pairs per second;
+//   - "hold ENDPOINTS NAME TTL" takes a lock, prints "held", and keeps the lock until it is killed.
+package main
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	clientv3 "go.etcd.io/etcd/client/v3"
+	"go.etcd.io/etcd/client/v3/concurrency"
+	"go.etcd.io/etcd/server/v3/etcdmain"
+
+	"bench/load"
+)
+
+const connections = 8
+
+func connect(endpoints string) *clientv3.Client {
+	client, err := clientv3.New(clientv3.Config{Endpoints: strings.Split(endpoints, ","), DialTimeout: 10 * time.Second})
+	load.Must(err)
+	return client
+}
+
+func pairs(endpoints string, lockers int, length time.Duration, share string) {
+	clients := make([]*clientv3.Client, min(lockers, connections))
+	for i := range clients {
+		clients[i] = connect(endpoints)
+	}
+	var done atomic.Int64
+	var counting atomic.Bool
+	var over atomic.Bool
+	var all sync.WaitGroup
+	for i := 0; i < lockers; i++ {
+		session, err := concurrency.NewSession(clients[i%len(clients)], concurrency.WithTTL(10))
+		load.Must(err)
+		name := "/lock"
+		if share == "own" {
+			name = fmt.Sprintf("/lock/%d", i)
+		}
+		all.Add(1)
+		go func() {
+			defer all.Done()
+			for !over.Load() {
+				mutex := concurrency.NewMutex(session, name)
+				load.Must(mutex.Lock(context.Background()))
+				load.Must(mutex.Unlock(context.Background()))
+				if counting.Load() {
+					done.Add(1)
+				}
+			}
+		}()
+	}
+	time.Sleep(time.Second)
+	begun := time.Now()
+	counting.Store(true)
+	time.Sleep(length)
+	counting.Store(false)
+	rate := float64(done.Load()) / time.Since(begun).Seconds()
+	over.Store(true)
+	all.Wait()
+	fmt.Println(rate)
+}
+
+func hold(endpoints string, name string, ttl int) {
+	session, err := concurrency.NewSession(connect(endpoints), concurrency.WithTTL(ttl))
+	load.Must(err)
+	load.Must(concurrency.NewMutex(session, name).Lock(context.Background()))
+	fmt.Println("held")
+	select {}
+}
+
+// Flotilla's client sends each request to the leader. This one does too, which saves etcd a hop.
+func connectToLeader(endpoints string) *clientv3.Client {
+	for begun := time.Now(); time.Since(begun) < time.Minute; time.Sleep(100 * time.Millisecond) {
+		for _, endpoint := range strings.Split(endpoints, ",") {
+			client := connect(endpoint)
+			limit, cancel := context.WithTimeout(context.Background(), 5*time.Second)
+			status, err := client.Status(limit, endpoint)
+			cancel()
+			if err == nil && status.Leader == status.Header.MemberId {
+				return client
+			}
+			client.Close()
+		}
+	}
+	panic("etcd has no leader")
+}
+
+func requests(operation string, endpoints string, clients int, length time.Duration, keys int, valueBytes int) {
+	client := connectToLeader(endpoints)
+	value := strings.Repeat("v", valueBytes)
+	fmt.Println(load.Run(clients, length, func(number int) (err error) {
+		key := fmt.Sprintf("key-%d", number*7919%keys)
+		if operation == "put" {
+			_, err = client.Put(context.Background(), key, value)
+		} else {
+			_, err = client.Get(context.Background(), key)
+		}
+		return err
+	}))
+}
+
+func main() {
+	args := os.Args[1:]
+	switch args[0] {
+	case "serve":
+		etcdmain.Main(append([]string{"etcd"}, args[1:]...))
+	case "pairs":
+		pairs(args[1], load.Number(args[2]), load.Duration(args[3]), args[4])
+	case "put", "get":
+		requests(args[0], args[1], load.Number(args[2]), load.Duration(args[3]), load.Number(args[4]), load.Number(args[5]))
+	case "hold":
+		hold(args[1], args[2], load.Number(args[3]))
+	}
+}

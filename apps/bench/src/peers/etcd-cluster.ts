@@ -1,0 +1,63 @@
+import { type ChildProcess, spawn } from 'node:child_process';
+import { join } from 'node:path';
+import { buildGoProgram, type GoProgram, type Unmeasured } from './go-program.js';
+import { endProcess } from '../processes/end-process.js';
+import { freePorts } from '../processes/free-ports.js';
+
+/** Where the ports of the three servers begin in the list of ports. */
+const CLIENT_PORTS = 0;
+const PEER_PORTS = 3;
+const NAMES = ['a', 'b', 'c'] as const;
+
+/** Three etcd servers with a temporary folder, and the program that puts load on them. */
+export class EtcdCluster implements AsyncDisposable {
+  readonly isMeasured = true;
+  readonly program: string;
+  readonly endpoints: string;
+  readonly #built: GoProgram;
+  readonly #children: readonly ChildProcess[];
+
+  private constructor(built: GoProgram, ports: readonly number[]) {
+    const { folder, path: program } = built;
+    this.#built = built;
+    this.program = program;
+    const url = (first: number, at: number): string => `http://127.0.0.1:${ports[first + at]}`;
+    this.endpoints = NAMES.map((_, at) => url(CLIENT_PORTS, at)).join();
+    const members = NAMES.map((name, at) => `${name}=${url(PEER_PORTS, at)}`).join();
+    this.#children = NAMES.map((name, at) => {
+      const [client, peer] = [url(CLIENT_PORTS, at), url(PEER_PORTS, at)];
+      const flags = [
+        ['--name', name],
+        ['--data-dir', join(folder, name)],
+        ['--listen-client-urls', client],
+        ['--advertise-client-urls', client],
+        ['--listen-peer-urls', peer],
+        ['--initial-advertise-peer-urls', peer],
+        ['--initial-cluster', members],
+        ['--log-level', 'error'],
+      ];
+      return spawn(program, ['serve', ...flags.flat()], { stdio: 'ignore' });
+    });
+  }
+
+  /** Builds etcd in a temporary folder and starts it. Requires Go. */
+  static async start(): Promise<EtcdCluster | Unmeasured> {
+    const built = buildGoProgram('etcd');
+    return built.isMeasured ? new EtcdCluster(built, await freePorts(2 * NAMES.length)) : built;
+  }
+
+  /** Total CPU time of all servers, in seconds. */
+  async cpuSeconds(): Promise<number> {
+    let sum = 0;
+    for (const endpoint of this.endpoints.split(',')) {
+      const metrics = await (await fetch(`${endpoint}/metrics`)).text();
+      sum += Number(/^process_cpu_seconds_total (\S+)/m.exec(metrics)?.[1]);
+    }
+    return sum;
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await Promise.all(this.#children.map((child) => endProcess(child, 'SIGKILL')));
+    this.#built[Symbol.dispose]();
+  }
+}

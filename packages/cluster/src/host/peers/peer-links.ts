@@ -72,12 +72,16 @@ export class PeerLinks {
     this.#inbound = new InboundTraffic(options.control);
   }
 
-  /** Listens on an address and resolves with its canonical form, port resolved. @throws AddressInUse, InvalidConfig */
+  /** Listens on an address and resolves with its canonical form, port resolved. @throws AddressInUse, InvalidConfig, Shutdown */
   async listen(address: string): Promise<string> {
     const listener = await this.#transports.listen(address, {
       handshake: this.#hellos.accepting(),
       accept: (connection) => this.#accepted.accept(connection),
     });
+    if (this.#closed !== undefined) {
+      await listener.close();
+      throw this.#closed;
+    }
     this.#listeners.push(listener);
     return listener.address;
   }

@@ -2,11 +2,11 @@ import type { GroupWrite, LogEngine, RecoveredGroup, StoredSnapshot } from '@flo
 import { EMPTY_LOG, GroupLog } from '../group/group-log.js';
 import type { GroupSpec } from '../multi-raft/group-spec.js';
 import type { HostedGroups } from '../multi-raft/hosted-groups.js';
+import type { LoopSnapshots } from '../snapshot/loop-snapshots.js';
+import { abortable } from '../snapshot/restore-attempts.js';
 import type { ForkedState, StateMachine } from '../state-machine.js';
 import type { AppendQueue } from './append-queue.js';
-import type { LoopSnapshots } from '../snapshot/loop-snapshots.js';
 import { planRecovery, type RecoveryPlan } from './recovery.js';
-import { restoreInAttempts } from '../snapshot/restore-attempts.js';
 
 /** What was found on disk at start. */
 export interface RecoveryReport {
@@ -23,7 +23,8 @@ export interface OpeningPlaces {
   readonly log: LogEngine;
   readonly snapshots: LoopSnapshots;
   readonly appends: AppendQueue;
-  pause(ms: number): Promise<void>;
+  /** Aborts when the loop stops. */
+  readonly signal: AbortSignal;
 }
 
 /** A replica whose state machine is restored, before it takes part. */
@@ -39,12 +40,14 @@ export interface Opening {
  * Recovers log and snapshots, restores the state machines, and opens the groups. A group whose stored state is damaged
  * is opened as stopped: it takes no part, and the others are not disturbed.
  *
- * @throws StorageFailed, StorageCorrupt, IncompatibleVersion where the whole log or store cannot be read.
+ * @throws StorageFailed, StorageCorrupt, IncompatibleVersion where the whole log or store cannot be read; Shutdown as soon
+ * as the loop stops, after which nothing is written or opened.
  */
 export async function openGroups(specs: readonly GroupSpec[], places: OpeningPlaces): Promise<RecoveryReport> {
+  const { signal } = places;
   const found = new Map<number, RecoveredGroup>();
-  for (const group of await places.log.recover()) found.set(group.group, group);
-  const stored = await places.snapshots.load();
+  for (const group of await abortable(signal, () => places.log.recover())) found.set(group.group, group);
+  const stored = await abortable(signal, () => places.snapshots.load());
   const openings: Opening[] = [];
   for (const spec of [...specs].sort((a, b) => a.group - b.group)) {
     openings.push(await prepareOpening(spec, found.get(spec.group), stored.get(spec.group), places));
@@ -57,6 +60,7 @@ export async function openGroups(specs: readonly GroupSpec[], places: OpeningPla
     (group) => !claimed.has(group),
   );
   for (const { plan } of openings) if (plan?.repair !== undefined) writes.push(plan.repair);
+  signal.throwIfAborted();
   if (writes.length > 0) await places.log.append(writes);
   for (const group of dropped) await places.snapshots.drop(group);
   for (const opening of openings) openPrepared(opening, places);
@@ -72,27 +76,29 @@ export async function prepareOpening(
   spec: GroupSpec,
   found: RecoveredGroup | undefined,
   stored: StoredSnapshot | undefined,
-  { groups, snapshots, pause }: OpeningPlaces,
+  { groups, snapshots, signal }: OpeningPlaces,
   forked?: ForkedState,
 ): Promise<Opening> {
+  signal.throwIfAborted();
   const machine = groups.newStateMachine(spec.group);
   try {
     const plan = planRecovery(spec.group, found, stored);
     const { restoreFrom } = plan;
     if (restoreFrom !== undefined && forked?.handOver?.(machine) !== true) {
-      await restoreInAttempts(
-        () => snapshots.restore(restoreFrom, machine),
-        pause,
-        () => undefined,
-      );
+      await snapshots.restore(restoreFrom, machine);
     }
     return { spec, plan, machine, failure: undefined };
   } catch (failure) {
+    signal.throwIfAborted();
     return { spec, plan: undefined, machine, failure };
   }
 }
 
-export function openPrepared({ spec, plan, machine, failure }: Opening, { groups, appends }: OpeningPlaces): void {
+export function openPrepared(
+  { spec, plan, machine, failure }: Opening,
+  { groups, appends, signal }: OpeningPlaces,
+): void {
+  signal.throwIfAborted();
   if (plan === undefined) {
     const group = groups.set.open({ ...spec, founders: undefined }, new GroupLog(EMPTY_LOG), machine);
     group.fail(failure, 'restoring its stored state');

@@ -1,5 +1,5 @@
 import type { FlotillaError } from '@flotilla/errors';
-import { delay, type Runtime } from '@flotilla/runtime';
+import type { Runtime } from '@flotilla/runtime';
 import type { LogEngine, LogEngineStats, SnapshotMark } from '@flotilla/storage';
 import { DEFAULT_TICK_MS } from '../group/group-options.js';
 import type { Group } from '../group/group.js';
@@ -62,6 +62,9 @@ export class RaftLoop implements AsyncDisposable {
   readonly #applies = new ApplyRound();
   readonly #learners: LearnerWatch;
   readonly #collecting: CollectRound;
+  readonly #abort = new AbortController();
+  /** Settles when the groups are open, or `start` has failed. */
+  #opening: Promise<unknown> | undefined;
   #state: LoopState = 'new';
   #failure: FlotillaError | undefined;
   #scheduled = false;
@@ -119,10 +122,10 @@ export class RaftLoop implements AsyncDisposable {
         peers: options.peers,
         store: options.snapshots,
         options: options.snapshotting,
+        signal: this.#abort.signal,
       }),
       appends: this.#appends,
       epoch: this.#epoch,
-      pause: (ms) => delay(this.#runtime, ms),
       failed: () => this.#count('snapshot'),
       wake: () => this.#wake(),
       refusal: () => this.#refusal(),
@@ -186,17 +189,18 @@ export class RaftLoop implements AsyncDisposable {
    * Recovers the log and snapshots, opens `groups`, and starts running. Stored data of other groups is dropped, since
    * the catalog always lists a group before its first record is written.
    *
-   * Rejects with StorageCorrupt, StorageFailed or IncompatibleVersion if nothing can be read. A single damaged group is
+   * Rejects with StorageCorrupt, StorageFailed or IncompatibleVersion if nothing can be read, and with Shutdown at `stop`. A single damaged group is
    * opened as stopped.
    */
   async start(groups: readonly GroupSpec[]): Promise<RecoveryReport> {
-    if (this.#state !== 'new') {
-      throw loopStartedTwice(this.#state);
-    }
+    this.#abort.signal.throwIfAborted();
+    if (this.#state !== 'new') throw loopStartedTwice(this.#state);
     this.#state = 'starting';
     try {
-      const report = await openGroups(groups, this.#openingPlaces());
-      if (this.#state !== 'starting') throw this.#refusal() ?? nodeStops();
+      const opening = openGroups(groups, this.#openingPlaces());
+      this.#opening = opening.catch(() => undefined);
+      const report = await opening;
+      this.#abort.signal.throwIfAborted();
       this.#state = 'running';
       this.#metrics.up = 1;
       this.#attachPeers();
@@ -205,12 +209,14 @@ export class RaftLoop implements AsyncDisposable {
     } catch (error) {
       if (this.#state === 'starting') this.#state = 'stopped';
       throw error;
+    } finally {
+      this.#opening = undefined;
     }
   }
 
   #openingPlaces(): OpeningPlaces {
-    const pause = (ms: number): Promise<void> => delay(this.#runtime, ms);
-    return { groups: this.groups, log: this.#log, snapshots: this.#snapshots, appends: this.#appends, pause };
+    const { signal } = this.#abort;
+    return { groups: this.groups, log: this.#log, snapshots: this.#snapshots, appends: this.#appends, signal };
   }
 
   #attachPeers(): void {
@@ -251,7 +257,7 @@ export class RaftLoop implements AsyncDisposable {
 
   /** Waits for the write in flight, but not for a disk that hangs. */
   #writeInFlight(): Promise<void> {
-    const { writing } = this.#writer;
+    const writing = this.#writer.writing ?? this.#opening;
     if (writing === undefined) return Promise.resolve();
     return new Promise((resolve) => {
       const timer = this.#runtime.setTimer(this.#diskStallMs, resolve);
@@ -424,6 +430,7 @@ export class RaftLoop implements AsyncDisposable {
   }
 
   #halt(error: FlotillaError | undefined): void {
+    this.#abort.abort(error ?? nodeStops());
     this.#metrics.up = 0;
     this.#writer.end(error ?? nodeStops());
     this.#ticks.cancel();

@@ -21,10 +21,13 @@ export type StepEnd = () => Promise<number>;
  */
 export class BackgroundPace {
   readonly #runtime: Runtime;
+  readonly #signal: AbortSignal | undefined;
   #servedAtMs = -Infinity;
   #restsUntilMs = -Infinity;
 
-  constructor(runtime: Runtime) {
+  /** @param signal Ends all rests */
+  constructor(runtime: Runtime, signal?: AbortSignal) {
+    this.#signal = signal;
     this.#runtime = runtime;
   }
 
@@ -43,7 +46,7 @@ export class BackgroundPace {
       // A step that waited, as for its own disk, has not blocked the loop.
       const blockedMs = hasWaited ? 0 : runtime.now() - beginMs;
       const restMs = this.#restAfter(Math.min(blockedMs, STEP_MS_MAX));
-      await (restMs < REST_MS_MIN ? turn : delay(runtime, restMs));
+      await (restMs < REST_MS_MIN ? turn : delay(runtime, restMs, this.#signal).catch(() => undefined));
       return blockedMs;
     };
   }

@@ -21,7 +21,6 @@ export interface LoopSnapshotsOptions {
   readonly keeper: SnapshotKeeper;
   readonly appends: AppendQueue;
   readonly epoch: EpochMark;
-  readonly pause: (ms: number) => Promise<void>;
   /** A snapshot could not be taken, sent or removed. */
   readonly failed: () => void;
   /** Wakes the loop. */

@@ -1,28 +1,37 @@
 import { isFlotillaError } from '@flotilla/errors';
-import { backoffMs } from '@flotilla/runtime';
+import { backoffMs, delay, onAbort, type Runtime } from '@flotilla/runtime';
 
 /** Attempts to read a snapshot before the group stops. */
 const ATTEMPTS = 5;
 const BACKOFF = { firstMs: 200, maxMs: 1_600 };
 
 /**
- * Restores a state machine from a snapshot, and calls `done` at once, with nothing awaited in between. A read that
- * fails is tried again: unlike a failed write it leaves nothing in doubt, and a state machine takes all of a snapshot
- * or nothing. Damage, and whatever else, is not.
+ * Restores a state machine from a snapshot. A failed read is retried: unlike a failed write it leaves nothing in doubt,
+ * and a state machine takes all of a snapshot or nothing. Other errors, such as damage, are final.
+ *
+ * Rejects with the signal's reason as soon as it aborts.
  */
 export async function restoreInAttempts(
+  runtime: Runtime,
+  signal: AbortSignal,
   restore: () => Promise<void>,
-  pause: (ms: number) => Promise<void>,
-  done: () => void,
 ): Promise<void> {
   for (let attempt = 1; ; attempt++) {
     try {
-      await restore();
-      break;
+      return await abortable(signal, restore);
     } catch (error) {
       if (!isFlotillaError(error, 'StorageFailed') || attempt === ATTEMPTS) throw error;
     }
-    await pause(backoffMs(BACKOFF, attempt));
+    await delay(runtime, backoffMs(BACKOFF, attempt), signal);
   }
-  done();
+}
+
+/** Settles as `work` does, but rejects with the signal's reason as soon as it aborts. Then `work` does not begin. */
+export function abortable<T>(signal: AbortSignal, work: () => Promise<T>): Promise<T> {
+  return new Promise((resolve, reject) => {
+    signal.throwIfAborted();
+    const working = work();
+    const unwatch = onAbort(signal, () => reject(signal.reason));
+    void working.then(resolve, reject).finally(unwatch);
+  });
 }

@@ -11,11 +11,10 @@ import {
 import type { Group } from '../group/group.js';
 import { overloaded } from '../group/refusals.js';
 import type { GroupSet } from '../multi-raft/group-set.js';
-import { Exclusive, Lanes } from '../snapshot/exclusive.js';
-import type { SnapshotKeeper } from '../snapshot/snapshot-keeper.js';
 import type { AppendQueue } from '../raft-loop/append-queue.js';
 import type { EpochMark } from '../raft-loop/peer-network.js';
-import { restoreInAttempts } from './restore-attempts.js';
+import { Exclusive, Lanes } from '../snapshot/exclusive.js';
+import type { SnapshotKeeper } from '../snapshot/snapshot-keeper.js';
 
 /** Options for `SnapshotInstallation`. */
 export interface SnapshotInstallationOptions {
@@ -24,7 +23,6 @@ export interface SnapshotInstallationOptions {
   readonly exclusive: Exclusive;
   readonly appends: AppendQueue;
   readonly epoch: EpochMark;
-  readonly pause: (ms: number) => Promise<void>;
   /** The snapshot is in use. */
   readonly installed: (stored: StoredSnapshot) => void;
 }
@@ -129,16 +127,13 @@ export class SnapshotInstallation {
   }
 
   async #restore(group: Group, stored: StoredSnapshot): Promise<void> {
-    const { keeper, pause, installed } = this.#options;
+    const { keeper, installed } = this.#options;
     const { index, term, confState } = stored;
     const isWanted = (): boolean => group.state === 'running' && group.log.snapshotMark?.index === index;
     if (!isWanted()) return;
     try {
-      await restoreInAttempts(
-        () => keeper.restore(stored, group.machine, 'background'),
-        pause,
-        () => group.installed({ index, term, confState }),
-      );
+      await keeper.restore(stored, group.machine, 'background');
+      group.installed({ index, term, confState });
     } catch (error) {
       group.fail(error, 'restoring a snapshot');
       return;

@@ -5,6 +5,7 @@ import type { IncomingStream } from '@flotilla/transport';
 import type { SnapshotStreamHeader } from '@flotilla/wire';
 import type { PinnedSnapshot, StateMachine } from '../state-machine.js';
 import { BackgroundPace } from './background-pace.js';
+import { restoreInAttempts } from './restore-attempts.js';
 import { restoreMachine } from './restore-machine.js';
 import { DEFAULT_SNAPSHOT_OPTIONS, nodeLogBounds, type SnapshotOptions } from './snapshot-options.js';
 import { type Received, SnapshotReceiver } from './snapshot-receiver.js';
@@ -17,6 +18,8 @@ export interface SnapshotKeeperOptions {
   readonly store: SnapshotStore;
   readonly peers: SnapshotStreams;
   readonly options?: Partial<SnapshotOptions> | undefined;
+  /** Aborts when the loop stops or fails. After that, the store is not changed. */
+  readonly signal: AbortSignal;
 }
 
 /** `urgent`: requests wait for the work, as during a start or a split. `background`: it yields to them. */
@@ -29,19 +32,20 @@ export type Priority = 'urgent' | 'background';
 export class SnapshotKeeper {
   readonly options: SnapshotOptions;
   readonly #runtime: Runtime;
+  readonly #signal: AbortSignal;
   readonly #paces: Readonly<Record<Priority, BackgroundPace>>;
   readonly #store: SnapshotStore;
   readonly #sender: SnapshotSender;
   readonly #receiver: SnapshotReceiver;
   readonly #newest = new Map<number, StoredSnapshot>();
   #sweeping: Timer | undefined;
-  #stopped = false;
 
-  constructor({ runtime, store, peers, options }: SnapshotKeeperOptions) {
+  constructor({ runtime, store, peers, options, signal }: SnapshotKeeperOptions) {
     this.options = { ...DEFAULT_SNAPSHOT_OPTIONS, ...nodeLogBounds(runtime.memory?.()), ...options };
     // The urgent pace is never told about requests, so it never rests.
-    this.#paces = { urgent: new BackgroundPace(runtime), background: new BackgroundPace(runtime) };
+    this.#paces = { urgent: new BackgroundPace(runtime, signal), background: new BackgroundPace(runtime, signal) };
     this.#runtime = runtime;
+    this.#signal = signal;
     this.#store = store;
     const parts = { runtime, store, options: this.options };
     this.#sender = new SnapshotSender({ ...parts, peers, newest: (group) => this.#newest.get(group) });
@@ -51,13 +55,14 @@ export class SnapshotKeeper {
   /** The newest complete snapshot of every group on this node. Removes partial files that are too old to be resumed, now and from time to time. */
   async load(failed: (error: unknown) => void): Promise<ReadonlyMap<number, StoredSnapshot>> {
     await this.#store.sweepPartials(this.options.orphanPartialMaxAgeMs);
+    this.#signal.throwIfAborted();
     for (const stored of await this.#store.list()) this.#newest.set(stored.group, stored);
     this.#sweepLater(failed);
     return this.#newest;
   }
 
   #sweepLater(failed: (error: unknown) => void): void {
-    if (this.#stopped) return;
+    if (this.#signal.aborted) return;
     const age = this.options.orphanPartialMaxAgeMs;
     this.#sweeping = this.#runtime.setTimer(age, () => {
       this.#store.sweepPartials(age).then(() => this.#sweepLater(failed), failed);
@@ -71,7 +76,7 @@ export class SnapshotKeeper {
 
   /** Repeats a short step at the background pace, until it returns false or the node stops. */
   async inBackground(step: () => boolean): Promise<void> {
-    while (!this.#stopped) {
+    while (!this.#signal.aborted) {
       const endStep = this.#paces.background.begin();
       if (!step()) return;
       await endStep();
@@ -87,15 +92,17 @@ export class SnapshotKeeper {
     isWanted: () => boolean,
   ): Promise<StoredSnapshot> {
     const pace = this.#paces[priority];
+    if (this.#signal.aborted) throw snapshotAborted();
     const writer = await this.#store.create(group, mark);
     try {
       let endStep = pace.begin();
       for await (const piece of state.read()) {
-        if (this.#stopped || !isWanted()) throw snapshotAborted();
+        if (this.#signal.aborted || !isWanted()) throw snapshotAborted();
         // The write runs during the rest: on a busy node, each wait takes a whole turn of the event loop.
         await Promise.all([writer.write(piece), endStep()]);
         endStep = pace.begin();
       }
+      if (this.#signal.aborted) throw snapshotAborted();
     } catch (error) {
       await writer.abort();
       throw error;
@@ -105,11 +112,14 @@ export class SnapshotKeeper {
     return stored;
   }
 
-  /** Restores a state machine. Rejects if the content is damaged; the machine then keeps its former state. */
+  /** Restores a state machine. Rejects if the content is damaged or the loop stops; the machine then keeps its former state. */
   restore(snapshot: StoredSnapshot, machine: StateMachine, priority: Priority): Promise<void> {
     const pace = this.#paces[priority];
-    const content = this.#store.read(snapshot);
-    return restoreMachine(machine, machine.restoresInSlices === true ? timeSlices(content, pace) : content);
+    return restoreInAttempts(this.#runtime, this.#signal, () => {
+      const content = this.#store.read(snapshot);
+      const chunks = machine.restoresInSlices === true ? timeSlices(content, pace) : content;
+      return restoreMachine(machine, chunks, this.#signal);
+    });
   }
 
   /** Sends a group's newest snapshot to a peer. Resolves to undefined if another transfer takes its place. */
@@ -130,8 +140,9 @@ export class SnapshotKeeper {
   }
 
   /** Removes the snapshots of a group below `index`, except those that are being sent. */
-  prune(group: number, index: number): Promise<void> {
-    return this.#store.prune(group, { below: Math.min(index, this.oldestSending(group)) });
+  async prune(group: number, index: number): Promise<void> {
+    if (this.#signal.aborted) return;
+    await this.#store.prune(group, { below: Math.min(index, this.oldestSending(group)) });
   }
 
   /** Aborts the transfers of a group. */
@@ -142,13 +153,13 @@ export class SnapshotKeeper {
 
   /** Removes all snapshots of a group. */
   async removeAll(group: number): Promise<void> {
+    this.#signal.throwIfAborted();
     this.#newest.delete(group);
     await this.#store.prune(group, { all: true });
   }
 
   /** Aborts all transfers; resolves when nothing is being sent. */
   async stop(): Promise<void> {
-    this.#stopped = true;
     this.#sweeping?.cancel();
     this.#receiver.stop();
     await this.#sender.stop();

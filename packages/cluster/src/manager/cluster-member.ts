@@ -1,5 +1,8 @@
 import { type FlotillaError, toFlotillaError } from '@flotilla/errors';
 import { METADATA_GROUP } from '@flotilla/routing';
+import { ManualMoves } from './admin/manual-moves.js';
+import { MemberCommands } from './admin/member-commands.js';
+import { RepairCommands } from './admin/repair-commands.js';
 import { foundingEntry } from './bootstrap/founding.js';
 import type { ClusterMemberOptions } from './cluster-member-options.js';
 import { ControlPlane } from './control-plane.js';
@@ -26,6 +29,8 @@ import { nodeStops } from '../host/refusals.js';
 export class ClusterMember {
   readonly data: RaftLoop;
   readonly control: ControlPlane;
+  /** The changes of the cluster that an operator can ask this node for. */
+  readonly admin: { readonly members: MemberCommands; readonly moves: ManualMoves; readonly repairs: RepairCommands };
   readonly replicas: ReplicaKeeper;
   readonly liveness: HostLiveness;
   readonly peers: Peers;
@@ -69,6 +74,13 @@ export class ClusterMember {
       failed: (error) => this.#catalogFailed(error),
     });
     this.control = new ControlPlane({ ...options, replica, groups, firstSnapshots, replicas, peers, stopping });
+    const { metadata, leaders, commands, decisions, rebalancer } = this.control;
+    const { loads, sizes } = rebalancer;
+    this.admin = {
+      members: new MemberCommands({ view, leaders, decisions }),
+      moves: new ManualMoves({ view, metadata, leaders, commands, loads, sizes, stopping }),
+      repairs: new RepairCommands({ runtime, metadata, groups, peers, loads, stopping }),
+    };
     this.peers = peers;
     this.data = data;
     this.replicas = replicas;

@@ -394,7 +394,7 @@ export class ClusterNode implements AsyncDisposable {
 
   /** Nodes and replicas: list, add, remove, replace. Through group 0's leader, wherever that is. */
   get members(): Members {
-    return this.#life.requireMember().control.members;
+    return this.#life.requireMember().admin.members;
   }
 
   /** Hands the leadership of a group to one of its voters, once that has caught up; resolves when it leads. */
@@ -402,7 +402,7 @@ export class ClusterNode implements AsyncDisposable {
     check('group', group, WHOLE);
     check('to', to, WHOLE);
     checkChange('transfer', options);
-    return this.#life.requireMember().control.transfer(group, to, options);
+    return this.#life.requireMember().admin.moves.transfer(group, to, options);
   }
 
   /**
@@ -426,7 +426,7 @@ export class ClusterNode implements AsyncDisposable {
    */
   async split(group: number, options: SplitOptions = {}): Promise<SplitResult> {
     checkChange('split', options, { vshards: LIST, force: FLAG });
-    return this.#life.requireMember().control.moves.split(group, options);
+    return this.#life.requireMember().admin.moves.split(group, options);
   }
 
   /**
@@ -435,7 +435,7 @@ export class ClusterNode implements AsyncDisposable {
    */
   async migrate(vshard: number, node: number, options: MigrateOptions = {}): Promise<MigrationResult> {
     checkChange('migrate', options, { force: FLAG });
-    return this.#life.requireMember().control.migrate(vshard, node, options);
+    return this.#life.requireMember().admin.moves.migrate(vshard, node, options);
   }
 
   /**
@@ -445,7 +445,7 @@ export class ClusterNode implements AsyncDisposable {
    */
   async setReplicationFactor(factor: number, options: ReplicationFactorOptions = {}): Promise<void> {
     checkChange('setReplicationFactor', options, { wait: FLAG });
-    return this.#life.requireMember().control.moves.setReplicationFactor(factor, options);
+    return this.#life.requireMember().admin.moves.setReplicationFactor(factor, options);
   }
 
   /**
@@ -457,7 +457,7 @@ export class ClusterNode implements AsyncDisposable {
   async repair(options: RepairOptions = {}): Promise<RepairResult> {
     checkOptionNames(options, ['signal', 'groups', 'dryRun', 'startLostGroupsEmpty', 'lostNodes']);
     checkOptions(options, { signal: SIGNAL, groups: LIST, dryRun: FLAG, startLostGroupsEmpty: FLAG, lostNodes: LIST });
-    return this.#life.requireMember().control.repairs.repair(options);
+    return this.#life.requireMember().admin.repairs.repair(options);
   }
 
   /**

@@ -1,4 +1,3 @@
-import { toFlotillaError } from '@flotilla/errors';
 import { Role } from '@flotilla/raft-core';
 import { METADATA_GROUP, type NodeMemory } from '@flotilla/routing';
 import type { Runtime } from '@flotilla/runtime';
@@ -14,7 +13,6 @@ import { LeaderAnnouncements } from './leaders/leader-announcements.js';
 import { LeaderBalancer } from './leaders/leader-balancer.js';
 import { type Handover, LeadershipHandover } from './leaders/leadership-handover.js';
 import { LevelRaiser } from './members/level-raiser.js';
-import { MemberCommands } from './admin/member-commands.js';
 import { MemberDecisions } from './members/member-decisions.js';
 import { MembershipReports } from './placement/membership-reports.js';
 import { MetadataGroup } from './metadata/metadata-group.js';
@@ -30,16 +28,13 @@ import type { ClusterView } from './metadata/cluster-view.js';
 import { MetadataLeadership } from './metadata/metadata-leadership.js';
 import type { MetadataReplica } from './metadata/metadata-replica.js';
 import type { MetadataState } from './metadata/metadata-state.js';
-import { throughLeader } from './leaders/through-leader.js';
-import type { HostedGroups, WaitOptions } from '../host/multi-raft/hosted-groups.js';
+import type { HostedGroups } from '../host/multi-raft/hosted-groups.js';
 import type { ClusterEventListener } from './observability/cluster-event.js';
 import { confChangeEvent } from './observability/conf-change-event.js';
 import type { FirstSnapshots } from '../host/snapshot/first-snapshots.js';
 import type { ClientTraffic } from './rebalancer/client-traffic.js';
-import { ManualMoves, type MigrateOptions, type MigrationResult } from './admin/manual-moves.js';
 import { factsOf } from './rebalancer/node-facts.js';
 import { GroupRebuilder } from './repair/group-rebuilder.js';
-import { RepairCommands } from './admin/repair-commands.js';
 import { SplitDriver } from './split/split-driver.js';
 
 /** Election timeouts between two looks at the cluster levels that the members understand. */
@@ -84,11 +79,8 @@ export class ControlPlane implements GroupObserver {
   readonly metadata: MetadataGroup;
   readonly commands: ReplicaCommands;
   readonly decisions: MemberDecisions;
-  readonly members: MemberCommands;
   readonly placement: PlacementDriver;
   readonly rebalancer: Rebalancer;
-  readonly moves: ManualMoves;
-  readonly repairs: RepairCommands;
   readonly announcements: LeaderAnnouncements;
   /** Members without memory for more data. */
   readonly fullMembers: FullMembers;
@@ -171,7 +163,7 @@ export class ControlPlane implements GroupObserver {
       peers,
     });
     this.#levels = levels;
-    const { loads, sizes } = this.rebalancer;
+    const { loads } = this.rebalancer;
     const facts = async (): Promise<NodeFacts> => factsOf(await loads.read());
     const decisions = new MemberDecisions({ metadata, leaders, peers, levels, facts });
     this.decisions = decisions;
@@ -191,10 +183,7 @@ export class ControlPlane implements GroupObserver {
     });
 
     // On every node
-    this.members = new MemberCommands({ view, leaders, decisions });
-    this.moves = new ManualMoves({ view, metadata, leaders, loads, sizes, stopping });
     this.#splits = new SplitDriver({ ...options, metadata, commands });
-    this.repairs = new RepairCommands({ ...options, metadata, loads });
     this.#rebuilder = new GroupRebuilder({ ...options, metadata });
     this.#reports = new MembershipReports(runtime, groups, metadata);
     this.announcements = new LeaderAnnouncements({
@@ -239,23 +228,6 @@ export class ControlPlane implements GroupObserver {
   }
 
   // What the node is asked for
-
-  /** Hands the leadership of a group over, through its present leader. */
-  transfer(group: number, to: number, wait: WaitOptions): Promise<void> {
-    const { peers } = this.#options;
-    const transferFrom = (node: number): Promise<void> => this.commands.transferLeadership(node, group, to, wait);
-    return throughLeader(this.leaders, group, { here: () => transferFrom(peers.nodeId), there: transferFrom });
-  }
-
-  /** Moves a vShard to a node, then its leadership. */
-  async migrate(vshard: number, node: number, options: MigrateOptions): Promise<MigrationResult> {
-    const result = await this.moves.migrate(vshard, node, options);
-    // The data has moved even if this fails, as it may during an election. The leader balance has the last word anyway.
-    return this.transfer(result.group, node, options).then(
-      () => result,
-      (error: unknown) => ({ ...result, remark: `the leadership did not move: ${toFlotillaError(error).message}` }),
-    );
-  }
 
   /** Moves all leadership off this node, which is about to stop. Never rejects; takes at most `timeoutMs`. */
   async handOver(timeoutMs: number): Promise<Handover> {

@@ -26,8 +26,6 @@ export function answerRequests(member: ClusterMember, options: ClusterMemberOpti
   requests.handle(JOIN, (request, from, signal) => joins.join(request, from, signal));
   requests.handle(FORWARD_JOIN, (request, from, signal) => joins.forward(request, from, signal));
   requests.handle(FORWARDED_JOIN, (join, from, signal) => joins.joinForwarded(join, from, signal));
-  control.metadata.answer(requests);
-  control.decisions.answer(requests);
   control.rebalancer.answer(requests);
   requests.handle(METADATA_PULL, () => Promise.resolve(view.state));
   requests.handle(LEADER_ANNOUNCEMENT, async (led, from) => {
@@ -71,10 +69,11 @@ function joinServer(member: ClusterMember, { runtime, requests, view }: ClusterM
     propose: (entry, wait) => metadata.proposeAsLeader(entry, wait),
     needsPlanning: () => rebalancer.plansJoins(),
     passOn: (join, signal) =>
-      throughLeader(leaders, METADATA_GROUP, {
-        here: () => Promise.reject(redirect(leaders)),
-        there: (node) => requests.call(node, FORWARDED_JOIN, join, { timeoutMs: FORWARDED_JOIN_TIMEOUT_MS, signal }),
-      }),
+      throughLeader(leaders, METADATA_GROUP, (leader) =>
+        leader === leaders.nodeId
+          ? Promise.reject(redirect(leaders))
+          : requests.call(leader, FORWARDED_JOIN, join, { timeoutMs: FORWARDED_JOIN_TIMEOUT_MS, signal }),
+      ),
     place: () => placement.kick(),
   });
 }

@@ -4,13 +4,15 @@ import type { RequestKind } from '../host/peers/peer-requests.js';
 import { RequestId } from '../host/peers/request-ids.js';
 import { readIds, writeIds } from './metadata/id-list.js';
 import { readPins, writePins } from './metadata/cluster-change.js';
+import type { LeaderRequest } from './leaders/through-leader.js';
 import type { MetadataProposed } from './metadata/metadata-result.js';
 import { decodeMetadataState, encodeMetadataState, type MetadataState } from './metadata/metadata-state.js';
 
 /** A command for group 0, sent to its leader. */
-export const METADATA_PROPOSE: RequestKind<Uint8Array, MetadataProposed> = {
+export const METADATA_PROPOSE: LeaderRequest<Uint8Array, MetadataProposed> = {
   id: RequestId.MetadataPropose,
   name: 'propose to group 0',
+  forward: { id: RequestId.ForwardMetadataPropose, name: 'forward to group 0' },
   fenced: false,
   open: false,
   question: { write: (writer, command) => writer.bytes(command), read: (reader) => reader.bytes() },
@@ -22,13 +24,6 @@ export const METADATA_PROPOSE: RequestKind<Uint8Array, MetadataProposed> = {
     },
     read: (reader) => ({ index: reader.varint(), term: reader.varint(), result: reader.bytes() }),
   },
-};
-
-/** A command for group 0, to be passed on to its leader, which the sender cannot reach: one hop and no further. */
-export const FORWARD_METADATA_PROPOSE: RequestKind<Uint8Array, MetadataProposed> = {
-  ...METADATA_PROPOSE,
-  id: RequestId.ForwardMetadataPropose,
-  name: 'forward to group 0',
 };
 
 /** Requests a peer's metadata. It is committed state of group 0, so it is final. */
@@ -242,9 +237,10 @@ const memberCommand: Codec<MemberCommand> = {
  * Adds, removes or replaces a node, or changes its keys on record; answered once group 0 has decided, not once it is
  * done.
  */
-export const MEMBER_COMMAND: RequestKind<MemberCommand, MemberDecision> = {
+export const MEMBER_COMMAND: LeaderRequest<MemberCommand, MemberDecision> = {
   id: RequestId.MemberCommand,
   name: 'change of the nodes',
+  forward: { id: RequestId.ForwardMemberCommand, name: 'forward a change of the nodes' },
   fenced: false,
   open: false,
   question: memberCommand,
@@ -255,11 +251,4 @@ export const MEMBER_COMMAND: RequestKind<MemberCommand, MemberDecision> = {
     },
     read: (reader) => ({ node: reader.varint(), index: reader.varint() }),
   },
-};
-
-/** A member command, to be passed on to group 0's leader, which the sender cannot reach: one hop and no further. */
-export const FORWARD_MEMBER_COMMAND: RequestKind<MemberCommand, MemberDecision> = {
-  ...MEMBER_COMMAND,
-  id: RequestId.ForwardMemberCommand,
-  name: 'forward a change of the nodes',
 };

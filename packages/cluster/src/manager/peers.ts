@@ -2,7 +2,7 @@ import type { NodeInfo } from '@flotilla/routing';
 import type { ClusterView } from './metadata/cluster-view.js';
 import type { HostLiveness } from '../host/peers/host-liveness.js';
 import type { PeerLinks } from '../host/peers/peer-links.js';
-import type { PeerRequests, RequestKind } from '../host/peers/peer-requests.js';
+import type { PeerRequests, RequestHandler, RequestKind } from '../host/peers/peer-requests.js';
 
 /** How long a member may take to answer a request (ms). */
 export const REQUEST_TIMEOUT_MS = 5_000;
@@ -70,6 +70,11 @@ export class Peers {
   understoodLevelOf(node: number): number | undefined {
     const { links, levelMax } = this.#options;
     return node === this.nodeId ? levelMax : links.understoodLevelOf(node);
+  }
+
+  /** Answers requests of a kind from now on. */
+  handle<Q, A>(kind: RequestKind<Q, A>, handler: RequestHandler<Q, A>): void {
+    this.#options.requests.handle(kind, handler);
   }
 
   /** Sends a request to a connected member. Rejects as `PeerRequests.call` does. */

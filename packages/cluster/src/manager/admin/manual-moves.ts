@@ -16,7 +16,8 @@ import { isStalePlan } from '../metadata/metadata-changes.js';
 import type { MetadataEntry } from '../metadata/metadata-entry.js';
 import type { MetadataState } from '../metadata/metadata-state.js';
 import { checkSplit, isAtRest, targetOf } from '../metadata/split-changes.js';
-import type { LeaderFinder } from '../leaders/through-leader.js';
+import { type LeaderFinder, throughLeader } from '../leaders/through-leader.js';
+import type { ReplicaCommands } from '../placement/replica-commands.js';
 import type { WaitOptions } from '../../host/multi-raft/hosted-groups.js';
 import { badRequest, notReady } from '../../host/refusals.js';
 import { cannotFork } from '../../host/session/session-state-machine.js';
@@ -68,20 +69,27 @@ export interface ManualMovesOptions {
   readonly metadata: MetadataAuthority;
   readonly loads: LoadProvider;
   readonly sizes: Pick<VshardSizes, 'of'>;
-  readonly leaders: Pick<LeaderFinder, 'leaderOf'>;
+  readonly leaders: LeaderFinder;
+  readonly commands: Pick<ReplicaCommands, 'transferLeadership'>;
   /** Aborts when this node stops. */
   readonly stopping: AbortSignal;
 }
 
 /**
- * Splits, migrations and changes of the replication factor that an operator asks for, on any node. Group 0 refuses what
- * was decided on a stale view.
+ * Transfers, splits, migrations and changes of the replication factor that an operator asks for, on any node. Group 0
+ * refuses a plan that was made from stale metadata.
  */
 export class ManualMoves {
   readonly #options: ManualMovesOptions;
 
   constructor(options: ManualMovesOptions) {
     this.#options = options;
+  }
+
+  /** Transfers the leadership of a group, through its present leader. */
+  transfer(group: number, to: number, wait: WaitOptions): Promise<void> {
+    const { leaders, commands } = this.#options;
+    return throughLeader(leaders, group, (leader) => commands.transferLeadership(leader, group, to, wait));
   }
 
   async split(group: number, { vshards: wanted, force = false, ...wait }: SplitOptions): Promise<SplitResult> {
@@ -112,8 +120,18 @@ export class ManualMoves {
     throw notReady(`group ${group} cannot be split now: ${replicas.length} of ${voters.length} voters reachable`);
   }
 
-  /** Each round starts from the present state, since the rebalancer may move the same group. */
+  /** Moves a vShard to a node, then its leadership. */
   async migrate(vshard: number, node: number, options: MigrateOptions): Promise<MigrationResult> {
+    const result = await this.#moveData(vshard, node, options);
+    // The data has moved even if this fails, as it may during an election. The leader balancer decides in the end anyway.
+    return this.transfer(result.group, node, options).then(
+      () => result,
+      (error: unknown) => ({ ...result, remark: `the leadership did not move: ${toFlotillaError(error).message}` }),
+    );
+  }
+
+  /** Each round starts from the present state, since the rebalancer may move the same group. */
+  async #moveData(vshard: number, node: number, options: MigrateOptions): Promise<MigrationResult> {
     checkRebalanceLevel(this.#options.view.state);
     checkVshard(vshard);
     const done: string[] = [];

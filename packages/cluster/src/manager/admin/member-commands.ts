@@ -1,45 +1,13 @@
 import { check, checkOptions, FlotillaError, WHOLE } from '@flotilla/errors';
 import { METADATA_GROUP, nodesInState } from '@flotilla/routing';
-import { decideDeparture } from '../members/departure.js';
-import { checkDrainLevel, keepNode } from '../members/drain-changes.js';
+import { checkDrainLevel } from '../members/drain-changes.js';
 import type { ClusterView } from '../metadata/cluster-view.js';
-import type { Peers } from '../peers.js';
-import type { TopologyChange } from '../metadata/cluster-change.js';
 import type { WaitOptions } from '../../host/multi-raft/hosted-groups.js';
 import type { KnownLeaders } from '../leaders/known-leaders.js';
-import type { LevelRaiser } from '../members/level-raiser.js';
 import type { MemberDecisions } from '../members/member-decisions.js';
 import type { AddedMember, Member, Members, PinChange } from '../members/members.js';
-import type { MemberCommand, MemberDecision } from '../member-requests.js';
-import type { MetadataGroup } from '../metadata/metadata-group.js';
-import type { NodeFacts } from '../placement/placement-input.js';
 import { aborted } from '../../host/refusals.js';
 import { untilSeen } from '../../host/until-seen.js';
-
-/** What group 0's leader decides with. */
-export interface DecidingLeader {
-  readonly metadata: MetadataGroup;
-  readonly peers: Peers;
-  readonly levels: LevelRaiser;
-  /** Asks the nodes. */
-  readonly facts: () => Promise<NodeFacts>;
-}
-
-/**
- * Decides a member command on group 0's leader; resolves once the decision is applied there. What is safe depends on
- * which nodes can be reached now, so that goes into the command, and every replica decides alike.
- */
-export async function decideMemberCommand(
-  command: MemberCommand,
-  leader: DecidingLeader,
-  wait: WaitOptions,
-): Promise<MemberDecision> {
-  if (command.kind === 'remove' || command.kind === 'replace') return decideDeparture(command, leader, wait);
-  if (command.kind === 'keep') return keepNode(command.node, leader, wait);
-  const change: TopologyChange = command.kind === 'add' ? { kind: 'reserve', node: command.node } : command;
-  const { node, index } = await leader.metadata.proposeAsLeader({ kind: 'topology', change }, wait);
-  return { node, index };
-}
 
 /** Options for `MemberCommands`. */
 export interface MemberCommandsOptions {

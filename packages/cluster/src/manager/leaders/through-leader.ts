@@ -1,6 +1,9 @@
 import { type ErrorCode, FlotillaError, isFlotillaError } from '@flotilla/errors';
+import { notReady } from '@flotilla/errors/internal';
 import { METADATA_GROUP } from '@flotilla/routing';
-import { notReady } from '../../host/refusals.js';
+import type { WaitOptions } from '../../host/multi-raft/hosted-groups.js';
+import type { RequestKind } from '../../host/peers/peer-requests.js';
+import type { Peers } from '../peers.js';
 
 /** Finds the leader of a group, and nodes that can forward a command to it. */
 export interface LeaderFinder {
@@ -13,67 +16,87 @@ export interface LeaderFinder {
   forwarders(group: number): readonly number[];
 }
 
-/** The ways in which something can be done on the leader of a group. */
-export interface WaysToLeader<T> {
-  readonly here: () => Promise<T>;
-  /** On another node, if that leads; never further. */
-  readonly there: (node: number) => Promise<T>;
-  /**
-   * Sends the request through another member, with at most one hop. This is for requests that cannot wait for a link to
-   * the leader, such as a change of address. Undefined disables forwarding.
-   */
-  readonly forwarded?: ((node: number) => Promise<T>) | undefined;
-}
+/** Attempts at a leader: the first hint may be stale, and the second comes from a node that was just asked. */
+const ATTEMPTS_MAX = 2;
 
-/** Redirects that are followed: the first hint may be stale, the second is the word of a node that was asked. */
-const HOPS_MAX = 2;
-
-/** Members that are asked to forward one thing: where several cannot, the next is not likelier. */
+/** Members that are asked to forward one request. If these cannot reach the leader, another is unlikely to. */
 const FORWARDERS_MAX = 3;
 
 /** Errors that prove that the request had no effect, so another member can be tried. */
-const NOT_PASSED_ON: ReadonlySet<ErrorCode> = new Set(['Unreachable', 'NotReady', 'NotLeader']);
+const NOT_FORWARDED: ReadonlySet<ErrorCode> = new Set(['Unreachable', 'NotReady', 'NotLeader']);
 
 /**
- * Runs a request on a group's leader: locally, directly, or through a member that can reach it. It neither waits for an
- * election nor loops.
+ * Runs a request on a group's leader, and follows one redirect. It does not wait for an election.
  *
+ * @param askLeader Runs the request on the presumed leader, which may be this node
+ * @param askForwarder Sends the request through another member if the leader is unknown or unreachable. This is for
+ * requests that cannot wait for a link to the leader, such as a change of address
  * @throws NotReady if no leader is known; NotLeader after too many redirects; Unreachable; or the leader's error
  */
-export async function throughLeader<T>(finder: LeaderFinder, group: number, ways: WaysToLeader<T>): Promise<T> {
-  for (let hop = 1; ; hop++) {
+export async function throughLeader<T>(
+  finder: LeaderFinder,
+  group: number,
+  askLeader: (leader: number) => Promise<T>,
+  askForwarder?: (node: number) => Promise<T>,
+): Promise<T> {
+  const forward = async (failure: FlotillaError, leader?: number): Promise<T> => {
+    if (askForwarder === undefined) throw failure;
+    const forwarders = finder.forwarders(group).filter((node) => node !== leader);
+    for (const node of forwarders.slice(0, FORWARDERS_MAX)) {
+      try {
+        return await askForwarder(node);
+      } catch (error) {
+        if (!isFlotillaError(error) || !NOT_FORWARDED.has(error.code)) throw error;
+      }
+    }
+    throw failure;
+  };
+  for (let attempt = 1; ; attempt++) {
     const leader = finder.leaderOf(group);
-    if (leader === undefined) return throughForwarder(finder, group, ways, leaderUnknown(group));
-    if (leader === finder.nodeId) return ways.here();
+    if (leader === undefined) return forward(leaderUnknown(group));
+    if (leader === finder.nodeId) return askLeader(leader);
     try {
-      return await ways.there(leader);
+      return await askLeader(leader);
     } catch (error) {
-      if (isFlotillaError(error, 'Unreachable')) return throughForwarder(finder, group, ways, error, leader);
+      if (isFlotillaError(error, 'Unreachable')) return forward(error, leader);
       if (!isFlotillaError(error, 'NotLeader') || error.details.group !== group) throw error;
       const next = error.details.leader;
       finder.learnLeader(group, next);
-      if (next === undefined || next === leader || hop === HOPS_MAX) throw error;
+      if (next === undefined || next === leader || attempt === ATTEMPTS_MAX) throw error;
     }
   }
 }
 
-async function throughForwarder<T>(
-  finder: LeaderFinder,
-  group: number,
-  { forwarded }: WaysToLeader<T>,
-  why: FlotillaError,
-  leader?: number,
-): Promise<T> {
-  if (forwarded === undefined) throw why;
-  const forwarders = finder.forwarders(group).filter((node) => node !== leader);
-  for (const node of forwarders.slice(0, FORWARDERS_MAX)) {
-    try {
-      return await forwarded(node);
-    } catch (error) {
-      if (!isFlotillaError(error) || !NOT_PASSED_ON.has(error.code)) throw error;
-    }
-  }
-  throw why;
+/** A request that only the leader of group 0 answers. */
+export interface LeaderRequest<Q, A> extends RequestKind<Q, A> {
+  /** The number and name under which the same request goes to a member that forwards it to the leader. */
+  readonly forward: Pick<RequestKind<Q, A>, 'id' | 'name'>;
+}
+
+/** Runs a `LeaderRequest`. */
+export type LeaderCall<Q, A> = (question: Q, wait: WaitOptions) => Promise<A>;
+
+/**
+ * Serves a request on this node: as the leader of group 0 with `handler`, and as a forwarder for other members.
+ *
+ * @param handler Must reject with `redirect` if this node does not lead
+ * @returns A call that runs the request on the leader, wherever that is. It rejects as `throughLeader` does
+ */
+export function serveOnLeader<Q, A>(
+  { leaders, peers }: { readonly leaders: LeaderFinder; readonly peers: Peers },
+  request: LeaderRequest<Q, A>,
+  handler: LeaderCall<Q, A>,
+): LeaderCall<Q, A> {
+  const forwarded = { ...request, ...request.forward };
+  const send = (question: Q, wait: WaitOptions, askForwarder?: (node: number) => Promise<A>): Promise<A> => {
+    const askLeader = (leader: number): Promise<A> =>
+      leader === leaders.nodeId ? handler(question, wait) : peers.call(leader, request, question, wait);
+    return throughLeader(leaders, METADATA_GROUP, askLeader, askForwarder);
+  };
+  peers.handle(request, (question, _from, signal) => handler(question, { signal }));
+  // A forwarder asks no other forwarder, so that a request cannot go in circles.
+  peers.handle(forwarded, (question, _from, signal) => send(question, { signal }));
+  return (question, wait) => send(question, wait, (node) => peers.call(node, forwarded, question, wait));
 }
 
 /** The leader is unknown. The caller should retry. */

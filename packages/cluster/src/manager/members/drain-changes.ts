@@ -2,11 +2,23 @@ import { FlotillaError } from '@flotilla/errors';
 import { type GroupTarget, planReturn } from '@flotilla/routing';
 import type { MetadataState } from '../metadata/metadata-state.js';
 import type { WaitOptions } from '../../host/multi-raft/hosted-groups.js';
-import type { DecidingLeader } from '../admin/member-commands.js';
+import type { MetadataGroup } from '../metadata/metadata-group.js';
+import type { Peers } from '../peers.js';
+import type { NodeFacts } from '../placement/placement-input.js';
+import type { LevelRaiser } from './level-raiser.js';
 import type { MemberDecision } from '../member-requests.js';
 
 /** The cluster level that calling off or redirecting a drain needs. */
 export const DRAIN_CHANGES_LEVEL = 2;
+
+/** What group 0's leader decides with. */
+export interface DecidingLeader {
+  readonly metadata: MetadataGroup;
+  readonly peers: Peers;
+  readonly levels: LevelRaiser;
+  /** Asks the nodes. */
+  readonly facts: () => Promise<NodeFacts>;
+}
 
 /** Nodes that group 0's leader can reach, itself included. */
 export function reachableNodes({ metadata, peers }: DecidingLeader): number[] {

@@ -1,51 +1,32 @@
-import type { PeerRequests } from '../../host/peers/peer-requests.js';
-import type { Peers } from '../peers.js';
-import type { LeaderFinder } from '../leaders/through-leader.js';
 import type { WaitOptions } from '../../host/multi-raft/hosted-groups.js';
-import { LeaderCommand } from '../admin/leader-command.js';
-import type { LevelRaiser } from './level-raiser.js';
-import { decideMemberCommand, type DecidingLeader } from '../admin/member-commands.js';
-import { FORWARD_MEMBER_COMMAND, MEMBER_COMMAND, type MemberCommand, type MemberDecision } from '../member-requests.js';
-import type { MetadataGroup } from '../metadata/metadata-group.js';
-
-/** Options for `MemberDecisions`. */
-export interface MemberDecisionsOptions {
-  readonly metadata: MetadataGroup;
-  readonly leaders: LeaderFinder;
-  readonly peers: Peers;
-  readonly levels: LevelRaiser;
-  readonly facts: DecidingLeader['facts'];
-}
+import { type LeaderCall, type LeaderFinder, serveOnLeader } from '../leaders/through-leader.js';
+import { MEMBER_COMMAND, type MemberCommand, type MemberDecision } from '../member-requests.js';
+import type { TopologyChange } from '../metadata/cluster-change.js';
+import { decideDeparture } from './departure.js';
+import { type DecidingLeader, keepNode } from './drain-changes.js';
 
 /** Decisions about the nodes of the cluster. Group 0's leader makes them; any node can ask for them. */
 export class MemberDecisions {
-  readonly #options: MemberDecisionsOptions;
-  readonly #commands: LeaderCommand<MemberCommand, MemberDecision>;
-
-  constructor(options: MemberDecisionsOptions) {
-    const { leaders, peers } = options;
-    this.#options = options;
-    this.#commands = new LeaderCommand({
-      leaders,
-      peers,
-      carryOut: (command, wait) => this.decideHere(command, wait),
-      request: MEMBER_COMMAND,
-      forwardRequest: FORWARD_MEMBER_COMMAND,
-    });
-  }
-
   /** Has group 0's leader decide. Rejects as `throughLeader` does. */
-  decide(command: MemberCommand, wait: WaitOptions): Promise<MemberDecision> {
-    return this.#commands.send(command, wait);
+  readonly decide: LeaderCall<MemberCommand, MemberDecision>;
+  readonly #leader: DecidingLeader;
+
+  constructor(options: DecidingLeader & { readonly leaders: LeaderFinder }) {
+    this.#leader = options;
+    this.decide = serveOnLeader(options, MEMBER_COMMAND, (command, wait) => this.decideHere(command, wait));
   }
 
-  /** Decides as the leader of group 0. Rejects with NotLeader or NotReady on any other node. */
-  decideHere(command: MemberCommand, wait: WaitOptions = {}): Promise<MemberDecision> {
-    return decideMemberCommand(command, this.#options, wait);
-  }
-
-  /** Answers commands of other members from now on. */
-  answer(requests: PeerRequests): void {
-    this.#commands.answer(requests);
+  /**
+   * Decides as the leader of group 0, and resolves once the decision is applied. Rejects with NotLeader or NotReady on
+   * any other node. What is safe depends on which nodes are reachable now, so the entry records them, and every replica
+   * decides alike.
+   */
+  async decideHere(command: MemberCommand, wait: WaitOptions = {}): Promise<MemberDecision> {
+    const leader = this.#leader;
+    if (command.kind === 'remove' || command.kind === 'replace') return decideDeparture(command, leader, wait);
+    if (command.kind === 'keep') return keepNode(command.node, leader, wait);
+    const change: TopologyChange = command.kind === 'add' ? { kind: 'reserve', node: command.node } : command;
+    const { node, index } = await leader.metadata.proposeAsLeader({ kind: 'topology', change }, wait);
+    return { node, index };
   }
 }

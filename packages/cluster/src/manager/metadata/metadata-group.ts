@@ -1,15 +1,13 @@
 import { METADATA_GROUP } from '@flotilla/routing';
-import type { PeerRequests } from '../../host/peers/peer-requests.js';
 import type { Peers } from '../peers.js';
 import type { ClusterView } from '../metadata/cluster-view.js';
 import { encodeMetadataEntry, type MetadataEntry } from '../metadata/metadata-entry.js';
 import type { MetadataLeadership } from '../metadata/metadata-leadership.js';
 import { decodeMetadataResult, type MetadataOutcome, type MetadataProposed } from '../metadata/metadata-result.js';
 import type { MetadataState } from '../metadata/metadata-state.js';
-import { type LeaderFinder, redirect } from '../leaders/through-leader.js';
+import { type LeaderCall, type LeaderFinder, redirect, serveOnLeader } from '../leaders/through-leader.js';
 import type { HostedGroups, WaitOptions } from '../../host/multi-raft/hosted-groups.js';
-import { LeaderCommand } from '../admin/leader-command.js';
-import { FORWARD_METADATA_PROPOSE, METADATA_PROPOSE } from '../member-requests.js';
+import { METADATA_PROPOSE } from '../member-requests.js';
 
 /** Options for a `MetadataGroup`. */
 export interface MetadataGroupOptions {
@@ -26,18 +24,13 @@ export type MetadataAuthority = Pick<MetadataGroup, 'state' | 'acting' | 'propos
 /** Group 0 as a node uses it: what it has decided, whether this node leads it, and proposals to it. */
 export class MetadataGroup {
   readonly #options: MetadataGroupOptions;
-  readonly #proposals: LeaderCommand<Uint8Array, MetadataProposed>;
+  readonly #proposeOnLeader: LeaderCall<Uint8Array, MetadataProposed>;
 
   constructor(options: MetadataGroupOptions) {
-    const { leaders, peers } = options;
     this.#options = options;
-    this.#proposals = new LeaderCommand({
-      leaders,
-      peers,
-      carryOut: (command, wait) => this.#proposeHere(command, wait),
-      request: METADATA_PROPOSE,
-      forwardRequest: FORWARD_METADATA_PROPOSE,
-    });
+    this.#proposeOnLeader = serveOnLeader(options, METADATA_PROPOSE, (command, wait) =>
+      this.#proposeHere(command, wait),
+    );
   }
 
   /** What this node knows of the cluster. */
@@ -55,7 +48,7 @@ export class MetadataGroup {
    * outcome.
    */
   async propose(entry: MetadataEntry, wait: WaitOptions = {}): Promise<MetadataOutcome> {
-    const { index, term, result } = await this.#proposals.send(encodeMetadataEntry(entry), wait);
+    const { index, term, result } = await this.#proposeOnLeader(encodeMetadataEntry(entry), wait);
     return { index, term, ...decodeMetadataResult(result) };
   }
 
@@ -71,11 +64,6 @@ export class MetadataGroup {
   /** @throws {FlotillaError} NotLeader or NotReady if this node does not lead group 0 */
   checkActing(): void {
     if (!this.acting) throw redirect(this.#options.leaders);
-  }
-
-  /** Answers proposals of other members from now on. */
-  answer(requests: PeerRequests): void {
-    this.#proposals.answer(requests);
   }
 
   async #proposeHere(command: Uint8Array, wait: WaitOptions): Promise<MetadataProposed> {

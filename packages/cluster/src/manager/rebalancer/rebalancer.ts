@@ -4,11 +4,10 @@ import type { CheckedClusterConfig } from '../cluster-config.js';
 import type { PeerRequests } from '../../host/peers/peer-requests.js';
 import type { Peers } from '../peers.js';
 import type { LeaderBalancer } from '../leaders/leader-balancer.js';
-import { LeaderCommand } from '../admin/leader-command.js';
 import type { MetadataAuthority } from '../metadata/metadata-group.js';
 import type { StrayRemoval } from '../members/stray-removal.js';
 import type { MetadataState } from '../metadata/metadata-state.js';
-import { type LeaderFinder, redirect } from '../leaders/through-leader.js';
+import { type LeaderCall, type LeaderFinder, redirect, serveOnLeader } from '../leaders/through-leader.js';
 import type { HostedGroups, WaitOptions } from '../../host/multi-raft/hosted-groups.js';
 import type { ClientTraffic } from './client-traffic.js';
 import { type ElectionGate, LeaderlessGate } from './election-gate.js';
@@ -16,7 +15,7 @@ import { AskedLoads, type LoadProvider } from './load-provider.js';
 import { type MoveDispatcher, TargetDispatcher } from './move-dispatcher.js';
 import { MEMORY_REPORT_LEVEL, NODE_LOAD, NODE_LOAD_WITH_MEMORY } from './node-load.js';
 import { OwnLoad } from './own-load.js';
-import { FORWARD_REBALANCE, REBALANCE, type RebalanceQuestion } from './rebalance-request.js';
+import { REBALANCE, type RebalanceQuestion } from './rebalance-request.js';
 import type { RebalancerEvent } from './rebalancer-event.js';
 import { checkRebalanceLevel, RebalancerLoop, type RebalancerMetrics } from './rebalancer-loop.js';
 import type { SplitThresholds } from './split-plan.js';
@@ -66,7 +65,7 @@ export class Rebalancer {
   readonly #own: OwnLoad;
   readonly #loop: RebalancerLoop;
   readonly #log = new SweepLog();
-  readonly #questions: LeaderCommand<RebalanceQuestion, readonly SweepReport[]>;
+  readonly #askLeader: LeaderCall<RebalanceQuestion, readonly SweepReport[]>;
   /** The share of its fullest quota at which this node last asked for a sweep; 0: it has enough memory. */
   #askedAtShare = 0;
   #stopping: AbortSignal | undefined;
@@ -100,13 +99,7 @@ export class Rebalancer {
       splitRequestsPerSecond: config.splitRequestsPerSecond,
       swept: (report) => this.#swept(report),
     });
-    this.#questions = new LeaderCommand({
-      leaders,
-      peers,
-      carryOut: (question) => this.#answerHere(question),
-      request: REBALANCE,
-      forwardRequest: FORWARD_REBALANCE,
-    });
+    this.#askLeader = serveOnLeader(options, REBALANCE, (question) => this.#answerHere(question));
   }
 
   get metrics(): Readonly<RebalancerMetrics> {
@@ -179,12 +172,11 @@ export class Rebalancer {
   async ask(question: RebalanceQuestion, wait: WaitOptions = {}): Promise<readonly SweepReport[]> {
     // A leader of an earlier release would not know the question.
     checkRebalanceLevel(this.#options.metadata.state);
-    return this.#questions.send(question, wait);
+    return this.#askLeader(question, wait);
   }
 
   /** Answers other members from now on. */
   answer(requests: PeerRequests): void {
-    this.#questions.answer(requests);
     this.sizes.answer(requests);
     for (const kind of [NODE_LOAD, NODE_LOAD_WITH_MEMORY])
       requests.handle(kind, () => Promise.resolve(this.#own.read()));

@@ -45,7 +45,7 @@ describe('the command', () => {
     expect(run(['--format', 'jsonl', 'a.jsonl'], files).code).toBe(0);
   });
 
-  test('looks through folders for the files of its format', () => {
+  test('searches folders for files of the chosen format', () => {
     const files = { 'h/x/1.jsonl': OK, 'h/2.jsonl': OK, 'h/notes.md': '', 'h/.hidden.jsonl': BAD };
     const { code, printed } = run(['--format', 'jsonl', 'h'], files);
     expect(code).toBe(0);
@@ -63,17 +63,17 @@ describe('the command', () => {
     expect({ code, complaints }).toEqual({ code: 2, complaints: ['x: line 2: byte 0xFC is not UTF-8'] });
   });
 
-  test('one that is not linearizable counts for more than one that is unknown', () => {
+  test('a violation takes precedence over an unknown verdict in the exit code', () => {
     expect(run(['--format', 'jsonl', 'x', 'y'], { x: '', y: BAD }).code).toBe(1);
   });
 
-  test('draws the first that is not linearizable', () => {
+  test('draws the first history that is not linearizable', () => {
     const { written } = run(['--format', 'jsonl', '--html', 'out.html', 'a', 'b'], { a: OK, b: BAD });
     expect(written['out.html']).toContain('<title>b</title>');
     expect(run(['--format', 'jsonl', '--explain', 'b'], { b: BAD }).printed[1]).toContain('! 1  read → null');
   });
 
-  test('compares with verdicts that are expected', () => {
+  test('compares the verdicts with expected ones', () => {
     const words = ['--format', 'jsonl', '--expect', 'want', 'h/a.jsonl', 'h/b.jsonl'];
     const files = { 'h/a.jsonl': OK, 'h/b.jsonl': BAD };
     const right = '# verdicts\na.jsonl linearizable\nh/b.jsonl not linearizable\n';
@@ -100,13 +100,13 @@ describe('the command', () => {
     [['--format', 'jsonl', 'nowhere'], 'nowhere: no such file'],
     [['--format', 'etcd-jepsen', 'h'], 'no files that end in .log'],
     [['a', '--format'], 'needs a value'],
-  ])('is not understood: %j', (words, complaint) => {
+  ])('refuses the arguments %j', (words, complaint) => {
     const { code, complaints } = run(words, { a: OK, 'h/a.jsonl': OK });
     expect(code).toBe(2);
     expect(complaints[0]).toContain(complaint);
   });
 
-  test('explains itself', () => {
+  test('prints its help', () => {
     expect(run(['--help'])).toMatchObject({ code: 0, printed: [expect.stringContaining('usage:')] });
   });
 });

@@ -169,7 +169,7 @@ function canExplain<State, Input, Output>(
   return extend(model.init, required, optional);
 }
 
-describe('verdicts, longest prefixes and culprits are those of a search that tries everything', () => {
+describe('verdicts, longest prefixes and failing operations match a brute-force search', () => {
   agrees<number | null, RegisterInput<number>, RegisterOutput<number>>('register', {
     model: register<number>(),
     input: (dice, _, written) => (dice.percent(50) ? { type: 'read' } : { type: 'write', value: written() }),

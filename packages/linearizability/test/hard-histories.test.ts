@@ -87,7 +87,7 @@ const { uniqueWrites: _, ...searched } = model;
 const verdictOf = (history: Store, steps: number) => checkLinearizability(model, history, { budget: { steps } });
 
 describe('fifty clients', () => {
-  test('values that are written once take no search, with or without a fault', () => {
+  test('histories with unique written values need no search, whether or not they are linearizable', () => {
     for (const indeterminate of [0, 10]) {
       const history = busyStore({ clients: 50, operations: 4_000, keys: 10, indeterminate }, 1);
       expect(verdictOf(history, 1)).toMatchObject({ verdict: 'linearizable', steps: 0 });
@@ -100,14 +100,14 @@ describe('fifty clients', () => {
     }
   });
 
-  test('without that short cut, keys that explode do not keep a refutation waiting', () => {
+  test('without that shortcut, expensive keys do not delay the report of a violation', () => {
     const history = spoiled(busyStore({ clients: 50, operations: 4_000, keys: 10 }, 2), '3');
     // Appends that nobody has read yet stand in any order: the others are far from done by then.
     const { verdict, steps } = checkLinearizability(searched, history, { budget: { steps: 4_000_000 } });
     expect({ verdict, isSoon: steps < 4_000_000 }).toEqual({ verdict: 'not-linearizable', isSoon: true });
   });
 
-  test('few values, many operations without outcome', () => {
+  test('few values and many indeterminate operations', () => {
     const shape = { clients: 50, operations: 4_000, keys: 10, values: 5, indeterminate: 20 };
     expect(verdictOf(busyStore(shape, 3), 200_000).verdict).toBe('linearizable');
     const { verdict } = verdictOf(busyStore({ ...shape, indeterminate: 2 }, 4), 200_000);
@@ -121,7 +121,7 @@ describe('fifty clients', () => {
   });
 });
 
-test('both ways agree on long histories', () => {
+test('the shortcut and the search agree on long histories', () => {
   let compared = 0;
   for (let seed = 10; seed < 40; seed++) {
     const shape = { clients: 6, operations: 400, keys: 2, indeterminate: seed % 3 === 0 ? 3 : 0 };

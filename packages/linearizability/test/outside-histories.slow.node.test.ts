@@ -14,7 +14,7 @@ const isThere = statSync(folder, { throwIfNoEntry: false }) !== undefined;
 const LINEARIZABLE = /^(etcd_(002|018|038|048)\.log|c\d+-ok\.txt)$/;
 const WITH_VERDICT = /^(etcd_0[0-5][02468]\.log|c\d+-(ok|bad)\.txt)$/;
 
-describe.skipIf(!isThere)('histories of others (LINEARIZABILITY_TESTDATA), with their verdicts', () => {
+describe.skipIf(!isThere)('graded histories from other projects (LINEARIZABILITY_TESTDATA)', () => {
   for (const [subfolder, format] of [
     ['etcd-jepsen', 'etcd-jepsen'],
     ['kv', 'porcupine-kv'],

@@ -1,7 +1,7 @@
 import { build } from 'esbuild';
 import { expect, test } from 'vitest';
 
-test('bundled for a page, the package names neither Node nor the native library', async () => {
+test('the browser bundle imports neither Node modules nor the native library', async () => {
   const result = await build({
     stdin: { contents: "export * from '@flotilla/quic-transport-ponyfill';", resolveDir: import.meta.dirname },
     bundle: true,

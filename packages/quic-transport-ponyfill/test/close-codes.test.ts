@@ -34,7 +34,7 @@ const carriers: readonly (readonly [string, (native: MemorySession) => SessionCo
 ];
 
 for (const [name, coreOf, ending] of carriers) {
-  test(`a close code is the application's own, or says a kind of ours: ${name}`, async () => {
+  test(`a close code is either an application code or a reserved kind: ${name}`, async () => {
     const { client, server } = MemorySession.pair();
     const core = coreOf(server);
     client.close(code, reason);
@@ -42,7 +42,7 @@ for (const [name, coreOf, ending] of carriers) {
   });
 }
 
-test('a connection that ends before its hello is told of by how it ended', async () => {
+test('a connection that ends before its hello reports why it ended', async () => {
   const { client, server } = MemorySession.pair();
   const started = framed(server, 'quic').start(new AbortController().signal);
   client.close(42, 'changed my mind');

@@ -55,11 +55,11 @@ describe.each(['node', 'deno'] as const)('a page and a listener on %s', (runtime
 describe('connect in a page', () => {
   const dial = (path: string): QuicSession => connect(`${servers.node.open}${path}`, trust());
 
-  test('raw QUIC is not there', () => {
+  test('raw QUIC is unavailable', () => {
     expect(() => connect('quic://127.0.0.1:1')).toThrow(expect.objectContaining({ code: 'Unsupported' }) as QuicError);
   });
 
-  test('a session says what it is', async () => {
+  test('a session reports its properties', async () => {
     const session = dial('/echo');
     await session.ready;
     expect(session).toMatchObject({
@@ -72,7 +72,7 @@ describe('connect in a page', () => {
     expect(await session.closed).toStrictEqual({ closeCode: 0, reason: '' });
   });
 
-  test('a refusal is ConnectFailed, and says what it may be', async () => {
+  test('a refused connection is ConnectFailed and lists the possible causes', async () => {
     const session = connect(`${servers.node.closed}/echo`, trust());
     session.closed.catch(() => undefined);
     await expect(session.ready).rejects.toMatchObject({ name: 'WebTransportError', code: 'ConnectFailed' });

@@ -6,7 +6,7 @@ const MINUTE_MS = 60_000;
 
 afterEach(() => void vi.useRealTimers());
 
-test('a client certificate that has expired is refused, also where TLS took it, as it does for a resumed session', async () => {
+test('an expired client certificate is refused, even if TLS accepted it for a resumed session', async () => {
   const { authority, server } = await makeCluster();
   const client = await makeCertificate({ commonName: 'client', issuer: authority, toMs: MINUTE_MS });
   const refused: unknown[] = [];

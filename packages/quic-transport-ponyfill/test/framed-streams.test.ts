@@ -123,8 +123,8 @@ const turn = (): Promise<void> =>
     setTimeout(resolve, 0);
   });
 
-describe('a session nobody reads from', () => {
-  test('holds of all streams together no more than a quarter of its window, where each could have a megabyte', async () => {
+describe('a session that is never read', () => {
+  test('buffers at most a quarter of its window over all streams', async () => {
     await using scene = await Scene.start({
       maxIncomingBidirectionalStreams: 131,
       maxIncomingUnidirectionalStreams: 4,
@@ -137,7 +137,7 @@ describe('a session nobody reads from', () => {
     expect((await stream?.receiving.read())?.length).toBe(scene.firstBytes);
   });
 
-  test('is ended by the first byte beyond', async () => {
+  test('is closed by the first byte beyond the limit', async () => {
     await using scene = await Scene.start({});
     await scene.open(1, scene.firstBytes + 1);
     expect(await scene.endedBy()).toBe('ProtocolViolation');
@@ -147,7 +147,7 @@ describe('a session nobody reads from', () => {
     ['end', endFrame()],
     ['are aborted', abortFrame(7)],
   ] as const) {
-    test(`makes no room for more streams by those that ${name}, before somebody takes them`, async () => {
+    test(`streams that ${name} free no slot until they are accepted`, async () => {
       await using scene = await Scene.start({ maxIncomingUnidirectionalStreams: 3 });
       for (let number = 1; number <= 3; number++) await scene.openUnidirectional(number, 100, end);
       expect(scene.maxUnidirectional).toBe(3);
@@ -166,7 +166,7 @@ describe('a session nobody reads from', () => {
     });
   }
 
-  test('makes no room by streams that the peer ends and stops, either', async () => {
+  test('streams that the peer ends and stops free no slot either', async () => {
     await using scene = await Scene.start({ maxIncomingBidirectionalStreams: 3 });
     for (let number = 1; number <= 3; number++) {
       await scene.open(number, 100, endFrame());
@@ -176,7 +176,7 @@ describe('a session nobody reads from', () => {
     expect(await scene.endedBy()).toBe('ProtocolViolation');
   });
 
-  test('has room again for each stream that is cancelled', async () => {
+  test('each cancelled stream frees a slot', async () => {
     await using scene = await Scene.start({ maxIncomingUnidirectionalStreams: 2 });
     for (let number = 1; number <= 20; number++) {
       await scene.openUnidirectional(number, 100, endFrame());
@@ -187,8 +187,8 @@ describe('a session nobody reads from', () => {
   });
 });
 
-describe('streams that stopped to be read', () => {
-  test('keep no other from going on, and hold no more than their parts', async () => {
+describe('streams whose reader has stalled', () => {
+  test('do not block other streams and buffer only their share', async () => {
     const streamWindowBytes = 1_048_576;
     await using scene = await Scene.start({ streamWindowBytes, sessionWindowBytes: 4_194_304 });
     const { sharedBytes } = scene.limits.granted.windows;
@@ -223,8 +223,8 @@ describe('streams that stopped to be read', () => {
   });
 });
 
-describe('a stream whose opener has changed its mind', () => {
-  test('while QUIC lets it open none is aborted once it is open, so that the peer keeps no place for it', async () => {
+describe('a stream whose opening was aborted', () => {
+  test('is reset once QUIC lets it open, so that the peer frees its slot', async () => {
     await using scene = await Scene.start({});
     const room = Promise.withResolvers<void>();
     const open = scene.core.native.openBidirectional.bind(scene.core.native);
@@ -244,7 +244,7 @@ describe('a stream whose opener has changed its mind', () => {
   });
 });
 
-test('bounds that make no sense together are refused', () => {
+test('contradictory limits are refused', () => {
   expect(() => wholeLimits({ sessionWindowBytes: 1_000_000 })).toThrow(
     expect.objectContaining({ code: 'InvalidArgument' }),
   );

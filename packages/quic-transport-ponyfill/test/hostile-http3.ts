@@ -10,7 +10,7 @@ const CONTROL_WITH_SETTINGS = Uint8Array.of(0, 4, 2, 0x33, 1);
 
 /** Registers the tests. */
 export function hostileHttp3Tests(): void {
-  test('garbage on any stream ends its own connection at most', async () => {
+  test('garbage on any stream closes at most its own connection', async () => {
     const { authority, server } = await makeCluster();
     await using listener = await listen({ mode: 'webtransport', hostname: '127.0.0.1', tls: server });
     const serving = (async () => {

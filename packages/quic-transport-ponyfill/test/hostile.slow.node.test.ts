@@ -82,7 +82,7 @@ async function udp(onMessage: (bytes: Uint8Array) => void): Promise<Socket> {
   return socket;
 }
 
-test('first packets from addresses that never answer hold no place among the sessions (RFC 9000 section 8.1.2)', async () => {
+test('initial packets from addresses that never answer use no session slot (RFC 9000 section 8.1.2)', async () => {
   const small = await listen({
     hostname: '127.0.0.1',
     alpn: ALPN,
@@ -126,7 +126,7 @@ test('first packets from addresses that never answer hold no place among the ses
   silent.close();
 });
 
-describe('in place of a hello', () => {
+describe('instead of a hello', () => {
   const openings: readonly (readonly [name: string, bytes: Uint8Array])[] = [
     ['another stream than the control stream', bytes(1, 0)],
     ['a frame type that nobody knows', concatBytes([0], frame(63, bytes(1, 2, 3)))],
@@ -164,13 +164,13 @@ describe('in place of a hello', () => {
     });
   }
 
-  test('silence ends the connection in time', async () => {
+  test('a silent peer times out', async () => {
     const session = await rawClient(cluster, listener.address.port);
     const close = await session.closed;
     expect([close.by, close.reason]).toEqual(['peer', expect.stringContaining('no hello within 1500 ms')]);
   });
 
-  test('a hello byte by byte is still late', async () => {
+  test('a hello that trickles in byte by byte still times out', async () => {
     const session = await rawClient(cluster, listener.address.port);
     const control = await session.openBidirectional();
     const dripping = setInterval(() => {
@@ -182,7 +182,7 @@ describe('in place of a hello', () => {
     await honestClientIsServed();
   });
 
-  test('of those who say nothing the oldest goes, and who says hello is served', async () => {
+  test('the oldest silent connection is evicted, and a client that sends a hello is served', async () => {
     const small = await smallListener();
     const port = small.address.port;
     const waiting: NativeSession[] = [];
@@ -274,7 +274,7 @@ describe('after the hello', () => {
     });
   }
 
-  test('a stream that ends without END was cut off', async () => {
+  test('a stream that ends without END is reported as truncated', async () => {
     const native = await rawClient(cluster, listener.address.port);
     await greeted(native);
     const session = await latest();
@@ -287,7 +287,7 @@ describe('after the hello', () => {
     await session.closed;
   });
 
-  test('stops, credits and drains about nothing are nothing', async () => {
+  test('STOP, CREDIT and DRAIN frames that have no effect are ignored', async () => {
     const native = await rawClient(cluster, listener.address.port);
     const control = await greeted(native);
     const session = await latest();
@@ -307,7 +307,7 @@ describe('after the hello', () => {
     await session.closed;
   });
 
-  test('a flood of pings is answered within bounds', async () => {
+  test('a flood of pings gets a bounded number of answers', async () => {
     const native = await rawClient(cluster, listener.address.port);
     const control = await greeted(native);
     const session = await latest();

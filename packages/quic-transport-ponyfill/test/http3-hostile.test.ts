@@ -10,7 +10,7 @@ const GREASE = encodeFrame(0x1f * 7 + 0x21, utf8('grease'));
 const without = (name: string): readonly Field[] => CONNECT.filter(([key]) => key !== name);
 const withField = (name: string, value: string): readonly Field[] => [...without(name), [name, value]];
 
-describe('what ends the connection, and with which code (RFC 9114)', () => {
+describe('errors that close the connection, and their codes (RFC 9114)', () => {
   const cases: readonly (readonly [string, number, (client: RawClient) => Promise<unknown>])[] = [
     [
       'a control stream without SETTINGS (6.2.1)',
@@ -91,7 +91,7 @@ describe('what ends the connection, and with which code (RFC 9114)', () => {
   });
 });
 
-describe('what is answered, or ends its stream alone', () => {
+describe('errors that get a response or close only their stream', () => {
   test.each<[string, string, readonly Field[]]>([
     ['GET', '404', [[':method', 'GET'], ...CONNECT.slice(1, 4)]],
     ['HEAD', '404', [[':method', 'HEAD'], ...CONNECT.slice(1, 4)]],
@@ -145,7 +145,7 @@ describe('what is answered, or ends its stream alone', () => {
     await expect((await client.request(CONNECT)).read()).rejects.toMatchObject({ streamErrorCode: 0x10e });
   });
 
-  test('unknown frames, streams and settings are passed over (9)', async () => {
+  test('unknown frames, streams and settings are ignored (9)', async () => {
     const client = new RawClient();
     await client.control(
       [
@@ -159,7 +159,7 @@ describe('what is answered, or ends its stream alone', () => {
     expect(unknown.told.stop).toBe(0x103);
   });
 
-  test('one session above the limit is rejected, and room comes back (H3_REQUEST_REJECTED)', async () => {
+  test('a session above the limit is rejected until a slot is free (H3_REQUEST_REJECTED)', async () => {
     const client = new RawClient({ limits: { sessions: 2 } });
     await client.control();
     const [first, second] = [await client.request(CONNECT), await client.request(CONNECT)];
@@ -170,14 +170,14 @@ describe('what is answered, or ends its stream alone', () => {
     expect(await statusOf(await client.request(CONNECT))).toBe('200');
   });
 
-  test('streams that say nothing are bounded', async () => {
+  test('the number of silent streams is limited', async () => {
     const client = new RawClient({ limits: { unsortedStreams: 2 } });
     await client.native.openUnidirectional();
     await client.native.openBidirectional();
     await expect((await client.native.openBidirectional()).read()).rejects.toMatchObject({ streamErrorCode: 0x107 });
   });
 
-  test('asking for what is refused keeps no connection', async () => {
+  test('refused requests do not keep a connection alive', async () => {
     const client = new RawClient({ paths: ['/other'], limits: { requestTimeoutMs: 50 } });
     await client.control();
     let ended = false;
@@ -214,7 +214,7 @@ describe('what is answered, or ends its stream alone', () => {
     expect(await client.native.closed).toMatchObject({ by: 'peer', code: 0x100 });
   });
 
-  test('a request whose fields do not come loses its stream', async () => {
+  test('a request stream is reset if its headers do not arrive', async () => {
     const client = new RawClient({ limits: { requestTimeoutMs: 20 } });
     await client.control();
     const session = await client.request(CONNECT);
@@ -223,8 +223,8 @@ describe('what is answered, or ends its stream alone', () => {
   });
 });
 
-describe('what comes before its session (4.6)', () => {
-  test('waits for it, in order, within bounds', async () => {
+describe('streams and datagrams that arrive before their session (4.6)', () => {
+  test('are buffered in order, up to a limit', async () => {
     const client = new RawClient({ limits: { bufferedStreams: 2, bufferedDatagrams: 1 } });
     await client.control();
     const connect = await client.native.openBidirectional();
@@ -242,7 +242,7 @@ describe('what comes before its session (4.6)', () => {
     expect(early.told.stop).toBeUndefined();
   });
 
-  test('is refused once the request is', async () => {
+  test('are refused if the request is refused', async () => {
     const client = new RawClient({ accept: () => false });
     await client.control();
     const connect = await client.native.openBidirectional();

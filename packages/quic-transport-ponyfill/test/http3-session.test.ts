@@ -32,7 +32,7 @@ describe('streams and datagrams of a session (draft-ietf-webtrans-http3, section
     expect(await server.session.acceptBidirectional()).toBeDefined();
   });
 
-  test('streams that nobody takes are bounded, and those above it refused alone', async () => {
+  test('unaccepted streams are limited, and only those above the limit are refused', async () => {
     const { client, server } = await openSession();
     const opened = [];
     for (let count = 0; count < 4_100; count++) opened.push(await client.openUnidirectional());
@@ -60,7 +60,7 @@ describe('streams and datagrams of a session (draft-ietf-webtrans-http3, section
     });
   });
 
-  test('a reset with a code that is no application code has none', async () => {
+  test('a reset with a non-application code reports no code', async () => {
     const { client, server, native } = await openSession();
     const raw = await native.client.openUnidirectional();
     await raw.write(Uint8Array.of(0x40, 0x54, 0), false);
@@ -81,7 +81,7 @@ describe('streams and datagrams of a session (draft-ietf-webtrans-http3, section
     expect(client.sendDatagram(new Uint8Array(1_199))).toBe(true);
   });
 
-  test('datagrams that nobody reads are bounded: the oldest go', async () => {
+  test('unread datagrams are limited, and the oldest are dropped', async () => {
     const { client, server } = await openSession({ limits: { incomingDatagrams: 2 } });
     for (const content of ['1', '2', '3']) client.sendDatagram(utf8(content));
     await client.openUnidirectional();
@@ -118,7 +118,7 @@ describe('the end of a session (draft-ietf-webtrans-http3, section 6)', () => {
     expect(raw.told).toStrictEqual({ reset: 0x170d7b68, stop: 0x170d7b68 });
   });
 
-  test('a connection that ends takes its sessions along, as a failure', async () => {
+  test('a closed connection fails its sessions', async () => {
     const { client, server, native } = await openSession();
     native.client.close(0x100, '');
     expect(await server.session.closed).toMatchObject({ by: 'error', error: { code: 'ConnectionLost' } });
@@ -151,7 +151,7 @@ describe('the end of a session (draft-ietf-webtrans-http3, section 6)', () => {
   });
 });
 
-describe('whose requests are taken', () => {
+describe('which requests are accepted', () => {
   const attempt = async (
     policy: Parameters<typeof serveHttp3>[1],
     request: { readonly path?: string; readonly origin?: string } = {},
@@ -170,18 +170,18 @@ describe('whose requests are taken', () => {
     }
   };
 
-  test('an origin that is not listed gets 403, by default every one', async () => {
+  test('an unlisted origin gets 403, and no origin is listed by default', async () => {
     expect(await attempt({}, { origin: ORIGIN })).toBe('403');
     expect(await attempt({ allowedOrigins: ['https://other.example'] }, { origin: ORIGIN })).toBe('403');
     expect(await attempt({ allowedOrigins: [`${ORIGIN}/`] }, { origin: ORIGIN })).toBe('taken /');
     expect(await attempt({ allowedOrigins: ['*'] }, { origin: 'null' })).toBe('taken /');
   });
 
-  test('programs send no origin', async () => {
+  test('clients other than browsers need no origin', async () => {
     expect(await attempt({})).toBe('taken /');
   });
 
-  test('a path that is not listed gets 404; the query is not judged', async () => {
+  test('an unlisted path gets 404, whatever the query', async () => {
     expect(await attempt({ paths: ['/raft'] }, { path: '/' })).toBe('404');
     expect(await attempt({ paths: ['/raft'] }, { path: '/raft?x=1' })).toBe('taken /raft?x=1');
   });
@@ -197,13 +197,13 @@ describe('whose requests are taken', () => {
   });
 
   test.each([{ allowedOrigins: ['pages.example'] }, { allowedOrigins: ['https://a/b'] }, { paths: ['raft'] }])(
-    'a policy that makes no sense: %o',
+    'an invalid policy is refused: %o',
     (policy) => {
       expect(() => serveHttp3(MemorySession.pair().server, policy)).toThrow(/must be an origin|must begin with/);
     },
   );
 
-  test('the parameter of the query says that frames are expected', async () => {
+  test('a query parameter turns on framing', async () => {
     const native = MemorySession.pair();
     const http3 = serveHttp3(native.server);
     const connecting = connectHttp3(native.client, { authority: 'node:1', path: '/a?b=c', framed: true });
@@ -225,7 +225,7 @@ describe('a client', () => {
     await expect(connecting).rejects.toThrow('enough');
   });
 
-  test('a server that never answers is given up by the limit', async () => {
+  test('a server that never answers causes a timeout', async () => {
     const { client } = MemorySession.pair();
     const limits = { requestTimeoutMs: 10 };
     await expect(connectHttp3(client, { authority: 'n', path: '/', framed: false, limits })).rejects.toMatchObject({

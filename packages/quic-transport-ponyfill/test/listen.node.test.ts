@@ -15,7 +15,7 @@ const options = (): ListenOptions => ({
   tls: { cert: cluster.server.cert, key: cluster.server.key },
 });
 
-describe('a listener that is asked for what makes no sense', () => {
+describe('invalid options of a listener', () => {
   test.each<[string, Partial<ListenOptions>]>([
     ['an origin without a scheme', { allowedOrigins: ['example.com'] }],
     ['an origin with a star in it', { allowedOrigins: ['https://*.example.com'] }],
@@ -32,7 +32,7 @@ describe('a listener that is asked for what makes no sense', () => {
   });
 });
 
-test('a signal that fires while the port is being bound ends it: the port is free again', async () => {
+test('an abort while the port is being bound releases the port', async () => {
   const controller = new AbortController();
   const listening = listen({ ...options(), signal: controller.signal });
   controller.abort(new Error('no longer wanted'));
@@ -49,7 +49,7 @@ test('a signal that fires later closes the listener', async () => {
   await listener.close();
 });
 
-test('a listener that drains says so to the HTTP/3 connections, too: GOAWAY (RFC 9114 5.2)', async () => {
+test('a draining listener sends GOAWAY on HTTP/3 connections (RFC 9114 5.2)', async () => {
   await using listener = await listen({ ...options(), mode: 'webtransport' });
   const backend = await selectBackend('auto', { clientCertificates: false });
   const native = await backend.connect({

@@ -11,7 +11,7 @@ test('without the native library the error says how to get it', async () => {
   });
 });
 
-test('where Deno does not let it be loaded the error names the permissions', async () => {
+test('if Deno may not load the library, the error names the permissions', async () => {
   const cause = Object.assign(new Error('Requires ffi access'), { name: 'NotCapable' });
   await expect(libraryBackend(() => Promise.reject(cause))).rejects.toMatchObject({
     code: 'Unsupported',
@@ -19,7 +19,7 @@ test('where Deno does not let it be loaded the error names the permissions', asy
   });
 });
 
-test('where it has no binary for the platform the error says the same', async () => {
+test('if the library has no binary for the platform, the error says how to get it', async () => {
   const refuse = (): never => {
     throw new Error('Failed to load native binding');
   };

@@ -91,34 +91,34 @@ const signedBy = (certificate: TestCertificate, context: ProofContext): Uint8Arr
   signProof(readIdentity(certificate.cert, certificate.key), context);
 
 describe('a server with a certificate of the same authority', () => {
-  test('is taken for what it is', async () => {
+  test('is accepted with its own identity', async () => {
     const said = await impostor((context) => ({ chain: [other.der], signature: signedBy(other, context) }));
     expect(said).toBe('ready with other');
   });
 
-  test('does not pass by showing the certificate of another', async () => {
+  test('is refused if it presents the certificate of another server', async () => {
     const said = await impostor((context) => ({ chain: [cluster.server.der], signature: signedBy(other, context) }));
     expect(said).toBe('PeerUnproven');
   });
 
-  test('does not pass by a certificate that it has made itself', async () => {
+  test('is refused with a self-made certificate', async () => {
     const said = await impostor((context) => ({ chain: [forged.der], signature: signedBy(forged, context) }));
     expect(said).toBe('PeerUnproven');
   });
 
-  test('does not pass by a certificate of another authority of the same name', async () => {
+  test('is refused with a certificate from another authority of the same name', async () => {
     const { server, authority } = foreign;
     const chain = [server.der, authority.der];
     expect(await impostor((context) => ({ chain, signature: signedBy(server, context) }))).toBe('PeerUnproven');
   });
 
-  test('does not pass by a leaf that its own leaf has issued', async () => {
+  test('is refused with a certificate that its own leaf certificate issued', async () => {
     const below = await makeCertificate({ commonName: 'server', dnsNames: ['node.flotilla'], issuer: other });
     const chain = [below.der, other.der];
     expect(await impostor((context) => ({ chain, signature: signedBy(below, context) }))).toBe('PeerUnproven');
   });
 
-  test('does not pass by handing on what the true server says to it', async () => {
+  test('is refused if it relays the proof of the real server', async () => {
     const honest = await listen({
       hostname: '127.0.0.1',
       alpn: ALPN,
@@ -144,7 +144,7 @@ describe('a server with a certificate of the same authority', () => {
     expect(said).toBe('PeerUnproven');
   });
 
-  test('does not pass by an old signature', async () => {
+  test('is refused if it replays an old signature', async () => {
     const said = await impostor(({ clientLeaf }) => ({
       chain: [other.der],
       signature: signedBy(other, { nonce: new Uint8Array(32), clientLeaf }),
@@ -152,7 +152,7 @@ describe('a server with a certificate of the same authority', () => {
     expect(said).toBe('PeerUnproven');
   });
 
-  test('does not pass by nothing, or by noise', async () => {
+  test('is refused with an empty or random proof', async () => {
     expect(await impostor(() => ({ chain: [], signature: new Uint8Array(0) }))).toBe('PeerUnproven');
     expect(await impostor(() => ({ chain: [Uint8Array.of(1, 2, 3)], signature: new Uint8Array(64) }))).toBe(
       'PeerUnproven',
@@ -161,7 +161,7 @@ describe('a server with a certificate of the same authority', () => {
   });
 });
 
-test('Ed25519 proves as well', async () => {
+test('can prove its identity with Ed25519', async () => {
   const server = await makeCertificate({
     commonName: 'edwards',
     dnsNames: ['node.flotilla'],

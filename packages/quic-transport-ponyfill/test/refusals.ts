@@ -91,8 +91,8 @@ export function refusalTests({ client, server, wrongAlpn }: RefusalStacks): void
     expect(ms).toBeLessThan(20_000);
   }
 
-  describe('the server is refused', () => {
-    test('nothing is wrong', () => expectCode({}, 'ready'));
+  describe('validation of the server certificate', () => {
+    test('a valid certificate is accepted', () => expectCode({}, 'ready'));
     test('of another authority', () => expectCode({ ca: (w) => w.foreign.authority }, 'CertificateUntrusted'));
     test('under another name', () => expectCode({ serverName: 'other.example' }, 'CertificateNameMismatch'));
     test('expired', () => expectCode({ server: (w) => w.expired }, 'CertificateExpired'));
@@ -110,8 +110,8 @@ export function refusalTests({ client, server, wrongAlpn }: RefusalStacks): void
 
   if (server !== 'deno') {
     const trusted = (w: World): TestCertificate => w.authority;
-    describe('the client is refused', () => {
-      test('nothing is wrong', () => expectCode({ trusted, client: (w) => w.client }, 'ready'));
+    describe('validation of the client certificate', () => {
+      test('a valid certificate is accepted', () => expectCode({ trusted, client: (w) => w.client }, 'ready'));
       test('without a certificate', () => expectCode({ trusted }, 'ClientCertificateRequired'));
       test('of another authority', () =>
         expectCode({ trusted, client: (w) => w.foreign.client }, 'ClientCertificateRefused'));
@@ -123,10 +123,10 @@ export function refusalTests({ client, server, wrongAlpn }: RefusalStacks): void
     });
   }
 
-  test('a server that did not look at the client certificate is not the one that a bound client wants', () =>
+  test('a client that requires mutual TLS refuses a server that did not check its certificate', () =>
     expectCode({ client: (w) => w.client }, 'PeerUnproven'));
 
-  test('a server may be known by the hash of its certificate alone, where the stack can', async () => {
+  test('a server can be pinned by the hash of its certificate, if the QUIC stack supports that', async () => {
     await using listener = await listen({ hostname: '127.0.0.1', backend: server, tls: world.server });
     const dial = async (of: TestCertificate): Promise<string> => {
       const value = new Uint8Array(await crypto.subtle.digest('SHA-256', of.der));
@@ -144,7 +144,7 @@ export function refusalTests({ client, server, wrongAlpn }: RefusalStacks): void
     else expect([right, wrong]).toEqual(['ready', 'CertificateUntrusted']);
   });
 
-  test('where nobody listens the attempt ends in time', async () => {
+  test('a connection to a port without a listener times out', async () => {
     const listener = await listen({ hostname: '127.0.0.1', backend: server, tls: world.server });
     await listener.close();
     const session = connect(`quic://127.0.0.1:${listener.address.port}`, {
@@ -156,7 +156,7 @@ export function refusalTests({ client, server, wrongAlpn }: RefusalStacks): void
     await expect(session.closed).rejects.toMatchObject({ code: 'ConnectTimeout' });
   });
 
-  test('an attempt ends with its signal, and a session is closed by it', async () => {
+  test('a signal aborts a connection attempt, and closes an open session', async () => {
     await using listener = await listen({ hostname: '127.0.0.1', backend: server, tls: world.server });
     const url = `quic://127.0.0.1:${listener.address.port}`;
     const tls = { ca: world.authority.cert, serverName: 'node.flotilla' } as const;
@@ -214,7 +214,7 @@ export function refusalTests({ client, server, wrongAlpn }: RefusalStacks): void
     });
   });
 
-  test('a taken port, a key of another certificate, nonsense', async () => {
+  test('a port in use, a mismatched key and invalid options are refused', async () => {
     const { cert, key } = world.server;
     await using listener = await listen({ hostname: '127.0.0.1', backend: server, tls: { cert, key } });
     const again = listen({ hostname: '127.0.0.1', port: listener.address.port, backend: server, tls: { cert, key } });

@@ -73,18 +73,18 @@ async function dial(
 
 const OWN = { cert: 'a certificate', key: 'its key' };
 
-test('a client that has shown a certificate asks again before it blames that of the server', async () => {
+test('a client with a certificate retries before it reports a bad server certificate', async () => {
   const { outcome, attempts } = await dial(['refused before', 'refused after'], OWN);
   expect(attempts).toBe(2);
   expect(await (outcome as NativeSession).closed).toMatchObject({ error: { code: 'ClientCertificateRefused' } });
 });
 
-test('it blames the server if it hears the same again', async () => {
+test('it reports a bad server certificate if the retry fails in the same way', async () => {
   const { outcome, attempts } = await dial(['refused before', 'refused before'], OWN);
   expect([attempts, outcome]).toEqual([2, expect.objectContaining({ code: 'CertificateExpired' })]);
 });
 
-test('a client without a certificate knows at once', async () => {
+test('a client without a certificate does not retry', async () => {
   const { outcome, attempts } = await dial(['refused before'], undefined);
   expect([attempts, outcome]).toEqual([1, expect.objectContaining({ code: 'CertificateExpired' })]);
 });

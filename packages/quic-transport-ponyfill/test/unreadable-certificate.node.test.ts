@@ -3,7 +3,7 @@ import { expect, test, vi } from 'vitest';
 import { connect, listen } from '../src/index.js';
 import { makeCluster } from './certificates.js';
 
-test('a client certificate that TLS takes and the platform cannot read is refused, and the process lives', async () => {
+test('a client certificate that TLS accepts but the platform cannot parse is refused without a crash', async () => {
   const { authority, server, client } = await makeCluster();
   await using listener = await listen({
     hostname: '127.0.0.1',

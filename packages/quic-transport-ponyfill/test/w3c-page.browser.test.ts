@@ -72,7 +72,7 @@ describe.each(['node', 'deno'] as const)('a listener on %s', (runtime) => {
   });
 
   describe('datagrams', () => {
-    test('come back', async () => {
+    test('are echoed', async () => {
       const transport = await pageSession(`${open}/echo`);
       const { readable, maxDatagramSize } = transport.datagrams;
       expect(maxDatagramSize).toBeGreaterThan(1_000);
@@ -89,7 +89,7 @@ describe.each(['node', 'deno'] as const)('a listener on %s', (runtime) => {
       transport.close();
     });
 
-    test('of the listener arrive', async () => {
+    test('from the listener arrive', async () => {
       const transport = await pageSession(`${open}/open`);
       expect(new TextDecoder().decode(await nextOf(transport.datagrams.readable as ReadableStream<Uint8Array>))).toBe(
         'datagram',
@@ -123,7 +123,7 @@ describe.each(['node', 'deno'] as const)('a listener on %s', (runtime) => {
   });
 
   describe('resets', () => {
-    test('of the page: the code of an abort and of a cancel arrives', async () => {
+    test('from the page: the codes of an abort and of a cancel arrive', async () => {
       const key = newKey();
       const events = eventsOf(open, key);
       const transport = await pageSession(`${open}/observe?key=${key}`);
@@ -140,7 +140,7 @@ describe.each(['node', 'deno'] as const)('a listener on %s', (runtime) => {
     });
 
     // What the QUIC below cannot say, a page that speaks no frames of ours does not learn.
-    test('of the listener: an abort is seen as far as the stack can say it', async () => {
+    test('from the listener: an abort arrives, with its code if the QUIC stack reports it', async () => {
       const transport = await pageSession(`${open}/abort?code=77`);
       const { readable, writable } = await transport.createBidirectionalStream();
       const writer = writable.getWriter();
@@ -151,7 +151,7 @@ describe.each(['node', 'deno'] as const)('a listener on %s', (runtime) => {
       transport.close();
     });
 
-    test('of the listener: a cancel is seen, without its code', async () => {
+    test('from the listener: a cancel arrives without its code', async () => {
       const transport = await pageSession(`${open}/cancel?code=77`);
       const writer = (await transport.createUnidirectionalStream()).getWriter();
       await writer.write(utf8('x'));
@@ -161,11 +161,11 @@ describe.each(['node', 'deno'] as const)('a listener on %s', (runtime) => {
   });
 
   // A page whose attempts fail has to wait ever longer for the next (Chromium), so these are few.
-  test('a page is not let in unless its origin is listed', async () => {
+  test('a page is refused unless its origin is listed', async () => {
     await expect(new WebTransport(`${closed}/echo`, trusting()).ready).rejects.toThrow(WebTransportError);
   });
 });
 
-test('a page is not let in to a path that is not there', async () => {
+test('a page is refused for an unknown path', async () => {
   await expect(new WebTransport(`${servers.node.open}/nowhere`, trusting()).ready).rejects.toThrow(WebTransportError);
 });

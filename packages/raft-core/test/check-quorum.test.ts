@@ -6,7 +6,7 @@ import { five, message, replies, three } from './election-cluster.js';
 describe('check-quorum and the leader lease of voters (thesis, sections 4.2.3 and 6.2)', () => {
   const options: NodeOptions = { checkQuorum: true };
 
-  test('a leader that can send but not hear steps down within two election timeouts', () => {
+  test('a leader that can send but not receive steps down within two election timeouts', () => {
     const cluster = TestCluster.of(five, options);
     cluster.elect(1);
     cluster.lose(({ to }) => to === 1);
@@ -14,7 +14,7 @@ describe('check-quorum and the leader lease of voters (thesis, sections 4.2.3 an
     expect(cluster.raw(1).status().role).toBe(Role.Follower);
   });
 
-  test('a leader that hears of a quorum stays', () => {
+  test('a leader that hears from a quorum stays leader', () => {
     const cluster = TestCluster.of(five, options);
     cluster.elect(1);
     cluster.isolate(4);
@@ -26,7 +26,7 @@ describe('check-quorum and the leader lease of voters (thesis, sections 4.2.3 an
     expect(cluster.node(1).state).toBe('Leader term 1 leader 1');
   });
 
-  test('without check-quorum an isolated leader stays, in its own eyes', () => {
+  test('without check-quorum, an isolated leader does not step down', () => {
     const cluster = TestCluster.of(three);
     cluster.elect(1);
     cluster.isolate(1);
@@ -46,7 +46,7 @@ describe('check-quorum and the leader lease of voters (thesis, sections 4.2.3 an
     expect(cluster.raw(1).status().role).toBe(Role.Follower);
   });
 
-  test('voters that hear of a leader refuse votes without taking over the term', () => {
+  test('voters that hear from a leader refuse votes and keep their term', () => {
     const cluster = TestCluster.of(three, options);
     cluster.elect(1);
     cluster.step(message(MessageType.Vote, 3, 2, { term: 7, logTerm: 1, index: 9 }));
@@ -70,7 +70,7 @@ describe('check-quorum and the leader lease of voters (thesis, sections 4.2.3 an
     expect(cluster.node(3).state).toBe('Leader term 2 leader 3');
   });
 
-  test('a candidate whose term ran ahead while it was cut off gets the leader to a higher term, and the group goes on', () => {
+  test('a candidate that returns with a higher term forces an election, and the group recovers', () => {
     const cluster = TestCluster.of(three, options);
     cluster.elect(1);
     cluster.isolate(3);
@@ -88,7 +88,7 @@ describe('check-quorum and the leader lease of voters (thesis, sections 4.2.3 an
 });
 
 describe('disruptive servers (thesis, section 4.2.3)', () => {
-  test('a removed node that campaigns for ever moves no term', () => {
+  test('a removed node that keeps campaigning does not raise the term', () => {
     const options = { preVote: true, checkQuorum: true };
     const cluster = TestCluster.of({ voters: [1, 2, 3] }, options);
     cluster.add(4, { voters: [1, 2, 3, 4] }, options);
@@ -129,7 +129,7 @@ describe('livelock under partial links (Cloudflare, November 2020; Howard and Ab
         [5, 2],
       ],
     },
-  ])('$name: one leader, soon and for long', ({ voters, cut }) => {
+  ])('$name: a stable leader is elected soon', ({ voters, cut }) => {
     const cluster = new TestCluster();
     for (const id of voters) cluster.add(id, { voters }, jitterOf(id));
     cluster.lose(({ from, to }) => cut.some((pair) => pair.includes(from) && pair.includes(to)));

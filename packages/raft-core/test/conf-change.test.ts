@@ -114,7 +114,7 @@ describe('changes of membership', () => {
     );
   });
 
-  test('a change that is refused, or only computed, touches nothing', () => {
+  test('a refused change or a dry run modifies nothing', () => {
     fc.assert(
       fc.property(setup, changes, (before, list) => {
         const tracker = trackerOf(before);
@@ -144,12 +144,12 @@ describe('changes of membership', () => {
   });
 });
 
-describe('bytes of a change of membership', () => {
+describe('the encoding of a configuration change', () => {
   const anyId = fc.oneof(fc.nat({ max: 300 }), fc.nat({ max: Number.MAX_SAFE_INTEGER }));
   const anyType = fc.constantFrom(...Object.values(ConfChangeType));
   const context = fc.uint8Array({ maxLength: 20 });
 
-  test('a single change is read back as it was', () => {
+  test('a single change survives a round trip', () => {
     fc.assert(
       fc.property(anyType, anyId, context, (type, id, carried) => {
         const written = { kind: 'v1', type, nodeId: id, context: carried } as const;
@@ -158,7 +158,7 @@ describe('bytes of a change of membership', () => {
     );
   });
 
-  test('a change of several nodes is read back as it was', () => {
+  test('a change of several nodes survives a round trip', () => {
     fc.assert(
       fc.property(
         fc.constantFrom(...Object.values(ConfChangeTransition)),
@@ -172,7 +172,7 @@ describe('bytes of a change of membership', () => {
     );
   });
 
-  test('no bytes at all leave a joint configuration', () => {
+  test('empty bytes mean leaving a joint configuration', () => {
     expect(decodeConfChangeV2(new Uint8Array())).toEqual({
       kind: 'v2',
       transition: ConfChangeTransition.Auto,
@@ -191,7 +191,7 @@ describe('bytes of a change of membership', () => {
     );
   });
 
-  test('a change that is cut short is malformed, or at the end of a field the changes before it', () => {
+  test('a truncated change is malformed, or decodes to a prefix if it ends between fields', () => {
     const changes = [
       { type: ConfChangeType.AddNode, nodeId: 2 ** 40 },
       { type: ConfChangeType.RemoveNode, nodeId: 3 },

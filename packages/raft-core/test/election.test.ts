@@ -9,7 +9,7 @@ describe('terms (Raft paper, section 5.1)', () => {
   });
 
   test.each(['follower', 'candidate', 'leader'])(
-    'a %s that hears of a higher term takes it over and follows',
+    'a %s that sees a higher term adopts it and becomes a follower',
     (role) => {
       const cluster = TestCluster.of(three);
       if (role === 'candidate') cluster.raw(1).campaign();
@@ -61,7 +61,7 @@ describe('leader election (Raft paper, section 5.2)', () => {
     expect(cluster.node(1).state).toBe('Candidate term 2 leader 0');
   });
 
-  test('the election timeout is the configured one plus the jitter, which is asked for anew at each reset', () => {
+  test('the election timeout is the configured one plus a jitter that is drawn at each reset', () => {
     const asked: number[] = [];
     const jitters = [0, 3, 7, 9];
     const electionJitter = (ticks: number): number => {
@@ -101,7 +101,7 @@ describe('leader election (Raft paper, section 5.2)', () => {
     { yes: 1, no: 3, outcome: 'Follower' },
     { yes: 0, no: 3, outcome: 'Follower' },
     { yes: 0, no: 0, outcome: 'Candidate' },
-  ])('of five, one that has $yes votes and $no refusals is a $outcome', ({ yes, no, outcome }) => {
+  ])('a candidate with $yes votes and $no rejections out of five is a $outcome', ({ yes, no, outcome }) => {
     const cluster = TestCluster.of(five);
     cluster.raw(1).campaign();
     cluster.settle(1);
@@ -114,7 +114,7 @@ describe('leader election (Raft paper, section 5.2)', () => {
     expect(cluster.node(1).state).toMatch(new RegExp(`^${outcome} term 1`));
   });
 
-  test('one voter counts once, however often its answer comes, and its first answer stands', () => {
+  test('only the first response of each voter counts', () => {
     const cluster = TestCluster.of(five);
     cluster.raw(1).campaign();
     cluster.settle(1);
@@ -134,7 +134,7 @@ describe('leader election (Raft paper, section 5.2)', () => {
     expect(cluster.node(1).state).toBe('Candidate term 1 leader 0');
   });
 
-  test('a vote is given once in a term, first come first served, and again to the same candidate', () => {
+  test('a node grants one vote per term, first come first served, and repeats it for the same candidate', () => {
     const cluster = TestCluster.of(five);
     const ask = (from: number): readonly string[] => {
       cluster.drop();
@@ -146,7 +146,7 @@ describe('leader election (Raft paper, section 5.2)', () => {
     expect(ask(2)).toEqual(['VoteResp to 2 term 3']);
   });
 
-  test('stepping down within a term does not give the vote back: CCF #5891', () => {
+  test('stepping down within a term does not clear the vote (CCF #5891)', () => {
     const cluster = TestCluster.of(five);
     cluster.raw(1).campaign();
     cluster.settle(1);
@@ -170,7 +170,7 @@ describe('leader election (Raft paper, section 5.2)', () => {
     }
   });
 
-  test('a leader beats at once in reach of each heartbeat timeout, so that nobody else campaigns', () => {
+  test('a leader sends heartbeats in time, so that no follower campaigns', () => {
     const cluster = TestCluster.of(three, { heartbeatTicks: 3 });
     cluster.elect(1);
     cluster.sent.length = 0;
@@ -180,7 +180,7 @@ describe('leader election (Raft paper, section 5.2)', () => {
     expect(cluster.node(2).state).toBe('Follower term 1 leader 1');
   });
 
-  test('a split vote elects nobody, and a later election somebody', () => {
+  test('a split vote elects no leader, and a later election does', () => {
     const cluster = TestCluster.of({ voters: [1, 2, 3, 4] });
     cluster.raw(1).campaign();
     cluster.raw(2).campaign();
@@ -221,7 +221,7 @@ describe('election restriction (Raft paper, section 5.4.1)', () => {
     expect(replies(cluster, 1)).toEqual([`VoteResp to 2 term 5${granted ? '' : ' rejected'}`]);
   });
 
-  test('a refusal still takes over the term', () => {
+  test('a node that rejects a vote still adopts the term', () => {
     const cluster = new TestCluster();
     cluster.add(1, three, {}, { terms: [2, 2], hardState: { term: 3 } });
     cluster.step(message(MessageType.Vote, 2, 1, { term: 8, logTerm: 1, index: 1 }));
@@ -229,8 +229,8 @@ describe('election restriction (Raft paper, section 5.4.1)', () => {
   });
 });
 
-describe('a vote leaves only when it is durable (Raft paper, section 5.2; thesis, section 3.8)', () => {
-  test('in the asynchronous mode the answer is a response of the write', () => {
+describe('a vote is sent only when it is durable (Raft paper, section 5.2; thesis, section 3.8)', () => {
+  test('with asynchronous storage, the vote is sent when its write completes', () => {
     const cluster = TestCluster.of(three, { asyncStorageWrites: true });
     cluster.step(message(MessageType.Vote, 2, 1, { term: 1, logTerm: 1, index: 1 }));
     const node = cluster.node(1);
@@ -253,7 +253,7 @@ describe('a vote leaves only when it is durable (Raft paper, section 5.2; thesis
   });
 });
 
-describe('who may campaign', () => {
+describe('which nodes may campaign', () => {
   test('a learner never campaigns, but votes when asked (etcd #10998)', () => {
     const cluster = TestCluster.of({ voters: [1, 2], learners: [3] });
     cluster.tick(3, 100);
@@ -286,7 +286,7 @@ describe('who may campaign', () => {
   });
 });
 
-test('options that cannot work are refused by name', () => {
+test('invalid options are refused, and the error names them', () => {
   const base = { id: 1, electionTicks: 10, heartbeatTicks: 1, electionJitter: () => 0 };
   const { disk } = TestCluster.of(three).node(1);
   const create = (options: object): RawNode => new RawNode({ ...base, storage: disk, ...options });

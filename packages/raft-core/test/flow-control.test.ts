@@ -25,7 +25,7 @@ const acknowledge = (cluster: TestCluster, index: number): void => {
 };
 
 describe('in-flight window by messages', () => {
-  test('no more than so many appends are on their way', () => {
+  test('the number of appends in flight is limited', () => {
     const cluster = leading({ maxInflightMessages: 3 });
     for (let proposal = 0; proposal < 10; proposal++) cluster.propose(1, 'a');
     expect(appendsOf(cluster).map(({ index, entries }) => [index, entries.length])).toEqual([
@@ -36,7 +36,7 @@ describe('in-flight window by messages', () => {
     expect(cluster.node(1).progressOf(2)).toBe('Replicate match 2 next 6 paused');
   });
 
-  test('each acknowledgement frees its append and all before it, and what waited goes in one message', () => {
+  test('an acknowledgement frees its append and all earlier ones, and waiting entries are sent in one message', () => {
     const cluster = leading({ maxInflightMessages: 3 });
     for (let proposal = 0; proposal < 10; proposal++) cluster.propose(1, 'a');
     appendsOf(cluster);
@@ -45,7 +45,7 @@ describe('in-flight window by messages', () => {
     expect(appendsOf(cluster).map(({ index, entries }) => [index, entries.length])).toEqual([[5, 7]]);
   });
 
-  test('an acknowledgement that says nothing new frees nothing', () => {
+  test('a duplicate acknowledgement frees nothing', () => {
     const cluster = leading({ maxInflightMessages: 3 });
     for (let proposal = 0; proposal < 10; proposal++) cluster.propose(1, 'a');
     appendsOf(cluster);
@@ -76,7 +76,7 @@ describe('in-flight window by messages', () => {
 });
 
 describe('in-flight window by bytes', () => {
-  test('no more than so many bytes of payload are on their way, but for the one that reaches the limit', () => {
+  test('the payload in flight is limited, except for the append that reaches the limit', () => {
     const cluster = leading({ maxInflightBytes: 250, maxSizePerMessageBytes: 200 });
     for (let proposal = 0; proposal < 10; proposal++) cluster.propose(1, HUNDRED);
     expect(appendsOf(cluster)).toHaveLength(3);
@@ -95,19 +95,19 @@ describe('in-flight window by bytes', () => {
     expect(appendsOf(cluster)).toHaveLength(3);
   });
 
-  test('empty entries weigh nothing', () => {
+  test('empty entries count as zero bytes', () => {
     const cluster = leading({ maxInflightBytes: 250, maxSizePerMessageBytes: 200 });
     for (let proposal = 0; proposal < 10; proposal++) cluster.raw(1).propose([new Uint8Array()]);
     expect(appendsOf(cluster)).toHaveLength(10);
   });
 
-  test('whichever window is full first holds', () => {
+  test('sending pauses when either window is full', () => {
     const cluster = leading({ maxInflightBytes: 250, maxSizePerMessageBytes: 200, maxInflightMessages: 2 });
     for (let proposal = 0; proposal < 10; proposal++) cluster.propose(1, HUNDRED);
     expect(appendsOf(cluster)).toHaveLength(2);
   });
 
-  test('everything arrives in the end', () => {
+  test('all entries arrive eventually', () => {
     const cluster = leading({ maxInflightBytes: 250, maxSizePerMessageBytes: 200 });
     for (let proposal = 0; proposal < 50; proposal++) cluster.propose(1, HUNDRED);
     cluster.settle();
@@ -145,14 +145,14 @@ describe('size of a message', () => {
     expect(appends.map(({ entries }) => entries.length)).toEqual([1, 1, 1, 1, 1]);
   });
 
-  test('without a limit all of it goes at once', () => {
+  test('without a limit, all entries go in one message', () => {
     const cluster = catchingUp(100, { maxSizePerMessageBytes: Infinity });
     const appends = cluster.sent.filter(({ type, entries }) => type === MessageType.App && entries.length > 0);
     expect(appends.map(({ entries }) => entries.length)).toEqual([100]);
   });
 });
 
-describe('size of what is handed out to be applied', () => {
+describe('size of committed entries to apply', () => {
   test('a Ready has no more than the limit of committed entries, the rest follows', () => {
     const size = entrySize(entryOf(1, 3, HUNDRED));
     const cluster = TestCluster.of({ voters: [1] }, { maxCommittedSizePerReadyBytes: 2 * size });
@@ -168,7 +168,7 @@ describe('size of what is handed out to be applied', () => {
     expect(counts.filter((count) => count > 0)).toEqual([2, 2, 1]);
   });
 
-  test('in the asynchronous mode it bounds what is not yet reported applied, over all Readys', () => {
+  test('with asynchronous storage, the limit covers unapplied entries across all Readys', () => {
     const size = entrySize(entryOf(1, 3, HUNDRED));
     const cluster = TestCluster.of(
       { voters: [1] },
@@ -194,7 +194,7 @@ describe('size of what is handed out to be applied', () => {
 describe('limit of uncommitted bytes', () => {
   const refused = { ok: false, reason: 'uncommitted-size', leader: 1 };
 
-  test('a leader that cannot commit takes only so much, and takes more once it can', () => {
+  test('a leader that cannot commit drops proposals above the limit, until it commits again', () => {
     const cluster = leading({ maxUncommittedSizeBytes: 250 });
     cluster.isolate(2);
     expect(cluster.propose(1, HUNDRED)).toMatchObject({ ok: true });
@@ -208,7 +208,7 @@ describe('limit of uncommitted bytes', () => {
     expect(cluster.propose(1, HUNDRED)).toMatchObject({ ok: true });
   });
 
-  test('what is refused leaves no trace in the log, also a batch of which a part would fit', () => {
+  test('a dropped batch is not appended, even if a part of it would fit', () => {
     const cluster = leading({ maxUncommittedSizeBytes: 250 });
     cluster.isolate(2);
     cluster.propose(1, HUNDRED);
@@ -223,14 +223,14 @@ describe('limit of uncommitted bytes', () => {
     expect(cluster.propose(1, 'x')).toEqual(refused);
   });
 
-  test('empty entries are always taken: a leader could not begin its term, nor leave a joint configuration', () => {
+  test('empty entries are always accepted, so that a leader can begin its term and leave a joint configuration', () => {
     const cluster = leading({ maxUncommittedSizeBytes: 10 });
     cluster.isolate(2);
     cluster.propose(1, HUNDRED);
     expect(cluster.raw(1).propose([new Uint8Array()])).toMatchObject({ ok: true });
   });
 
-  test('a new leader begins with nothing on its account, whatever its log holds', () => {
+  test('a new leader starts with zero uncommitted bytes, whatever its log holds', () => {
     const cluster = leading({ maxUncommittedSizeBytes: 250 });
     cluster.loseType(MessageType.AppResp);
     cluster.propose(1, HUNDRED);
@@ -246,7 +246,7 @@ describe('limit of uncommitted bytes', () => {
     expect(cluster.propose(2, HUNDRED)).toMatchObject({ ok: true });
   });
 
-  test('a refused forwarded proposal says so to whoever steps it', () => {
+  test('step reports a forwarded proposal that is dropped', () => {
     const cluster = leading({ maxUncommittedSizeBytes: 10 });
     cluster.propose(1, HUNDRED);
     const entries = [entryOf(0, 0, HUNDRED)];

@@ -19,8 +19,8 @@ const three = { voters: [1, 2, 3] } as const;
 const message = (type: MessageType, fields: Partial<Message>): Message =>
   createMessage({ type, from: 2, to: 1, ...fields });
 
-describe('every message twice, and late', () => {
-  test.each([false, true])('the same end, asynchronous: %s', (asyncStorageWrites) => {
+describe('duplicated and delayed messages', () => {
+  test.each([false, true])('do not change the outcome (asynchronous storage: %s)', (asyncStorageWrites) => {
     const cluster = TestCluster.of(three, { asyncStorageWrites });
     const invariants = new RaftInvariants(cluster);
     const step = cluster.step.bind(cluster);
@@ -47,7 +47,7 @@ describe('every message twice, and late', () => {
     expect(cluster.leaders).toEqual([2]);
   });
 
-  test('in any order: appends, acknowledgements and votes of a whole run', () => {
+  test('the appends, acknowledgements and votes of a run can be replayed in any order', () => {
     for (let seed = 0; seed < 50; seed++) {
       const random = new Random(seed);
       const cluster = TestCluster.of(three);
@@ -67,7 +67,7 @@ describe('every message twice, and late', () => {
   });
 });
 
-describe('what no correct peer sends is refused by name, and changes nothing', () => {
+describe('a message that no correct peer sends is refused with a reason and changes nothing', () => {
   const snapshot = (fields: Partial<Snapshot>): Snapshot => ({
     index: 5,
     term: 1,
@@ -144,7 +144,7 @@ describe('what no correct peer sends is refused by name, and changes nothing', (
     expect(cluster.raw(1).hasReady()).toBe(false);
   });
 
-  test('a commit index beyond the log: this log was lost, and the node says so instead of dying', () => {
+  test('a commit index beyond the log is reported as a lost log, without a crash', () => {
     const cluster = TestCluster.of(three);
     cluster.elect(2);
     expect(cluster.raw(1).step(message(MessageType.Heartbeat, { term: 1, commit: 100 }))).toBe('commit-beyond-log');
@@ -167,7 +167,7 @@ describe('what no correct peer sends is refused by name, and changes nothing', (
   });
 });
 
-describe('anything at all', () => {
+describe('random messages', () => {
   const number = fc.oneof(
     fc.integer({ min: 0, max: 6 }),
     fc.constantFrom(-1, 0.5, Number.NaN, Infinity, 2 ** 31, 2 ** 32, 2 ** 52, 2 ** 53 - 1, 2 ** 60),
@@ -208,7 +208,7 @@ describe('anything at all', () => {
     responses: fc.constant([]),
   });
 
-  test('whatever arrives, a node lives on, and never takes back what it committed or applied', () => {
+  test('never crash a node or undo what it committed or applied', () => {
     fc.assert(
       fc.property(fc.array(anyMessage, { maxLength: 30 }), fc.boolean(), (hostile, asyncStorageWrites) => {
         const cluster = TestCluster.of(three, { asyncStorageWrites, preVote: true, checkQuorum: true });

@@ -9,7 +9,7 @@ const { Auto, JointImplicit, JointExplicit } = ConfChangeTransition;
 describe('joint consensus (Raft paper, section 6; thesis, section 4.3)', () => {
   const replaceTwo = [add(4), add(5), remove(2), remove(3)];
 
-  test('several changes at once go through a joint configuration, which is left by itself', () => {
+  test('several changes at once use a joint configuration that is left automatically', () => {
     const cluster = withSpares([1, 2, 3], [4, 5]);
     cluster.elect(1);
     cluster.proposeChanges(1, Auto, ...replaceTwo);
@@ -20,7 +20,7 @@ describe('joint consensus (Raft paper, section 6; thesis, section 4.3)', () => {
     expect(cluster.node(5).words).toEqual(['a']);
   });
 
-  test('an explicit one stays until it is left, and takes no other change meanwhile', () => {
+  test('an explicit joint configuration stays until it is left, and refuses other changes', () => {
     const cluster = withSpares([1, 2, 3], [4, 5]);
     cluster.elect(1);
     cluster.proposeChanges(1, JointExplicit, ...replaceTwo);
@@ -33,7 +33,7 @@ describe('joint consensus (Raft paper, section 6; thesis, section 4.3)', () => {
     expect(configurationOf(cluster, 1)).toBe('1 4 5');
   });
 
-  test('one that is not joint cannot be left, and it is left once only (etcd #12582)', () => {
+  test('only a joint configuration can be left, and only once (etcd #12582)', () => {
     const cluster = withSpares([1, 2, 3], [4]);
     cluster.elect(1);
     expect(cluster.proposeChanges(1, Auto)).toMatchObject({ replaced: 'not-joint' });
@@ -47,7 +47,7 @@ describe('joint consensus (Raft paper, section 6; thesis, section 4.3)', () => {
     expect(cluster.proposeChanges(1, Auto)).toMatchObject({ replaced: 'not-joint' });
   });
 
-  test('implicit: also a single change goes through it, and comes out by itself', () => {
+  test('an implicit transition uses a joint configuration even for one change, and leaves it automatically', () => {
     const cluster = withSpares([1, 2, 3], [4]);
     cluster.elect(1);
     cluster.proposeChanges(1, JointImplicit, add(4));
@@ -64,7 +64,7 @@ describe('joint consensus (Raft paper, section 6; thesis, section 4.3)', () => {
   test.each([
     { cut: [2, 3], why: 'the old half has no majority' },
     { cut: [4, 5], why: 'the new half has no majority' },
-  ])('while it is joint nothing is committed when $why', ({ cut }) => {
+  ])('a joint configuration commits nothing when $why', ({ cut }) => {
     const cluster = withSpares([1, 2, 3], [4, 5]);
     cluster.elect(1);
     cluster.proposeChanges(1, JointExplicit, ...replaceTwo);
@@ -85,7 +85,7 @@ describe('joint consensus (Raft paper, section 6; thesis, section 4.3)', () => {
     { cut: [1], candidate: 2, wins: true },
     { cut: [1], candidate: 4, wins: true },
     { cut: [1, 2], candidate: 4, wins: false },
-  ])('while it is joint, with $cut away, $candidate is elected: $wins', ({ cut, candidate, wins }) => {
+  ])('in a joint configuration with $cut cut off, $candidate is elected: $wins', ({ cut, candidate, wins }) => {
     const cluster = withSpares([1, 2, 3], [4, 5]);
     cluster.elect(1);
     cluster.proposeChanges(1, JointExplicit, ...replaceTwo);
@@ -106,7 +106,7 @@ describe('joint consensus (Raft paper, section 6; thesis, section 4.3)', () => {
     expect(configurationOf(cluster, 1)).toBe('1 2 learners 3');
   });
 
-  test('it is never left before it is committed by both halves', () => {
+  test('a joint configuration is not left before both halves have committed it', () => {
     const cluster = withSpares([1, 2, 3], [4, 5]);
     cluster.elect(1);
     cluster.lose(({ to }) => to >= 4);
@@ -122,7 +122,7 @@ describe('joint consensus (Raft paper, section 6; thesis, section 4.3)', () => {
     expect(configurationOf(cluster, 1)).toBe('1 4 5');
   });
 
-  test('a leader that is lost before it left is succeeded by one that does (etcd #12136)', () => {
+  test('a new leader leaves the joint configuration if the old one did not (etcd #12136)', () => {
     const random = new Random(1);
     const electionJitter = (ticks: number): number => random.below(ticks);
     const cluster = withSpares([1, 2, 3], [4, 5], { preVote: true, checkQuorum: true, electionJitter });
@@ -142,7 +142,7 @@ describe('joint consensus (Raft paper, section 6; thesis, section 4.3)', () => {
     expect(configurationOf(cluster, 1)).toBe('1 2 4 5');
   });
 
-  test('while leadership is being transferred it is not left, but after', () => {
+  test('a joint configuration is left only after a leadership transfer has ended', () => {
     const cluster = withSpares([1, 2, 3], [4]);
     cluster.elect(1);
     cluster.isolate(3);
@@ -158,7 +158,7 @@ describe('joint consensus (Raft paper, section 6; thesis, section 4.3)', () => {
     expect(configurationOf(cluster, 4)).toBe('1 2 3 4');
   });
 
-  test('configuration and leaving survive restarts', () => {
+  test('a joint configuration survives a restart, and is then left', () => {
     const cluster = withSpares([1, 2, 3], [4, 5]);
     cluster.elect(1);
     cluster.proposeChanges(1, JointExplicit, ...replaceTwo);

@@ -5,7 +5,7 @@ import { TestCluster } from './test-cluster.js';
 
 describe('indexes and terms beyond 2^32', () => {
   test.each([2 ** 31 - 3, 2 ** 32 - 3, 2 ** 40, 2 ** 51])(
-    'a log from index %d on elects, replicates, compacts and restarts',
+    'a group whose log starts at index %d elects, replicates, compacts and restarts',
     (index) => {
       const term = Math.min(index, 2 ** 45);
       const cluster = new TestCluster();
@@ -35,7 +35,7 @@ describe('indexes and terms beyond 2^32', () => {
     },
   );
 
-  test('divergent tails there are found and replaced', () => {
+  test('divergent log tails are found and replaced', () => {
     const index = 2 ** 33;
     const start = { voters: [1, 2, 3], index, term: 5 };
     const cluster = new TestCluster();
@@ -59,33 +59,36 @@ describe('indexes and terms beyond 2^32', () => {
 });
 
 describe('seven voters and more', () => {
-  test.each([7, 8, 9, 15, 31])('%d voters: elected and committed by a majority, not by half', (count) => {
-    const voters = Array.from({ length: count }, (_, at) => at + 1);
-    const cluster = TestCluster.of({ voters });
-    const quorum = Math.floor(count / 2) + 1;
-    cluster.partition(voters.slice(0, quorum - 1));
-    cluster.elect(1);
-    expect(cluster.leaders).toEqual([]);
-    cluster.heal();
-    cluster.drop();
-    cluster.partition(voters.slice(0, quorum));
-    cluster.elect(1);
-    expect(cluster.leaders).toEqual([1]);
-    cluster.propose(1, 'a');
-    cluster.settle();
-    expect(cluster.node(quorum).words).toEqual(['a']);
-    cluster.heal();
-    cluster.partition(voters.slice(0, quorum - 1));
-    cluster.propose(1, 'b');
-    cluster.settle();
-    expect(cluster.node(1).words).toEqual(['a']);
-    cluster.heal();
-    cluster.tick(1);
-    cluster.settle();
-    for (const { words } of cluster.all) expect(words).toEqual(['a', 'b']);
-  });
+  test.each([7, 8, 9, 15, 31])(
+    'with %d voters, elections and commits need a majority, and half is not enough',
+    (count) => {
+      const voters = Array.from({ length: count }, (_, at) => at + 1);
+      const cluster = TestCluster.of({ voters });
+      const quorum = Math.floor(count / 2) + 1;
+      cluster.partition(voters.slice(0, quorum - 1));
+      cluster.elect(1);
+      expect(cluster.leaders).toEqual([]);
+      cluster.heal();
+      cluster.drop();
+      cluster.partition(voters.slice(0, quorum));
+      cluster.elect(1);
+      expect(cluster.leaders).toEqual([1]);
+      cluster.propose(1, 'a');
+      cluster.settle();
+      expect(cluster.node(quorum).words).toEqual(['a']);
+      cluster.heal();
+      cluster.partition(voters.slice(0, quorum - 1));
+      cluster.propose(1, 'b');
+      cluster.settle();
+      expect(cluster.node(1).words).toEqual(['a']);
+      cluster.heal();
+      cluster.tick(1);
+      cluster.settle();
+      for (const { words } of cluster.all) expect(words).toEqual(['a', 'b']);
+    },
+  );
 
-  test('nine voters become nine others by way of a joint configuration', () => {
+  test('a joint configuration replaces nine voters with nine others', () => {
     const old = [1, 2, 3, 4, 5, 6, 7, 8, 9];
     const cluster = TestCluster.of({ voters: old });
     for (let id = 10; id <= 17; id++) cluster.add(id, undefined);

@@ -12,7 +12,7 @@ function led(options: NodeOptions = {}): TestCluster {
 }
 
 describe('leadership transfer (thesis, section 3.10)', () => {
-  test('to a follower that has everything: at once', () => {
+  test('to an up-to-date follower happens at once', () => {
     const cluster = led();
     cluster.raw(1).transferLeadership(3);
     cluster.ready(cluster.node(1));
@@ -22,7 +22,7 @@ describe('leadership transfer (thesis, section 3.10)', () => {
     expect(cluster.node(1).state).toBe('Follower term 2 leader 3');
   });
 
-  test('to one that lags: it is caught up first', () => {
+  test('to a lagging follower waits until it has caught up', () => {
     const cluster = led();
     cluster.isolate(3);
     cluster.propose(1, 'a');
@@ -39,7 +39,7 @@ describe('leadership transfer (thesis, section 3.10)', () => {
     expect(cluster.node(3).words).toEqual(['a']);
   });
 
-  test('to one that needs a snapshot', () => {
+  test('to a follower that needs a snapshot waits for the snapshot', () => {
     const cluster = led();
     cluster.isolate(3);
     cluster.propose(1, 'a');
@@ -55,14 +55,14 @@ describe('leadership transfer (thesis, section 3.10)', () => {
     expect(cluster.node(3).state).toBe('Leader term 2 leader 3');
   });
 
-  test('asked at a follower, it reaches the leader', () => {
+  test('a request at a follower is forwarded to the leader', () => {
     const cluster = led();
     cluster.raw(2).transferLeadership(3);
     cluster.settle();
     expect(cluster.node(3).state).toBe('Leader term 2 leader 3');
   });
 
-  test('proposals are refused while it lasts, taken again when it failed after an election timeout', () => {
+  test('proposals are dropped during a transfer, and accepted again when it times out', () => {
     const cluster = led({ electionTicks: 10 });
     cluster.isolate(3);
     cluster.raw(1).transferLeadership(3);
@@ -88,7 +88,7 @@ describe('leadership transfer (thesis, section 3.10)', () => {
     expect(cluster.propose(1, 'a')).toMatchObject({ ok: true });
   });
 
-  test('a second wish for the same target changes nothing, for another one it takes over', () => {
+  test('a second request for the same target is ignored, and one for another target replaces the first', () => {
     const cluster = led({ electionTicks: 10 });
     cluster.isolate(2);
     cluster.isolate(3);
@@ -102,7 +102,7 @@ describe('leadership transfer (thesis, section 3.10)', () => {
     expect(cluster.raw(1).transferee).toBe(3);
   });
 
-  test('to a target that leaves the voters meanwhile: it ends', () => {
+  test('is aborted if the target stops being a voter', () => {
     const cluster = led();
     // The change is in the log already when the wish comes.
     cluster.raw(1).proposeConfChange({ kind: 'v1', type: 1, nodeId: 3, context: new Uint8Array() });
@@ -121,7 +121,7 @@ describe('leadership transfer (thesis, section 3.10)', () => {
     expect(cluster.sent.some(({ type }) => type === MessageType.PreVote)).toBe(false);
   });
 
-  test('a pre-vote on its way is not undone by a heartbeat of the old leader (canonical/raft #203)', () => {
+  test('a heartbeat of the old leader does not cancel a pre-vote in progress (canonical/raft #203)', () => {
     const cluster = led({ preVote: true, checkQuorum: true });
     cluster.raw(1).transferLeadership(2);
     cluster.tick(1);
@@ -135,7 +135,7 @@ describe('leadership transfer (thesis, section 3.10)', () => {
     expect(cluster.node(2).state).toBe('Leader term 2 leader 2');
   });
 
-  test('a node that is no voter ignores the order to campaign', () => {
+  test('a non-voter ignores TimeoutNow', () => {
     const cluster = led();
     cluster.step(createMessage({ type: MessageType.TimeoutNow, from: 1, to: 4, term: 1 }));
     cluster.settle();
@@ -143,7 +143,7 @@ describe('leadership transfer (thesis, section 3.10)', () => {
     expect(cluster.raw(4).role).toBe(Role.Follower);
   });
 
-  test('an order of an older term is ignored', () => {
+  test('TimeoutNow from an older term is ignored', () => {
     const cluster = TestCluster.of(three);
     cluster.elect(1);
     cluster.elect(2);
@@ -151,7 +151,7 @@ describe('leadership transfer (thesis, section 3.10)', () => {
     expect(cluster.node(3).state).toBe('Follower term 2 leader 2');
   });
 
-  test('when the old leader crashes in the middle, the group elects as ever', () => {
+  test('if the old leader crashes during a transfer, the group holds a normal election', () => {
     const cluster = led();
     cluster.raw(1).transferLeadership(3);
     cluster.ready(cluster.node(1));
@@ -172,7 +172,7 @@ describe('forget leader', () => {
     expect(cluster.node(2).state).toBe('Leader term 2 leader 2');
   });
 
-  test('it follows again as soon as it hears of the leader', () => {
+  test('it follows the leader again when it hears from it', () => {
     const cluster = TestCluster.of(three);
     cluster.elect(1);
     cluster.raw(2).forgetLeader();

@@ -28,7 +28,7 @@ describe('normal operation (Raft paper, section 5.3)', () => {
     for (const node of cluster.all) expect(node.words).toEqual(['a', 'b', 'c']);
   });
 
-  test('a proposal tells its term and index, and many in one call are one message to each follower', () => {
+  test('a proposal returns its term and index, and a batch is one message to each follower', () => {
     const cluster = TestCluster.of(three);
     cluster.elect(1);
     cluster.sent.length = 0;
@@ -37,7 +37,7 @@ describe('normal operation (Raft paper, section 5.3)', () => {
     expect(cluster.inFlight).toEqual(['1->2 App term 1 at 1/2 [3] commit 2', '1->3 App term 1 at 1/2 [3] commit 2']);
   });
 
-  test('nothing is committed without a quorum, and all of it once there is one', () => {
+  test('nothing is committed without a quorum, and everything once a quorum is back', () => {
     const cluster = TestCluster.of(five);
     cluster.elect(1);
     for (const id of [3, 4, 5]) cluster.isolate(id);
@@ -89,7 +89,7 @@ describe('normal operation (Raft paper, section 5.3)', () => {
     expect(cluster.node(2).words).toEqual([]);
   });
 
-  test('a follower applies what the leader has committed no further than its own log matches', () => {
+  test('a follower commits only as far as its log matches that of the leader', () => {
     const cluster = clusterOf({ 1: logOf([], 1), 2: logOf([], 1), 3: logOf([], 1) });
     cluster.step(append(2, 1, { term: 1, logTerm: 1, index: 1, entries: [entryOf(1, 2)], commit: 9 }));
     cluster.settle(1);
@@ -106,7 +106,7 @@ describe('normal operation (Raft paper, section 5.3)', () => {
     expect(beats.map(({ commit }) => commit)).toEqual([0, 0]);
   });
 
-  test('proposals at a follower are sent on to the leader, unless that is disabled', () => {
+  test('a follower forwards proposals to the leader, unless that is disabled', () => {
     const cluster = TestCluster.of(three);
     cluster.elect(1);
     expect(cluster.propose(2, 'a')).toEqual({ ok: false, reason: 'forwarded', leader: 1 });
@@ -119,7 +119,7 @@ describe('normal operation (Raft paper, section 5.3)', () => {
     expect(strict.node(3).words).toEqual([]);
   });
 
-  test('without a leader a proposal is refused, not lost in silence', () => {
+  test('without a leader, a proposal is refused and not silently dropped', () => {
     const cluster = TestCluster.of(three);
     expect(cluster.propose(1, 'a')).toEqual({ ok: false, reason: 'no-leader', leader: 0 });
     cluster.raw(1).campaign();
@@ -149,7 +149,7 @@ describe('consistency check (Raft paper, section 5.3, figure 2, AppendEntries)',
     { at: { logTerm: 3, index: 3 }, hint: { index: 3, term: 2 } },
     { at: { logTerm: 3, index: 9 }, hint: { index: 3, term: 2 } },
     { at: { logTerm: 1, index: 3 }, hint: { index: 2, term: 1 } },
-  ])('an append after $at is refused with a hint where the logs may meet', ({ at, hint }) => {
+  ])('an append after $at is rejected with a hint where the logs may match', ({ at, hint }) => {
     const cluster = before();
     cluster.step(append(2, 1, { term: 3, ...at, entries: [entryOf(3, at.index + 1)] }));
     cluster.settle(1);
@@ -159,7 +159,7 @@ describe('consistency check (Raft paper, section 5.3, figure 2, AppendEntries)',
     expect(cluster.node(1).logTerms).toEqual([1, 2]);
   });
 
-  test('an old append does not cut off what came later: the log only ever loses what conflicts', () => {
+  test('a delayed append does not truncate later entries that do not conflict', () => {
     const cluster = before();
     const first = append(2, 1, { term: 3, logTerm: 2, index: 3, entries: [entryOf(3, 4)] });
     cluster.step(first);
@@ -169,7 +169,7 @@ describe('consistency check (Raft paper, section 5.3, figure 2, AppendEntries)',
     expect(cluster.node(1).logTerms).toEqual([1, 2, 3, 3]);
   });
 
-  test('an append from before the commit index is answered by the commit index, and changes nothing', () => {
+  test('an append below the commit index is answered with the commit index and changes nothing', () => {
     const cluster = before();
     cluster.step(append(2, 1, { term: 3, logTerm: 2, index: 3, entries: [entryOf(3, 4)], commit: 4 }));
     cluster.settle(1);
@@ -298,7 +298,7 @@ describe('commitment of entries of earlier terms (Raft paper, figure 8)', () => 
 });
 
 describe('a leader never changes its own log (Raft paper, figure 3, leader append-only)', () => {
-  test('an append of another leader of the same term is nothing that can be, and is not obeyed', () => {
+  test('a leader ignores an append from another leader of the same term', () => {
     const cluster = TestCluster.of(three);
     cluster.elect(1);
     cluster.propose(1, 'a');

@@ -51,7 +51,7 @@ describe('the three schedules of the 2015 single-server membership bug', () => {
     expect(configurationOf(cluster, 2)).toBe(agreed);
   });
 
-  test('an uncommitted change is in effect nowhere, not even at the leader that appended it', () => {
+  test('an uncommitted change has no effect, not even on the leader that appended it', () => {
     const cluster = withSpares([1, 2, 3, 4], [5]);
     cluster.elect(1);
     cluster.isolate(1);
@@ -60,7 +60,7 @@ describe('the three schedules of the 2015 single-server membership bug', () => {
     expect(configurationOf(cluster, 1)).toBe('1 2 3 4');
   });
 
-  test('a new leader takes no change before all that it found in its log is applied', () => {
+  test('a new leader accepts no change until it has applied its existing log', () => {
     const cluster = TestCluster.of({ voters: [1, 2, 3, 4] });
     cluster.elect(1);
     // A change that 2 has in its log, and nobody knows whether it is committed.
@@ -111,7 +111,7 @@ describe('apply-time membership schedules', () => {
     return cluster;
   }
 
-  test('two leaders in one term, by {1,3} and by {2,4,5}: 3 may not campaign while it has changes to apply', () => {
+  test('node 3 may not campaign with unapplied changes, or {1,3} and {2,4,5} could each elect a leader', () => {
     const cluster = lagging();
     cluster.heal();
     cluster.partition([1, 3], [2, 4, 5]);
@@ -130,7 +130,7 @@ describe('apply-time membership schedules', () => {
     expect(cluster.raw(1).role).not.toBe(Role.Leader);
   });
 
-  test('nor after the clock ran out, nor on the wish of the leader', () => {
+  test('it does not campaign after an election timeout or a TimeoutNow either', () => {
     const cluster = lagging();
     cluster.tick(3, 100);
     expect(cluster.raw(3).role).toBe(Role.Follower);
@@ -140,7 +140,7 @@ describe('apply-time membership schedules', () => {
     expect(cluster.raw(3).role).toBe(Role.Follower);
   });
 
-  test('once it has applied them it campaigns by the new configuration', () => {
+  test('after applying them, it campaigns with the new configuration', () => {
     const cluster = lagging();
     cluster.heal();
     cluster.partition([1, 3], [2, 4, 5]);
@@ -155,14 +155,14 @@ describe('apply-time membership schedules', () => {
     expect(cluster.raw(3).role).toBe(Role.Candidate);
   });
 
-  test('after a restart that forgot what was applied it must apply again before it campaigns', () => {
+  test('after a restart, it must apply them again before it campaigns', () => {
     const cluster = lagging();
     cluster.node(3).restart();
     cluster.raw(3).campaign();
     expect(cluster.raw(3).role).toBe(Role.Follower);
   });
 
-  test('whoever has a second change durably knows the first one to be committed', () => {
+  test('a node that has stored a second change knows that the first is committed', () => {
     const cluster = lagging();
     const { hardState, entries } = cluster.node(3).disk.image;
     const changes = entries.filter(({ type }) => type === 2).map(({ index }) => index);

@@ -27,7 +27,7 @@ describe('single-server changes (thesis, section 4.1)', () => {
     expect(cluster.node(4).words).toEqual(['before', 'after']);
   });
 
-  test('it takes effect when it is applied, not when it is appended', () => {
+  test('a change takes effect when it is applied, not when it is appended', () => {
     const cluster = withSpares([1, 2, 3], [4]);
     cluster.elect(1);
     cluster.isolate(2);
@@ -49,7 +49,7 @@ describe('single-server changes (thesis, section 4.1)', () => {
     expect(configurationOf(cluster, 5)).toBe('1 2 3 4 5');
   });
 
-  test('a refused change leaves an empty entry, so that index and term of the answer hold', () => {
+  test('a refused change becomes an empty entry, so that the returned index and term stay valid', () => {
     const cluster = withSpares([1, 2, 3], [4, 5]);
     cluster.elect(1);
     cluster.proposeChanges(1, Auto, add(4));
@@ -59,7 +59,7 @@ describe('single-server changes (thesis, section 4.1)', () => {
     expect(cluster.node(1).appliedEntries.at(-1)).toMatchObject({ index: 4, type: 0 });
   });
 
-  test('a removed follower hears nothing more, and counts no more', () => {
+  test('a removed follower gets no more messages and no longer counts for the quorum', () => {
     const cluster = TestCluster.of(three);
     cluster.elect(1);
     cluster.proposeChanges(1, Auto, remove(3));
@@ -73,7 +73,7 @@ describe('single-server changes (thesis, section 4.1)', () => {
     expect(cluster.node(1).words).toEqual([]);
   });
 
-  test('removing a voter may commit what waited for it', () => {
+  test('removing a voter can commit entries that waited for it', () => {
     const cluster = TestCluster.of({ voters: [1, 2, 3, 4] });
     cluster.elect(1);
     cluster.proposeChanges(1, Auto, remove(4));
@@ -109,7 +109,7 @@ describe('the leader removes itself (thesis, section 4.2.2)', () => {
   test.each([
     [true, Role.Follower],
     [false, Role.Leader],
-  ])('with stepDownOnRemoval %s, once that is applied, it is in role %d', (stepDownOnRemoval, role) => {
+  ])('with stepDownOnRemoval %s, it has role %d after the removal is applied', (stepDownOnRemoval, role) => {
     const cluster = TestCluster.of(three, { stepDownOnRemoval });
     cluster.elect(1);
     cluster.proposeChanges(1, Auto, remove(1));
@@ -118,7 +118,7 @@ describe('the leader removes itself (thesis, section 4.2.2)', () => {
     expect(cluster.raw(1).role).toBe(role);
   });
 
-  test('it does not count itself for commits from then on, nor take proposals', () => {
+  test('it no longer counts itself for commits and refuses proposals', () => {
     const cluster = TestCluster.of(three);
     cluster.elect(1);
     cluster.proposeChanges(1, Auto, remove(1));
@@ -126,7 +126,7 @@ describe('the leader removes itself (thesis, section 4.2.2)', () => {
     expect(cluster.propose(1, 'a')).toEqual({ ok: false, reason: 'removed', leader: 1 });
   });
 
-  test('it leads on until the removal is committed by the others as well as itself', () => {
+  test('it stays leader until the removal is committed', () => {
     const cluster = TestCluster.of(three, { stepDownOnRemoval: true });
     cluster.elect(1);
     cluster.isolate(1);
@@ -152,7 +152,7 @@ describe('the leader removes itself (thesis, section 4.2.2)', () => {
     expect(cluster.node(1).words).toEqual(['a']);
   });
 
-  test('whoever is left elects a new leader', () => {
+  test('the remaining voters elect a new leader', () => {
     const random = new Random(1);
     const electionJitter = (ticks: number): number => random.below(ticks);
     const options = { stepDownOnRemoval: true, preVote: true, checkQuorum: true, electionJitter };
@@ -167,7 +167,7 @@ describe('the leader removes itself (thesis, section 4.2.2)', () => {
 });
 
 describe('learners catch up new voters (thesis, section 4.2.1)', () => {
-  test('a learner has the log but no voice: neither commits nor elections wait for it', () => {
+  test('a learner replicates the log, but counts for neither commits nor elections', () => {
     const cluster = withSpares([1, 2, 3], [4]);
     cluster.elect(1);
     cluster.proposeChanges(1, Auto, learn(4));
@@ -186,7 +186,7 @@ describe('learners catch up new voters (thesis, section 4.2.1)', () => {
     expect(cluster.node(4).words).toEqual(['a']);
   });
 
-  test('promotion keeps what is known of its log', () => {
+  test('promotion keeps the replication progress of the learner', () => {
     const cluster = withSpares([1, 2, 3], [4]);
     cluster.elect(1);
     cluster.proposeChanges(1, Auto, learn(4));
@@ -199,7 +199,7 @@ describe('learners catch up new voters (thesis, section 4.2.1)', () => {
     );
   });
 
-  test('a voter can be demoted, and is one voice less', () => {
+  test('a demoted voter no longer counts for the quorum', () => {
     const cluster = TestCluster.of(three);
     cluster.elect(1);
     cluster.proposeChanges(1, Auto, learn(3));
@@ -224,7 +224,7 @@ describe('bootstrap', () => {
     expect(cluster.node(1).words).toEqual(['a']);
   });
 
-  test('it is refused on a log that holds anything', () => {
+  test('is refused if the log is not empty', () => {
     const cluster = TestCluster.of(three);
     expect(() => cluster.raw(1).bootstrap([{ id: 1 }])).toThrow(/bootstrap/);
   });

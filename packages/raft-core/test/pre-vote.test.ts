@@ -18,7 +18,7 @@ describe('pre-vote (thesis, section 9.6)', () => {
     expect(cluster.node(5).state).toBe('Follower term 1 leader 1');
   });
 
-  test('asking changes neither term nor vote of the one asked', () => {
+  test('a pre-vote request changes neither the term nor the vote of its receiver', () => {
     const cluster = TestCluster.of(three, { preVote: true });
     cluster.elect(3);
     const before = cluster.raw(2).status();
@@ -36,7 +36,7 @@ describe('pre-vote (thesis, section 9.6)', () => {
     expect(cluster.node(1).state).toBe('Follower term 2 leader 0');
   });
 
-  test('a refusal that names a higher term is believed', () => {
+  test('a rejection with a higher term makes the node adopt that term', () => {
     const cluster = new TestCluster();
     cluster.add(1, three, { preVote: true }, { terms: [], hardState: { term: 2 } });
     cluster.add(2, three, { preVote: true }, { terms: [], hardState: { term: 7 } });
@@ -46,7 +46,7 @@ describe('pre-vote (thesis, section 9.6)', () => {
     expect(cluster.raw(1).status()).toMatchObject({ role: Role.Follower, term: 7 });
   });
 
-  test('a pre-vote won leads to a real election', () => {
+  test('winning the pre-vote starts a real election', () => {
     const cluster = TestCluster.of(three, { preVote: true });
     cluster.elect(1);
     const asked = cluster.sent.filter(({ from }) => from === 1).map(({ type }) => typeName(type));
@@ -54,7 +54,7 @@ describe('pre-vote (thesis, section 9.6)', () => {
     expect(cluster.node(1).state).toBe('Leader term 1 leader 1');
   });
 
-  test('votes are not granted by answers to pre-votes', () => {
+  test('pre-vote responses do not count as votes', () => {
     const cluster = TestCluster.of(five, { preVote: true });
     cluster.raw(1).campaign();
     cluster.settle(1);

@@ -39,11 +39,11 @@ describe('commit index of a majority (Raft paper, figure 2)', () => {
     );
   });
 
-  test('no voters have committed everything', () => {
+  test('an empty set of voters has committed every index', () => {
     expect(majorityCommittedIndex([])).toBe(Infinity);
   });
 
-  test('it is not the highest, the lowest or the middle of an unsorted list: openraft #1802', () => {
+  test('does not depend on the list being sorted (openraft #1802)', () => {
     expect(majorityCommittedIndex([9, 1, 2])).toBe(2);
     expect(majorityCommittedIndex([1, 9, 2, 3])).toBe(2);
     expect(majorityCommittedIndex([5, 0, 0])).toBe(0);
@@ -60,7 +60,7 @@ describe('commit index of a majority (Raft paper, figure 2)', () => {
 });
 
 describe('commit index of a joint configuration (Raft paper, section 6)', () => {
-  test('is the lower of its halves, whichever stands first', () => {
+  test('is the lower of the indexes of its halves, in either order', () => {
     fc.assert(
       fc.property(indexes, indexes, (incoming, outgoing) => {
         const expected = Math.min(committedByDefinition(incoming), committedByDefinition(outgoing));
@@ -71,7 +71,7 @@ describe('commit index of a joint configuration (Raft paper, section 6)', () => 
     );
   });
 
-  test('joint with nobody, or with itself, is the majority alone', () => {
+  test('equals that of the majority if the other half is empty or the same', () => {
     fc.assert(
       fc.property(indexes, (acked) => {
         const alone = majorityCommittedIndex([...acked]);
@@ -104,7 +104,7 @@ describe('result of a vote', () => {
     );
   });
 
-  test('a further vote never takes back what is decided', () => {
+  test('a further vote never changes a decided result', () => {
     fc.assert(
       fc.property(votes, fc.boolean(), (cast, vote) => {
         const before = majorityVoteResult(cast);

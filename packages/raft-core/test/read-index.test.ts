@@ -35,7 +35,7 @@ describe('read index by a round of heartbeats (thesis, section 6.4)', () => {
     expect(readsOf(cluster.node(1))).toEqual([]);
   });
 
-  test('of five, one answer is not a quorum, two are', () => {
+  test('with five nodes, the leader needs two responses', () => {
     const cluster = led(five);
     cluster.raw(1).readIndex(7);
     cluster.ready(cluster.node(1));
@@ -51,7 +51,7 @@ describe('read index by a round of heartbeats (thesis, section 6.4)', () => {
     expect(readsOf(cluster.node(1))).toEqual(['7@2']);
   });
 
-  test('the index is that of when the read was asked, not of when it was confirmed', () => {
+  test('the read index is the commit index at the request, not at the confirmation', () => {
     const cluster = led();
     cluster.raw(1).readIndex(7);
     cluster.ready(cluster.node(1));
@@ -63,7 +63,7 @@ describe('read index by a round of heartbeats (thesis, section 6.4)', () => {
     expect(readsOf(cluster.node(1))).toEqual(['7@2']);
   });
 
-  test('answers of learners and strangers confirm nothing', () => {
+  test('responses from learners and non-members confirm nothing', () => {
     const cluster = TestCluster.of({ voters: [1, 2, 3], learners: [4] });
     cluster.elect(1);
     cluster.isolate(2);
@@ -73,14 +73,14 @@ describe('read index by a round of heartbeats (thesis, section 6.4)', () => {
     expect(readsOf(cluster.node(1))).toEqual([]);
   });
 
-  test('one answer confirms all reads that were asked before its heartbeat, in order', () => {
+  test('one response confirms, in order, all reads that were requested before its heartbeat', () => {
     const cluster = led();
     for (const context of [1, 2, 3]) cluster.raw(1).readIndex(context);
     cluster.settle();
     expect(readsOf(cluster.node(1))).toEqual(['1@2', '2@2', '3@2']);
   });
 
-  test("the same number may be asked again: reads are kept by position, not by the caller's number", () => {
+  test('a request id may be reused, since reads are tracked by position', () => {
     const cluster = led();
     cluster.raw(1).readIndex(5);
     cluster.settle();
@@ -91,7 +91,7 @@ describe('read index by a round of heartbeats (thesis, section 6.4)', () => {
     expect(readsOf(cluster.node(1))).toEqual(['5@2', '5@3']);
   });
 
-  test('a heartbeat of the clock renews the question when the first was lost', () => {
+  test('the next periodic heartbeat confirms a read whose heartbeat was lost', () => {
     const cluster = led();
     cluster.raw(1).readIndex(7);
     cluster.ready(cluster.node(1));
@@ -128,7 +128,7 @@ describe('read index by a round of heartbeats (thesis, section 6.4)', () => {
 });
 
 describe('reads at followers', () => {
-  test('the leader is asked, and the follower gets the index for its own number', () => {
+  test('a follower asks the leader, and gets the read index under its own request id', () => {
     const cluster = led();
     cluster.raw(2).readIndex(7);
     cluster.raw(3).readIndex(7);
@@ -146,7 +146,7 @@ describe('reads at followers', () => {
     expect(readsOf(cluster.node(4))).toEqual(['9@2']);
   });
 
-  test('without a leader the read is gone, and that is said', () => {
+  test('without a leader, the read is dropped and the caller is told', () => {
     const cluster = TestCluster.of(three);
     expect(cluster.raw(1).readIndex(7)).not.toBe('ok');
     cluster.elect(2);
@@ -154,7 +154,7 @@ describe('reads at followers', () => {
   });
 });
 
-describe('stale reads that others have served', () => {
+describe('stale reads known from other Raft implementations', () => {
   test('etcd #7331: a new leader answers nothing before it has committed an entry of its own term', () => {
     const cluster = TestCluster.of(three);
     cluster.elect(1);
@@ -219,7 +219,7 @@ describe('stale reads that others have served', () => {
     expect(readsOf(cluster.node(1))).toEqual([]);
   });
 
-  test('etcd #20418: a retried read is a new position: late, doubled answers to the first try do not count for the second', () => {
+  test('etcd #20418: a retried read has a new position, so late or duplicate responses to the first try do not count', () => {
     const cluster = led(five);
     cluster.raw(1).readIndex(7);
     cluster.ready(cluster.node(1));
@@ -265,7 +265,7 @@ describe('stale reads that others have served', () => {
     expect(readsOf(cluster.node(1))).toEqual([]);
   });
 
-  test('a leader that was removed from a group of which one voter is left asks that one', () => {
+  test('a removed leader confirms reads with the only remaining voter', () => {
     const cluster = led({ voters: [1, 2] });
     cluster.proposeChanges(1, 0, { type: 1, nodeId: 1 });
     cluster.settle();
@@ -314,7 +314,7 @@ describe('lease reads (thesis, section 6.4.1)', () => {
     expect(readsOf(cluster.node(1))).toEqual(['7@3']);
   });
 
-  test('nobody can be elected while the lease lasts: voters that hear of the leader do not vote', () => {
+  test('no other leader can be elected during the lease, since voters that hear from the leader do not vote', () => {
     const cluster = led(three, options);
     cluster.raw(2).campaign();
     cluster.settle();
@@ -332,7 +332,7 @@ describe('lease reads (thesis, section 6.4.1)', () => {
     expect(readsOf(cluster.node(1))).toEqual([]);
   });
 
-  test('followers do not forget the leader, for it counts on them', () => {
+  test('followers ignore forgetLeader, since the lease depends on them', () => {
     const cluster = led(three, options);
     cluster.raw(2).forgetLeader();
     expect(cluster.raw(2).leader).toBe(1);

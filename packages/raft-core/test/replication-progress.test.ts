@@ -16,8 +16,8 @@ function led(): TestCluster {
   return cluster;
 }
 
-describe('what a leader believes of a follower', () => {
-  test('it begins with probing, and replicates once the logs are known to meet', () => {
+describe('the progress of a follower, as the leader tracks it', () => {
+  test('starts in probe, and changes to replicate once the logs match', () => {
     const cluster = TestCluster.of(three);
     cluster.raw(1).campaign();
     cluster.settle(1);
@@ -29,13 +29,13 @@ describe('what a leader believes of a follower', () => {
     expect(cluster.node(1).progressOf(2)).toBe('Replicate match 2 next 3');
   });
 
-  test('match never falls, whatever comes late', () => {
+  test('match never decreases when responses arrive late', () => {
     const cluster = led();
     for (const late of [answer(2), answer(3), answer(1)]) cluster.step(late);
     expect(cluster.node(1).progressOf(2)).toBe('Replicate match 6 next 7');
   });
 
-  test('a late rejection of what was acknowledged since is ignored (openraft #1500)', () => {
+  test('a late rejection of entries that were acknowledged since is ignored (openraft #1500)', () => {
     const cluster = led();
     cluster.step(answer(4, { reject: true, rejectHint: 2, logTerm: 1 }));
     expect(cluster.node(1).progressOf(2)).toBe('Replicate match 6 next 7');
@@ -43,7 +43,7 @@ describe('what a leader believes of a follower', () => {
     expect(cluster.inFlight).toEqual([]);
   });
 
-  test('a rejection beyond what is acknowledged sends it back to probing', () => {
+  test('a rejection above match returns the follower to probe', () => {
     const cluster = led();
     cluster.isolate(2);
     cluster.propose(1, 'e');
@@ -74,7 +74,7 @@ describe('what a leader believes of a follower', () => {
     expect(cluster.node(1).progressOf(2)).toBe('Replicate match 6 next 7');
   });
 
-  test('a follower that lost the end of its log is not believed to have it: it must not have acknowledged it', () => {
+  test('a follower that lost unacknowledged entries gets them again', () => {
     const cluster = led();
     // Unsynced entries are lost in a crash: they were never acknowledged, so the leader sends them again.
     const node = cluster.node(3);
@@ -88,8 +88,8 @@ describe('what a leader believes of a follower', () => {
   });
 });
 
-describe('terms of others', () => {
-  test('a learner of a later term unseats the leader once, not for ever (hashicorp/raft #524)', () => {
+describe('higher terms of peers', () => {
+  test('a learner with a higher term deposes the leader only once (hashicorp/raft #524)', () => {
     const start = { voters: [1, 2], learners: [3] };
     const cluster = new TestCluster();
     const options = { preVote: true, checkQuorum: true };

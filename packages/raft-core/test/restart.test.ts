@@ -112,14 +112,14 @@ describe.each([
   });
 });
 
-describe('what a node finds in its storage', () => {
-  test('nothing: a follower of term 0 that knows no group', () => {
+describe('the stored state at a restart', () => {
+  test('with empty storage, a node is a follower of term 0 without a configuration', () => {
     const cluster = new TestCluster();
     expect(cluster.add(1, undefined).state).toBe('Follower term 0 leader 0');
     expect(cluster.raw(1).hasReady()).toBe(false);
   });
 
-  test('term, vote, log and commit: it goes on as a follower and applies again what is committed', () => {
+  test('with term, vote, log and commit index, it becomes a follower and applies the committed entries again', () => {
     const cluster = new TestCluster();
     cluster.add(1, three, {}, { terms: [2, 2, 3], hardState: { term: 4, vote: 2, commit: 3 } });
     expect(cluster.raw(1).status()).toMatchObject({ term: 4, vote: 2, commit: 3, applied: 1, lastIndex: 4 });
@@ -138,7 +138,7 @@ describe('what a node finds in its storage', () => {
     expect(ready.committedEntries.map(({ index }) => index)).toEqual([2]);
   });
 
-  test('what was applied before is not handed out again when the host says how far it was', () => {
+  test('entries up to the applied index that the host gives are not applied again', () => {
     const cluster = new TestCluster();
     const { disk } = cluster.add(1, three, {}, { terms: [2, 2, 2], hardState: { term: 2, commit: 4 } });
     const options = { id: 1, electionTicks: 10, heartbeatTicks: 1, electionJitter: () => 0, storage: disk };
@@ -146,14 +146,14 @@ describe('what a node finds in its storage', () => {
     expect(raw.ready().committedEntries.map(({ index }) => index)).toEqual([4]);
   });
 
-  test('a commit index beyond the log is a log that was lost: refused, loudly', () => {
+  test('a commit index beyond the log is refused as a lost log', () => {
     const cluster = new TestCluster();
     expect(() => cluster.add(1, three, {}, { terms: [2], hardState: { term: 2, commit: 9 } })).toThrow(
       /ends at 2, but 9/,
     );
   });
 
-  test('the stored commit index is a hint: what was applied is committed, whatever it says', () => {
+  test('the stored commit index is only a hint: applied entries count as committed', () => {
     const cluster = new TestCluster();
     const { disk } = cluster.add(1, three, {}, { terms: [2], hardState: { term: 2, commit: 1 } });
     const options = { id: 1, electionTicks: 10, heartbeatTicks: 1, electionJitter: () => 0, storage: disk };
@@ -161,7 +161,7 @@ describe('what a node finds in its storage', () => {
     expect(() => new RawNode({ ...options, applied: 3 })).toThrow(/3/);
   });
 
-  test('a node that lost its disk and comes back under its id forgets its vote: why hosts give it a new one', () => {
+  test('a node that lost its disk forgets its vote, which is why it must get a new id', () => {
     const cluster = TestCluster.of(three);
     cluster.elect(1);
     expect(cluster.raw(2).vote).toBe(1);
@@ -171,7 +171,7 @@ describe('what a node finds in its storage', () => {
 });
 
 describe('nothing is acknowledged before it is durable', () => {
-  test('all nodes lose what they did not sync, at once: every word that was applied anywhere is still there', () => {
+  test('every applied command survives when all nodes lose their unsynced writes at once', () => {
     const cluster = TestCluster.of(three);
     cluster.elect(1);
     for (const word of ['a', 'b', 'c']) {
@@ -185,7 +185,7 @@ describe('nothing is acknowledged before it is durable', () => {
     expect(cluster.node(3).words).toEqual(applied);
   });
 
-  test('a single voter too (etcd #14370, #14413): an entry is applied only after it is written', () => {
+  test('a single voter applies an entry only after it is durable (etcd #14370, #14413)', () => {
     for (const asyncStorageWrites of [false, true]) {
       const cluster = TestCluster.of({ voters: [1] }, { asyncStorageWrites });
       cluster.elect(1);

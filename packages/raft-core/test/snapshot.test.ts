@@ -49,7 +49,7 @@ describe.each([[false], [true]])(
       expect(cluster.node(1).progressOf(3)).toBe('Replicate match 6 next 7');
     });
 
-    test('gets nothing else while the snapshot is on its way', () => {
+    test('gets no appends while the snapshot is in flight', () => {
       const cluster = behind({ asyncStorageWrites: isAsync });
       cluster.loseType(MessageType.Snap);
       cluster.pass(1);
@@ -70,7 +70,7 @@ describe.each([[false], [true]])(
       expect(cluster.node(3).words).toEqual(['a', 'b', 'c']);
     });
 
-    test('is probed behind the snapshot once that is reported to have arrived, and its answer was lost', () => {
+    test('is probed after the snapshot index when the snapshot arrived but its response was lost', () => {
       const cluster = behind({ asyncStorageWrites: isAsync });
       cluster.lose(({ type, from, reject }) => type === MessageType.AppResp && from === 3 && !reject);
       cluster.pass(1);
@@ -84,8 +84,8 @@ describe.each([[false], [true]])(
   },
 );
 
-describe('who gets a snapshot', () => {
-  test('nobody who is not heard of', () => {
+describe('sending a snapshot', () => {
+  test('an inactive follower gets none', () => {
     const cluster = TestCluster.of(three);
     cluster.isolate(3);
     cluster.elect(1);
@@ -97,7 +97,7 @@ describe('who gets a snapshot', () => {
     expect(cluster.sent.some(({ type }) => type === MessageType.Snap)).toBe(false);
   });
 
-  test('while storage has none to give, it is asked again later', () => {
+  test('is retried later if storage has none available', () => {
     const cluster = behind();
     const { disk } = cluster.node(1);
     const { newestSnapshot } = disk;
@@ -114,7 +114,7 @@ describe('who gets a snapshot', () => {
 });
 
 describe('installing a snapshot', () => {
-  test('an old one is ignored, and answered by the commit index', () => {
+  test('an old snapshot is ignored and answered with the commit index', () => {
     const cluster = TestCluster.of(three);
     cluster.elect(1);
     cluster.propose(1, 'a');
@@ -125,7 +125,7 @@ describe('installing a snapshot', () => {
     expect(cluster.inFlight).toEqual(['2->1 AppResp term 1 at 0/3 commit 0']);
   });
 
-  test('one whose last entry is in the log only tells that all of it is committed', () => {
+  test('a snapshot whose last entry is in the log only advances the commit index', () => {
     const cluster = TestCluster.of(three);
     cluster.step(
       createMessage({
@@ -151,7 +151,7 @@ describe('installing a snapshot', () => {
     { tail: [1, 1, 1, 1], at: 3, why: 'in the middle of a divergent log' },
     { tail: [1, 1], at: 3, why: 'at its end (hashicorp/raft #697, #704)' },
     { tail: [1], at: 9, why: 'beyond it' },
-  ])('one $why replaces all of the log, at once and for good', ({ tail, at }) => {
+  ])('a snapshot $why replaces the whole log at once', ({ tail, at }) => {
     const cluster = new TestCluster();
     cluster.add(2, three, {}, { terms: tail, hardState: { term: 1 } });
     cluster.step(install(1, 2, 5, snapshotOf(at, 4, ['x', 'y'])));
@@ -176,7 +176,7 @@ describe('installing a snapshot', () => {
     expect(cluster.node(2).logTerms).toEqual([5]);
   });
 
-  test('two close together, doubled and in the wrong order (etcd #18055)', () => {
+  test('two snapshots may arrive duplicated and out of order (etcd #18055)', () => {
     const cluster = new TestCluster();
     cluster.add(2, three);
     const [first, second] = [
@@ -191,7 +191,7 @@ describe('installing a snapshot', () => {
     expect(cluster.raw(2)).toMatchObject({ commit: 9, applied: 9 });
   });
 
-  test('two in flight to the disk at once, in the asynchronous mode', () => {
+  test('two snapshots may be written at the same time with asynchronous storage', () => {
     const cluster = new TestCluster();
     const node = cluster.add(2, three, { asyncStorageWrites: true });
     cluster.step(install(1, 2, 2, snapshotOf(5, 2, ['five'])));
@@ -239,7 +239,7 @@ describe('installing a snapshot', () => {
     expect(node.words).toEqual(['s', '2/6']);
   });
 
-  test('one whose configuration lacks the receiver is refused', () => {
+  test('a snapshot whose configuration lacks the receiver is refused', () => {
     const cluster = new TestCluster();
     cluster.add(2, three);
     const stranger = { ...snapshotOf(5, 2), confState: { ...confState, voters: [1, 3] } };
@@ -248,7 +248,7 @@ describe('installing a snapshot', () => {
     expect(cluster.raw(2).commit).toBe(1);
   });
 
-  test('it brings the configuration along', () => {
+  test('a snapshot restores the configuration', () => {
     const cluster = new TestCluster();
     cluster.add(4, undefined);
     const joint: ConfState = {
@@ -263,7 +263,7 @@ describe('installing a snapshot', () => {
     expect(cluster.raw(4).configuration).toEqual(joint);
   });
 
-  test('a candidate that gets one follows its sender', () => {
+  test('a candidate that receives a snapshot follows its sender', () => {
     const cluster = TestCluster.of(three);
     cluster.raw(2).campaign();
     cluster.settle(2);
@@ -271,7 +271,7 @@ describe('installing a snapshot', () => {
     expect(cluster.raw(2)).toMatchObject({ role: Role.Follower, leader: 1, commit: 5 });
   });
 
-  test('the leader recovers as soon as the follower can go on from its log, whichever snapshot that was', () => {
+  test('the leader resumes replication as soon as the follower can continue from its log, after any snapshot', () => {
     const cluster = behind();
     cluster.loseType(MessageType.Snap);
     cluster.pass(1);

@@ -25,7 +25,7 @@ const append = (
   });
 
 describe('asynchronous storage writes', () => {
-  test('writes are pipelined: the next Ready has only what the one before had not', () => {
+  test('writes are pipelined: a Ready contains only entries that the previous one did not', () => {
     const cluster = TestCluster.of({ voters: [1] }, asyncOptions);
     cluster.elect(1);
     const node = cluster.node(1);
@@ -60,7 +60,7 @@ describe('asynchronous storage writes', () => {
     expect(cluster.inFlight).toEqual(['2->1 AppResp term 1 at 0/3 commit 0']);
   });
 
-  test('a stalled disk holds up acknowledgements, not heartbeats; when it goes on, so does all (hashicorp/raft #612)', () => {
+  test('a stalled disk delays acknowledgements but not heartbeats (hashicorp/raft #612)', () => {
     const cluster = TestCluster.of(three, asyncOptions);
     cluster.elect(1);
     const stalled = cluster.node(3);
@@ -83,7 +83,7 @@ describe('asynchronous storage writes', () => {
     expect(cluster.raw(1).match(3)).toBe(7);
   });
 
-  test('responses name index and term: a write of entries that were replaced and came back proves nothing (ABA)', () => {
+  test('write responses carry index and term, so a stale write does not mark replaced entries as stable (ABA)', () => {
     const cluster = TestCluster.of(three, asyncOptions);
     const node = cluster.node(2);
     // Entries of term 1, then others of term 2 in their place, then, by a leader of term 3, those of term 1 again.
@@ -202,7 +202,7 @@ describe('Ready, in both modes', () => {
     ]);
   });
 
-  test('nothing to do is no Ready, and an idle follower never has one', () => {
+  test('an idle follower has no Ready', () => {
     const cluster = TestCluster.of(three);
     cluster.elect(1);
     expect(cluster.raw(2).hasReady()).toBe(false);
@@ -210,7 +210,7 @@ describe('Ready, in both modes', () => {
     expect(cluster.raw(2).hasReady()).toBe(false);
   });
 
-  test('a Ready is a picture: what happens after it does not change it', () => {
+  test('a Ready is not changed by later steps', () => {
     for (const asyncStorageWrites of [false, true]) {
       const cluster = TestCluster.of(three, { asyncStorageWrites });
       cluster.elect(1);
@@ -225,7 +225,7 @@ describe('Ready, in both modes', () => {
     }
   });
 
-  test('an empty Ready is a picture too', () => {
+  test('an empty Ready is not changed by later steps', () => {
     const cluster = TestCluster.of(three);
     cluster.elect(1);
     const ready = cluster.raw(1).ready();
@@ -236,7 +236,7 @@ describe('Ready, in both modes', () => {
     expect(cluster.node(2).words).toEqual(['a']);
   });
 
-  test('the synchronous mode wants each Ready advanced, the asynchronous one never', () => {
+  test('advance is required in synchronous mode and refused in asynchronous mode', () => {
     const cluster = TestCluster.of(three);
     cluster.elect(1);
     cluster.propose(1, 'a');

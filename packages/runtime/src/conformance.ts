@@ -21,7 +21,7 @@ export function runtimeConformance(runner: ConformanceRunner, create: () => Runt
   runner.describe('clocks', () => clockTests(test));
   runner.describe('timers', () => timerTests(test));
   runner.describe('turns', () => turnTests(test));
-  runner.describe('chance', () => chanceTests(test));
+  runner.describe('random numbers', () => chanceTests(test));
   runner.describe('waits', () => waitTests(test));
 }
 

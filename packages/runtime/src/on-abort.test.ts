@@ -20,7 +20,7 @@ function counted(): { readonly controller: AbortController; readonly listeners: 
   return { controller, listeners: () => listeners.size };
 }
 
-test('all are called once, in the order of their coming, but for those who took it back', () => {
+test('listeners are called once, in the order in which they were added, unless they were removed', () => {
   const { controller, listeners } = counted();
   const { signal } = controller;
   const called: number[] = [];
@@ -36,7 +36,7 @@ test('all are called once, in the order of their coming, but for those who took 
   expect(called).toEqual([1, 3, 4]);
 });
 
-test('one that is taken back while others are called is not called', () => {
+test('a listener that is removed during the abort is not called', () => {
   const { controller } = counted();
   const called: string[] = [];
   const later: (() => void)[] = [];
@@ -46,7 +46,7 @@ test('one that is taken back while others are called is not called', () => {
   expect(called).toEqual([]);
 });
 
-test('however many wait for a signal, it has one listener; once nobody waits, none', async () => {
+test('any number of waiters share one event listener, which is removed with the last waiter', async () => {
   const world = new VirtualWorld({ seed: 1 });
   const runtime = world.createRuntime();
   const { controller, listeners } = counted();

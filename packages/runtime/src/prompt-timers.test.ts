@@ -19,14 +19,14 @@ function heldBack(runtime: Runtime, everyMs: number): Runtime {
   };
 }
 
-describe('prompt timers over a host that holds none back', () => {
+describe('prompt timers when the host does not throttle timers', () => {
   runtimeConformance({ describe, test }, () => {
     const world = new VirtualWorld({ seed: 1 });
     return { runtime: promptTimers(world.createRuntime()), settle: (work) => world.settle(work) };
   });
 });
 
-describe('prompt timers over a host that holds them back', () => {
+describe('prompt timers when the host throttles timers', () => {
   /** Something arrives every 100 ms, and is dealt with in a turn. */
   function busy(): { readonly world: VirtualWorld; readonly runtime: Runtime } {
     const world = new VirtualWorld({ seed: 1 });
@@ -40,7 +40,7 @@ describe('prompt timers over a host that holds them back', () => {
     return { world, runtime };
   }
 
-  test('they fire with what arrives, each once, in order of time, and never too soon', async () => {
+  test('fire when a message arrives, once each, in order and never early', async () => {
     const { world, runtime } = busy();
     const fired: [number, number][] = [];
     for (const delayMs of [700, 250, 1_330, 250, 60_050, 20]) {
@@ -54,7 +54,7 @@ describe('prompt timers over a host that holds them back', () => {
     }
   });
 
-  test('where nothing arrives they fire when the host lets them', async () => {
+  test('without messages, fire with the throttled timers of the host', async () => {
     const world = new VirtualWorld({ seed: 1 });
     const runtime = promptTimers(heldBack(world.createRuntime(), 1_000));
     let atMs = 0;
@@ -63,7 +63,7 @@ describe('prompt timers over a host that holds them back', () => {
     expect(atMs).toBe(1_000);
   });
 
-  test('a cancelled one never fires, also if another of the same turn cancels it; thousands of them are not kept', async () => {
+  test('a cancelled timer never fires and is not retained, also if another timer of the same turn cancels it', async () => {
     const { world, runtime } = busy();
     let fired = 0;
     const second = { cancel: (): void => undefined };
@@ -75,7 +75,7 @@ describe('prompt timers over a host that holds them back', () => {
     expect(fired).toBe(0);
   });
 
-  test('one that sets itself again keeps its pace', async () => {
+  test('a timer that sets itself again keeps its interval', async () => {
     const { world, runtime } = busy();
     let ticks = 0;
     const tick = (): void => {

@@ -49,7 +49,7 @@ async function dial(
   return { connection, frames, closed };
 }
 
-describe('contexts of a page', () => {
+describe('browser contexts', () => {
   test('a page and two workers speak over ports that a hub hands out', async () => {
     const workers = [startWorker('one'), startWorker('two')];
     await Promise.all(workers.map(({ listening }) => listening));

@@ -5,7 +5,7 @@ import { dialError, sessionError } from './session-errors.js';
 const url = 'quic://10.0.0.1:7101';
 
 test.each(['NativeLibraryMissing', 'Unsupported'] as const)(
-  '%s: who dials reaches nobody by QUIC, who listens is configured wrongly',
+  '%s is Unreachable for a dialler and InvalidConfig for a listener',
   (code) => {
     const error = new QuicError(code, 'npm install it');
     expect(dialError(url, error)).toMatchObject({
@@ -17,14 +17,14 @@ test.each(['NativeLibraryMissing', 'Unsupported'] as const)(
   },
 );
 
-test('what else a dial ends with is said as it is of a session', () => {
+test('other errors of a dial are mapped like those of a session', () => {
   const error = new QuicError('ClientCertificateRefused', 'issuer unknown');
   expect(dialError(url, error)).toEqual(sessionError(url, error));
   expect(dialError(url, error)).toMatchObject({ code: 'Unauthorized' });
 });
 
 test.each(['SessionClosed', 'IdleTimeout', 'ConnectionLost'] as const)(
-  '%s: a session that breaks is a closed connection, a dial that it ends has reached nobody',
+  '%s is ConnectionClosed for a session and Unreachable for a dial',
   (code) => {
     const error = new QuicError(code, 'the other side went away');
     expect(dialError(url, error)).toMatchObject({

@@ -9,7 +9,7 @@ import { checkedOptions } from '../src/options.js';
 import { quicTransport as nodeTransport } from '../src/quic-transport.js';
 import { makeCluster } from './certificates.js';
 
-test('bundled for a page, the package names neither Node nor the native library', async () => {
+test('the browser bundle imports neither Node modules nor the native library', async () => {
   const result = await build({
     stdin: { contents: "export * from '@flotilla/transport-quic';", resolveDir: import.meta.dirname },
     bundle: true,
@@ -26,7 +26,7 @@ test('bundled for a page, the package names neither Node nor the native library'
   expect(result.outputFiles[0]?.text).not.toMatch(/(?<!getBuiltinModule\?\.\()["']node:|@currentspace/);
 });
 
-test('the face for pages dials wt: alone, listens nowhere, and takes no certificates', async () => {
+test('the browser entry point only dials wt:, cannot listen and accepts no certificates', async () => {
   const tls = { ca: 'a', cert: 'c', key: 'k' };
   expect(() => quicTransport({ runtime: systemRuntime, tls })).toThrow(
     expect.objectContaining({ code: 'InvalidConfig' }),
@@ -41,7 +41,7 @@ test('the face for pages dials wt: alone, listens nowhere, and takes no certific
   for (const refusal of refusals) await expect(refusal).rejects.toMatchObject({ code: 'InvalidConfig' });
 });
 
-test('a dial does not wait for hashes longer than it has time', async () => {
+test('waiting for certificate hashes counts towards the dial timeout', async () => {
   await using transport = quicTransport({
     runtime: systemRuntime,
     limits: { handshakeTimeoutMs: 50 },
@@ -52,7 +52,7 @@ test('a dial does not wait for hashes longer than it has time', async () => {
   });
 });
 
-test('hashes of certificates are of SHA-256', async () => {
+test('certificate hashes must be SHA-256', async () => {
   await using transport = quicTransport({
     runtime: systemRuntime,
     serverCertificateHashes: async () => [new Uint8Array(20)],
@@ -88,7 +88,7 @@ test.each([
   socket.destroy(new Error('seen'));
 });
 
-test('a dial that was given up before it began begins nothing', async () => {
+test('a dial with an aborted signal opens no connection', async () => {
   const reached = connectSession(
     quicAddress('wt://127.0.0.1:1'),
     {

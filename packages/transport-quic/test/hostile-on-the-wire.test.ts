@@ -77,8 +77,8 @@ function send(socket: Socket, bytes: Uint8Array, address: string): Promise<void>
   return new Promise((resolve) => socket.send(bytes, Number(port), hostname, () => resolve()));
 }
 
-describe('what comes by UDP', () => {
-  test('garbage of any size, and what looks like QUIC and is none, is dropped, and new connections are taken', async () => {
+describe('invalid UDP packets', () => {
+  test('garbage and malformed QUIC packets of any size are dropped, and new connections are still accepted', async () => {
     await using scene = await Scene.start();
     const socket = createSocket('udp4');
     for (let size = 0; size <= 1_400; size += 20) {
@@ -98,7 +98,7 @@ describe('what comes by UDP', () => {
     expect(scene.victim.metrics.connectionsAccepted).toBe(2);
   });
 
-  test('a peer of another protocol does not get in', async () => {
+  test('a peer with another protocol is refused', async () => {
     await using scene = await Scene.start();
     const { ca, cert, key } = scene.tls;
     const session = connect(scene.address, {
@@ -112,8 +112,8 @@ describe('what comes by UDP', () => {
   });
 });
 
-describe('who says nothing', () => {
-  test('is disconnected at the deadline, and told of', async () => {
+describe('silent peers', () => {
+  test('are disconnected at the deadline and reported', async () => {
     await using scene = await Scene.start({ limits: { handshakeTimeoutMs: 300 } });
     const peer = await rawPeer(scene.address, scene.tls);
     await peer.closed;
@@ -122,7 +122,7 @@ describe('who says nothing', () => {
     await scene.servesOthers();
   });
 
-  test('in great number keeps nobody out: the oldest gives way', async () => {
+  test('cannot block new connections, since the oldest is evicted', async () => {
     await using scene = await Scene.start({ limits: { connectionsMax: 256, handshakeTimeoutMs: 60_000 } });
     const peers = [];
     for (let i = 0; i < 70; i++) peers.push(await rawPeer(scene.address, scene.tls));

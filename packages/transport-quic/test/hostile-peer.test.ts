@@ -238,7 +238,7 @@ describe('after the handshake', () => {
     );
   });
 
-  test('a peer that ends before it has opened its lanes is let go', async () => {
+  test('a peer that closes before opening its lanes is cleaned up', async () => {
     await using scene = await new Scene().start();
     const peer = scene.fresh();
     const answered = peer.answered();
@@ -250,7 +250,7 @@ describe('after the handshake', () => {
     expect(scene.victim.metrics.handshakesFailed).toBe(1);
   });
 
-  test('a peer that promises ends which never come holds nobody', async () => {
+  test('a peer that announces stream ends but never sends them does not block the close', async () => {
     await using scene = await new Scene().start();
     const { peer } = await scene.open();
     peer.control.write(joinMessages(empty, [], 1_000));

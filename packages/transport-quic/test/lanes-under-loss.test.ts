@@ -73,7 +73,7 @@ async function bytesIn(incoming: IncomingStream): Promise<number> {
 }
 
 describe('a stream whose packets are lost', () => {
-  test('that of a snapshot: frames, requests and another snapshot go on, and in the end it arrives whole', async () => {
+  test('loss on a snapshot stream blocks neither frames, requests nor another snapshot, and it arrives complete', async () => {
     await using on = await scene();
     const { dialled, accepted, pair } = on;
     const outgoing = await dialled.connection.openStream(Uint8Array.of(1));
@@ -105,7 +105,7 @@ describe('a stream whose packets are lost', () => {
     expect(await written).toEqual(Uint8Array.of(1));
   });
 
-  test('that of frames: they wait, in order; requests and streams do not', async () => {
+  test('loss on the frame stream delays frames but not requests or streams', async () => {
     await using on = await scene();
     const { dialled, accepted, pair } = on;
     stream(pair, 1)?.hold();
@@ -122,7 +122,7 @@ describe('a stream whose packets are lost', () => {
     expect(accepted.frames).toEqual([0, 1, 2, 3, 4, 5, 6, 7, 8, 9]);
   });
 
-  test('that of requests: frames do not wait', async () => {
+  test('loss on the request stream does not delay frames', async () => {
     await using on = await scene();
     const { dialled, accepted, pair } = on;
     stream(pair, 2)?.hold();
@@ -133,7 +133,7 @@ describe('a stream whose packets are lost', () => {
     expect(await reply).toEqual(Uint8Array.of(9));
   });
 
-  test('an end that is overtaken by the openings of new streams breaks nothing: the 65th waits unread', async () => {
+  test('if new streams overtake the end of an old one, the 65th waits and the connection stays open', async () => {
     await using on = await scene();
     const { dialled, accepted, pair } = on;
     const answers: Promise<Uint8Array>[] = [];
@@ -156,8 +156,8 @@ describe('a stream whose packets are lost', () => {
   });
 });
 
-describe('the end', () => {
-  test('waits for what is held back: all that was sent before it arrives', async () => {
+describe('closing', () => {
+  test('waits until all data sent before it has arrived', async () => {
     await using on = await scene();
     const { dialled, accepted, pair } = on;
     for (const index of [1, 2]) stream(pair, index)?.hold();
@@ -172,7 +172,7 @@ describe('the end', () => {
     expect(accepted.frames).toEqual([0, 1, 2, 3, 4]);
   });
 
-  test('of both sides at once is in good order on both', async () => {
+  test('is graceful on both sides if they close at the same time', async () => {
     await using on = await scene();
     await Promise.all([on.dialled.connection.close(), on.accepted.connection.close()]);
     expect((await on.dialled.ended).by).toBe('local');
@@ -212,7 +212,7 @@ describe('keep-alive', () => {
     expect(on.transport.metrics.connectionsBroken).toBe(0);
   });
 
-  test('gives up who answers neither', async () => {
+  test('disconnects a peer that answers on neither', async () => {
     await using on = await scene({ intervalMs: 20, missedMax: 2 });
     on.pair.loseDatagrams();
     for (const each of on.pair.streams) each.hold();

@@ -97,7 +97,7 @@ async function listening(tls: QuicTls, dialling: QuicTls = tlsOf(node)): Promise
 }
 
 describe('mutual TLS on QUIC', () => {
-  test('both sides are told who the other is: the hash of its public key, and its names', async () => {
+  test('each side learns the public key hash and the names of the other', async () => {
     const client = await makeCertificate({ commonName: 'ann', dnsNames: ['client.flotilla'], issuer: authority });
     await using server = side(tlsOf(node));
     await using dialler = side(tlsOf(client));
@@ -125,7 +125,7 @@ describe('mutual TLS on QUIC', () => {
     expect(await listening(tlsOf(self))).toBe('Unauthorized');
   });
 
-  test('the certificate of an authority is refused as that of a side, on either side', async () => {
+  test('a CA certificate is refused as a leaf certificate, on either side', async () => {
     const sub = await makeCertificate({ commonName: 'node', dnsNames: [NAME], issuer: authority, authority: true });
     expect(await dialledBy(tlsOf(sub))).toBe('Unauthorized');
     expect(await listening(tlsOf(sub))).toBe('Unauthorized');
@@ -147,7 +147,7 @@ describe('mutual TLS on QUIC', () => {
     }
   });
 
-  test('a certificate for clients alone is refused of a listener, and taken of a dialler', async () => {
+  test('a client-only certificate is refused for a listener and accepted for a dialler', async () => {
     const dnsNames = [NAME];
     const client = await makeCertificate({ commonName: 'c', dnsNames, issuer: authority, usages: ['client'] });
     expect(await listening(tlsOf(client))).toBe('Unauthorized');
@@ -156,14 +156,14 @@ describe('mutual TLS on QUIC', () => {
     expect(await dialledBy(tlsOf(server))).toBe('Unauthorized');
   });
 
-  test('a listener without the name that is asked for is refused: node.flotilla, or the one that is given', async () => {
+  test('a listener without the expected name (node.flotilla by default) is refused', async () => {
     const client = await makeCertificate({ commonName: 'ann', dnsNames: ['client.flotilla'], issuer: authority });
     expect(await listening(tlsOf(client))).toBe('Unauthorized');
     expect(await listening(tlsOf(node), tlsOf(node, { serverName: `node-2.${NAME}` }))).toBe('Unauthorized');
     expect(await listening(tlsOf(node), tlsOf(node, { serverName: `node-1.${NAME}` }))).toBe('none');
   });
 
-  test('a dialler without a certificate is refused before anything is handed up', async () => {
+  test('a dialler without a certificate is refused before the connection is delivered', async () => {
     await using good = side(tlsOf(node));
     await using friend = side(tlsOf(node));
     const { address, accepted } = await listen(good);
@@ -175,13 +175,13 @@ describe('mutual TLS on QUIC', () => {
     expect(await codeOf(friend, address)).toBe('none');
   });
 
-  test('without certificates nothing is listened on, and nothing dialled', async () => {
+  test('listening and dialling are refused without certificates', async () => {
     await using bare = side();
     await expect(listen(bare)).rejects.toMatchObject({ code: 'InvalidConfig' });
     expect(await codeOf(bare, 'quic://127.0.0.1:1')).toBe('InvalidConfig');
   });
 
-  test('certificates that cannot be used are refused when the transport is made, by name', async () => {
+  test('unusable certificates are refused when the transport is created, and the error names them', async () => {
     const stranger = await makeCertificate({ commonName: 'x' });
     const bad: readonly (readonly [string, Partial<QuicTls>])[] = [
       ['tls.ca', { ca: '' }],
@@ -214,7 +214,7 @@ describe('mutual TLS on QUIC', () => {
     expect(after.remote.tls?.spkiSha256).toEqual(identity(renewed, []).spkiSha256);
   });
 
-  test('an authority among several is believed, so that authorities can be changed one after the other', async () => {
+  test('any of several CAs is trusted, so that CAs can be rotated', async () => {
     const renewed = await makeCertificate({ commonName: 'node', dnsNames: [NAME], issuer: otherAuthority });
     const both = [authority.cert, otherAuthority.cert];
     expect(await listening(tlsOf(renewed, { ca: both }), tlsOf(node, { ca: both }))).toBe('none');

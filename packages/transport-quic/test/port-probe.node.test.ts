@@ -5,7 +5,7 @@ import { silentPort } from './raw-peers.js';
 
 const probe = portProbe(systemRuntime);
 
-test('a port that nobody listens on is told of at once, one that somebody listens on never', async () => {
+test('a closed port is reported at once, and an open one never', async () => {
   const open = await silentPort();
   const shut = await silentPort();
   await shut.close();
@@ -23,7 +23,7 @@ test('a port that nobody listens on is told of at once, one that somebody listen
   await open.close();
 });
 
-test('a port that is let go while it is asked after is told of; a signal that fired asks nothing', async () => {
+test('a port that closes during the probe is reported, and an aborted probe sends nothing', async () => {
   const port = await silentPort();
   const { hostname, port: number } = new URL(port.address);
   const ends = new AbortController();
@@ -34,17 +34,14 @@ test('a port that is let go while it is asked after is told of; a signal that fi
   ends.abort();
 });
 
-test('of a name nothing is found out', () => {
+test('a host name is not probed', () => {
   probe('localhost', 1, new AbortController().signal, () => expect.fail('asked after all'));
 });
 
-test.each(['255.255.255.255', 'fe80::1'])(
-  'of %s, to which the system knows no way, nothing is found out',
-  async (address) => {
-    const ends = new AbortController();
-    probe(address, 1, ends.signal, () => expect.fail('found out'));
-    // The system refuses in the next tick; what is thrown there would end the process, and fails this test.
-    await new Promise((resolve) => setImmediate(resolve));
-    ends.abort();
-  },
-);
+test.each(['255.255.255.255', 'fe80::1'])('the probe of %s, which has no route, reports nothing', async (address) => {
+  const ends = new AbortController();
+  probe(address, 1, ends.signal, () => expect.fail('found out'));
+  // The system refuses in the next tick; what is thrown there would end the process, and fails this test.
+  await new Promise((resolve) => setImmediate(resolve));
+  ends.abort();
+});

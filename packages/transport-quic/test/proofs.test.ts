@@ -10,7 +10,7 @@ import { sessionLimits } from '../src/session-limits.js';
 import { SessionSocket } from '../src/session-socket.js';
 import { makeCertificate } from './certificates.js';
 
-test('who dials quic: answers no challenge, which a node that is in the way could answer another one with', async () => {
+test('a quic: dialler answers no challenge, since an intermediary could relay the answer', async () => {
   const authority = await makeCertificate({ commonName: 'authority', authority: true });
   const { cert, key } = await makeCertificate({ commonName: 'n', dnsNames: ['node.flotilla'], issuer: authority });
   const tls = { ca: authority.cert, cert, key };

@@ -7,7 +7,7 @@ afterEach(() => {
   vi.unstubAllGlobals();
 });
 
-test('what the browser does not let a page open at all is InvalidConfig', async () => {
+test('a URL that the browser refuses to open is InvalidConfig', async () => {
   const refusal = new DOMException('An insecure WebSocket connection may not be initiated', 'SecurityError');
   vi.stubGlobal(
     'WebSocket',

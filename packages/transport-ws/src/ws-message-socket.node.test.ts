@@ -26,7 +26,7 @@ class HeldSocket extends EventEmitter {
   }
 }
 
-test('what is unsent is known to the byte, also where something always is', () => {
+test('the count of unsent bytes is exact, also if the queue is never empty', () => {
   const held = new HeldSocket();
   const remote = { address: 'ws://[::1]:1', tls: undefined, loopback: true };
   const socket = new WsMessageSocket(held as unknown as WebSocket, remote, transportMetrics());
@@ -45,7 +45,7 @@ test('what is unsent is known to the byte, also where something always is', () =
   expect(socket.unsentBytes).toBe(0);
 });
 
-test('a ping is answered also where much is unsent: the last one, once there is room (RFC 6455, 5.5.3)', () => {
+test('with a full send queue, the latest ping is answered once there is room (RFC 6455, 5.5.3)', () => {
   const held = new HeldSocket();
   const remote = { address: 'ws://[::1]:1', tls: undefined, loopback: true };
   const socket = new WsMessageSocket(held as unknown as WebSocket, remote, transportMetrics());

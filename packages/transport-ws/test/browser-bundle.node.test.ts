@@ -1,7 +1,7 @@
 import { build } from 'esbuild';
 import { expect, test } from 'vitest';
 
-test('bundled for a page, the package names neither Node nor the library ws', async () => {
+test('the browser bundle imports neither Node modules nor ws', async () => {
   const result = await build({
     stdin: { contents: "export * from '@flotilla/transport-ws';", resolveDir: import.meta.dirname },
     bundle: true,

@@ -29,8 +29,8 @@ const believing: ProofVerifier = {
   },
 };
 
-describe('a listener that challenges', () => {
-  test('asks TLS for no certificate, and takes the proof in its place: other nodes prove theirs by themselves', async () => {
+describe('a listener that sends challenges', () => {
+  test('requests no TLS certificate and accepts a proof instead, which nodes send automatically', async () => {
     const address = 'wss://127.0.0.1:0';
     await using server = observed({ tls: tlsOf(node), challenging: [address], proofs: believing });
     const { serverName: _, ...byHost } = tlsOf(node);
@@ -42,7 +42,7 @@ describe('a listener that challenges', () => {
     expect(accepted[0]?.remote.tls).toEqual(connection.remote.tls);
   });
 
-  test('is told nothing by who asked it for another name than its host: it may be any node that is in the way', async () => {
+  test('gets no proof from a dialler that expects another name than its host, since it may be an intermediary', async () => {
     const address = 'wss://127.0.0.1:0';
     await using server = observed({ tls: tlsOf(node), challenging: [address], proofs: believing });
     await using dialler = observed({ tls: tlsOf(node) });
@@ -51,7 +51,7 @@ describe('a listener that challenges', () => {
     expect(accepted).toEqual([]);
   });
 
-  test('may be plain on loopback, behind a proxy that ends TLS: who has nothing to prove is refused there too', async () => {
+  test('may use plain ws on loopback behind a TLS proxy, and still refuses a peer without a proof', async () => {
     const address = 'ws://127.0.0.1:0';
     await using server = observed({ challenging: [address], proofs: believing });
     const { address: bound, accepted } = await listen(server.transport, address);
@@ -63,7 +63,7 @@ describe('a listener that challenges', () => {
     expect(accepted[0]?.remote.tls?.names).toContain('node');
   });
 
-  test('other listeners of the transport ask as ever', async () => {
+  test('does not change the other listeners of the transport', async () => {
     const pages = 'ws://127.0.0.1:0';
     await using server = observed({ tls: tlsOf(node), challenging: [pages], proofs: believing });
     const { address } = await listen(server.transport, 'wss://127.0.0.1:0');
@@ -71,7 +71,7 @@ describe('a listener that challenges', () => {
     expect(raw).toBeInstanceOf(Error);
   });
 
-  test('needs somebody who judges', () => {
+  test('needs a proof verifier', () => {
     expect(() => observed({ challenging: ['ws://127.0.0.1:0'] })).toThrow(/challenging/);
     expect(() => observed({ challenging: ['nonsense'], proofs: believing })).toThrow('InvalidArgument');
   });

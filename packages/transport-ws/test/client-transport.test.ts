@@ -5,7 +5,7 @@ import { codeOf, dial, type Held, listen, observed } from './sides.js';
 const BODY = Uint8Array.of(1, 2, 3);
 
 test.each(['request', 'openStream'] as const)(
-  'a client transport sends requests, and breaks off if its peer calls %s',
+  'a client transport sends requests, and closes the connection if its peer calls %s',
   async (call) => {
     await using server = observed();
     await using client = webSocketClientTransport();

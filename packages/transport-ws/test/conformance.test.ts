@@ -37,7 +37,7 @@ describe('WebSocket on loopback', () => {
   );
 });
 
-describe('the WebSocket of the web, dialling', () => {
+describe('dialling with the standard WebSocket class', () => {
   transportConformance(
     { describe, test },
     {

@@ -84,7 +84,7 @@ async function upgraded(
   return { socket, closed, status: first.toString('latin1').split('\r\n')[0] ?? '' };
 }
 
-describe('garbage ends its own connection, counted, and no other', () => {
+describe('garbage closes only its own connection and is counted', () => {
   const messages: Readonly<Record<string, (peer: RawWebSocket) => void>> = {
     'a text message': (peer) => peer.socket.send('hello'),
     'a malformed message': (peer) => peer.send(Uint8Array.of(0x7f, 1, 2)),
@@ -135,7 +135,7 @@ describe('garbage ends its own connection, counted, and no other', () => {
     });
   }
 
-  test('more than a hello before it is verified ends the connection, long before the longest message', async () => {
+  test('sending more than a hello before verification closes the connection, well below the message limit', async () => {
     const victim = await scene();
     await using _ = victim;
     const { socket, closed } = await upgraded(victim.address);
@@ -145,7 +145,7 @@ describe('garbage ends its own connection, counted, and no other', () => {
     expect((await victim.honest.connection.request(Uint8Array.of(1))).length).toBe(1);
   });
 
-  test('what is not HTTP', async () => {
+  test('bytes that are not HTTP', async () => {
     const victim = await scene();
     await using _ = victim;
     const { hostname, port } = new URL(victim.address);
@@ -166,7 +166,7 @@ describe('garbage ends its own connection, counted, and no other', () => {
     expect((await victim.honest.connection.request(Uint8Array.of(1))).length).toBe(1);
   });
 
-  test('a flood of pings of the WebSocket is not echoed into memory', async () => {
+  test('a flood of WebSocket pings does not grow the send queue', async () => {
     const victim = await scene();
     await using _ = victim;
     const { socket } = await upgraded(victim.address);
@@ -178,8 +178,8 @@ describe('garbage ends its own connection, counted, and no other', () => {
   });
 });
 
-describe('who says nothing', () => {
-  test('is disconnected at the deadline, however far it came', async () => {
+describe('a silent peer', () => {
+  test('is disconnected at the deadline, at any stage of the handshake', async () => {
     const victim = await scene({ limits: { handshakeTimeoutMs: 200 } });
     await using _ = victim;
     const { hostname, port } = new URL(victim.address);
@@ -196,7 +196,7 @@ describe('who says nothing', () => {
     expect((await victim.honest.connection.request(Uint8Array.of(1))).length).toBe(1);
   });
 
-  test('in great number keeps nobody out: the oldest gives way', async () => {
+  test('cannot block new connections, since the oldest is evicted', async () => {
     const victim = await scene({ limits: { connectionsMax: 256, handshakeTimeoutMs: 60_000 } });
     await using _ = victim;
     const { hostname, port } = new URL(victim.address);
@@ -212,7 +212,7 @@ describe('who says nothing', () => {
     for (const socket of sockets) socket.destroy();
   });
 
-  test('after the handshake is asked, and then given up: a half-open connection does not last', async () => {
+  test('is pinged after the handshake and then disconnected, so half-open connections end', async () => {
     const victim = await scene({ keepAlive: { intervalMs: 50, missedMax: 2 } });
     await using _ = victim;
     const { socket } = await upgraded(victim.address);
@@ -227,7 +227,7 @@ describe('who says nothing', () => {
   });
 });
 
-describe('what is not for us', () => {
+describe('requests that are not for Flotilla', () => {
   test('a plain GET is answered with 426 and one line', async () => {
     const victim = await scene();
     await using _ = victim;
@@ -275,7 +275,7 @@ describe('what is not for us', () => {
     );
   });
 
-  test('a page with many cookies of its host may connect; headers that are too long are called so', async () => {
+  test('a page with many cookies may connect, and headers that are too long are reported as such', async () => {
     const victim = await scene({ allowedOrigins: ['https://app.example'] });
     await using _ = victim;
     const page = (bytes: number) =>

@@ -44,7 +44,7 @@ async function listening(tls: WebSocketTls, dialling: WebSocketTls = tlsOf(node)
 }
 
 describe('mutual TLS', () => {
-  test('both sides are told who the other is: the hash of its public key, and its names', async () => {
+  test('each side learns the public key hash and the names of the other', async () => {
     const client = await makeCertificate({ commonName: 'client, "quoted"', dnsNames: ['c1'], issuer: authority });
     await using server = observed({ tls: tlsOf(node) });
     await using dialler = observed({ tls: tlsOf(client) });
@@ -70,7 +70,7 @@ describe('mutual TLS', () => {
     expect(await listening(tlsOf(self))).toBe('Unauthorized');
   });
 
-  test('the certificate of an authority is refused as that of a side, on either side', async () => {
+  test('a CA certificate is refused as a leaf certificate, on either side', async () => {
     const sub = await makeCertificate({ commonName: 'node', dnsNames: ['node'], issuer: authority, authority: true });
     const outcome = await dialledBy(tlsOf(sub));
     expect(outcome).toMatchObject({ code: 'Unauthorized', refused: 1 });
@@ -78,7 +78,7 @@ describe('mutual TLS', () => {
     expect(await listening(tlsOf(sub))).toBe('Unauthorized');
   });
 
-  test('a certificate for clients alone is refused of a listener, and taken of a dialler', async () => {
+  test('a client-only certificate is refused for a listener and accepted for a dialler', async () => {
     const client = await makeCertificate({
       commonName: 'node',
       dnsNames: ['node'],
@@ -96,7 +96,7 @@ describe('mutual TLS', () => {
     expect(await dialledBy(tlsOf(server))).toMatchObject({ code: 'Unauthorized', refused: 1 });
   });
 
-  test('a certificate says who others take its bearer for', () => {
+  test('certificateIdentity returns the identity that peers see', () => {
     expect(certificateIdentity(node.cert)).toEqual(identity(node, ['node', 'node.cluster']));
     expect(() => certificateIdentity('nothing')).toThrow(expect.objectContaining({ code: 'InvalidConfig' }));
   });
@@ -173,7 +173,7 @@ describe('mutual TLS', () => {
     expect(await codeOf(dial(side.transport, 'wss://127.0.0.1:1'))).toBe('InvalidConfig');
   });
 
-  test('certificates that cannot be used are refused when the transport is made, by name', async () => {
+  test('unusable certificates are refused when the transport is created, and the error names them', async () => {
     const stranger = await makeCertificate({ commonName: 'x' });
     const bad: readonly (readonly [string, Partial<WebSocketTls>])[] = [
       ['tls.ca', { ca: '' }],
@@ -207,7 +207,7 @@ describe('mutual TLS', () => {
     expect((await before.connection.request(Uint8Array.of(1))).length).toBe(1);
   });
 
-  test('an authority among several is believed, so that authorities can be changed one after the other', async () => {
+  test('any of several CAs is trusted, so that CAs can be rotated', async () => {
     const renewed = await makeCertificate({ commonName: 'node', dnsNames: ['node'], issuer: otherAuthority });
     const both = [authority.cert, otherAuthority.cert];
     expect(await listening(tlsOf(renewed, { ca: both }), tlsOf(node, { ca: both }))).toBe('none');

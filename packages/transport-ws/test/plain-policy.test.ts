@@ -53,7 +53,7 @@ describe('plain WebSocket is for loopback only', () => {
     }
   });
 
-  test('it is what a name resolves to that counts, all of it', async () => {
+  test('all addresses that a name resolves to must be loopback', async () => {
     await using side = observed({
       resolve: async () => [
         { address: '127.0.0.1', family: 4 },
@@ -64,7 +64,7 @@ describe('plain WebSocket is for loopback only', () => {
     expect(await codeOf(listen(side.transport, 'ws://localhost:0'))).toBe('InvalidConfig');
   });
 
-  test('a name that answers otherwise a second time changes nothing: what was judged is what is connected to', async () => {
+  test('the address that was checked is the one that is dialled, even if DNS changes', async () => {
     const asked: string[] = [];
     await using side = observed({
       resolve: async (host) => {
@@ -81,7 +81,7 @@ describe('plain WebSocket is for loopback only', () => {
     expect(await codeOf(dial(side.transport, `ws://rebinding.example:${port}`))).toBe('InvalidConfig');
   });
 
-  test('what a proxy says of the other side is not believed', async () => {
+  test('forwarding headers of a proxy are not trusted', async () => {
     await using side = observed();
     const listener = await listen(side.transport, 'ws://127.0.0.1:0');
     const headers = { 'x-forwarded-for': '192.0.2.1', forwarded: 'for=192.0.2.1', 'x-real-ip': '192.0.2.1' };
@@ -98,15 +98,15 @@ describe('plain WebSocket is for loopback only', () => {
   });
 });
 
-describe('plain beyond loopback, allowed by name', () => {
-  test('takes the whole name, and nothing that looks like yes', () => {
+describe('plain WebSocket beyond loopback, with the explicit option', () => {
+  test('needs the exact option value, not any truthy value', () => {
     for (const value of [true, 'yes', 1, 'I-know-this-is-insecure']) {
       const make = (): unknown => webSocketTransport({ runtime: systemRuntime, plainOffLoopback: value as never });
       expect(make).toThrow(expect.objectContaining({ code: 'InvalidConfig' }));
     }
   });
 
-  test.skipIf(ownAddress === undefined)('works, and says so loudly on both sides', async () => {
+  test.skipIf(ownAddress === undefined)('works and warns on both sides', async () => {
     await using side = observed({ plainOffLoopback: 'i-know-this-is-insecure' });
     const listener = await listen(side.transport, `ws://${ownAddress}:0`);
     expect(side.warnings).toHaveLength(1);
@@ -117,7 +117,7 @@ describe('plain beyond loopback, allowed by name', () => {
     expect(listener.accepted[0]?.remote.loopback).toBe(false);
   });
 
-  test('does not warn where nothing leaves the machine', async () => {
+  test('does not warn for loopback connections', async () => {
     await using side = observed({ plainOffLoopback: 'i-know-this-is-insecure' });
     const listener = await listen(side.transport, 'ws://127.0.0.1:0');
     expect(await serves(side.transport, listener.address)).toBe(true);
@@ -126,7 +126,7 @@ describe('plain beyond loopback, allowed by name', () => {
 });
 
 describe('in a page', () => {
-  test('plain beyond loopback is refused by the host as it is written', async () => {
+  test('plain WebSocket is refused unless the literal host is loopback', async () => {
     const transport = browserTransport({ runtime: systemRuntime });
     for (const host of ['192.0.2.1', 'example.com', '[2001:db8::1]', 'localhost.example']) {
       expect(await codeOf(dial(transport, `ws://${host}:1`)), host).toBe('InvalidConfig');

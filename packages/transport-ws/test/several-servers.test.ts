@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { dial, listen, observed } from './sides.js';
 
-test('dials of a name that stands for several servers lead to all of them', async () => {
+test('repeated dials of a name with several addresses reach all of them', async () => {
   await using servers = observed();
   const first = await listen(servers.transport, 'ws://127.0.0.1:0');
   const { port } = new URL(first.address);

@@ -2,7 +2,7 @@ import { isFlotillaError } from '@flotilla/errors';
 import { expect, test } from 'vitest';
 import { defaultTransportLimits, transportLimits } from './limits.js';
 
-test('what is left out has its default', () => {
+test('omitted limits have their defaults', () => {
   expect(transportLimits()).toEqual(defaultTransportLimits);
   expect(transportLimits({ connectionsMax: 7 })).toEqual({ ...defaultTransportLimits, connectionsMax: 7 });
 });
@@ -11,7 +11,7 @@ test('the queue holds at least one frame of the largest size', () => {
   expect(transportLimits({ frameBytesMax: 64 * 1024 * 1024 }).queuedBytesMax).toBe(64 * 1024 * 1024);
 });
 
-test('a limit that cannot be is refused by name', () => {
+test('an invalid limit is refused, and the error names it', () => {
   const bad: readonly [object, string][] = [
     [{ frameBytesMax: 0 }, 'limits.frameBytesMax'],
     [{ connectionsMax: -1 }, 'limits.connectionsMax'],

@@ -22,14 +22,14 @@ function statusOf(voters: readonly number[], removed = 0): ConsoleStatus {
   };
 }
 
-test('a replica that moved away, and a server that was taken out, leave the picture', () => {
+test('the console drops a replica that moved away and a server that was removed', () => {
   const recorder = new StatusRecorder();
   for (const [atMs, status] of [statusOf([2]), statusOf([3]), statusOf([3], 2)].entries()) recorder.take(status, atMs);
   expect([0, 1].map((atMs) => leadersOf(recorder.record.stateAt(atMs), 1))).toEqual([['n2'], ['n3']]);
   expect([...recorder.record.stateAt(2).nodes.keys()]).toEqual(['n1', 'n3']);
 });
 
-test('a move is listed once when it is done, whether or not it was seen on its way', () => {
+test('a finished move is listed once, whether or not it was seen in progress', () => {
   const finished = new FinishedMoves();
   const moving: ConsoleStatus = { ...statusOf([2, 3]), moves: [{ group: 1, from: [2], to: [], phase: 'leaving' }] };
   for (const status of [statusOf([2]), moving, statusOf([3]), statusOf([2])]) finished.take(status, new Date(0));

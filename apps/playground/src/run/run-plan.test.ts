@@ -15,7 +15,7 @@ const plan: RunPlan = {
 };
 
 describe('a plan in a link', () => {
-  test('is read as it was written', () => {
+  test('decodes to the plan that was encoded', () => {
     expect(parsePlan(planText(plan))).toEqual(plan);
   });
 

@@ -26,18 +26,18 @@ function cluster(
 
 const standing = (state: ClusterState): string => standingOf(state, lostMachines(state)).kind;
 
-describe('what can be written', () => {
-  test('everything, with a leader; also while one server is down', () => {
+describe('whether writes are possible', () => {
+  test('yes with a leader, also while one server is down', () => {
     expect(standing(cluster(['up', 'up', 'up'], ['leader']))).toBe('all');
     expect(standing(cluster(['up', 'down', 'up'], ['leader']))).toBe('all');
   });
 
-  test('nothing, while a majority is down or nobody leads', () => {
+  test('no while a majority is down or there is no leader', () => {
     expect(standing(cluster(['up', 'down', 'down'], []))).toBe('none');
     expect(standing(cluster(['up', 'up', 'up'], ['candidate']))).toBe('none');
   });
 
-  test('servers without a copy count for nothing', () => {
+  test('servers without a replica do not count', () => {
     const spare: readonly RunEvent[] = ['n4', 'n5'].map((node, at) => ({
       atMs: 0,
       kind: 'process',
@@ -49,18 +49,18 @@ describe('what can be written', () => {
     expect(standingOf(state, []).says).toContain('the majority of the servers is down');
   });
 
-  test('a former leader that is down leads nothing', () => {
+  test('a former leader that is down does not count as leader', () => {
     expect(standing(cluster(['down', 'up', 'up'], ['leader']))).toBe('none');
   });
 
-  test('nothing ever again, once a majority of the disks is lost', () => {
+  test('never again once a majority of the disks is lost', () => {
     const state = cluster(['up', 'up', 'up'], ['follower'], ['n1', 'old n2', 'old n3']);
     expect(lostMachines(state)).toEqual(['n2', 'n3']);
     expect(standing(state)).toBe('lost');
   });
 });
 
-test('any server may fail only if the others are a majority, and can talk', () => {
+test('a server may fail only if the others are a connected majority', () => {
   expect(standingOf(cluster(['up', 'up', 'up'], ['leader']), []).more).toContain('any one of them may fail');
   expect(standingOf(cluster(['up', 'up'], ['leader'], ['n1']), []).more).toContain('n1 is needed');
   expect(standingOf(cluster(['up', 'up', 'paused'], ['leader']), []).more).not.toContain('may fail');

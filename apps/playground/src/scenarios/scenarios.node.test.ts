@@ -10,7 +10,7 @@ import { SCENARIOS } from './scenarios.js';
 const happened = (events: readonly RunEvent[]): readonly RunEvent[] => events.filter(({ kind }) => kind !== 'step');
 
 describe.each(SCENARIOS.map((scenario) => [scenario.id, scenario] as const))('scenario %s', (_id, scenario) => {
-  test('is played, and its deeds alone repeat it', { timeout: 120_000 }, async () => {
+  test('runs, and replaying its actions gives the same result', { timeout: 120_000 }, async () => {
     const { run, setup } = await playScenario(scenario);
     const record = new RunRecord();
     record.append(run.events, run.now());

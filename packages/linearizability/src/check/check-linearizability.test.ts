@@ -31,14 +31,14 @@ const lost = (value: number, callAt: number) =>
 const kindOf = (history: Register) => checkLinearizability(register<number>(), history).verdict;
 
 describe('what linearizable means', () => {
-  test('a read sees the last write that returned, or one that is under way', () => {
+  test('a read sees the last completed write, or a concurrent one', () => {
     expect(kindOf([write(1, 0, 1), read(1, 2, 3)])).toBe('linearizable');
     expect(kindOf([write(1, 0, 1), read(null, 2, 3)])).toBe('not-linearizable');
     expect(kindOf([write(1, 0, 9), read(null, 2, 3), read(1, 4, 5)])).toBe('linearizable');
     expect(kindOf([write(1, 0, 9), read(1, 2, 3), read(null, 4, 5)])).toBe('not-linearizable');
   });
 
-  test('intervals are closed: at one instant calls stand before returns', () => {
+  test('intervals are closed: at the same instant, calls come before returns', () => {
     expect(kindOf([write(1, 0, 2), read(null, 2, 3)])).toBe('linearizable');
     expect(kindOf([write(1, 0, 2), read(null, 3, 3)])).toBe('not-linearizable');
     expect(kindOf([write(1, 2, 2), read(null, 2, 2), write(2, 2, 2), read(2, 2, 2)])).toBe('linearizable');
@@ -51,11 +51,11 @@ describe('what linearizable means', () => {
     expect(kindOf([lost(1, 0), write(2, 1, 2), read(1, 3, 4), read(2, 5, 6)])).toBe('not-linearizable');
   });
 
-  test('the order of operations in the array means nothing', () => {
+  test('the order of operations in the array does not matter', () => {
     expect(kindOf([read(1, 2, 3), write(1, 0, 1)])).toBe('linearizable');
   });
 
-  test('nothing is linearizable', () => {
+  test('an empty history is linearizable', () => {
     expect(checkLinearizability(register<number>(), [])).toMatchObject({ verdict: 'linearizable', partitions: [] });
   });
 
@@ -68,14 +68,14 @@ describe('what linearizable means', () => {
   });
 });
 
-describe('what explains a verdict', () => {
+describe('the explanation of a verdict', () => {
   test('the longest prefix, and the first operation that cannot follow', () => {
     const history = [write(1, 0, 1), write(2, 2, 3), read(1, 4, 5), read(2, 6, 7)];
     const [partition] = checkLinearizability(register<number>(), history).partitions;
     expect(partition).toMatchObject({ verdict: 'not-linearizable', order: [0, 1], culprit: 2 });
   });
 
-  test('keys are checked alone, and named', () => {
+  test('each key is checked separately, and the result names it', () => {
     const history: History<KeyValueInput<string>, KeyValueOutput<string>> = [
       { process: 1, input: { type: 'put', key: 'a', value: '1' }, output: null, callAt: 0, returnAt: 1 },
       { process: 1, input: { type: 'get', key: 'b' }, output: '1', callAt: 2, returnAt: 3 },
@@ -130,7 +130,7 @@ const refutedAtOnce: History<KeyValueInput<string>, KeyValueOutput<string>> = [
 describe('budgets', () => {
   const hard = [...exploding('a', 20), ...exploding('b', 20)];
 
-  test('what runs out of steps, configurations or time is unknown, and says why', () => {
+  test('a search that runs out of steps, configurations or time gives unknown, with the reason', () => {
     const reasons = (options: Parameters<typeof checkLinearizability>[2]) =>
       checkLinearizability(keyValue(), hard, options).partitions.map(({ verdict, reason }) => [verdict, reason]);
     expect(reasons({ budget: { steps: 10_000 } })).toEqual([
@@ -154,7 +154,7 @@ describe('budgets', () => {
     expect(configurations).toBeLessThanOrEqual(3_002);
   });
 
-  test('a key that is refuted at once is refuted at once while others explode', () => {
+  test('a quick violation on one key is reported without waiting for expensive keys', () => {
     const { verdict, partitions, steps } = checkLinearizability(keyValue(), [...hard, ...refutedAtOnce]);
     expect(verdict).toBe('not-linearizable');
     expect(partitions.map(({ verdict: kind, reason }) => [kind, reason])).toEqual([
@@ -182,7 +182,7 @@ describe('in slices', () => {
     expect(pauses).toBeGreaterThan(5);
   });
 
-  test('ends when it is aborted, with what is known by then', async () => {
+  test('returns the results so far when it is aborted', async () => {
     const controller = new AbortController();
     let pauses = 0;
     const pause = async () => {
@@ -198,7 +198,7 @@ describe('in slices', () => {
 });
 
 describe('models', () => {
-  test('states may be compared as the model says', () => {
+  test('a model can define how states are compared', () => {
     interface Box {
       readonly value: number;
       readonly noise: number;
@@ -253,7 +253,7 @@ describe('models', () => {
     expect(checkLinearizability(coin, [toss, look('tails', 2), look('heads', 3)]).verdict).toBe('not-linearizable');
   });
 
-  test('a read-only operation that changes the state is found out', () => {
+  test('a read-only operation that changes the state is detected', () => {
     const model: Model<number, null, null> = { init: 0, step: (state) => state + 1, readOnly: () => true };
     const history = [{ process: 1, input: null, output: null, callAt: 0, returnAt: 1 }];
     expect(() => checkLinearizability(model, history)).toThrow(ModelContradiction);
@@ -265,7 +265,7 @@ test.each([
   [[read(1, 3, 2)], 'before its call'],
   [[read(1, 3, Number.POSITIVE_INFINITY)], 'returnAt must be finite, got Infinity'],
   [[{ ...read(1, 0, 1), output: undefined as unknown as number }], 'output is undefined'],
-])('a history that makes no sense is refused: %#', (history, message) => {
+])('a malformed history is refused: %#', (history, message) => {
   expect(() => checkLinearizability(register<number>(), history)).toThrow(MalformedHistory);
   expect(() => checkLinearizability(register<number>(), history)).toThrow(message);
 });

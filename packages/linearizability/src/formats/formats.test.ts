@@ -29,7 +29,7 @@ describe('etcd-jepsen', () => {
     ]);
   });
 
-  test('time-outs of reads tell nothing, those of writes may take effect later', () => {
+  test('a read that timed out is dropped, and a write that timed out may take effect later', () => {
     const text = log(
       '0 :invoke :read nil',
       '0 :fail :read :timed-out',
@@ -43,7 +43,7 @@ describe('etcd-jepsen', () => {
     ]);
   });
 
-  test('passes over other loggers, the nemesis and blank lines', () => {
+  test('skips other loggers, the nemesis and blank lines', () => {
     const text = `INFO  jepsen.core - starting\n\n${log(':nemesis :info :start nil', '0 :invoke :read nil', '0 :ok :read nil')}`;
     expect(parseEtcdJepsen(text)).toHaveLength(1);
   });
@@ -110,7 +110,7 @@ describe('jsonl', () => {
     { process: 2, input: { type: 'write', value: 'é\n' }, callAt: 4, indeterminate: true },
   ];
 
-  test('what is written is read back', () => {
+  test('a history survives a round trip', () => {
     const text = formatJsonLines(history, 'register');
     expect(parseJsonLines(text)).toEqual({ model: 'register', history, lines: [2, 3, 4] });
     expect(formatJsonLines(parseJsonLines(text).history, 'register')).toBe(text);

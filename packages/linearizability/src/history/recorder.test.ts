@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { HistoryRecorder, MalformedHistory } from '../index.js';
 
-test('events are recorded one instant after the other, and what never took effect is left out', () => {
+test('events get increasing timestamps, and failed operations are left out', () => {
   const recorder = new HistoryRecorder<string, number>();
   const first = recorder.invoke('a', 'one');
   const second = recorder.invoke('b', 'two', 'key');
@@ -18,7 +18,7 @@ test('events are recorded one instant after the other, and what never took effec
   expect(recorder.count).toBe(4);
 });
 
-test('a clock of the caller gives the instants', () => {
+test('the caller can supply the clock', () => {
   let time = 10;
   const recorder = new HistoryRecorder<string, null>({ now: () => time });
   const call = recorder.invoke(1, 'x');
@@ -27,7 +27,7 @@ test('a clock of the caller gives the instants', () => {
   expect(recorder.history()).toEqual([{ process: 1, input: 'x', output: null, callAt: 10, returnAt: 25 }]);
 });
 
-test('a process has one call open', () => {
+test('a process has at most one open call', () => {
   const recorder = new HistoryRecorder<string, null>();
   const call = recorder.invoke(1, 'x');
   expect(() => recorder.invoke(1, 'y')).toThrow(MalformedHistory);

@@ -19,7 +19,7 @@ const history: History<KeyValueInput<string>, KeyValueOutput<string>> = [
   { process: 'p3', input: { type: 'get', key }, output: null, callAt: 5, returnAt: 6 },
 ];
 
-test('a page in one piece, in which nothing of the history is markup', () => {
+test('the HTML page is self-contained and escapes the history', () => {
   const html = drawHtml(keyValue(), checkLinearizability(keyValue(), history), { title: 'a <b>' });
   expect(html).toContain('<title>a &lt;b&gt;</title>');
   expect(html).toContain('&lt;script&gt;alert(&quot;k&quot;)&lt;/script&gt;');
@@ -51,12 +51,12 @@ test('plain text for terminals', () => {
   );
 });
 
-test('nothing in a history moves the cursor of a terminal', () => {
+test('control characters in a history are escaped for terminals', () => {
   const text = drawText(keyValue(), checkLinearizability(keyValue(), history));
   expect(text).not.toContain('\u001b');
 });
 
-test('of a long history what stands around the culprit is drawn', () => {
+test('a long history is drawn only around the failing operation', () => {
   const model = register<number>();
   const writes = Array.from({ length: 500 }, (_, at) => ({
     process: at % 5,

@@ -53,7 +53,7 @@ function cut(all: Uint8Array, places: readonly number[]): readonly Uint8Array[] 
 }
 
 describe('control frames', () => {
-  test('are read as they were written, however their bytes are cut', () => {
+  test('survive a round trip, however the bytes are split', () => {
     fc.assert(
       fc.property(fc.array(controlFrame, { maxLength: 6 }), fc.array(fc.nat(), { maxLength: 12 }), (frames, places) => {
         const reader = new ControlFrameReader();
@@ -68,7 +68,7 @@ describe('control frames', () => {
     );
   });
 
-  test('of noise are refused as such, or wait for more', () => {
+  test('random bytes are refused with a typed error, or wait for more input', () => {
     fc.assert(
       fc.property(bytes(300), (noise) => {
         const reader = new ControlFrameReader();
@@ -83,7 +83,7 @@ describe('control frames', () => {
     );
   });
 
-  test('with a byte changed are read or refused as such', () => {
+  test('a frame with one changed byte is decoded or refused with a typed error', () => {
     fc.assert(
       fc.property(controlFrame, fc.nat(), fc.nat({ max: 255 }), (frame, place, byte) => {
         const changed = encodeControlFrame(frame);
@@ -100,7 +100,7 @@ describe('control frames', () => {
     );
   });
 
-  test('of a type or length beyond all bounds are refused before their bytes come', () => {
+  test('an invalid type or length is refused before the body arrives', () => {
     const reader = new ControlFrameReader();
     reader.add(concatBytes(encodeVarint(3), encodeVarint(1_000_000)));
     expect(() => reader.next()).toThrow('a control frame of 1000000 bytes');
@@ -113,7 +113,7 @@ describe('stream frames', () => {
     fc.record({ type: fc.constant('abort' as const), code }),
   );
 
-  test('are read as they were written, however their bytes are cut', () => {
+  test('survive a round trip, however the bytes are split', () => {
     fc.assert(
       fc.property(
         fc.nat({ max: 100_000 }),
@@ -142,7 +142,7 @@ describe('stream frames', () => {
     );
   });
 
-  test('of noise are read or refused as such', () => {
+  test('random bytes are decoded or refused with a typed error', () => {
     fc.assert(
       fc.property(bytes(200), (noise) => {
         const reader = new StreamFrameReader(1);

@@ -43,7 +43,7 @@ describe('Huffman code (RFC 7541)', () => {
     expect(decodeHuffman(bytes(hex))).toBeUndefined();
   });
 
-  test('any bytes: a string of at most 8/5 of the length, or a refusal', () => {
+  test('any input decodes to at most 8/5 of its length, or is refused', () => {
     fc.assert(
       fc.property(fc.uint8Array({ maxLength: 200 }), (coded) => {
         const decoded = decodeHuffman(coded);

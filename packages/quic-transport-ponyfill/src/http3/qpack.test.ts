@@ -76,7 +76,7 @@ describe('field sections (RFC 9204, section 4.5)', () => {
     expect(decodeFieldSection(section, 99)).toBeUndefined();
   });
 
-  test('what is encoded is decoded again', () => {
+  test('fields survive a round trip', () => {
     const octets = fc.stringMatching(/^[\x21-\xff]{0,300}$/);
     const name = fc.oneof(
       fc.constantFrom(...STATIC_TABLE.map(([known]) => known)),
@@ -92,7 +92,7 @@ describe('field sections (RFC 9204, section 4.5)', () => {
     );
   });
 
-  test('any bytes: fields, too large, or a decompression failure', () => {
+  test('any input gives fields, a size error or a decompression error', () => {
     fc.assert(
       fc.property(fc.uint8Array({ maxLength: 300 }), (noise) => {
         for (const section of [noise, Uint8Array.of(0, 0, ...noise)]) {

@@ -43,7 +43,7 @@ describe('variable-length integers (RFC 9000, section 16)', () => {
     expect(readVarint(bytes('c2197c5eff14e88c'))).toBe(Number(151_288_809_941_952_652n));
   });
 
-  test('every safe integer comes back, in the shortest form', () => {
+  test('every safe integer survives a round trip and uses the shortest form', () => {
     fc.assert(
       fc.property(fc.oneof(fc.nat(70_000), fc.maxSafeNat()), (value) => {
         const encoded = encodeVarint(value);
@@ -67,7 +67,7 @@ describe('application error codes (draft-ietf-webtrans-http3, section 4.4)', () 
     expect(toApplicationCode(0)).toBeUndefined();
   });
 
-  test('every code comes back, and none is one that HTTP/3 reserves', () => {
+  test('every code survives a round trip and avoids the values that HTTP/3 reserves', () => {
     fc.assert(
       fc.property(fc.nat(0xffff_ffff), (code) => {
         const carried = toHttp3Code(code);
@@ -81,7 +81,7 @@ describe('application error codes (draft-ietf-webtrans-http3, section 4.4)', () 
 });
 
 describe('settings (RFC 9114, section 7.2.4)', () => {
-  test('what is encoded is decoded again', () => {
+  test('settings survive a round trip', () => {
     fc.assert(
       fc.property(
         fc.uniqueArray(fc.tuple(fc.integer({ min: 0x40, max: 2 ** 40 }), fc.maxSafeNat()), { selector: ([id]) => id }),
@@ -107,7 +107,7 @@ describe('settings (RFC 9114, section 7.2.4)', () => {
     expect((await failure(() => decodeSettings(payload)))?.code).toBe(H3_SETTINGS_ERROR);
   });
 
-  test('any bytes: settings, or a typed error', async () => {
+  test('any input gives settings or a typed error', async () => {
     await fc.assert(
       fc.asyncProperty(fc.uint8Array({ maxLength: 100 }), async (noise) => {
         const error = await failure(() => decodeSettings(noise));
@@ -144,7 +144,7 @@ describe('capsules (RFC 9297, section 3.2)', () => {
     );
   });
 
-  test('a reason is cut to 1,024 bytes at the border of a character', async () => {
+  test('a reason is cut to 1,024 bytes at a character boundary', async () => {
     const [close] = await all(new CapsuleReader(source([encodeCloseCapsule(7, `${'a'.repeat(1_023)}é`)])));
     expect(close).toStrictEqual({ type: 'close', closeCode: 7, reason: 'a'.repeat(1_023) });
   });
@@ -163,7 +163,7 @@ describe('capsules (RFC 9297, section 3.2)', () => {
     expect(error).toMatchObject({ scope: 'stream', code: H3_MESSAGE_ERROR });
   });
 
-  test('any bytes: capsules, or a typed error', async () => {
+  test('any input gives capsules or a typed error', async () => {
     await fc.assert(
       fc.asyncProperty(fc.uint8Array({ maxLength: 100 }), async (noise) => {
         const error = await failure(() => all(new CapsuleReader(source(cut(noise, 3)))));
@@ -173,7 +173,7 @@ describe('capsules (RFC 9297, section 3.2)', () => {
   });
 });
 
-test.each(['/', '/a?b=c', '/?', '/a?b&c=/?'])('the parameter that asks for frames is taken off again: %s', (path) => {
+test.each(['/', '/a?b=c', '/?', '/a?b&c=/?'])('the query parameter that requests framing is removed: %s', (path) => {
   expect(takeFramingParameter(path)).toStrictEqual({ path, framed: false });
   expect(takeFramingParameter(withFramingParameter(path))).toStrictEqual({ path, framed: true });
 });

@@ -40,11 +40,11 @@ function event(type: keyof typeof LIBRARY_EVENT, nth: number, data?: Uint8Array)
   };
 }
 
-describe('what a connection can be made to hold', () => {
+describe('the memory limits of a connection', () => {
   test.each([
     ['h3', 0x107],
     ['other/1', 1],
-  ])('of %s: streams that the peer has ended and nobody takes are bounded all together', async (alpn, code) => {
+  ])('%s: finished streams that were not accepted share one byte limit', async (alpn, code) => {
     const { session, closes } = serverSession(alpn);
     for (let nth = 0; nth < 100 && closes.length === 0; nth++) {
       session.handle(event('newStream', nth, PIECE));
@@ -56,7 +56,7 @@ describe('what a connection can be made to hold', () => {
     await expect(session.openUnidirectional()).rejects.toMatchObject({ code: 'SessionClosed' });
   });
 
-  test('what was read, reset or stopped does not count any more', async () => {
+  test('bytes that were read, reset or stopped no longer count', async () => {
     const { session, closes } = serverSession('other/1');
     for (let nth = 0; nth < 300; nth++) {
       session.handle(event('newStream', nth, PIECE));
@@ -69,7 +69,7 @@ describe('what a connection can be made to hold', () => {
     expect(closes).toEqual([]);
   });
 
-  test('a stream that is stopped while its reader waits counts nothing twice', async () => {
+  test('a stream that is stopped during a read releases its bytes only once', async () => {
     const { session, closes } = serverSession('other/1');
     for (let nth = 0; nth < 80; nth++) {
       session.handle(event('newStream', nth));
@@ -84,7 +84,7 @@ describe('what a connection can be made to hold', () => {
     expect(closes).toHaveLength(1);
   });
 
-  test('streams without bytes that nobody takes are bounded in number', async () => {
+  test('the number of empty streams that were not accepted is limited', async () => {
     const { session, closes } = serverSession('other/1');
     for (let nth = 0; nth <= 16_384; nth++) {
       session.handle(event('newStream', nth));
@@ -93,7 +93,7 @@ describe('what a connection can be made to hold', () => {
     expect(closes).toEqual([{ code: 1, reason: expect.stringContaining('waiting to be accepted') }]);
   });
 
-  test('of a client that was not heard yet a sixty-fourth may wait', () => {
+  test('a client that has not sent its hello gets 1/64 of the limit', () => {
     const { session, closes } = serverSession('other/1', 'stranger');
     session.handle(event('newStream', 0, PIECE));
     expect(closes).toEqual([]);
@@ -102,7 +102,7 @@ describe('what a connection can be made to hold', () => {
   });
 });
 
-test('those who wait to open a stream hear of the end of the session', async () => {
+test('pending opens of streams fail when the session ends', async () => {
   const { session } = serverSession('h3');
   const opening = Array.from({ length: 40 }, () => session.openUnidirectional());
   await Promise.all(opening.slice(0, 32));

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { Mailbox } from './mailbox.js';
 
-test('items are taken in order, before and after they are waited for', async () => {
+test('items are delivered in order, whether or not a reader is waiting', async () => {
   const mailbox = new Mailbox<number>();
   for (let item = 0; item < 500; item++) mailbox.push(item);
   for (let item = 0; item < 400; item++) expect(await mailbox.take()).toBe(item);
@@ -12,7 +12,7 @@ test('items are taken in order, before and after they are waited for', async () 
   expect(await waiting).toBe(500);
 });
 
-test('what came before the end can be taken, then the end', async () => {
+test('queued items are delivered before the end', async () => {
   const mailbox = new Mailbox<string>();
   mailbox.push('last');
   mailbox.end();
@@ -21,7 +21,7 @@ test('what came before the end can be taken, then the end', async () => {
   expect(await mailbox.take()).toBeUndefined();
 });
 
-test('a failure drops what waits, and reaches who waits', async () => {
+test('a failure drops the queued items and rejects the waiting reader', async () => {
   const mailbox = new Mailbox<string>();
   mailbox.push('dropped');
   const error = new Error('failed');
@@ -33,7 +33,7 @@ test('a failure drops what waits, and reaches who waits', async () => {
   await expect(waiting).rejects.toBe(error);
 });
 
-test('only one waits at a time', async () => {
+test('only one reader may wait at a time', async () => {
   const mailbox = new Mailbox<string>();
   const first = mailbox.take();
   await expect(mailbox.take()).rejects.toThrow(TypeError);

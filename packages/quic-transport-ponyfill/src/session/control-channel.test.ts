@@ -38,7 +38,7 @@ const turn = (): Promise<void> =>
     setTimeout(resolve, 0);
   });
 
-test('a peer that does not read makes nothing pile up: of each stream, and of streams that are over, only what counts waits', async () => {
+test('control frames for a peer that does not read are merged, so the queue stays bounded', async () => {
   const stream = new HeldStream();
   const control = new ControlChannel(stream, true, (error) => {
     throw error;

@@ -4,7 +4,7 @@ import { CLOSE_KINDS } from '../framing/control-frames.js';
 import { closeInfo, endingOf, peerEnding, quicClose, quicEndingOf } from './ending.js';
 
 describe('close info', () => {
-  test('goes through CONNECTION_CLOSE as it goes over the control stream', () => {
+  test('is the same in CONNECTION_CLOSE and on the control stream', () => {
     fc.assert(
       fc.property(
         fc.constantFrom(...CLOSE_KINDS),
@@ -33,21 +33,21 @@ describe('close info', () => {
     );
   });
 
-  test('of a peer that speaks QUIC and not this protocol is taken as it is', () => {
+  test('is passed on unchanged from a QUIC peer that does not speak this protocol', () => {
     const ending = quicEndingOf({ by: 'peer', code: 42, reason: 'odd' }, 'client');
     expect(ending).toEqual({ type: 'closed', info: { closeCode: 42, reason: 'odd' } });
     const huge = quicEndingOf({ by: 'peer', code: 2 ** 50, reason: '' }, 'client');
     expect(huge).toEqual({ type: 'closed', info: { closeCode: 0, reason: '' } });
   });
 
-  test('of a WebTransport session is taken as it is, also by codes that would say a kind in raw QUIC', () => {
+  test('is passed on unchanged for WebTransport, also with codes that are reserved in raw QUIC', () => {
     for (const kind of CLOSE_KINDS) {
       const { code, reason } = quicClose(kind, { closeCode: 7, reason: 'mine' });
       expect(endingOf({ by: 'peer', code, reason })).toEqual({ type: 'closed', info: { closeCode: code, reason } });
     }
   });
 
-  test('that is none, of a code of ours, is a failure all the same', () => {
+  test('a reserved code with a malformed reason still reports a failure', () => {
     const { code, reason } = quicClose('application', { closeCode: 7, reason: '' });
     expect(quicEndingOf({ by: 'error', code, reason }, 'server')).toMatchObject({ type: 'failed' });
   });

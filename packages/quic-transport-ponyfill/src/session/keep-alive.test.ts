@@ -25,7 +25,7 @@ function watched(idleTimeoutMs: number, keepAliveMs: number) {
   return { keepAlive, seen };
 }
 
-test('a quiet peer is pinged, and one that never answers is given up in time', async () => {
+test('a quiet peer is pinged, and times out if it never answers', async () => {
   const { seen } = watched(3_000, 1_000);
   await vi.advanceTimersByTimeAsync(2_900);
   expect(seen.idle).toBe(0);
@@ -34,7 +34,7 @@ test('a quiet peer is pinged, and one that never answers is given up in time', a
   expect(seen.idle).toBe(1);
 });
 
-test('a peer that is heard is neither pinged nor given up', async () => {
+test('an active peer is not pinged and does not time out', async () => {
   const { keepAlive, seen } = watched(3_000, 1_000);
   for (let at = 0; at < 100; at++) {
     await vi.advanceTimersByTimeAsync(100);
@@ -44,7 +44,7 @@ test('a peer that is heard is neither pinged nor given up', async () => {
   expect(seen).toEqual({ pings: 0, idle: 0 });
 });
 
-test('a process that stood still asks again before it blames the peer', async () => {
+test('after a pause of this process, the peer is pinged again before it times out', async () => {
   const { keepAlive, seen } = watched(3_000, 1_000);
   await vi.advanceTimersByTimeAsync(700);
   // The clock goes on and no timer runs: a stopped machine, a hidden page.

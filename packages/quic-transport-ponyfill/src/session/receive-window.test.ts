@@ -55,7 +55,7 @@ function held(stream: Stream): number {
 }
 
 describe('receive windows (RFC 9000 section 4.1)', () => {
-  test('hold no more than the session may, nor of a stream more than it may, whatever is sent, read and ended', () => {
+  test('never exceed the limits of the session or of a stream', () => {
     fc.assert(
       fc.property(bounds, fc.array(step, { maxLength: 200 }), (bound, steps) => {
         const windows = new ReceiveWindows(bound);
@@ -87,7 +87,7 @@ describe('receive windows (RFC 9000 section 4.1)', () => {
     );
   });
 
-  test('let every stream that is read go on, whatever the others hold', () => {
+  test('a stream that is read makes progress, whatever the others buffer', () => {
     fc.assert(
       fc.property(bounds, fc.array(step, { maxLength: 100 }), (bound, steps) => {
         const windows = new ReceiveWindows(bound);
@@ -115,7 +115,7 @@ describe('receive windows (RFC 9000 section 4.1)', () => {
     );
   });
 
-  test('of streams that are read come to equal parts, whoever was first', () => {
+  test('streams that are read converge to equal shares, in any order of opening', () => {
     const bound: WindowBounds = { firstBytes: 10, streamBytes: 10_000, sharedBytes: 10_000 };
     const windows = new ReceiveWindows(bound);
     const streams = Array.from({ length: STREAMS }, () => opened(windows, bound));
@@ -131,7 +131,7 @@ describe('receive windows (RFC 9000 section 4.1)', () => {
     expect(windows.freeBytes / Math.min(...parts)).toBeGreaterThan(0.9);
   });
 
-  test('of a stream that nobody reads never grow', () => {
+  test('the window of an unread stream never grows', () => {
     const windows = new ReceiveWindows({ firstBytes: 10, streamBytes: 1_000, sharedBytes: 10_000 });
     const window = windows.ofPeer();
     window.received(10);
@@ -147,7 +147,7 @@ describe('receive windows (RFC 9000 section 4.1)', () => {
     expect(windows.freeBytes).toBe(10_000);
   });
 
-  test('of streams that this side opened are of what is shared from their first byte, and go on where nothing is left', () => {
+  test('locally opened streams use the shared budget, and make progress even when it is exhausted', () => {
     const windows = new ReceiveWindows({ firstBytes: 10, streamBytes: 1_000, sharedBytes: 25 });
     const own = Array.from({ length: 4 }, () => windows.ofOwn());
     expect(windows.freeBytes).toBe(-15);

@@ -1,8 +1,8 @@
 import { describe, expect, test, vi } from 'vitest';
 import { StreamLedger } from './stream-ledger.js';
 
-describe('what this side opens', () => {
-  test('is numbered from 1 and waits for room, first come first served', async () => {
+describe('streams that this side opens', () => {
+  test('are numbered from 1 and wait for a slot in FIFO order', async () => {
     const ledger = new StreamLedger();
     ledger.allow(2);
     expect(await Promise.all([ledger.open(undefined), ledger.open(undefined)])).toEqual([1, 2]);
@@ -14,7 +14,7 @@ describe('what this side opens', () => {
     expect(await waiting[2]).toBe(5);
   });
 
-  test('stops waiting with its signal, and makes way for others', async () => {
+  test('an aborted open stops waiting and frees its place in the queue', async () => {
     const ledger = new StreamLedger();
     const controller = new AbortController();
     const first = ledger.open(controller.signal);
@@ -26,7 +26,7 @@ describe('what this side opens', () => {
     expect(await second).toBe(1);
   });
 
-  test('leaves nothing behind at its signal, and is not undone by it', async () => {
+  test('a finished open removes its abort listener and ignores a later abort', async () => {
     const ledger = new StreamLedger();
     const controller = new AbortController();
     const added = vi.spyOn(controller.signal, 'addEventListener');
@@ -43,7 +43,7 @@ describe('what this side opens', () => {
     expect(removed).toHaveBeenCalledTimes(1); // the other was heard, once
   });
 
-  test('ends with the session', async () => {
+  test('pending opens fail when the session ends', async () => {
     const ledger = new StreamLedger();
     const waiting = ledger.open(undefined);
     const error = new Error('over');
@@ -52,10 +52,10 @@ describe('what this side opens', () => {
   });
 });
 
-describe('what the peer opens', () => {
+describe('streams that the peer opens', () => {
   const violation = expect.objectContaining({ code: 'ProtocolViolation' });
 
-  test('is bounded at once, and in all by what was granted', () => {
+  test('are limited both in concurrency and by the total that was granted', () => {
     const ledger = new StreamLedger();
     ledger.grantFirst(2);
     ledger.arrived(2);
@@ -66,14 +66,14 @@ describe('what the peer opens', () => {
     expect(() => ledger.arrived(4)).toThrow(violation);
   });
 
-  test('has no number twice at once', () => {
+  test('cannot use the id of an open stream', () => {
     const ledger = new StreamLedger();
     ledger.grantFirst(10);
     ledger.arrived(1);
     expect(() => ledger.arrived(1)).toThrow(violation);
   });
 
-  test('grants nothing for what was not there', () => {
+  test('an unknown stream earns no new credit', () => {
     const ledger = new StreamLedger();
     ledger.grantFirst(2);
     expect(ledger.over(1)).toBe(2);

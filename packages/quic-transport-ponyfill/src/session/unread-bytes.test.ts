@@ -9,8 +9,8 @@ async function takeAll(unread: UnreadBytes): Promise<readonly Uint8Array[]> {
   return taken;
 }
 
-describe('bytes that wait for their reader', () => {
-  test('are read in order and whole, however they came and whenever they are read', async () => {
+describe('unread bytes', () => {
+  test('are delivered complete and in order, for any pattern of writes and reads', async () => {
     const piece = fc.oneof(
       fc.uint8Array({ minLength: 1, maxLength: 8 }),
       fc.uint8Array({ minLength: 1, maxLength: 600 }),
@@ -38,7 +38,7 @@ describe('bytes that wait for their reader', () => {
     );
   });
 
-  test('cost little more than they are, where a peer sends them one by one', async () => {
+  test('use little extra memory when a peer sends single bytes', async () => {
     const unread = new UnreadBytes();
     for (let at = 0; at < 100_000; at++) unread.push(Uint8Array.of(at));
     unread.end();
@@ -48,7 +48,7 @@ describe('bytes that wait for their reader', () => {
     expect(concatBytes(...taken)).toEqual(Uint8Array.from({ length: 100_000 }, (_, at) => at));
   });
 
-  test('go to a reader that waits as they come, and are not changed by what comes after', async () => {
+  test('go directly to a waiting reader and are not overwritten by later data', async () => {
     const unread = new UnreadBytes();
     const first = unread.take();
     unread.push(Uint8Array.of(1));
@@ -63,7 +63,7 @@ describe('bytes that wait for their reader', () => {
     expect(second).toEqual(Uint8Array.of(2));
   });
 
-  test('are gone with an error, and after an end are not', async () => {
+  test('are dropped by an error, but kept by a normal end', async () => {
     const failed = new UnreadBytes();
     failed.push(Uint8Array.of(1));
     failed.fail(new Error('cut off'));

@@ -31,7 +31,7 @@ describe("etcd/raft's bytes", () => {
     [v1({ nodeId: 3 }), bytes(0x10, 0, 0x18, 3)],
     [v1({ type: ConfChangeType.RemoveNode, nodeId: 300 }), bytes(0x10, 1, 0x18, 0xac, 2)],
     [v1({ context: bytes(9, 8) }), bytes(0x10, 0, 0x18, 1, 0x22, 2, 9, 8)],
-  ])('single %#', (change, encoded) => {
+  ])('ConfChange %#', (change, encoded) => {
     expect(encodeConfChange(change)).toEqual(encoded);
     expect(decodeConfChange(encoded)).toEqual(change);
   });
@@ -49,16 +49,16 @@ describe("etcd/raft's bytes", () => {
       }),
       bytes(0x08, 2, 0x12, 4, 0x08, 3, 0x10, 2, 0x12, 4, 0x08, 1, 0x10, 1, 0x1a, 1, 7),
     ],
-  ])('of any size %#', (change, encoded) => {
+  ])('ConfChangeV2 %#', (change, encoded) => {
     expect(encodeConfChangeV2(change)).toEqual(encoded);
     expect(decodeConfChangeV2(encoded)).toEqual(change);
   });
 
-  test('no bytes leave a joint configuration', () => {
+  test('empty bytes mean leaving a joint configuration', () => {
     expect(decodeConfChangeV2(NO_BYTES)).toEqual(v2({}));
   });
 
-  test('fields of later versions are passed over', () => {
+  test('unknown fields are skipped', () => {
     expect(decodeConfChange(bytes(0x08, 5, 0x18, 3, 0x2a, 2, 1, 1, 0x31, 1, 2, 3, 4, 5, 6, 7, 8))).toEqual(
       v1({ nodeId: 3 }),
     );
@@ -72,7 +72,7 @@ describe("etcd/raft's bytes", () => {
   });
 });
 
-describe('malformed bytes are an answer, never a throw', () => {
+describe('malformed bytes give an error result and never throw', () => {
   test.each([
     ['a number without end', bytes(0x18, 0x80), 'truncated'],
     ['a context that is cut off', bytes(0x22, 5, 1), 'truncated'],
@@ -97,14 +97,14 @@ describe('malformed bytes are an answer, never a throw', () => {
     }
   });
 
-  test('what cannot be encoded is a bug of the caller', () => {
+  test('a change that cannot be encoded throws', () => {
     expect(() => encodeConfChange(v1({ nodeId: -1 }))).toThrow('must be a safe integer ≥ 0, got -1');
     expect(() => encodeConfChange(v1({ type: 9 as ConfChangeType }))).toThrow('unknown membership change type 9');
     expect(() => encodeConfChangeV2(v2({ transition: 9 as ConfChangeTransition }))).toThrow('unknown transition 9');
   });
 });
 
-test('one change goes straight, several go through a joint configuration, none leaves it', () => {
+test('one change is simple, several enter a joint configuration, and an empty list leaves it', () => {
   const one = [{ type: ConfChangeType.AddNode, nodeId: 1 }];
   const { JointImplicit, JointExplicit } = ConfChangeTransition;
   expect(transitionOf(asConfChangeV2(v1({})))).toBe('simple');

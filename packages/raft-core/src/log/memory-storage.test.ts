@@ -13,7 +13,7 @@ function storage(): MemoryStorage {
   return made;
 }
 
-test('terms and entries are compacted below, unavailable above', () => {
+test('indexes below the log are compacted, and those above it are unavailable', () => {
   const made = storage();
   expect([2, 3, 4, 5, 6].map((index) => made.term(index))).toEqual(['compacted', 3, 4, 5, 'unavailable']);
   expect([made.firstIndex(), made.lastIndex()]).toEqual([4, 5]);
@@ -35,7 +35,7 @@ test('an append replaces the suffix, skips what is compacted, and leaves no gap'
   expect(() => made.append(run(6, 7))).toThrow('leaves a gap');
 });
 
-test('a snapshot is made of what is there, and compaction keeps its term', () => {
+test('a snapshot covers only stored entries, and compaction keeps its term', () => {
   const made = storage();
   const snapshot = made.createSnapshot(4, { ...EMPTY_CONFIGURATION, voters: [1] }, new Uint8Array([7]));
   expect([snapshot.index, snapshot.term, made.initialState().confState.voters]).toEqual([4, 4, [1]]);

@@ -53,19 +53,19 @@ test('a committed entry is never replaced', () => {
   expect(() => log.maybeAppend(1, 1, run(2, 4))).toThrow('would replace committed entries');
 });
 
-test('up to date is the later last term, then the longer log (Raft paper, section 5.4.1)', () => {
+test('a log is up to date by its last term, then by its length (Raft paper, section 5.4.1)', () => {
   const log = logOf(run(1, 1, 2, 3), 1);
   expect([log.isUpToDate(2, 4), log.isUpToDate(4, 2)]).toEqual([true, false]);
   expect([log.isUpToDate(2, 3), log.isUpToDate(3, 3), log.isUpToDate(4, 3)]).toEqual([false, true, true]);
 });
 
-test('a conflict is looked for by term: whole terms are skipped', () => {
+test('the search for a conflict skips whole terms', () => {
   const log = logOf(run(1, 2, 2, 5, 5, 5), 2);
   expect([log.findConflictByTerm(5, 5), log.findConflictByTerm(5, 4), log.findConflictByTerm(5, 3)]).toEqual([5, 2, 2]);
   expect([log.findConflictByTerm(5, 2), log.findConflictByTerm(5, 1), log.findConflictByTerm(0, 1)]).toEqual([2, 0, 0]);
 });
 
-test('terms below what is kept and above what is there are unknown', () => {
+test('terms of indexes outside the log are unknown', () => {
   const log = logOf(run(11, 3, 3), 1, Infinity, 10);
   expect([9, 10, 11, 12, 13].map((index) => log.term(index))).toEqual([-1, 1, 3, 3, -1]);
   expect(log.slice(10, 12, Infinity)).toBe(undefined);
@@ -76,7 +76,7 @@ test('terms below what is kept and above what is there are unknown', () => {
 describe('slices across storage and the unstable tail', () => {
   const entries = Array.from({ length: 6 }, (_, at) => entry(at + 1, 1, 100));
   const one = entrySize(entry(1, 1, 100));
-  test.each([0, 1, 3, 5, 6])('with %i entries durable, limits hold in the same place', (stable) => {
+  test.each([0, 1, 3, 5, 6])('size limits cut a slice at the same entry when %i entries are durable', (stable) => {
     const log = logOf(entries, stable);
     expect(indexes(log.slice(1, 7, Infinity))).toEqual([1, 2, 3, 4, 5, 6]);
     expect(indexes(log.slice(2, 5, Infinity))).toEqual([2, 3, 4]);
@@ -93,14 +93,14 @@ describe('applying', () => {
   const entries = Array.from({ length: 4 }, (_, at) => entry(at + 1, 1, 100));
   const one = entrySize(entry(1, 1, 100));
 
-  test('entries that are not durable here are handed out only where that is allowed', () => {
+  test('entries that are not yet durable are applied only if that is allowed', () => {
     const log = logOf(entries, 2);
     log.commitTo(4);
     expect(indexes(log.nextCommitted(false))).toEqual([1, 2]);
     expect(indexes(log.nextCommitted(true))).toEqual([1, 2, 3, 4]);
   });
 
-  test('what is handed out and not applied is limited; the rest waits until all of that is applied', () => {
+  test('the size of entries being applied is limited, and further entries wait', () => {
     const log = logOf(entries, 4, 2 * one);
     log.commitTo(4);
     expect(indexes(log.nextCommitted(true))).toEqual([1, 2]);
@@ -123,7 +123,7 @@ describe('applying', () => {
     expect([log.applied, log.applying]).toEqual([9, 9]);
   });
 
-  test('cursors never fall and never pass each other', () => {
+  test('the applied and committed indexes never decrease or overtake each other', () => {
     const log = logOf(entries, 4);
     log.commitTo(3);
     log.commitTo(2);

@@ -42,7 +42,7 @@ describe('stableTo', () => {
     );
   });
 
-  test('an index that is the snapshot, not an entry, is ignored', () => {
+  test('the index of the snapshot is ignored', () => {
     const { it, events } = unstable(5, []);
     it.restore({ ...EMPTY_SNAPSHOT, index: 9, term: 3 });
     it.stableTo(9, 3);
@@ -79,14 +79,14 @@ describe('truncateAndAppend', () => {
     expect(events.map(({ kind }) => kind)).toEqual(kinds);
   });
 
-  test('a gap is a bug', () => {
+  test('a gap throws', () => {
     const { it } = unstable(5, run(5, 1));
     expect(() => it.truncateAndAppend(run(7, 1), 0)).toThrow('leaves a gap');
   });
 });
 
 describe('handing out', () => {
-  test('entries are handed out once, and stay until they are durable', () => {
+  test('entries are handed out once and kept until they are durable', () => {
     const { it } = unstable(5, run(5, 1, 1));
     expect(it.next()).toEqual(run(5, 1, 1));
     it.accept();
@@ -96,7 +96,7 @@ describe('handing out', () => {
     expect(it.term(5)).toBe(1);
   });
 
-  test('what was handed out does not change afterwards', () => {
+  test('entries that were handed out are not modified later', () => {
     const { it } = unstable(5, run(5, 1, 1));
     const handed = it.next();
     it.accept();
@@ -104,7 +104,7 @@ describe('handing out', () => {
     expect(handed).toEqual(run(5, 1, 1));
   });
 
-  test('a snapshot takes the place of everything, and is handed out once', () => {
+  test('a snapshot replaces all entries and is handed out once', () => {
     const { it } = unstable(5, run(5, 1, 1), 1);
     it.restore({ ...EMPTY_SNAPSHOT, index: 20, term: 4 });
     expect([shape(it), it.lastIndex, it.term(20), it.term(5)]).toEqual(['21/21: ', 20, 4, -1]);

@@ -15,7 +15,7 @@ test.each([
   expect(majorityCommittedIndex([...indexes])).toBe(committed);
 });
 
-test('a joint quorum needs both halves; an empty half never holds up the other', () => {
+test('a joint quorum needs both halves, and an empty half never blocks', () => {
   expect(jointCommittedIndex([5, 5, 5], [1, 9, 2])).toBe(2);
   expect(jointCommittedIndex([5, 5, 5], [])).toBe(5);
 });

@@ -103,7 +103,7 @@ function work(node: RawNode, storage: MemoryStorage, roll: Dice): void {
   if (node.applied > storage.firstIndex() + 5 && roll(10) === 0) storage.compact(node.applied - 2);
 }
 
-test('whatever members and strangers send, a node neither fails nor forgets what it has committed', () => {
+test('no message from a member or a stranger crashes a node or undoes a commit', () => {
   for (let seed = 1; seed <= 200; seed++) {
     const roll = dice(seed);
     const storage = new MemoryStorage();

@@ -113,7 +113,7 @@ describe.each([false, true])('asynchronous storage writes: %s', (asyncStorageWri
   });
 });
 
-describe('what a peer may not make of a node', () => {
+describe('invalid messages from a peer', () => {
   const config = { term: 5, to: 1, from: 2 } as const;
   const entry = (term: number, index: number) => ({ term, index, type: EntryType.Normal, data: new Uint8Array(0) });
   test.each([
@@ -158,7 +158,7 @@ describe('what a peer may not make of a node', () => {
     expect(host.node.lastIndex).toBe(1);
   });
 
-  test('entries that would replace committed ones are answered by what is committed', () => {
+  test('entries that conflict with committed ones are answered with the commit index', () => {
     const hosts = cluster();
     const [first, second] = hosts as [Host, Host, Host];
     first.node.campaign();
@@ -169,7 +169,7 @@ describe('what a peer may not make of a node', () => {
     expect(second.node.ready().messages).toMatchObject([{ type: MessageType.AppResp, index: 2, reject: false }]);
   });
 
-  test('an acknowledgement of what was never sent is refused', () => {
+  test('an acknowledgement of entries that were never sent is refused', () => {
     const hosts = cluster();
     const [first] = hosts as [Host, Host, Host];
     first.node.campaign();
@@ -181,7 +181,7 @@ describe('what a peer may not make of a node', () => {
   });
 });
 
-test('a storage response of another node is not taken for our own', () => {
+test('a storage response from another node is not accepted as local', () => {
   const host = new Host(1, [1, 2, 3]);
   const message = { type: MessageType.StorageAppendResp, to: 1, from: 2, term: 1, index: 1, logTerm: 1 };
   expect(host.node.step(createMessage({ ...message }))).toBe('local-message');

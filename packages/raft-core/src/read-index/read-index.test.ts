@@ -5,7 +5,7 @@ import { ConfChangeTransition, ConfChangeType, MessageType } from '../index.js';
 const NO_BYTES = new Uint8Array(0);
 
 describe('a read waits for the first commit of the term (thesis, section 6.4)', () => {
-  test('also of a single voter, whose stored commit index may lag behind what it has answered', () => {
+  test('also with a single voter, whose stored commit index may be stale', () => {
     const cluster = TestCluster.of({ voters: [1] });
     const node = cluster.node(1);
     // Twice, so that the term is not the one of the snapshot that the node starts from.
@@ -19,7 +19,7 @@ describe('a read waits for the first commit of the term (thesis, section 6.4)', 
     expect(node.readStates).toEqual([{ index: 2, context: 5 }]);
   });
 
-  test('and is dropped when the term ends before', () => {
+  test('and is dropped if the term ends first', () => {
     const cluster = TestCluster.of({ voters: [1, 2, 3] });
     cluster.loseType(MessageType.App);
     cluster.elect(1);
@@ -33,7 +33,7 @@ describe('a read waits for the first commit of the term (thesis, section 6.4)', 
   });
 });
 
-test('nobody to ask: no read state will come, and the caller is told so', () => {
+test('without a leader, the caller is told that the read was dropped', () => {
   const cluster = TestCluster.of({ voters: [1, 2, 3] });
   expect(cluster.raw(1).readIndex(1)).toBe('no-leader');
   cluster.elect(2);
@@ -42,7 +42,7 @@ test('nobody to ask: no read state will come, and the caller is told so', () => 
   expect(cluster.node(1).readStates).toEqual([{ index: 2, context: 2 }]);
 });
 
-test('a joint configuration of one and the same voter confirms its reads alone', () => {
+test('a joint configuration with the same single voter in both halves confirms reads alone', () => {
   const cluster = TestCluster.of({ voters: [1] });
   cluster.elect(1);
   const transition = ConfChangeTransition.JointExplicit;
@@ -68,7 +68,7 @@ test('a read that waits for a voter that is removed is confirmed without it', ()
   expect(cluster.raw(1).propose([bytes('x')]).ok).toBe(true);
 });
 
-test('a leader that was removed asks the one voter that is left, which may follow somebody else by now', () => {
+test('a removed leader must confirm a read with the last voter, which may have a new leader', () => {
   const cluster = TestCluster.of({ voters: [1, 2] });
   cluster.elect(1);
   const change = { type: ConfChangeType.RemoveNode, nodeId: 1 };

@@ -7,7 +7,7 @@ const read = (context: number) => createMessage({ type: MessageType.ReadIndex, t
 const contexts = (queue: ReadQueue, position: number): number[] =>
   queue.confirmTo(position).map(({ request }) => request.context);
 
-test('positions only grow, and a position is confirmed with all before it', () => {
+test('positions only increase, and confirming one confirms all earlier ones', () => {
   const queue = new ReadQueue();
   expect(queue.position).toBe(0);
   expect([queue.add(read(7), 10), queue.add(read(8), 10), queue.add(read(7), 12)]).toEqual([1, 2, 3]);
@@ -18,7 +18,7 @@ test('positions only grow, and a position is confirmed with all before it', () =
   expect(contexts(queue, 4)).toEqual([7, 9]);
 });
 
-test('an acknowledgement of before cannot confirm a read of after, even with the same context', () => {
+test('an earlier acknowledgement cannot confirm a later read, even with the same context', () => {
   const queue = new ReadQueue();
   queue.add(read(1), 10);
   expect(contexts(queue, 1)).toEqual([1]);
@@ -26,7 +26,7 @@ test('an acknowledgement of before cannot confirm a read of after, even with the
   expect(contexts(queue, 1)).toEqual([]);
 });
 
-test('no voters at all confirm what is there, not what is to come', () => {
+test('an empty set of voters confirms pending reads, but not future ones', () => {
   const queue = new ReadQueue();
   queue.add(read(1), 10);
   expect(contexts(queue, Infinity)).toEqual([1]);

@@ -10,8 +10,8 @@ function idle(options = {}): TestCluster {
   return cluster;
 }
 
-describe('a group that is idle', () => {
-  test('stops its clocks, and neither beats nor elects from then on', () => {
+describe('an idle group', () => {
+  test('stops its timers, and then sends no heartbeats and holds no elections', () => {
     const cluster = idle();
     for (const { raw } of cluster.all) expect([raw.quiesce(), raw.quiesced]).toEqual([true, true]);
     const sent = cluster.sent.length;
@@ -20,7 +20,7 @@ describe('a group that is idle', () => {
     expect(cluster.raw(1).role).toBe(Role.Leader);
   });
 
-  test('stops although a learner is away, and a learner that comes back gets what it lacks', () => {
+  test('becomes quiescent while a learner is down, and the learner catches up when it returns', () => {
     const cluster = TestCluster.of({ voters: [1, 2, 3], learners: [4] }, { checkQuorum: true, preVote: true });
     cluster.elect(1);
     cluster.isolate(4);
@@ -58,7 +58,7 @@ describe('a group that is idle', () => {
     expect(cluster.node(1).readStates).toEqual([{ index: 3, context: 7 }]);
   });
 
-  test('a leader that is woken beats at once, and waits a whole election timeout for answers', () => {
+  test('a leader that wakes sends heartbeats at once, and waits a whole election timeout for answers', () => {
     const cluster = idle();
     for (const { raw } of cluster.all) raw.quiesce();
     cluster.raw(1).wake();
@@ -81,7 +81,7 @@ describe('a group that is idle', () => {
     expect(cluster.leaders).toContain(2);
   });
 
-  test('of the election timeout of a follower whose leader died only the random part is left', () => {
+  test('a follower whose leader died waits only for the random part of its election timeout', () => {
     for (const standing of [true, false]) {
       const cluster = idle();
       if (standing) for (const { raw } of cluster.all) raw.quiesce();
@@ -96,7 +96,7 @@ describe('a group that is idle', () => {
     }
   });
 
-  test('a leader that is heard of after it was taken for dead is followed again, for a whole timeout', () => {
+  test('a leader that was presumed dead is followed again when it sends a message', () => {
     const cluster = idle();
     cluster.raw(2).setElectionTimeout(13);
     cluster.raw(2).leaderDied();
@@ -109,7 +109,7 @@ describe('a group that is idle', () => {
     expect(cluster.raw(2).role).toBe(Role.PreCandidate);
   });
 
-  test('a candidate wakes those whose vote it asks for', () => {
+  test('a candidate wakes the voters that it asks', () => {
     const cluster = idle();
     for (const { raw } of cluster.all) raw.quiesce();
     const request = { type: MessageType.PreVote, to: 2, from: 3, term: 2, index: 3, logTerm: 1 };
@@ -118,13 +118,13 @@ describe('a group that is idle', () => {
   });
 });
 
-describe('the clock is not stopped', () => {
+describe('a group does not become quiescent', () => {
   test('with lease-based reads', () => {
     const cluster = idle({ readOnly: 'lease-based' });
     expect(cluster.all.map(({ raw }) => raw.quiesce())).toEqual([false, false, false]);
   });
 
-  test('while an entry is not committed, not applied, or not everywhere', () => {
+  test('while an entry is not committed, not applied or not fully replicated', () => {
     const cluster = idle();
     cluster.isolate(3);
     cluster.propose(1, 'b');

@@ -8,7 +8,7 @@ function filled(max: number, indexes: readonly number[]): Inflights {
 }
 
 describe('the window by count', () => {
-  test('is full at its limit, and then takes no more', () => {
+  test('accepts no more messages at its limit', () => {
     const inflights = filled(3, [1, 2, 3]);
     expect(inflights.full).toBe(true);
     expect(() => inflights.add(4, 10)).toThrow('inflight window is full');
@@ -24,7 +24,7 @@ describe('the window by count', () => {
     expect(inflights.count).toBe(0);
   });
 
-  test('goes round the ring, grows while it is wrapped, and keeps its order', () => {
+  test('keeps its order when the ring buffer wraps and grows', () => {
     const inflights = new Inflights({ maxInflightMessages: 1000, maxInflightBytes: Infinity });
     let next = 1;
     let freed = 0;
@@ -40,7 +40,7 @@ describe('the window by count', () => {
     }
   });
 
-  test('a limit of one and a limit of millions take no memory before use', () => {
+  test('allocates no memory before use, whatever its limit', () => {
     expect(filled(1, [1]).full).toBe(true);
     expect(filled(2 ** 31 - 1, [1, 2]).full).toBe(false);
   });
@@ -65,7 +65,7 @@ describe('the window by bytes', () => {
     expect(inflights.full).toBe(false);
   });
 
-  test('a reset forgets the bytes too', () => {
+  test('a reset also clears the byte count', () => {
     const inflights = new Inflights({ maxInflightMessages: 100, maxInflightBytes: 25 });
     inflights.add(1, 1000);
     inflights.reset();

@@ -33,7 +33,7 @@ describe('probe', () => {
 });
 
 describe('replicate', () => {
-  test('next runs ahead with every append; a full window pauses', () => {
+  test('next advances optimistically with every append, and a full window pauses', () => {
     const peer = progress(4, 5, ProgressState.Replicate, 2);
     peer.sentEntries(3, 0);
     expect([peer.next, peer.paused]).toEqual([8, false]);
@@ -44,7 +44,7 @@ describe('replicate', () => {
     expect([peer.match, peer.paused, peer.inflights.count]).toEqual([7, false, 1]);
   });
 
-  test('a rejection of what was acknowledged since is stale; a later one goes back to what is matched', () => {
+  test('a rejection at or below match is stale, and a later one resets next to match + 1', () => {
     const peer = progress(5, 20, ProgressState.Replicate);
     expect(peer.retreat(5, 0)).toBe(false);
     expect(peer.next).toBe(20);
@@ -70,7 +70,7 @@ describe('snapshot', () => {
     expect([peer.paused, peer.pendingSnapshot, peer.next]).toEqual([false, 0, 101]);
   });
 
-  test('after a failure probing begins after what is matched', () => {
+  test('after a failure, probing starts at match + 1', () => {
     const peer = progress(7, 8);
     peer.becomeSnapshot(100);
     peer.pendingSnapshot = 0;
@@ -80,7 +80,7 @@ describe('snapshot', () => {
 });
 
 describe('the commit index that was sent', () => {
-  test('is worth sending again only if it can tell the peer more', () => {
+  test('is sent again only if it would advance the peer', () => {
     const peer = progress(5, 11, ProgressState.Replicate);
     expect(peer.canRaiseCommit(3)).toBe(true);
     peer.sentCommit = 3;
@@ -91,7 +91,7 @@ describe('the commit index that was sent', () => {
     expect(peer.canRaiseCommit(12)).toBe(false);
   });
 
-  test('is forgotten as far as appends are lost', () => {
+  test('is reset when appends are lost', () => {
     const peer = progress(5, 11, ProgressState.Replicate);
     peer.sentCommit = 10;
     peer.becomeProbe();

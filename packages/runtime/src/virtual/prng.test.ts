@@ -11,7 +11,7 @@ describe('the seeded generator', () => {
     expect(prng.fork('network').u32()).toBe(4_152_157_352);
   });
 
-  test('a number and its text are one seed; other seeds and forks differ', () => {
+  test('a number and its string are the same seed, and other seeds and forks differ', () => {
     expect(new Prng(7).u32()).toBe(new Prng('7').u32());
     const firsts = Array.from({ length: 1000 }, (_, seed) => new Prng(seed).u32());
     expect(new Set(firsts).size).toBe(1000);
@@ -19,7 +19,7 @@ describe('the seeded generator', () => {
     expect(new Set(forks).size).toBe(1000);
   });
 
-  test('a fork does not depend on what was drawn, and draws nothing', () => {
+  test('a fork neither depends on earlier draws nor consumes any', () => {
     const a = new Prng('seed');
     const b = new Prng('seed');
     for (let i = 0; i < 10; i++) b.u32();

@@ -4,7 +4,7 @@ import { delay } from '../waits.js';
 import { VirtualWorld } from './virtual-world.js';
 
 describe('a clock whose drift changes', () => {
-  test('goes on from what it shows, at its new rate, and timers that are set follow it', async () => {
+  test('continues from its current time at the new rate, and existing timers follow it', async () => {
     const world = new VirtualWorld();
     const runtime = world.createRuntime();
     const firedAt: number[] = [];
@@ -48,7 +48,7 @@ describe('a clock whose drift changes', () => {
     );
   });
 
-  test('a clock that would stand still or go back is refused, and nothing changes', async () => {
+  test('a drift that would stop or reverse the clock is refused without effect', async () => {
     const world = new VirtualWorld();
     const runtime = world.createRuntime();
     expect(() => runtime.setDrift(-1_000_000)).toThrow(RangeError);
@@ -59,7 +59,7 @@ describe('a clock whose drift changes', () => {
 });
 
 describe('a monotonic clock that jumps', () => {
-  test('what it passes is due now, in order; the rest comes sooner by as much', async () => {
+  test('timers that it passes fire now in order, and the others fire earlier by the size of the jump', async () => {
     const world = new VirtualWorld();
     const runtime = world.createRuntime();
     const story: string[] = [];
@@ -75,7 +75,7 @@ describe('a monotonic clock that jumps', () => {
     expect(() => runtime.jumpClock(-1)).toThrow(RangeError);
   });
 
-  test('a paused process notices when it goes on', async () => {
+  test('a paused process sees the jump when it resumes', async () => {
     const world = new VirtualWorld();
     const runtime = world.createRuntime();
     let firedAt = -1;
@@ -91,7 +91,7 @@ describe('a monotonic clock that jumps', () => {
 });
 
 describe('a pause in which the clock stands still', () => {
-  test('puts off all timers by its length; the wall clock goes on', async () => {
+  test('delays all timers by its length, while the wall clock continues', async () => {
     const world = new VirtualWorld({ wallClockStartMs: 0 });
     const runtime = world.createRuntime();
     const firedAt: number[] = [];
@@ -109,7 +109,7 @@ describe('a pause in which the clock stands still', () => {
     expect(runtime.now()).toBe(240);
   });
 
-  test('and the clock has its drift still, or the one it was given meanwhile', async () => {
+  test('keeps the drift of the clock, including a change during the pause', async () => {
     const world = new VirtualWorld();
     const runtime = world.createRuntime({ driftPpm: 100_000 });
     await world.advance(100);

@@ -50,7 +50,7 @@ describe('order', () => {
     expect(story).toEqual(['chain', 'next event']);
   });
 
-  test('and so between any two of very many, a condition that is looked at included', async () => {
+  test('microtasks also run between events in a long run with a condition', async () => {
     const world = new VirtualWorld();
     const runtime = world.createRuntime();
     let open = 0;
@@ -71,7 +71,7 @@ describe('order', () => {
     expect(most).toBe(1);
   });
 
-  test('a drive that has ended does nothing more, whatever turns it had asked for', async () => {
+  test('a driver that has ended ignores the turns that it had requested', async () => {
     const world = new VirtualWorld();
     const runtime = world.createRuntime();
     let fired = 0;
@@ -134,7 +134,7 @@ describe('driving', () => {
     await expect(world.settle(Promise.reject(new Error('no')))).rejects.toThrow('no');
   });
 
-  test('runUntil looks at its condition before the first event and after each one', async () => {
+  test('runUntil checks its condition before the first event and after each one', async () => {
     const world = new VirtualWorld();
     const runtime = world.createRuntime();
     let fired = 0;
@@ -155,7 +155,7 @@ describe('driving', () => {
     expect(world.now()).toBe(105);
   });
 
-  test('step does one event', async () => {
+  test('step runs one event', async () => {
     const world = new VirtualWorld();
     const runtime = world.createRuntime();
     let fired = 0;
@@ -185,7 +185,7 @@ describe('driving', () => {
     await running;
   });
 
-  test('an endless loop at one instant is reported, not followed', async () => {
+  test('an endless loop at one instant is reported as an error', async () => {
     const world = new VirtualWorld({ eventsPerInstantMax: 100 });
     const runtime = world.createRuntime();
     const spin = (): void => runtime.nextTurn(spin);
@@ -194,7 +194,7 @@ describe('driving', () => {
   });
 });
 
-describe('clocks of their own', () => {
+describe('separate clocks per runtime', () => {
   test('offset and drift move a runtime’s clock, and its timers follow it', async () => {
     const world = new VirtualWorld();
     const fast = world.createRuntime({ offsetMs: 500, driftPpm: 100_000 });
@@ -245,7 +245,7 @@ describe('clocks of their own', () => {
 });
 
 describe('processes', () => {
-  test('what falls due while a process stands still happens when it goes on, in order; the rest at its time', async () => {
+  test('timers that expire during a pause fire in order when the process resumes, and others fire on time', async () => {
     const world = new VirtualWorld();
     const runtime = world.createRuntime();
     const other = world.createRuntime();
@@ -266,7 +266,7 @@ describe('processes', () => {
     expect(story.slice(1)).toEqual(['first at 10', 'second at 10', 'third, set while paused at 10', 'fourth at 20']);
   });
 
-  test('a process that is gone does nothing any more; others go on', async () => {
+  test('a killed process runs nothing more, and the others continue', async () => {
     const world = new VirtualWorld();
     const runtime = world.createRuntime();
     const other = world.createRuntime();

@@ -29,7 +29,7 @@ describe('the canonical form', () => {
   }
 });
 
-describe('what is no address', () => {
+describe('invalid addresses', () => {
   const bad = [
     '',
     'ws',
@@ -114,7 +114,7 @@ describe('loopback', () => {
     }
   });
 
-  test('is nothing else', () => {
+  test('excludes all other addresses', () => {
     const others = [
       '0.0.0.0',
       '::',
@@ -136,7 +136,7 @@ describe('loopback', () => {
   });
 });
 
-test('reading and writing an IPv6 address is the identity', () => {
+test('an IPv6 address survives a round trip', () => {
   fc.assert(
     fc.property(fc.ipV6(), (text) => {
       const groups = parseIpv6(text);

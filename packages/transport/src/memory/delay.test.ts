@@ -32,11 +32,11 @@ test('an exponential delay has its mean, its deviation, and the tail of an expon
   expect(beyond).toBeLessThan(0.055);
 });
 
-test('an exponential delay is cut at its maximum', () => {
+test('an exponential delay is capped at its maximum', () => {
   expect(Math.max(...draws(exponentialDelay(30, { maxMs: 40 }), 1000))).toBe(40);
 });
 
-test('a heavy-tailed delay stays within its bounds, is short as a rule, and very long now and then', () => {
+test('a heavy-tailed delay stays within its bounds, and is usually short but sometimes very long', () => {
   const values = draws(heavyTailedDelay(2, 20_000), 50_000);
   expect(Math.min(...values)).toBeGreaterThanOrEqual(2);
   expect(Math.max(...values)).toBeLessThan(20_000);
@@ -55,7 +55,7 @@ test('a heavy-tailed delay stays within its bounds, is short as a rule, and very
   }
 });
 
-test('a delay that is negative or no number is refused', () => {
+test('a delay that is negative or not a number is refused', () => {
   for (const delay of [-1, Number.NaN, Infinity, (): number => -0.1]) {
     expect(() => drawDelay(delay, () => 0.5)).toThrow(RangeError);
   }

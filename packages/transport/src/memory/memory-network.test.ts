@@ -31,7 +31,7 @@ describe('latency and bandwidth', () => {
     expect(a.log).toEqual([`${start + 50} back`]);
   });
 
-  test('within a connection nothing overtakes, whatever the delays', async () => {
+  test('a connection keeps its order, whatever the delays', async () => {
     const net = new Net({ latency: exponentialDelay(20) });
     const { a, b } = await net.pair();
     const sent: string[] = [];
@@ -62,7 +62,7 @@ describe('latency and bandwidth', () => {
     expect(net.network.injected.throttled).toBeGreaterThan(0);
   });
 
-  test('a bandwidth that is given anew owes nothing to what was sent before', async () => {
+  test('after a change of bandwidth, earlier traffic no longer delays the link', async () => {
     const net = new Net({ latency: 0 });
     const { a, b } = await net.pair();
     net.network.setBandwidth(1000, 'a', 'b');
@@ -161,7 +161,7 @@ describe('names and identities', () => {
     });
   });
 
-  test('a name that is no host name is refused', () => {
+  test('a name that is not a host name is refused', () => {
     const net = new Net();
     for (const name of ['', 'a b', 'a:1', 'a/b', '-']) {
       expect(() => net.network.transport(name), name).toThrow(expect.objectContaining({ code: 'InvalidArgument' }));

@@ -4,7 +4,7 @@ import type { Transport } from '../transport.js';
 import { Net } from '../../test/memory-net.js';
 
 describe('an observer of faults', () => {
-  test('is told of every effect, where and when it takes place', async () => {
+  test('is notified of every effect, with its place and time', async () => {
     const net = new Net();
     const told: string[] = [];
     net.network.onInjected = (effect, from, to) => told.push(`${net.world.now()} ${effect} ${from}>${to}`);
@@ -39,7 +39,7 @@ describe('cuts', () => {
     expect(net.network.injected.lost).toBe(1);
   });
 
-  test('a cut loses what is on its way as well', async () => {
+  test('a cut also drops messages in flight', async () => {
     const net = new Net({ latency: 100 });
     const { a, b } = await net.pair();
     a.send('on its way');
@@ -49,7 +49,7 @@ describe('cuts', () => {
     expect(b.received).toEqual([]);
   });
 
-  test('a connection that lost something breaks when the link heals; one that lost nothing goes on', async () => {
+  test('when the link heals, a connection that lost data breaks and the others continue', async () => {
     const net = new Net();
     const { a, b, dialler } = await net.pair();
     const quiet = await net.dial(dialler, 'b');
@@ -67,7 +67,7 @@ describe('cuts', () => {
     expect(net.accepted.get('b')?.[1]?.received).toEqual(['fine']);
   });
 
-  test('what was sent after something that was lost is not delivered either', async () => {
+  test('data sent after a loss is not delivered either', async () => {
     const net = new Net({ latency: 100 });
     const { a, b } = await net.pair();
     await net.world.advance(1000);
@@ -146,7 +146,7 @@ describe('cuts', () => {
 });
 
 describe('clogs, stalls and breaks', () => {
-  test('a clogged link holds everything, and lets it go in order', async () => {
+  test('a clogged link holds all messages and releases them in order', async () => {
     const net = new Net();
     const { a, b } = await net.pair();
     net.network.clog('a', 'b');
@@ -164,7 +164,7 @@ describe('clogs, stalls and breaks', () => {
     expect(net.network.injected.held).toBe(5);
   });
 
-  test('a stall delays all that is behind it in its connection', async () => {
+  test('a stall delays all later messages of its connection', async () => {
     const net = new Net();
     const { a, b } = await net.pair();
     net.network.setLoss({ stallProbability: 1, stall: 300 }, 'a', 'b');
@@ -188,7 +188,7 @@ describe('clogs, stalls and breaks', () => {
     expect(net.network.injected.broken).toBe(1);
   });
 
-  test('breaking connections drops what is on its way, or delivers it late, after what a new connection carries', async () => {
+  test('breaking connections drops messages in flight, or delivers them after those of a new connection', async () => {
     for (const inFlight of ['dropped', 'delivered'] as const) {
       const net = new Net({ latency: 100 });
       const { a, b, dialler } = await net.pair();
@@ -228,7 +228,7 @@ describe('crashes', () => {
     expect(net.network.injected.crashed).toBe(1);
   });
 
-  test('a loss of power says nothing: dials time out, and connections are found out by traffic after the restart', async () => {
+  test('a power loss is silent: dials time out, and old connections break on traffic after the restart', async () => {
     const net = new Net();
     const { a, dialler } = await net.pair();
     net.network.crash('b', { peers: 'silence' });
@@ -259,7 +259,7 @@ describe('crashes', () => {
     expect(Number(kept.log.at(-1)?.split(' ')[0]) - start).toBeLessThanOrEqual(4000);
   });
 
-  test('the old transport of a crashed node is of no more use', async () => {
+  test('the old transport of a crashed node cannot be used', async () => {
     const net = new Net();
     const { dialler } = await net.pair();
     net.network.crash('a');
@@ -267,7 +267,7 @@ describe('crashes', () => {
     await expect(net.listen(dialler, 'mem://a', [])).rejects.toMatchObject({ code: 'Shutdown' });
   });
 
-  test('a paused node receives nothing until it goes on, and then everything', async () => {
+  test('a paused node receives its messages when it resumes', async () => {
     const net = new Net();
     const dialler = await net.node('a');
     const own = net.world.createRuntime();

@@ -17,7 +17,7 @@ describe('options of carriers', () => {
     expect(multiplexOptions({ runtime: systemRuntime }, KEEP_ALIVE).metrics).not.toBe(options.metrics);
   });
 
-  test('of a keep-alive or limits that make no sense are refused', () => {
+  test('invalid keep-alive settings and limits are refused', () => {
     for (const keepAlive of [
       { intervalMs: 0, missedMax: 3 },
       { intervalMs: 5, missedMax: 0 },
@@ -32,7 +32,7 @@ describe('options of carriers', () => {
 });
 
 describe('origins of pages (RFC 6454)', () => {
-  test('are taken as browsers write them', () => {
+  test('are normalised to the form that browsers send', () => {
     expect(canonicalOrigin('https://App.Example/')).toBe('https://app.example');
     expect(canonicalOrigin('http://localhost:8080')).toBe('http://localhost:8080');
   });
@@ -46,7 +46,7 @@ describe('origins of pages (RFC 6454)', () => {
     'moz-extension://6d1f9e4a-55d1-4a5c-8f0e-1f3c2b7a9d10',
     'file://',
     'null',
-  ])('%s of a web view is taken as it is written', (origin) => {
+  ])('the web view origin %s is accepted unchanged', (origin) => {
     expect(canonicalOrigin(origin)).toBe(origin);
     expect(canonicalOrigin(canonicalOrigin(origin))).toBe(origin);
   });

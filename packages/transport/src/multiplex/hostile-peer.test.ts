@@ -136,7 +136,7 @@ const none = new Uint8Array(0);
 const open = (number: number): Uint8Array => piece(Piece.STREAM_OPEN, number, none);
 const data = (number: number, bytes: number): Uint8Array => piece(Piece.STREAM_DATA, number, new Uint8Array(bytes));
 
-describe('what is not of the format breaks its connection with a typed error, counted, and no other', () => {
+describe('malformed input breaks only its own connection, with a typed error, and is counted', () => {
   const windowful = Array.from({ length: 16 }, () => data(1, STREAM_WINDOW_BYTES / 16));
   const cases: Readonly<Record<string, readonly [ErrorCode, ...Uint8Array[]]>> = {
     'an empty message': ['MalformedFrame', none],
@@ -215,7 +215,7 @@ describe('what is not of the format breaks its connection with a typed error, co
   });
 });
 
-describe('answers that nobody asked for', () => {
+describe('unsolicited answers', () => {
   async function afterRequest(...messages: readonly Uint8Array[]): Promise<unknown> {
     const scene = await new Scene().start();
     const { socket, connection } = await scene.open();
@@ -231,14 +231,14 @@ describe('answers that nobody asked for', () => {
     return [await Promise.race([reply, Promise.resolve('waits')]), end?.by];
   }
 
-  test('the right answer is taken', async () => {
+  test('the expected answer is accepted', async () => {
     expect(await afterRequest(piece(Piece.REPLY, 1, Uint8Array.of(9)))).toEqual([[9], undefined]);
   });
   test('a second answer to one request', async () => {
     const answer = piece(Piece.REPLY, 1, Uint8Array.of(9));
     expect(await afterRequest(answer, answer)).toEqual([[9], 'broken']);
   });
-  test('a failure for a reason that does not exist', async () => {
+  test('a failure with an unknown reason code', async () => {
     expect(await afterRequest(piece(Piece.FAILURE, 1, 99, 0, 0))).toEqual(['ConnectionClosed', 'broken']);
   });
 
@@ -256,7 +256,7 @@ describe('answers that nobody asked for', () => {
     return end?.by;
   }
 
-  test('the right answer of a stream is taken', async () => {
+  test('the expected answer of a stream is accepted', async () => {
     expect(await afterStream(piece(Piece.STREAM_ANSWER, 1, Uint8Array.of(9)))).toBeUndefined();
   });
   test('a second answer of a stream', async () => {
@@ -266,7 +266,7 @@ describe('answers that nobody asked for', () => {
   test('credit for bytes that were never sent', async () => {
     expect(await afterStream(piece(Piece.STREAM_CREDIT, 1, 1))).toBe('broken');
   });
-  test('credit for a stream of the future', async () => {
+  test('credit for a stream that was never opened', async () => {
     expect(await afterStream(piece(Piece.STREAM_CREDIT, 2, 1))).toBe('broken');
   });
 });
@@ -290,7 +290,7 @@ describe('the handshake', () => {
     expect(peer.received[0]?.[0]).toBe(Piece.HELLO);
   });
 
-  test('anything else before the hello ends the connection without a word', async () => {
+  test('anything else before the hello closes the connection without a reply', async () => {
     const bad = [none, Uint8Array.of(Piece.READY), hello({ magic: 1 }), hello({ bytes: 4200 }), Uint8Array.of(1, 0x46)];
     for (const message of bad) {
       const scene = await new Scene().start();
@@ -337,7 +337,7 @@ describe('a peer that sends and does not read', () => {
     expect(failures.length).toBeGreaterThanOrEqual(90);
   });
 
-  test('bodies of requests in hand are bounded by bytes', async () => {
+  test('the bodies of requests in progress have a byte limit', async () => {
     const scene = await new Scene(8_000_000).start();
     let handled = 0;
     scene.answer = () => {
@@ -377,7 +377,7 @@ describe('a peer that sends and does not read', () => {
     expect(await scene.servesOthers()).toBe(true);
   });
 
-  test('however many pings, one answer waits', async () => {
+  test('at most one pong is queued, however many pings arrive', async () => {
     const scene = await new Scene().start();
     const { socket, received } = await scene.open();
     const before = received.length;

@@ -146,7 +146,7 @@ const action = fc.oneof(
 );
 const ending = fc.constantFrom('idle', 'close a', 'close b', 'destroy a', 'break', 'break late', 'cut', 'crash');
 
-test('under any schedule: frames in order and once, requests at most once and honest, streams whole, nothing waits for ever', async () => {
+test('under any faults, frames arrive once and in order, requests run at most once, streams are complete, and nothing hangs', async () => {
   await fc.assert(
     fc.asyncProperty(fc.array(action, { maxLength: 40 }), ending, fc.nat(1000), async (actions, end, seed) => {
       const world = new VirtualWorld({ seed });

@@ -39,7 +39,7 @@ function received(messages: readonly Uint8Array[]): readonly Uint8Array[] {
   return frames;
 }
 
-describe('what is sent in a turn', () => {
+describe('data that is sent in one turn', () => {
   const frames = [
     frame(10, 1),
     ...Array.from({ length: 50 }, (_, at) => frame(1_000, at)),
@@ -54,7 +54,7 @@ describe('what is sent in a turn', () => {
   });
 
   test.each([2_048, 4_096, 65_536])(
-    'leaves as messages of at most %d bytes where a channel wants short ones',
+    'is split into messages of at most %d bytes if the channel prefers short ones',
     (wanted) => {
       const messages = sent(frames, wanted);
       for (const message of messages) expect(message.length).toBeLessThanOrEqual(wanted);

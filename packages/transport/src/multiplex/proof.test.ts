@@ -140,7 +140,7 @@ const proofOf = (text: string): PeerProof & { readonly asked: [Uint8Array, strin
 };
 
 describe('proofs within the handshake', () => {
-  test('who proves itself is who its proof says, to the judge of its hello and from then on', async () => {
+  test('the proven identity is used to validate the hello and for the whole connection', async () => {
     const scene = new Scene();
     const proof = proofOf('here it is');
     await scene.dial(scene.listener(), proof);
@@ -159,7 +159,7 @@ describe('proofs within the handshake', () => {
     expect(new Set(proof.asked.map(([nonce]) => nonce.join())).size).toBe(3);
   });
 
-  test('who is challenged and has nothing to prove gives up, and its hello is not looked at', async () => {
+  test('a challenged dialler without a proof aborts, and its hello is not validated', async () => {
     const scene = new Scene();
     await expect(scene.dial(scene.listener(), undefined)).rejects.toMatchObject({
       code: 'Unauthorized',
@@ -168,7 +168,7 @@ describe('proofs within the handshake', () => {
     expect([scene.accepted, scene.handshake.verified, scene.judged]).toEqual([[], [], []]);
   });
 
-  test('who is not challenged proves nothing', async () => {
+  test('a dialler that is not challenged sends no proof', async () => {
     const scene = new Scene();
     const proof = proofOf('x');
     await scene.dial(scene.listener('challenges nobody'), proof);
@@ -176,7 +176,7 @@ describe('proofs within the handshake', () => {
     expect([proof.asked, scene.judged, scene.accepted[0]?.remote.tls]).toEqual([[], [], undefined]);
   });
 
-  test('a proof that is judged bad is refused with why, and its hello is not looked at', async () => {
+  test('an invalid proof is refused with the reason, and the hello is not validated', async () => {
     const scene = new Scene();
     scene.verdict = new FlotillaError('Unauthorized', { message: 'expired', details: { reason: 'expired' } });
     await expect(scene.dial(scene.listener(), proofOf('x'))).rejects.toThrow('expired');
@@ -184,7 +184,7 @@ describe('proofs within the handshake', () => {
     expect([scene.accepted, scene.handshake.verified]).toEqual([[], []]);
   });
 
-  test('a side that cannot prove itself gives the dial up', async () => {
+  test('a dialler that fails to create its proof aborts the dial', async () => {
     const scene = new Scene();
     const broken: PeerProof = { prove: () => Promise.reject(new Error('no key')) };
     await expect(scene.dial(scene.listener(), broken)).rejects.toThrow('no key');
@@ -217,7 +217,7 @@ describe('proofs within the handshake', () => {
     expect([scene.accepted, isClosed]).toEqual([[], true]);
   });
 
-  test('a proof to a listener that challenges nobody ends the handshake', async () => {
+  test('an unsolicited proof ends the handshake', async () => {
     const scene = new Scene();
     const end = scene.listener('challenges nobody');
     end.attach({ message: () => undefined, sent: () => undefined, closed: () => undefined });
@@ -226,7 +226,7 @@ describe('proofs within the handshake', () => {
     expect([scene.accepted, scene.judged]).toEqual([[], []]);
   });
 
-  test('who proves nothing in time is let go', async () => {
+  test('a dialler that sends no proof in time is disconnected', async () => {
     const scene = new Scene();
     const end = scene.listener();
     let isClosed = false;
@@ -244,7 +244,7 @@ describe('proofs within the handshake', () => {
     ],
     ['a hello that does not wait for the proof', [Uint8Array.of(Piece.CHALLENGE, ...new Uint8Array(32)), hello]],
     ['a ready', [ready]],
-  ])('%s ends the dial of who has a proof', async (_, answers) => {
+  ])('%s ends the dial of a dialler with a proof', async (_, answers) => {
     const scene = new Scene();
     const here = new End(scene.world, 'wss://flotilla.example:7101');
     const there = new End(scene.world, 'wss://10.0.0.9:50000');

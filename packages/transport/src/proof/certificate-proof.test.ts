@@ -27,7 +27,7 @@ describe('a proof of a certificate', () => {
     ['WSS://Flotilla.Example:7101/', 'flotilla.example'],
     ['wss://10.0.0.1:7101', '10.0.0.1'],
     ['wt://[2001:DB8::1]:7101', '2001:db8::1'],
-  ])('dialled at %s is for the host %s, and for this challenge', async (address, host) => {
+  ])('for the address %s is bound to the host %s and to the challenge', async (address, host) => {
     const { pair, key } = await keys();
     const proof = await certificateProof({ certificate: pem('CERTIFICATE', certificate), key }).prove(nonce, address);
     expect(decodeProof(proof)).toMatchObject({ certificate, host });
@@ -35,20 +35,20 @@ describe('a proof of a certificate', () => {
     expect(await isSigned(proof, pair.publicKey, 'elsewhere.example')).toBe(false);
   });
 
-  test('a key that cannot be taken out signs as well', async () => {
+  test('can be signed with a non-extractable key', async () => {
     const { privateKey, publicKey } = await crypto.subtle.generateKey(P256, false, ['sign', 'verify']);
     const proving = certificateProof({ certificate: pem('CERTIFICATE', certificate), key: privateKey });
     expect(await isSigned(await proving.prove(nonce, 'wss://a.example:1'), publicKey, 'a.example')).toBe(true);
   });
 
-  test('of a file with several certificates the first is shown', async () => {
+  test('uses the first certificate of a file with several', async () => {
     const { key } = await keys();
     const chain = pem('CERTIFICATE', certificate) + pem('CERTIFICATE', Uint8Array.of(48, 0));
     const proof = await certificateProof({ certificate: chain, key }).prove(nonce, 'wss://a.example:1');
     expect(decodeProof(proof).certificate).toEqual(certificate);
   });
 
-  test('what cannot be used is said, without any of the key', async () => {
+  test('reports unusable input without revealing the key', async () => {
     const { key } = await keys();
     expect(() => certificateProof({ certificate: 'none', key })).toThrow('no CERTIFICATE found');
     expect(() => certificateProof({ certificate: pem('CERTIFICATE', certificate), key: 'none' })).toThrow(
@@ -71,7 +71,7 @@ describe('a proof of a certificate', () => {
       () => encodeProof({ certificate: new Uint8Array(3_500), host: 'a', signature: new Uint8Array(64) }),
     ],
     ['a host of any length', () => encodeProof({ certificate, host: 'a'.repeat(300), signature: new Uint8Array(64) })],
-  ])('%s is no proof', (_, make) => {
+  ])('%s is refused as a proof', (_, make) => {
     const proof = encodeProof({ certificate, host: 'a.example', signature: new Uint8Array(64) });
     expect(() => decodeProof(make(proof))).toThrow('MalformedFrame');
   });

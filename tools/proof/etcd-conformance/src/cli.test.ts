@@ -69,7 +69,7 @@ describe('the command', () => {
     expect(lines).toContain('+ VoteWon');
   });
 
-  test('counts a file that does not parse, or whose commands nobody knows, as a failure', () => {
+  test('counts a file with a syntax error or unknown commands as a failure', () => {
     write('quorum/a.txt', 'vote cfg=(1\n----\nVoteWon\n');
     write('quorum/b.txt', 'sing\n----\nla\n');
     write('quorum/c.txt', VOTE);
@@ -78,7 +78,7 @@ describe('the command', () => {
     expect(lines).toContain('quorum/b.txt: cannot be run: all its commands are unknown');
   });
 
-  test('says plainly when there is no folder, or nothing in it', () => {
+  test('reports a missing or empty folder', () => {
     expect(run([join(folder, 'absent')])).toMatchObject({ code: 1, last: '0 passed, 0 failed' });
     expect(run().lines[0]).toContain('no data files of etcd/raft');
     expect(run().code).toBe(1);
@@ -91,7 +91,7 @@ describe('the command', () => {
     expect(run([]).lines[0]).toBe('simple.txt: 1 of 1 directives');
   });
 
-  test('explains itself, and refuses words that it does not know', () => {
+  test('prints its help and refuses unknown arguments', () => {
     expect(run(['--help'])).toMatchObject({ code: 0 });
     expect(run(['--fast'])).toMatchObject({ code: 1, last: '0 passed, 0 failed' });
     expect(run([folder, folder])).toMatchObject({ code: 1 });

@@ -67,13 +67,13 @@ test('interaction: one flipped number in an expectation is a difference, and so 
   expect(run('interaction', ...lines).map(({ passed }) => passed)).toEqual([false]);
 });
 
-test('interaction: what is thrown is an answer, and the file goes on', () => {
+test('interaction: a thrown error becomes the output, and the file continues', () => {
   const [thrown, next] = answers('interaction', 'campaign 7', '----', '', 'raft-state', '----');
   expect(thrown).toBe('there is no node 7\n');
   expect(next).toBe('ok\n');
 });
 
-test('interaction: errors are printed also where all else is silent', () => {
+test('interaction: errors are printed even at log level none', () => {
   expect(
     answers(
       'interaction',
@@ -97,7 +97,7 @@ test('interaction: errors are printed also where all else is silent', () => {
   ]);
 });
 
-test('interaction: stabilize takes a log level for itself alone', () => {
+test('interaction: the log level of stabilize applies only to that command', () => {
   const script = [
     'add-nodes 2 voters=(1,2) index=2',
     '----',
@@ -116,7 +116,7 @@ test('interaction: stabilize takes a log level for itself alone', () => {
   expect(loud).toContain('INFO 2 is starting a new election at term 1\n');
 });
 
-test('interaction: what a node sends to its own threads is never dropped', () => {
+test('interaction: messages to the local storage threads are never dropped', () => {
   const script = [
     'add-nodes 1 voters=(1) index=2 async-storage-writes=true',
     '----',

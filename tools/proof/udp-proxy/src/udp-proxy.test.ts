@@ -41,19 +41,19 @@ async function setUp(options: Omit<UdpProxyOptions, 'target'> = {}) {
   };
 }
 
-describe('fates', () => {
+describe('packet faults', () => {
   const fates = (conditions: Conditions, seed: number): readonly (readonly number[])[] => {
     const random = seededRandom(seed);
     return Array.from({ length: 20_000 }, () => fateOf(conditions, random));
   };
 
-  test('the same seed gives the same fates, another one others', () => {
+  test('the same seed gives the same faults, and another seed different ones', () => {
     const conditions = { lossRate: 0.1, duplicateRate: 0.1, delayMs: { min: 1, max: 5 } };
     expect(fates(conditions, 7)).toEqual(fates(conditions, 7));
     expect(fates(conditions, 7)).not.toEqual(fates(conditions, 8));
   });
 
-  test('rates are kept', () => {
+  test('occur at the configured rates', () => {
     const all = fates({ lossRate: 0.05, duplicateRate: 0.02, reorderRate: 0.1, reorderByMs: 4 }, 3);
     const share = (of: (fate: readonly number[]) => boolean): number => all.filter(of).length / all.length;
     expect(share((fate) => fate.length === 0)).toBeCloseTo(0.05, 2);
@@ -61,7 +61,7 @@ describe('fates', () => {
     expect(share((fate) => fate[0] === 4)).toBeCloseTo(0.095, 2);
   });
 
-  test('a changed rate leaves the outcomes of the others alone', () => {
+  test('changing one rate does not affect the other faults', () => {
     const lost = (conditions: Conditions): readonly boolean[] => fates(conditions, 5).map((fate) => fate.length === 0);
     expect(lost({ lossRate: 0.1 })).toEqual(lost({ lossRate: 0.1, duplicateRate: 0.5, delayMs: { min: 0, max: 9 } }));
   });
@@ -104,7 +104,7 @@ describe('a proxy', () => {
     expect(world.seen.map((one) => one.text)).toEqual(['one', 'two', 'four']);
   });
 
-  test('doubles packets', async () => {
+  test('duplicates packets', async () => {
     await using world = await setUp({ toTarget: { duplicateRate: 1 } });
     await world.ask('one');
     await once(world.client, 'message');
@@ -133,7 +133,7 @@ describe('a proxy', () => {
     expect(elsewhere.seen.map((one) => one.text)).toEqual(['three']);
   });
 
-  test('refuses conditions that make no sense', async () => {
+  test('refuses invalid conditions', async () => {
     const target = { hostname: '127.0.0.1', port: 9 };
     await expect(startUdpProxy({ target, conditions: { lossRate: 1.5 } })).rejects.toThrow(RangeError);
     await expect(startUdpProxy({ target, conditions: { delayMs: { min: 5, max: 1 } } })).rejects.toThrow(RangeError);

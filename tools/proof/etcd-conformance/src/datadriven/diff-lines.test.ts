@@ -5,17 +5,17 @@ test('equal texts have no difference', () => {
   expect(diffLines('a\nb\n', 'a\nb\n')).toEqual(['  …']);
 });
 
-test('what was expected and what came, in their context', () => {
+test('shows expected and actual lines with their context', () => {
   expect(diffLines('a\nb\nc\n', 'a\nx\nc\n')).toEqual(['  a', '- b', '+ x', '  c']);
 });
 
-test('lines that are missing, and lines that are too many', () => {
+test('shows missing and extra lines', () => {
   expect(diffLines('a\nb\n', 'a\n')).toEqual(['  a', '- b']);
   expect(diffLines('a\n', 'a\nb\n')).toEqual(['  a', '+ b']);
   expect(diffLines('', 'a\n')).toEqual(['+ a']);
 });
 
-test('unchanged stretches are cut', () => {
+test('omits long runs of unchanged lines', () => {
   const lines = Array.from({ length: 20 }, (_, line) => String(line));
   const changed = lines.with(10, 'x');
   expect(diffLines(lines.join('\n'), changed.join('\n'))).toEqual([

@@ -71,7 +71,7 @@ describe('file of directives', () => {
     ]);
   });
 
-  test('line ends of Windows', () => {
+  test('accepts Windows line endings', () => {
     expect(parseDataDrivenFile('a\r\n----\r\nok\r\n')).toMatchObject([{ command: 'a', expected: 'ok\n' }]);
   });
 

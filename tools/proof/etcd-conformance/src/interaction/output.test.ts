@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { Output } from './output.js';
 
-test('lines below the level are held back', () => {
+test('lines below the log level are suppressed', () => {
   const output = new Output();
   expect(output.setLevel('warn')).toBe(true);
   output.log('DEBUG', 'a');

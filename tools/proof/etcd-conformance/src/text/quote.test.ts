@@ -16,6 +16,6 @@ test.each([
   expect(quoteBytes(utf8(text))).toBe(quoted);
 });
 
-test('bytes that are no UTF-8 are escaped one by one', () => {
+test('bytes that are not UTF-8 are escaped one by one', () => {
   expect(quoteBytes(Uint8Array.of(0x61, 0xff, 0xc3, 0x28, 0xe2, 0x82))).toBe(String.raw`"a\xff\xc3(\xe2\x82"`);
 });

@@ -15,7 +15,7 @@ export {
   type ConfigSettings,
   isSetting,
   type SettingsFor,
-} from './host/config-setting.js';
+} from './host/options/config-setting.js';
 export { ClusterNode, type LeaderHint, type MetadataFace } from './manager/cluster-node.js';
 export type { ClusterNodeOptions } from './manager/cluster-node-options.js';
 export type { Proposed, ProposalSink, ReadSink } from './host/group/completion-sink.js';
@@ -38,7 +38,7 @@ export { CLUSTER_LEVEL } from './manager/metadata/cluster-level.js';
 export type { MetadataProposed } from './manager/metadata/metadata-result.js';
 export type { MetadataState } from './manager/metadata/metadata-state.js';
 export { MultiRaft, type MultiRaftOptions, type MultiRaftStatus } from './host/multi-raft.js';
-export type { ConfChanged, WaitOptions } from './host/multi-raft/hosted-groups.js';
+export type { ConfChanged, WaitOptions } from './host/group-set/hosted-groups.js';
 export type { ClusterEvent, ClusterEventListener, ClusterEventName } from './manager/observability/cluster-event.js';
 export { histogramSamples } from './manager/observability/histogram-samples.js';
 export {
@@ -64,7 +64,7 @@ export type { StoppedNode } from './manager/recovery/stopped-node.js';
 export { RaftNode, type RaftNodeOptions, type RaftNodeStatus, type Submitted } from './host/raft-node.js';
 export { SessionExpiry, type SessionExpiryOptions } from './host/session/session-expiry.js';
 export type { PendingSplit } from './manager/metadata/metadata-state.js';
-export { decodeSplitCommand, type SplitCommand } from './host/session/split-command.js';
+export { decodeSplitCommand, type SplitCommand } from './host/split/split-command.js';
 export type { ElectionGate } from './manager/rebalancer/election-gate.js';
 export type { LoadProvider } from './manager/rebalancer/load-provider.js';
 export type {

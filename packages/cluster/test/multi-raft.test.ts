@@ -5,7 +5,7 @@ import { MemoryFiles } from '@flotilla/storage/memory';
 import { MemoryNetwork } from '@flotilla/transport/memory';
 import { describe, expect, test } from 'vitest';
 import { MultiRaft, type MultiRaftOptions } from '../src/index.js';
-import { BUSY_SENDS, LINGER_MS } from '../src/host/raft-loop/lingering.js';
+import { BUSY_SENDS, LINGER_MS } from '../src/host/raft-loop/delayed-send.js';
 import { RecordingMachine } from './world/recording-machine.js';
 
 const addressOf = (id: number): string => `mem://n${id}:1`;

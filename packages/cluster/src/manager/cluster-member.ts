@@ -9,7 +9,7 @@ import { ControlPlane } from './control-plane.js';
 import type { RaftLoop } from '../host/raft-loop/raft-loop.js';
 import type { GroupObserver } from '../host/group/group-observer.js';
 import type { ReachableVoters } from '../host/group/group-status.js';
-import { belowLevel, removedFromCluster } from '../host/peers/hello-judgement.js';
+import { belowLevel, removedFromCluster } from '../host/peers/hello-validation.js';
 import { HostLiveness, livenessTiming } from '../host/peers/host-liveness.js';
 import { Peers } from './peers.js';
 import { answerRequests } from './member-handlers.js';
@@ -20,7 +20,7 @@ import { MetadataReplica } from './metadata/metadata-replica.js';
 import { MetadataSaves } from './metadata/metadata-saves.js';
 import { ReadinessLatch } from './metadata/readiness-latch.js';
 import { SessionExpiry } from '../host/session/session-expiry.js';
-import { nodeStops } from '../host/refusals.js';
+import { nodeStops } from '../host/errors.js';
 
 /**
  * A node as a member of its cluster, in two parts. The data plane replicates: groups, log, loop, snapshots. The control plane decides where groups live

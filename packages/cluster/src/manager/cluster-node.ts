@@ -20,7 +20,7 @@ import {
 } from '@flotilla/routing';
 import type { SnapshotMark } from '@flotilla/storage';
 import type { Connection } from '@flotilla/transport';
-import { checkChange, checkProposal, checkWait } from '../host/argument-checks.js';
+import { checkChange, checkProposal, checkWait } from '../host/options/argument-checks.js';
 import { finishStaged } from './bootstrap/finish-staged.js';
 import { NodeCatalog, type NodeRecord } from './bootstrap/node-catalog.js';
 import { type CheckedClusterConfig, checkClusterConfig } from './cluster-config.js';
@@ -35,7 +35,7 @@ import type { FullMember } from './members/full-members.js';
 import type { Members } from './members/members.js';
 import type { QuotaReport } from './members/quota-report.js';
 import type { MetadataProposed } from './metadata/metadata-result.js';
-import type { HostedGroups, WaitOptions } from '../host/multi-raft/hosted-groups.js';
+import type { HostedGroups, WaitOptions } from '../host/group-set/hosted-groups.js';
 import { NodeLife } from './node-lifecycle.js';
 import { registerClusterMetrics } from './observability/cluster-metrics.js';
 import type { GroupLoad } from '../host/group/group-load.js';

@@ -28,7 +28,7 @@ import type { ClusterView } from './metadata/cluster-view.js';
 import { MetadataLeadership } from './metadata/metadata-leadership.js';
 import type { MetadataReplica } from './metadata/metadata-replica.js';
 import type { MetadataState } from './metadata/metadata-state.js';
-import type { HostedGroups } from '../host/multi-raft/hosted-groups.js';
+import type { HostedGroups } from '../host/group-set/hosted-groups.js';
 import type { ClusterEventListener } from './observability/cluster-event.js';
 import { confChangeEvent } from './observability/conf-change-event.js';
 import type { FirstSnapshots } from '../host/snapshot/first-snapshots.js';

@@ -12,20 +12,20 @@ import type { CheckedClusterConfig } from './cluster-config.js';
 import { ClusterMember } from './cluster-member.js';
 import type { NodeParts } from './cluster-node-options.js';
 import { Lifecycle } from './lifecycle/lifecycle.js';
-import { judgeLevel, removedFromCluster } from '../host/peers/hello-judgement.js';
+import { judgeLevel, removedFromCluster } from '../host/peers/hello-validation.js';
 import { PeerLinks } from '../host/peers/peer-links.js';
 import { PeerRequests, type RequestCarrier } from '../host/peers/peer-requests.js';
 import type { HeldGroup } from '../host/catalog/host-catalog.js';
 import { METADATA_PULL } from './member-requests.js';
 import { ClusterEpoch } from './metadata/cluster-epoch.js';
 import { ClusterView } from './metadata/cluster-view.js';
-import { Observers } from '../host/multi-raft/observers.js';
+import { Observers } from '../host/group-set/observers.js';
 import type { ClusterEvent } from './observability/cluster-event.js';
 import { EventCounts } from './observability/cluster-metrics.js';
 import { lifecycleDetail } from './observability/node-report.js';
 import type { NodeMemory } from '@flotilla/routing';
 import { ClientTraffic } from './rebalancer/client-traffic.js';
-import { nodeStops, notReady } from '../host/refusals.js';
+import { nodeStops, notReady } from '../host/errors.js';
 
 /** A member that is not known here is asked for no longer than this (ms). */
 const PULL_TIMEOUT_MS = 1_000;

@@ -1,7 +1,7 @@
 import { FlotillaError } from '@flotilla/errors';
 import type { Runtime } from '@flotilla/runtime';
 import type { IncomingStream, OutgoingStream } from '@flotilla/transport';
-import type { PeerEvents, PeerNetwork } from '../../src/host/raft-loop/peer-network.js';
+import type { PeerEvents, PeerNetwork } from '../../src/host/peers/peer-network.js';
 
 /** What the network does to frames, beside delaying them. */
 export interface FrameFaults {

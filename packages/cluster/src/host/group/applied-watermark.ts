@@ -1,6 +1,6 @@
 import { type FlotillaError, invariant } from '@flotilla/errors';
 import { onAbort } from '@flotilla/runtime';
-import { aborted } from '../refusals.js';
+import { aborted } from '../errors.js';
 
 /** How a wait for an index ended: its effects are visible, or the group was dropped from this node. */
 export type AppliedOutcome = 'reached' | 'gone';

@@ -1,4 +1,4 @@
-import { defaultsOf, integer, type SettingsFor } from '../config-setting.js';
+import { defaultsOf, integer, type SettingsFor } from '../options/config-setting.js';
 
 /** Bounds of one group. What would exceed them is refused with `Overloaded` or `LimitExceeded`. */
 export interface GroupLimits {

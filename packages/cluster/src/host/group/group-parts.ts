@@ -1,6 +1,6 @@
 import type { TraceSink } from '@flotilla/raft-core';
 import type { StateMachine } from '../state-machine.js';
-import type { HostAliveness } from './group-clock.js';
+import type { HostAliveness } from './quiescence.js';
 import type { GroupLimits } from './group-limits.js';
 import type { GroupLog } from './group-log.js';
 import type { GroupObserver } from './group-observer.js';

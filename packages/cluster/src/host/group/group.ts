@@ -14,7 +14,7 @@ import type { SnapshotMark } from '@flotilla/storage';
 import type { StateMachine } from '../state-machine.js';
 import { type AppliedOutcome, AppliedWatermark } from './applied-watermark.js';
 import { CommittedDelivery } from './committed-delivery.js';
-import { GroupClock } from './group-clock.js';
+import { GroupClock } from './quiescence.js';
 import { groupCore } from './group-core.js';
 import type { GroupLimits } from './group-limits.js';
 import type { GroupLog } from './group-log.js';

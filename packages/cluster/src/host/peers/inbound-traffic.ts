@@ -1,6 +1,6 @@
 import type { IncomingStream } from '@flotilla/transport';
 import { FrameKind } from '@flotilla/wire';
-import type { PeerEvents } from '../raft-loop/peer-network.js';
+import type { PeerEvents } from './peer-network.js';
 import { takesNoSnapshots } from './link-errors.js';
 
 /**

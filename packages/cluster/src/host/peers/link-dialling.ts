@@ -2,7 +2,7 @@ import { type FlotillaError, isFlotillaError, toFlotillaError } from '@flotilla/
 import type { Backoff, Runtime } from '@flotilla/runtime';
 import type { Connection } from '@flotilla/transport';
 import { decodeHello, type Hello } from '@flotilla/wire';
-import { leftBehind, type LocalIdentity } from './hello-judgement.js';
+import { leftBehind, type LocalIdentity } from './hello-validation.js';
 import { unexpected } from './link-errors.js';
 import type { PeerHellos } from './peer-hellos.js';
 import type { PeerLink } from './peer-link.js';

@@ -1,5 +1,5 @@
 import { FlotillaError } from '@flotilla/errors';
-import { notReady } from '../refusals.js';
+import { notReady } from '../errors.js';
 
 /** Nothing was sent, because there is no link to the node. */
 export function notConnected(node: number): FlotillaError<'Unreachable'> {

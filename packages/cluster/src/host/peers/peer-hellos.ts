@@ -19,7 +19,7 @@ import {
   type LocalIdentity,
   type NodeDirectory,
   startedElsewhere,
-} from './hello-judgement.js';
+} from './hello-validation.js';
 import type { PeerEvent } from './peer-event.js';
 
 export interface PeerHellosOptions {

@@ -2,7 +2,7 @@ import type { FlotillaError } from '@flotilla/errors';
 import type { Runtime } from '@flotilla/runtime';
 import type { Connection, Transport } from '@flotilla/transport';
 import type { Hello } from '@flotilla/wire';
-import type { LocalIdentity, NodeDirectory } from './hello-judgement.js';
+import type { LocalIdentity, NodeDirectory } from './hello-validation.js';
 import type { PeerEvent } from './peer-event.js';
 import type { Requester } from './requester.js';
 

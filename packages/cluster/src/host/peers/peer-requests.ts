@@ -2,7 +2,7 @@ import { ByteReader, ByteWriter, MalformedBytes } from '@flotilla/bytes';
 import type { Codec } from '@flotilla/bytes/internal';
 import { decodeError, encodeError, FlotillaError, toFlotillaError } from '@flotilla/errors';
 import { type Runtime, withDeadline } from '@flotilla/runtime';
-import type { EpochMark } from '../raft-loop/peer-network.js';
+import type { EpochMark } from './peer-network.js';
 import type { PeerEvent } from './peer-event.js';
 import type { Requester } from './requester.js';
 

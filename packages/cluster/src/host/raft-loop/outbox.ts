@@ -2,10 +2,10 @@ import { isFlotillaError } from '@flotilla/errors';
 import type { Message } from '@flotilla/raft-core';
 import { RaftBatchEncoder } from '@flotilla/wire';
 import type { Group } from '../group/group.js';
-import type { Observers } from '../multi-raft/observers.js';
-import type { Lingering } from './lingering.js';
+import type { Observers } from '../group-set/observers.js';
+import type { Lingering } from './delayed-send.js';
 import type { LoopMetrics } from './loop-metrics.js';
-import type { PeerNetwork } from './peer-network.js';
+import type { PeerNetwork } from '../peers/peer-network.js';
 
 interface PeerBatch {
   readonly node: number;

@@ -7,11 +7,11 @@ import { MemoryFiles } from '@flotilla/storage/memory';
 import type { IncomingStream } from '@flotilla/transport';
 import { encodeSnapshotStreamHeader } from '@flotilla/wire';
 import { describe, expect, test, vi } from 'vitest';
-import { HostedGroups } from '../multi-raft/hosted-groups.js';
+import { HostedGroups } from '../group-set/hosted-groups.js';
 import { chunkHeader } from '../snapshot/chunk-framing.js';
 import { onlyVoters } from '../snapshot/staged-snapshot.js';
 import type { PinnedSnapshot, StateMachine } from '../state-machine.js';
-import type { PeerEvents } from './peer-network.js';
+import type { PeerEvents } from '../peers/peer-network.js';
 import { RaftLoop } from './raft-loop.js';
 
 const MARK = { index: 5, term: 1, confState: onlyVoters([1, 2]) };

@@ -5,7 +5,7 @@ import { encodeSessionEnvelope } from '@flotilla/wire';
 import { expect, test } from 'vitest';
 import { MemorySnapshots } from '../../../test/world/disk.js';
 import { RecordingMachine } from '../../../test/world/recording-machine.js';
-import { HostedGroups } from '../multi-raft/hosted-groups.js';
+import { HostedGroups } from '../group-set/hosted-groups.js';
 import { RaftLoop } from '../raft-loop/raft-loop.js';
 import { SessionExpiry } from './session-expiry.js';
 import { SessionStateMachine } from './session-state-machine.js';

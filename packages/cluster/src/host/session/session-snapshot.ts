@@ -3,7 +3,7 @@ import { FlotillaError } from '@flotilla/errors';
 import { NO_SPLITS, SplitHistory } from '@flotilla/routing';
 import { CLIENT_ID_BYTES } from '@flotilla/wire';
 import type { PinnedSnapshot } from '../state-machine.js';
-import { HeldFork } from './held-fork.js';
+import { HeldFork } from '../split/held-fork.js';
 import { type Session, type SessionLimits, SessionTable } from './session-table.js';
 
 /** First bytes of a snapshot of a group with sessions. The version of the form follows. */

@@ -2,14 +2,14 @@ import { toHex } from '@flotilla/bytes';
 import { FlotillaError, isFlotillaError } from '@flotilla/errors';
 import { NO_SPLITS, type Split, type SplitHistory } from '@flotilla/routing';
 import { decodeSessionEnvelope, type SessionCommand, type SessionEnvelope } from '@flotilla/wire';
-import { badRequest } from '../refusals.js';
+import { badRequest } from '../errors.js';
 import { applyChecked } from '../group/machine-checks.js';
 import type { Command, ForkedState, PinnedSnapshot, StateMachine } from '../state-machine.js';
-import { HeldFork } from './held-fork.js';
+import { HeldFork } from '../split/held-fork.js';
 import { EMPTY_RESULT, failedResult, okResult } from './session-result.js';
 import { readSessions, sessionSnapshot } from './session-snapshot.js';
 import { DEFAULT_SESSION_LIMITS, type Session, type SessionLimits, SessionTable } from './session-table.js';
-import { decodeSplitCommand, type SplitCommand } from './split-command.js';
+import { decodeSplitCommand, type SplitCommand } from '../split/split-command.js';
 
 /**
  * Bytes of results are brought below their bounds where an index passes a multiple of it: a place that the log decides, and not the

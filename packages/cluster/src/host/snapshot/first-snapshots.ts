@@ -1,6 +1,6 @@
 import type { SnapshotMark, StoredSnapshot } from '@flotilla/storage';
-import type { GroupDriver } from '../multi-raft/group-driver.js';
-import type { GroupSpec } from '../multi-raft/group-spec.js';
+import type { GroupDriver } from '../group-set/group-driver.js';
+import type { GroupSpec } from '../group-set/group-spec.js';
 import type { ForkedState } from '../state-machine.js';
 import { type OpeningPlaces, openPrepared, prepareOpening } from '../raft-loop/group-opening.js';
 

@@ -11,7 +11,7 @@ import {
 import type { OutgoingStream } from '@flotilla/transport';
 import type { Group } from '../group/group.js';
 import { chunkHeader } from './chunk-framing.js';
-import { Lanes } from './exclusive.js';
+import { Lanes } from '../async/task-queues.js';
 import type { SnapshotOptions } from './snapshot-options.js';
 import { Throttle, transferAborted, within } from './throttle.js';
 

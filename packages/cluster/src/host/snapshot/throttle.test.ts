@@ -1,6 +1,6 @@
 import { VirtualWorld } from '@flotilla/runtime/virtual';
 import { describe, expect, test } from 'vitest';
-import { Exclusive, Lanes } from './exclusive.js';
+import { Exclusive, Lanes } from '../async/task-queues.js';
 import { delay } from '@flotilla/runtime';
 import { Throttle, transferAborted, within } from './throttle.js';
 

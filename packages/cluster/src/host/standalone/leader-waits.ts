@@ -1,7 +1,7 @@
 import type { FlotillaError } from '@flotilla/errors';
 import { groupNotFound, shutdown } from '../group/refusals.js';
-import type { HostedGroups, WaitOptions } from '../multi-raft/hosted-groups.js';
-import { untilAborted } from '../multi-raft/waiting-promises.js';
+import type { HostedGroups, WaitOptions } from '../group-set/hosted-groups.js';
+import { untilAborted } from '../group-set/promise-sinks.js';
 
 /** Options for `propose` and `read`. */
 export interface ProposeOptions extends WaitOptions {

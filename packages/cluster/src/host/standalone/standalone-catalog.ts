@@ -2,7 +2,7 @@ import { toHex } from '@flotilla/bytes';
 import type { Runtime } from '@flotilla/runtime';
 import type { Catalog } from '@flotilla/storage';
 import { FOLDER_ID_BYTES, HostCatalog, type StandaloneMember } from '../catalog/host-catalog.js';
-import { refuseOption } from '../option-checks.js';
+import { refuseOption } from '../options/option-checks.js';
 import { MemberFolders } from './member-folders.js';
 import { ReplicaList } from './replica-list.js';
 

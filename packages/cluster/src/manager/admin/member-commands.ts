@@ -2,12 +2,12 @@ import { check, checkOptions, FlotillaError, WHOLE } from '@flotilla/errors';
 import { METADATA_GROUP, nodesInState } from '@flotilla/routing';
 import { checkDrainLevel } from '../members/drain-changes.js';
 import type { ClusterView } from '../metadata/cluster-view.js';
-import type { WaitOptions } from '../../host/multi-raft/hosted-groups.js';
+import type { WaitOptions } from '../../host/group-set/hosted-groups.js';
 import type { KnownLeaders } from '../leaders/known-leaders.js';
 import type { MemberDecisions } from '../members/member-decisions.js';
 import type { AddedMember, Member, Members, PinChange } from '../members/members.js';
-import { aborted } from '../../host/refusals.js';
-import { untilSeen } from '../../host/until-seen.js';
+import { aborted } from '../../host/errors.js';
+import { untilSeen } from '../../host/async/waits.js';
 
 /** Options for `MemberCommands`. */
 export interface MemberCommandsOptions {

@@ -3,7 +3,7 @@ import { FlotillaError } from '@flotilla/errors';
 import { METADATA_GROUP } from '@flotilla/routing';
 import { type Runtime, withDeadline } from '@flotilla/runtime';
 import { negotiateVersion, understoodLevel, WIRE_VERSIONS } from '@flotilla/wire';
-import { judgeLevel, judgeRequestedId } from '../../host/peers/hello-judgement.js';
+import { judgeLevel, judgeRequestedId } from '../../host/peers/hello-validation.js';
 import type { Requester } from '../../host/peers/requester.js';
 import { groupsMissing } from '../placement/placement-step.js';
 import type { ClusterView } from '../metadata/cluster-view.js';
@@ -11,11 +11,11 @@ import type { MetadataEntry } from '../metadata/metadata-entry.js';
 import type { MetadataState } from '../metadata/metadata-state.js';
 import { leaderUnknown } from '../leaders/through-leader.js';
 import type { MetadataOutcome } from '../metadata/metadata-result.js';
-import type { WaitOptions } from '../../host/multi-raft/hosted-groups.js';
+import type { WaitOptions } from '../../host/group-set/hosted-groups.js';
 import type { ForwardedJoin, JoinAnswer, JoinRequest } from './join-request.js';
 import { checkNodeLimits, type CountedNode } from './node-limits.js';
-import { aborted, notReady } from '../../host/refusals.js';
-import { untilSeen } from '../../host/until-seen.js';
+import { aborted, notReady } from '../../host/errors.js';
+import { untilSeen } from '../../host/async/waits.js';
 
 /** Options for a `JoinServer`. */
 export interface JoinServerOptions {

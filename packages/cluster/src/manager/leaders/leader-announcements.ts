@@ -1,6 +1,6 @@
 import type { Runtime, Timer } from '@flotilla/runtime';
 import type { Peers } from '../peers.js';
-import type { HostedGroups } from '../../host/multi-raft/hosted-groups.js';
+import type { HostedGroups } from '../../host/group-set/hosted-groups.js';
 import type { KnownLeaders } from './known-leaders.js';
 import { LEADER_ANNOUNCEMENT, type LeaderAnnouncement } from '../member-requests.js';
 

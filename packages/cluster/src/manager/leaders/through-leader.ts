@@ -1,7 +1,7 @@
 import { type ErrorCode, FlotillaError, isFlotillaError } from '@flotilla/errors';
 import { notReady } from '@flotilla/errors/internal';
 import { METADATA_GROUP } from '@flotilla/routing';
-import type { WaitOptions } from '../../host/multi-raft/hosted-groups.js';
+import type { WaitOptions } from '../../host/group-set/hosted-groups.js';
 import type { RequestKind } from '../../host/peers/peer-requests.js';
 import type { Peers } from '../peers.js';
 

@@ -1,7 +1,7 @@
 import { FlotillaError } from '@flotilla/errors';
 import type { LifecyclePhase, LifecycleState } from './lifecycle-state.js';
-import { aborted, nodeStops } from '../../host/refusals.js';
-import { untilSeen } from '../../host/until-seen.js';
+import { aborted, nodeStops } from '../../host/errors.js';
+import { untilSeen } from '../../host/async/waits.js';
 
 /** Called synchronously for each transition, in order. Must not throw. */
 export type LifecycleListener = (state: LifecycleState, previous: LifecycleState) => void;

@@ -3,7 +3,7 @@ import { type GroupTarget, METADATA_GROUP, planDeparture } from '@flotilla/routi
 import { isStalePlan } from '../metadata/metadata-changes.js';
 import type { MetadataState } from '../metadata/metadata-state.js';
 import { beforeDrain, type DecidingLeader, reachableNodes } from './drain-changes.js';
-import type { WaitOptions } from '../../host/multi-raft/hosted-groups.js';
+import type { WaitOptions } from '../../host/group-set/hosted-groups.js';
 import type { MemberCommand, MemberDecision } from '../member-requests.js';
 import { placementInput } from '../placement/placement-input.js';
 import { isQuorumHeard } from '../placement/quorum-kept.js';

@@ -1,7 +1,7 @@
 import { FlotillaError } from '@flotilla/errors';
 import { type GroupTarget, planReturn } from '@flotilla/routing';
 import type { MetadataState } from '../metadata/metadata-state.js';
-import type { WaitOptions } from '../../host/multi-raft/hosted-groups.js';
+import type { WaitOptions } from '../../host/group-set/hosted-groups.js';
 import type { MetadataGroup } from '../metadata/metadata-group.js';
 import type { Peers } from '../peers.js';
 import type { NodeFacts } from '../placement/placement-input.js';

@@ -1,4 +1,4 @@
-import type { WaitOptions } from '../../host/multi-raft/hosted-groups.js';
+import type { WaitOptions } from '../../host/group-set/hosted-groups.js';
 import { type LeaderCall, type LeaderFinder, serveOnLeader } from '../leaders/through-leader.js';
 import { MEMBER_COMMAND, type MemberCommand, type MemberDecision } from '../member-requests.js';
 import type { TopologyChange } from '../metadata/cluster-change.js';

@@ -1,5 +1,5 @@
 import type { NodeInfo } from '@flotilla/routing';
-import type { WaitOptions } from '../../host/multi-raft/hosted-groups.js';
+import type { WaitOptions } from '../../host/group-set/hosted-groups.js';
 
 /** A node of the cluster with the replicas that it holds. */
 export interface Member {

@@ -4,7 +4,7 @@ import { admitEmpty, applyChange, departing, placed } from './metadata-changes.j
 import type { MetadataEntry } from './metadata-entry.js';
 import { APPLIED, type MetadataResult } from './metadata-result.js';
 import type { MetadataState } from './metadata-state.js';
-import { notReady } from '../../host/refusals.js';
+import { notReady } from '../../host/errors.js';
 import { applyRepairEntry } from './repair-changes.js';
 import { applySplitEntry } from './split-changes.js';
 

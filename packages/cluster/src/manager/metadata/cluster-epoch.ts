@@ -1,5 +1,5 @@
 import { toFlotillaError } from '@flotilla/errors';
-import type { EpochMark } from '../../host/raft-loop/peer-network.js';
+import type { EpochMark } from '../../host/peers/peer-network.js';
 import type { EpochEvent } from './epoch-event.js';
 
 /** Options for `ClusterEpoch`. */

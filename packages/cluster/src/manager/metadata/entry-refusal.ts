@@ -1,5 +1,5 @@
 import { FlotillaError } from '@flotilla/errors';
-import { badRequest } from '../../host/refusals.js';
+import { badRequest } from '../../host/errors.js';
 import { CLUSTER_LEVEL } from './cluster-level.js';
 import type { ClusterChange } from './cluster-change.js';
 import type { MetadataEntry } from './metadata-entry.js';

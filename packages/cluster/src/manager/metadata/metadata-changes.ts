@@ -17,7 +17,7 @@ import {
   withNodeState,
   withVshardMoved,
 } from '@flotilla/routing';
-import { badRequest } from '../../host/refusals.js';
+import { badRequest } from '../../host/errors.js';
 import { ascends } from './id-list.js';
 import type { ClusterChange, TopologyChange } from './cluster-change.js';
 import type { MetadataEntry } from './metadata-entry.js';

@@ -6,7 +6,7 @@ import type { MetadataLeadership } from '../metadata/metadata-leadership.js';
 import { decodeMetadataResult, type MetadataOutcome, type MetadataProposed } from '../metadata/metadata-result.js';
 import type { MetadataState } from '../metadata/metadata-state.js';
 import { type LeaderCall, type LeaderFinder, redirect, serveOnLeader } from '../leaders/through-leader.js';
-import type { HostedGroups, WaitOptions } from '../../host/multi-raft/hosted-groups.js';
+import type { HostedGroups, WaitOptions } from '../../host/group-set/hosted-groups.js';
 import { METADATA_PROPOSE } from '../member-requests.js';
 
 /** Options for a `MetadataGroup`. */

@@ -4,7 +4,7 @@ import type { Runtime } from '@flotilla/runtime';
 import { METADATA_GROUP } from '@flotilla/routing';
 import type { ProposalSink } from '../../host/group/completion-sink.js';
 import type { LeaderChange } from '../../host/group/group-status.js';
-import type { HostedGroups } from '../../host/multi-raft/hosted-groups.js';
+import type { HostedGroups } from '../../host/group-set/hosted-groups.js';
 import type { EpochEvent } from './epoch-event.js';
 import { encodeMetadataEntry, type MetadataEntry } from './metadata-entry.js';
 import type { MetadataState } from './metadata-state.js';

@@ -6,7 +6,7 @@ import {
   withNodeState,
   withSplitRouted,
 } from '@flotilla/routing';
-import { badRequest } from '../../host/refusals.js';
+import { badRequest } from '../../host/errors.js';
 import { readIds, writeIds } from './id-list.js';
 import { placed } from './metadata-changes.js';
 import type { MetadataState } from './metadata-state.js';

@@ -6,7 +6,7 @@ import {
   withChild,
   withSplitRouted,
 } from '@flotilla/routing';
-import { badRequest, notReady } from '../../host/refusals.js';
+import { badRequest, notReady } from '../../host/errors.js';
 import type { Changed } from './metadata-changes.js';
 import { APPLIED } from './metadata-result.js';
 import type { MetadataState, PendingSplit } from './metadata-state.js';

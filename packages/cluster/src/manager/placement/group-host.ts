@@ -1,6 +1,6 @@
 import type { ConfChange, ConfChangeV2 } from '@flotilla/raft-core';
 import type { GroupStatus, PeerProgress } from '../../host/group/group-status.js';
-import type { ConfChanged, WaitOptions } from '../../host/multi-raft/hosted-groups.js';
+import type { ConfChanged, WaitOptions } from '../../host/group-set/hosted-groups.js';
 
 /** The groups of this node, as changes of their members need them. */
 export interface GroupHost {

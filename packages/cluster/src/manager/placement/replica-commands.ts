@@ -2,7 +2,7 @@ import { FlotillaError, isFlotillaError } from '@flotilla/errors';
 import { type Runtime, withDeadline } from '@flotilla/runtime';
 import { type Peers, REQUEST_TIMEOUT_MS } from '../peers.js';
 import type { ClusterView } from '../metadata/cluster-view.js';
-import type { WaitOptions } from '../../host/multi-raft/hosted-groups.js';
+import type { WaitOptions } from '../../host/group-set/hosted-groups.js';
 import type { GroupHost } from './group-host.js';
 import { changeMembership } from './membership-changes.js';
 import {

@@ -1,11 +1,11 @@
 import type { ClusterView } from '../metadata/cluster-view.js';
-import type { GroupSpec } from '../../host/multi-raft/group-spec.js';
+import type { GroupSpec } from '../../host/group-set/group-spec.js';
 import type { FirstSnapshot, FirstSnapshots } from '../../host/snapshot/first-snapshots.js';
 import type { GroupHost } from './group-host.js';
 import type { HeldGroup } from '../../host/catalog/host-catalog.js';
 import type { OpenReplica } from '../member-requests.js';
 import { belongsTo } from './placement-step.js';
-import { nodeStops } from '../../host/refusals.js';
+import { nodeStops } from '../../host/errors.js';
 
 /** Options for a `ReplicaKeeper`. */
 export interface ReplicaKeeperOptions {

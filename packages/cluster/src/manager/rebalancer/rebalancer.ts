@@ -8,7 +8,7 @@ import type { MetadataAuthority } from '../metadata/metadata-group.js';
 import type { StrayRemoval } from '../members/stray-removal.js';
 import type { MetadataState } from '../metadata/metadata-state.js';
 import { type LeaderCall, type LeaderFinder, redirect, serveOnLeader } from '../leaders/through-leader.js';
-import type { HostedGroups, WaitOptions } from '../../host/multi-raft/hosted-groups.js';
+import type { HostedGroups, WaitOptions } from '../../host/group-set/hosted-groups.js';
 import type { ClientTraffic } from './client-traffic.js';
 import { type ElectionGate, LeaderlessGate } from './election-gate.js';
 import { AskedLoads, type LoadProvider } from './load-provider.js';

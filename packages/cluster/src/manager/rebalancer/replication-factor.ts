@@ -3,7 +3,7 @@ import { hasQuorum, isSettled, METADATA_GROUP, nodesInState, planReplicaCount } 
 import { factorRefusal } from '../metadata/entry-refusal.js';
 import type { MetadataEntry } from '../metadata/metadata-entry.js';
 import type { MetadataState } from '../metadata/metadata-state.js';
-import { badRequest } from '../../host/refusals.js';
+import { badRequest } from '../../host/errors.js';
 import { inputOfLoads } from './node-facts.js';
 import type { NodeLoad } from './node-load.js';
 

@@ -4,7 +4,7 @@ import type { PeerRequests, RequestKind } from '../../host/peers/peer-requests.j
 import type { Peers } from '../peers.js';
 import { RequestId } from '../../host/peers/request-ids.js';
 import { readIds, writeIds } from '../metadata/id-list.js';
-import type { HostedGroups } from '../../host/multi-raft/hosted-groups.js';
+import type { HostedGroups } from '../../host/group-set/hosted-groups.js';
 import { MEMORY_REPORT_LEVEL, type NodeLoad, totalsOn } from './node-load.js';
 
 /** The bytes of a group by vShard; empty if its state machine cannot tell. Needs cluster level 3. */

@@ -2,7 +2,7 @@ import { childrenOf, lineageOf, type RoutingTable, withChild, withSplitRouted } 
 import type { EntryPlace } from '../metadata/apply-metadata.js';
 import type { MetadataState } from '../metadata/metadata-state.js';
 import { canFork, type SessionStateMachine } from '../../host/session/session-state-machine.js';
-import { encodeSplitCommand } from '../../host/session/split-command.js';
+import { encodeSplitCommand } from '../../host/split/split-command.js';
 import type { PinnedSnapshot, StateMachine } from '../../host/state-machine.js';
 
 /**

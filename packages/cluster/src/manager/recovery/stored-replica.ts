@@ -1,6 +1,6 @@
 import { EntryType } from '@flotilla/raft-core';
 import type { SnapshotStore } from '@flotilla/storage';
-import { planRecovery, type RecoveryPlan } from '../../host/raft-loop/recovery.js';
+import { planRecovery, type RecoveryPlan } from '../../host/log/recovery.js';
 import { restoreMachine } from '../../host/snapshot/restore-machine.js';
 import type { StateMachine } from '../../host/state-machine.js';
 import type { StoredNode } from './stopped-node.js';

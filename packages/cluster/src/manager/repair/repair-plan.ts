@@ -4,7 +4,7 @@ import { belongsTo, dataGroups } from '../placement/placement-step.js';
 import { isQuorumHeard } from '../placement/quorum-kept.js';
 import type { MetadataState } from '../metadata/metadata-state.js';
 import { type GroupRepair, repairOf } from '../metadata/repair-changes.js';
-import { badRequest } from '../../host/refusals.js';
+import { badRequest } from '../../host/errors.js';
 import type { SurveyedReplica } from './replica-survey.js';
 
 /** What a repair does to one group, and what may be lost by it. */

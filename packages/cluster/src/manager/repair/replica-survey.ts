@@ -4,9 +4,9 @@ import type { Group } from '../../host/group/group.js';
 import type { RequestKind } from '../../host/peers/peer-requests.js';
 import { RequestId } from '../../host/peers/request-ids.js';
 import { readIds, writeIds } from '../metadata/id-list.js';
-import type { HostedGroups } from '../../host/multi-raft/hosted-groups.js';
+import type { HostedGroups } from '../../host/group-set/hosted-groups.js';
 import { canFork } from '../../host/session/session-state-machine.js';
-import { decodeSplitCommand } from '../../host/session/split-command.js';
+import { decodeSplitCommand } from '../../host/split/split-command.js';
 
 /** What a node says about a replica that could continue its group: it runs, and has a log. */
 export interface SurveyedReplica {

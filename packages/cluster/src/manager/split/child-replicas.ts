@@ -4,7 +4,7 @@ import type { ReplicaKeeper } from '../placement/replica-keeper.js';
 import type { MetadataState } from '../metadata/metadata-state.js';
 import { repairOf } from '../metadata/repair-changes.js';
 import { isRouted } from '../metadata/split-changes.js';
-import type { HostedGroups } from '../../host/multi-raft/hosted-groups.js';
+import type { HostedGroups } from '../../host/group-set/hosted-groups.js';
 import type { FirstSnapshots } from '../../host/snapshot/first-snapshots.js';
 import { canFork } from '../../host/session/session-state-machine.js';
 import type { ForkedState } from '../../host/state-machine.js';

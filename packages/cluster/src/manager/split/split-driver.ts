@@ -7,7 +7,7 @@ import type { ClusterView } from '../metadata/cluster-view.js';
 import type { MetadataState, PendingSplit } from '../metadata/metadata-state.js';
 import { isRouted, isSplitting, type SplitEntry } from '../metadata/split-changes.js';
 import { canFork } from '../../host/session/session-state-machine.js';
-import { encodeSplitCommand } from '../../host/session/split-command.js';
+import { encodeSplitCommand } from '../../host/split/split-command.js';
 import { ChildReplicas, type ChildReplicasOptions, type SplitStep } from './child-replicas.js';
 import { type SplitEvent, splitEvents } from './split-event.js';
 

@@ -3,7 +3,7 @@ import { FlotillaError } from '@flotilla/errors';
 import type { NodeInfo } from '@flotilla/routing';
 import { certificateClaims, type RemoteIdentity } from '@flotilla/transport';
 import { type Hello, isLaterIncarnation, understoodLevel } from '@flotilla/wire';
-import { notReady } from '../refusals.js';
+import { notReady } from '../errors.js';
 
 /** The identity in this node's hello. */
 export interface LocalIdentity {

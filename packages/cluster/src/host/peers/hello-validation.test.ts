@@ -10,7 +10,7 @@ import {
   judgeMember,
   judgeRequestedId,
   type LocalIdentity,
-} from './hello-judgement.js';
+} from './hello-validation.js';
 
 const local: LocalIdentity = {
   clusterId: 'c1'.repeat(16),

@@ -1,7 +1,7 @@
 import type { FlotillaError } from '@flotilla/errors';
 import { onAbort } from '@flotilla/runtime';
 import type { Proposed, ProposalSink, ReadSink } from '../group/completion-sink.js';
-import { aborted } from '../refusals.js';
+import { aborted } from '../errors.js';
 
 /**
  * Slots of promises: the promise API as a thin wrapper over the sinks, one promise a request. A slot is free again when

@@ -10,11 +10,11 @@ import {
 } from '@flotilla/wire';
 import type { Group } from '../group/group.js';
 import { overloaded } from '../group/refusals.js';
-import type { GroupSet } from '../multi-raft/group-set.js';
-import type { AppendQueue } from '../raft-loop/append-queue.js';
-import type { EpochMark } from '../raft-loop/peer-network.js';
-import { Exclusive, Lanes } from '../snapshot/exclusive.js';
-import type { SnapshotKeeper } from '../snapshot/snapshot-keeper.js';
+import type { GroupSet } from '../group-set/group-set.js';
+import type { AppendQueue } from '../log/append-queue.js';
+import type { EpochMark } from '../peers/peer-network.js';
+import { Exclusive, Lanes } from '../async/task-queues.js';
+import type { SnapshotKeeper } from './snapshot-files.js';
 
 /** Options for `SnapshotInstallation`. */
 export interface SnapshotInstallationOptions {

@@ -5,14 +5,14 @@ import type { SnapshotMark, StoredSnapshot } from '@flotilla/storage';
 import type { IncomingStream } from '@flotilla/transport';
 import type { Group } from '../group/group.js';
 import { groupNotFound } from '../group/refusals.js';
-import type { GroupSet } from '../multi-raft/group-set.js';
-import { Exclusive } from '../snapshot/exclusive.js';
-import type { SnapshotKeeper } from '../snapshot/snapshot-keeper.js';
+import type { GroupSet } from '../group-set/group-set.js';
+import { Exclusive } from '../async/task-queues.js';
+import type { SnapshotKeeper } from './snapshot-files.js';
 import type { PinnedSnapshot, StateMachine } from '../state-machine.js';
-import type { AppendQueue } from '../raft-loop/append-queue.js';
-import type { EpochMark } from '../raft-loop/peer-network.js';
-import { SnapshotInstallation } from './snapshot-installation.js';
-import { SnapshotTaking } from './snapshot-taking.js';
+import type { AppendQueue } from '../log/append-queue.js';
+import type { EpochMark } from '../peers/peer-network.js';
+import { SnapshotInstallation } from './snapshot-installer.js';
+import { SnapshotTaking } from './snapshot-taker.js';
 
 /** Options for `LoopSnapshots`. */
 export interface LoopSnapshotsOptions {

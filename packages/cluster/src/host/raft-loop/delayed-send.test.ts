@@ -1,6 +1,6 @@
 import { VirtualWorld } from '@flotilla/runtime/virtual';
 import { expect, test } from 'vitest';
-import { BUSY_SENDS, LINGER_MS, Lingering } from './lingering.js';
+import { BUSY_SENDS, LINGER_MS, Lingering } from './delayed-send.js';
 
 test('messages wait only on a busy node, and only until the timer', async () => {
   const world = new VirtualWorld({ seed: 1 });

@@ -4,7 +4,7 @@ import type { Runtime } from '@flotilla/runtime';
 import type { SnapshotMark } from '@flotilla/storage';
 import type { AppliedOutcome } from '../group/applied-watermark.js';
 import type { ProposalSink, Proposed, ReadSink } from '../group/completion-sink.js';
-import type { HostAliveness } from '../group/group-clock.js';
+import type { HostAliveness } from '../group/quiescence.js';
 import { DEFAULT_GROUP_LIMITS, type GroupLimits } from '../group/group-limits.js';
 import type { GroupLoad } from '../group/group-load.js';
 import { EMPTY_LOG, GroupLog } from '../group/group-log.js';
@@ -24,9 +24,9 @@ import type { StateMachine } from '../state-machine.js';
 import { loopNotStarted } from './group-driver.js';
 import { GroupSet } from './group-set.js';
 import type { GroupSpec } from './group-spec.js';
-import { groupLoadOf, groupStatusOf, progressOf } from './group-status-of.js';
+import { groupLoadOf, groupStatusOf, progressOf } from './group-reports.js';
 import { KeptVotes } from './kept-votes.js';
-import { ProposalPromises, ReadPromises, untilAborted } from './waiting-promises.js';
+import { ProposalPromises, ReadPromises, untilAborted } from './promise-sinks.js';
 
 /** Where nodes can be dialled, for redirects. */
 export interface AddressBook {

@@ -20,7 +20,7 @@ export { ClusterNode, type LeaderHint, type MetadataFace } from './manager/clust
 export type { ClusterNodeOptions } from './manager/cluster-node-options.js';
 export type { Proposed, ProposalSink, ReadSink } from './host/group/completion-sink.js';
 export type { AppliedConfChange, GroupObserver, GroupTraceSink } from './host/group/group-observer.js';
-export { DEFAULT_GROUP_LIMITS, type GroupLimits } from './host/group/group-limits.js';
+export { DEFAULT_GROUP_LIMITS, type GroupLimits } from './host/group/group-options.js';
 export {
   DEFAULT_GROUP_RULES,
   DEFAULT_GROUP_TIMING,
@@ -49,7 +49,7 @@ export {
   type MetricType,
   SERIES_MAX,
 } from './manager/observability/metrics-registry.js';
-export type { GroupLoad } from './host/group/group-load.js';
+export type { GroupLoad } from './host/group/group-status.js';
 export { DurationHistogram } from './host/raft-loop/duration-histogram.js';
 export type { GroupReport, NodeStatus, PeerReport, ReadinessCheck } from './manager/observability/node-status.js';
 export { SERVERS_MAX } from './manager/bootstrap/node-limits.js';

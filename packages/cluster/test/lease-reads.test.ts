@@ -1,8 +1,7 @@
 import { utf8Encode } from '@flotilla/bytes';
 import { decodeRaftBatch } from '@flotilla/wire';
 import { describe, expect, test } from 'vitest';
-import { ReadLease } from '../src/host/group/read-lease.js';
-import { wakingClock } from '../src/host/group/waking-clock.js';
+import { ReadLease, wakingClock } from '../src/host/group/read-lease.js';
 import { RaftWorld } from './world/raft-world.js';
 
 const RULES = { leaseReads: true };

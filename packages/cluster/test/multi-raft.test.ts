@@ -5,7 +5,7 @@ import { MemoryFiles } from '@flotilla/storage/memory';
 import { MemoryNetwork } from '@flotilla/transport/memory';
 import { describe, expect, test } from 'vitest';
 import { MultiRaft, type MultiRaftOptions } from '../src/index.js';
-import { BUSY_SENDS, LINGER_MS } from '../src/host/raft-loop/delayed-send.js';
+import { BUSY_SENDS, SEND_DELAY_MS } from '../src/host/raft-loop/delayed-send.js';
 import { RecordingMachine } from './world/recording-machine.js';
 
 const addressOf = (id: number): string => `mem://n${id}:1`;
@@ -184,7 +184,7 @@ describe('MultiRaft: a group of three', () => {
 
   test.each([
     ['at once from an idle leader', 1, 0],
-    ['after a bounded wait from a busy one', 2 * BUSY_SENDS, LINGER_MS],
+    ['after a bounded wait from a busy one', 2 * BUSY_SENDS, SEND_DELAY_MS],
   ])('followers learn the last commit %s', async (_, proposals, waitMs) => {
     const { fleet, world, leader, followers } = await elected();
     for (let sent = 0; sent < proposals; sent++) await world.settle(leader.propose(1, command));

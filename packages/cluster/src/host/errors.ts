@@ -1,8 +1,9 @@
 import { FlotillaError } from '@flotilla/errors';
+import { invalidArgument } from '@flotilla/errors/internal';
 
-/** The node cannot do it yet: try again later. */
-export function notReady(reason: string): FlotillaError<'NotReady'> {
-  return new FlotillaError('NotReady', { message: reason, details: { reason } });
+/** An invalid argument. The message begins with its name. */
+export function argumentError(argument: string, reason: string): FlotillaError<'InvalidArgument'> {
+  return invalidArgument(argument, reason, { message: `${argument}: ${reason}` });
 }
 
 /** The node stops. */
@@ -19,7 +20,103 @@ export function aborted(what: string, signal: AbortSignal | undefined): Flotilla
   });
 }
 
-/** The argument is wrong; `reason` is the whole message. */
-export function badRequest(argument: string, reason: string): FlotillaError<'InvalidArgument'> {
-  return new FlotillaError('InvalidArgument', { message: reason, details: { argument, reason } });
+/** This node does not lead the group: nothing was appended. */
+export function notLeader(group: number, leader: number, address: string | undefined): FlotillaError<'NotLeader'> {
+  const where =
+    leader === 0
+      ? 'no leader is known: try again after an election timeout'
+      : `node ${leader} leads${address === undefined ? '' : ` at ${address}`}: ask there`;
+  return new FlotillaError('NotLeader', {
+    message: `this node does not lead group ${group}; ${where}`,
+    details: {
+      group,
+      ...(leader === 0 ? {} : { leader }),
+      ...(leader === 0 || address === undefined ? {} : { address }),
+    },
+  });
+}
+
+/** The group stopped before the call. @param doing What failed, such as `taking a snapshot` */
+export function groupStopped(group: number, cause: Error | undefined, doing?: string): FlotillaError<'GroupStopped'> {
+  const reason = cause?.message ?? 'unknown';
+  return new FlotillaError('GroupStopped', {
+    message: `group ${group} stopped on this node${doing === undefined ? '' : ` while ${doing}`}: ${reason}; ask another replica, and restart this node once the cause is fixed`,
+    details: { group, reason },
+    outcome: 'definite',
+    cause,
+  });
+}
+
+/** A bound is reached: nothing was appended. */
+export function overloaded(resource: string, limit: number): FlotillaError<'Overloaded'> {
+  return new FlotillaError('Overloaded', {
+    message: `${resource}: the limit of ${limit} is reached; back off and try again`,
+    details: { resource, limit },
+    outcome: 'definite',
+  });
+}
+
+/** The core did not append the proposal for a reason that is neither leadership nor load. */
+export function proposalDropped(group: number, reason: string): FlotillaError<'ProposalDropped'> {
+  return new FlotillaError('ProposalDropped', {
+    message: `group ${group} did not take the proposal: ${reason}; it was not and will not be applied`,
+    details: { group, reason },
+  });
+}
+
+/** The proposal is in a log, and whether it will be applied cannot be known here. */
+export function outcomeUnknown(
+  group: number,
+  index: number | undefined,
+  why: string,
+  cause?: unknown,
+): FlotillaError<'ProposalOutcomeUnknown'> {
+  return new FlotillaError('ProposalOutcomeUnknown', {
+    message: `${why}; whether the proposal${index === undefined ? '' : ` at index ${index}`} of group ${group} will be applied is not known: read before trying again, or use a session`,
+    details: { group, ...(index === undefined ? {} : { index }) },
+    cause,
+  });
+}
+
+/** The node does not hold the group, or dropped it while the call waited. */
+export function groupNotFound(group: number): FlotillaError<'GroupNotFound'> {
+  return new FlotillaError('GroupNotFound', {
+    message: `this node holds no replica of group ${group}`,
+    details: { group },
+  });
+}
+
+/** The node stops; what was asked of it never reached a log. */
+export function shutdown(what: string): FlotillaError<'Shutdown'> {
+  return new FlotillaError('Shutdown', {
+    message: `the node stops; ${what} was aborted before it reached a log`,
+    details: {},
+    outcome: 'definite',
+  });
+}
+
+/** A loop is started once. */
+export function loopStartedTwice(state: string): FlotillaError<'InvalidArgument'> {
+  return new FlotillaError('InvalidArgument', {
+    message: 'a loop is started once',
+    details: { argument: 'start', reason: state },
+  });
+}
+
+/** A turn threw: a bug of the loop itself, for groups contain theirs. */
+export function turnThrew(cause: unknown): FlotillaError<'Internal'> {
+  const reason = cause instanceof Error ? cause.message : String(cause);
+  return new FlotillaError('Internal', {
+    message: `a turn of the loop threw: ${reason}; this node has left its groups`,
+    details: { reason },
+    cause,
+  });
+}
+
+/** The loop was not started, or is still recovering. */
+export function loopNotStarted(): FlotillaError<'NotReady'> {
+  return new FlotillaError('NotReady', {
+    message: 'the loop of these groups does not run yet: start it first',
+    details: { reason: 'loop not started' },
+  });
 }

@@ -3,19 +3,19 @@ import type { Runtime } from '@flotilla/runtime';
 import { systemRuntime } from '@flotilla/runtime/system';
 import type { NodeStorage } from '@flotilla/storage';
 import type { Transport } from '@flotilla/transport';
-import { checkProposal, checkWait, TIMED } from './options/argument-checks.js';
-import { LogGuard } from './log/log-guard.js';
-import { closeAll } from './close-all.js';
-import type { Proposed } from './group/completion-sink.js';
-import type { GroupLimits } from './group/group-limits.js';
-import type { GroupObserver, GroupTraceSink } from './group/group-observer.js';
-import type { GroupRules, GroupTiming } from './group/group-options.js';
-import type { GroupStatus, PeerProgress } from './group/group-status.js';
+import { closeAll } from './async/waits.js';
+import { argumentError } from './errors.js';
 import type { ConfChanged, WaitOptions } from './group-set/hosted-groups.js';
+import type { Proposed } from './group/completion-sink.js';
+import type { GroupObserver, GroupTraceSink } from './group/group-observer.js';
+import type { GroupLimits, GroupRules, GroupTiming } from './group/group-options.js';
+import type { GroupStatus, PeerProgress } from './group/group-status.js';
+import { LogGuard } from './log/log-guard.js';
+import { checkProposal, checkWait, TIMED } from './options/argument-checks.js';
 import type { SnapshotOptions } from './snapshot/snapshot-options.js';
 import type { ProposeOptions } from './standalone/leader-waits.js';
 import { confChangeOf, type MemberChange } from './standalone/member-change.js';
-import { checkNodeId, hashed, invalidArgument, ownAddress } from './standalone/members.js';
+import { checkNodeId, hashed, ownAddress } from './standalone/members.js';
 import type { ReplicaList } from './standalone/replica-list.js';
 import { claimFolder } from './standalone/standalone-catalog.js';
 import { StandaloneHost } from './standalone/standalone-node.js';
@@ -94,7 +94,7 @@ export class MultiRaft implements AsyncDisposable {
    */
   async start(): Promise<void> {
     if (this.#isStopped) throw stopped();
-    if (this.#isStarted) throw invalidArgument('start', 'a node starts once');
+    if (this.#isStarted) throw argumentError('start', 'a node starts once');
     this.#isStarted = true;
     try {
       const { storage, clusterId, runtime = systemRuntime } = this.#options;
@@ -128,7 +128,7 @@ export class MultiRaft implements AsyncDisposable {
   /** Replaces the list of nodes: connects to new ones and disconnects from those that are missing. @throws InvalidArgument if this node is missing */
   setMembers(members: ReadonlyMap<number, string>): void {
     const own = ownAddress(this.id, members);
-    if (own !== this.#members.get(this.id)) throw invalidArgument('members', 'the own address is fixed at start');
+    if (own !== this.#members.get(this.id)) throw argumentError('members', 'the own address is fixed at start');
     const { host } = this.#parts();
     this.#members.clear();
     for (const [id, address] of members) this.#members.set(id, address);
@@ -144,7 +144,7 @@ export class MultiRaft implements AsyncDisposable {
     checkGroup(group);
     check('voters', voters, LIST);
     for (const voter of voters) checkNodeId('voters', voter);
-    if (!voters.includes(this.id)) throw invalidArgument('voters', `must include this node, ${this.id}`);
+    if (!voters.includes(this.id)) throw argumentError('voters', `must include this node, ${this.id}`);
     const founders = [...new Set(voters)].sort((a, b) => a - b);
     const { host, replicas } = this.#parts();
     await replicas.add(group, founders, () => host.groups.addGroup(group, founders));
@@ -283,7 +283,7 @@ export class MultiRaft implements AsyncDisposable {
 
 function checkGroup(group: number): void {
   if (Number.isSafeInteger(group) && group >= 0) return;
-  throw invalidArgument('group', `must be an integer ≥ 0, got ${String(group)}`);
+  throw argumentError('group', `must be an integer ≥ 0, got ${String(group)}`);
 }
 
 function stopped(): FlotillaError<'Shutdown'> {

@@ -3,17 +3,17 @@ import type { Runtime } from '@flotilla/runtime';
 import { systemRuntime } from '@flotilla/runtime/system';
 import type { LogEngine, NodeStorage, SnapshotStore } from '@flotilla/storage';
 import type { Transport } from '@flotilla/transport';
-import { checkProposal, checkStateMachine, checkWait, TIMED } from './options/argument-checks.js';
-import { LogGuard } from './log/log-guard.js';
-import { closeAll } from './close-all.js';
-import type { GroupLimits } from './group/group-limits.js';
-import type { GroupObserver, GroupTraceSink } from './group/group-observer.js';
-import type { GroupRules, GroupTiming } from './group/group-options.js';
-import type { GroupStatus } from './group/group-status.js';
+import { closeAll } from './async/waits.js';
+import { argumentError } from './errors.js';
 import type { WaitOptions } from './group-set/hosted-groups.js';
+import type { GroupObserver, GroupTraceSink } from './group/group-observer.js';
+import type { GroupLimits, GroupRules, GroupTiming } from './group/group-options.js';
+import type { GroupStatus } from './group/group-status.js';
+import { LogGuard } from './log/log-guard.js';
+import { checkProposal, checkStateMachine, checkWait, TIMED } from './options/argument-checks.js';
 import type { SnapshotOptions } from './snapshot/snapshot-options.js';
 import type { ProposeOptions } from './standalone/leader-waits.js';
-import { clusterIdOf, invalidArgument, ownAddress } from './standalone/members.js';
+import { clusterIdOf, ownAddress } from './standalone/members.js';
 import { claimFolder } from './standalone/standalone-catalog.js';
 import { StandaloneHost } from './standalone/standalone-node.js';
 import { checkStandaloneOptions } from './standalone/standalone-options.js';
@@ -108,7 +108,7 @@ export class RaftNode implements AsyncDisposable {
    */
   async start(): Promise<void> {
     if (this.#isStopped) throw stopped();
-    if (this.#isStarted) throw invalidArgument('start', 'a node starts once');
+    if (this.#isStarted) throw argumentError('start', 'a node starts once');
     this.#isStarted = true;
     try {
       const founders = [...this.#options.members.keys()].sort((a, b) => a - b);
@@ -245,9 +245,9 @@ function checkParts({ storage, log, snapshots, transport, transports }: RaftNode
   const hasOld = log !== undefined && snapshots !== undefined;
   const hasAnyOld = log !== undefined || snapshots !== undefined;
   if (storage === undefined ? !hasOld : hasAnyOld)
-    throw invalidArgument('storage', 'give either storage, or log and snapshots');
+    throw argumentError('storage', 'give either storage, or log and snapshots');
   if ((transport === undefined) === (transports === undefined))
-    throw invalidArgument('transports', 'give either transports or transport');
+    throw argumentError('transports', 'give either transports or transport');
 }
 
 function stopped(): FlotillaError<'Shutdown'> {

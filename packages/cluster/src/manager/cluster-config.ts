@@ -10,7 +10,7 @@ import {
   text,
   withoutDefaults,
 } from '../host/options/config-setting.js';
-import { GROUP_LIMITS, type GroupLimits } from '../host/group/group-limits.js';
+import { GROUP_LIMITS, type GroupLimits } from '../host/group/group-options.js';
 import { CLUSTER_LEVEL } from './metadata/cluster-level.js';
 import { refuseOption } from '../host/options/option-checks.js';
 

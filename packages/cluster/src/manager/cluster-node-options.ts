@@ -4,9 +4,9 @@ import type { Catalog, LogEngine, NodeStorage, SnapshotStore } from '@flotilla/s
 import type { Transport } from '@flotilla/transport';
 import type { ClusterNodeConfig } from './cluster-config.js';
 import type { GroupObserver, GroupTraceSink } from '../host/group/group-observer.js';
-import { closeAll } from '../host/close-all.js';
+import { closeAll } from '../host/async/waits.js';
 import type { ClusterEventListener } from './observability/cluster-event.js';
-import { invalidArgument } from '../host/standalone/members.js';
+import { argumentError } from '../host/errors.js';
 import type { ReplaceRebalancerParts } from './rebalancer/rebalancer.js';
 import type { StateMachine } from '../host/state-machine.js';
 
@@ -72,5 +72,5 @@ export function nodeParts({ storage, ...options }: ClusterNodeOptions): NodePart
       closeAll([...(opened === undefined ? [] : [opened]), snapshots, catalog, ...transports]);
     return { ...options, log, snapshots, catalog, runtime, close };
   }
-  throw invalidArgument('storage', 'give either storage, or log, snapshots and catalog');
+  throw argumentError('storage', 'give either storage, or log, snapshots and catalog');
 }

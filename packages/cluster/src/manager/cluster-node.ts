@@ -14,8 +14,8 @@ import {
   canonicalAddress,
   type ClusterTopology,
   groupOfVshard,
-  type NodeMemory,
   METADATA_GROUP,
+  type NodeMemory,
   type RoutingTable,
 } from '@flotilla/routing';
 import type { SnapshotMark } from '@flotilla/storage';
@@ -23,11 +23,11 @@ import type { Connection } from '@flotilla/transport';
 import { checkChange, checkProposal, checkWait } from '../host/options/argument-checks.js';
 import { finishStaged } from './bootstrap/finish-staged.js';
 import { NodeCatalog, type NodeRecord } from './bootstrap/node-catalog.js';
-import { type CheckedClusterConfig, checkClusterConfig } from './cluster-config.js';
+import { checkClusterConfig, type CheckedClusterConfig } from './cluster-config.js';
 import { type ClusterNodeOptions, nodeParts } from './cluster-node-options.js';
-import type { Proposed, ProposalSink, ReadSink } from '../host/group/completion-sink.js';
+import type { ProposalSink, Proposed, ReadSink } from '../host/group/completion-sink.js';
 import type { GroupObserver } from '../host/group/group-observer.js';
-import type { GroupStatus, PeerProgress, ReachableVoters } from '../host/group/group-status.js';
+import type { GroupLoad, GroupStatus, PeerProgress, ReachableVoters } from '../host/group/group-status.js';
 import type { LifecycleState } from './lifecycle/lifecycle-state.js';
 import type { LifecycleListener } from './lifecycle/lifecycle.js';
 import type { Handover } from './leaders/leadership-handover.js';
@@ -38,7 +38,6 @@ import type { MetadataProposed } from './metadata/metadata-result.js';
 import type { HostedGroups, WaitOptions } from '../host/group-set/hosted-groups.js';
 import { NodeLife } from './node-lifecycle.js';
 import { registerClusterMetrics } from './observability/cluster-metrics.js';
-import type { GroupLoad } from '../host/group/group-load.js';
 import type { PendingSplit } from './metadata/metadata-state.js';
 import { MetricsRegistry } from './observability/metrics-registry.js';
 import { nodeStatusOf } from './observability/node-report.js';

@@ -1,7 +1,6 @@
-import { type ByteReader, type ByteWriter } from '@flotilla/bytes';
+import type { ByteReader, ByteWriter } from '@flotilla/bytes';
 import { type Codec, nothing } from '@flotilla/bytes/internal';
-import type { RequestKind } from '../host/peers/peer-requests.js';
-import { RequestId } from '../host/peers/request-ids.js';
+import { RequestId, type RequestKind } from '../host/peers/peer-requests.js';
 import { readIds, writeIds } from './metadata/id-list.js';
 import { readPins, writePins } from './metadata/cluster-change.js';
 import type { LeaderRequest } from './leaders/through-leader.js';

@@ -1,5 +1,6 @@
 import { toHex } from '@flotilla/bytes';
 import { type FlotillaError, isFlotillaError, toFlotillaError } from '@flotilla/errors';
+import { notReady } from '@flotilla/errors/internal';
 import type { LogEngine } from '@flotilla/storage';
 import type { Connection } from '@flotilla/transport';
 import { decodeHello, FrameKind, frameKind } from '@flotilla/wire';
@@ -12,7 +13,7 @@ import type { CheckedClusterConfig } from './cluster-config.js';
 import { ClusterMember } from './cluster-member.js';
 import type { NodeParts } from './cluster-node-options.js';
 import { Lifecycle } from './lifecycle/lifecycle.js';
-import { judgeLevel, removedFromCluster } from '../host/peers/hello-validation.js';
+import { validateLevel, removedFromCluster } from '../host/peers/hello-validation.js';
 import { PeerLinks } from '../host/peers/peer-links.js';
 import { PeerRequests, type RequestCarrier } from '../host/peers/peer-requests.js';
 import type { HeldGroup } from '../host/catalog/host-catalog.js';
@@ -25,7 +26,7 @@ import { EventCounts } from './observability/cluster-metrics.js';
 import { lifecycleDetail } from './observability/node-report.js';
 import type { NodeMemory } from '@flotilla/routing';
 import { ClientTraffic } from './rebalancer/client-traffic.js';
-import { nodeStops, notReady } from '../host/errors.js';
+import { nodeStops } from '../host/errors.js';
 
 /** A member that is not known here is asked for no longer than this (ms). */
 const PULL_TIMEOUT_MS = 1_000;
@@ -155,7 +156,7 @@ export class NodeLife {
     this.lifecycle.to({ phase: 'restarting' });
     if (this.view.state.topology.nodes.get(this.#nodeId)?.state === 'decommissioned')
       throw removedFromCluster(this.#nodeId);
-    judgeLevel(this.config.maxClusterLevel, this.#nodeId, { clusterLevel: this.view.state.level });
+    validateLevel(this.config.maxClusterLevel, this.#nodeId, { clusterLevel: this.view.state.level });
     await this.#becomeMember(this.#record.groups);
   }
 

@@ -5,7 +5,7 @@ import { type VirtualRuntime, VirtualWorld } from '@flotilla/runtime/virtual';
 import type { Connection, TlsIdentity } from '@flotilla/transport';
 import { MemoryNetwork } from '@flotilla/transport/memory';
 import { FrameKind, WIRE_VERSIONS } from '@flotilla/wire';
-import type { PeerEvent } from '../../src/host/peers/peer-event.js';
+import type { PeerEvent } from '../../src/host/peers/peer-network.js';
 import { PeerLinks } from '../../src/host/peers/peer-links.js';
 
 export const CLUSTER = 'aa'.repeat(16);

@@ -1,7 +1,12 @@
 import { type ConfState, ProgressState, Role } from '@flotilla/raft-core';
+import {
+  type GroupLoad,
+  type GroupStatus,
+  LOG_ENTRY_BYTES,
+  type PeerProgress,
+  type RoleName,
+} from '../group/group-status.js';
 import type { Group } from '../group/group.js';
-import type { GroupStatus, PeerProgress, RoleName } from '../group/group-status.js';
-import { type GroupLoad, LOG_ENTRY_BYTES } from '../group/group-load.js';
 
 /** The voters of both halves, ascending. */
 function votersOf(conf: ConfState): readonly number[] {

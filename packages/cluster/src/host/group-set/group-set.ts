@@ -1,14 +1,41 @@
-import type { FlotillaError } from '@flotilla/errors';
+import { FlotillaError } from '@flotilla/errors';
 import { Role } from '@flotilla/raft-core';
-import type { GroupHost, GroupOptions } from '../group/group-parts.js';
-import { Group } from '../group/group.js';
 import type { GroupLog, LogBytes } from '../group/group-log.js';
 import type { AppliedConfChange, GroupObserver, GroupTraceSink } from '../group/group-observer.js';
+import type { GroupHost, GroupOptions } from '../group/group-parts.js';
 import type { LeaderChange } from '../group/group-status.js';
+import { Group } from '../group/group.js';
 import type { StateMachine } from '../state-machine.js';
-import type { GroupDriver } from './group-driver.js';
-import type { GroupSpec } from './group-spec.js';
 import { Observers } from './observers.js';
+
+/**
+ * A group that this node holds, as its catalog lists it. What the log knows wins over `founders`, which only starts an
+ * empty log.
+ */
+export interface GroupSpec {
+  readonly group: number;
+  /** As in the routing table. Frames of another incarnation are refused. */
+  readonly incarnation: number;
+  /**
+   * The voters that the group is founded with, the same on all of them; they start with equal logs. Undefined: this
+   * node joins an existing group, with an empty log and an empty configuration, and learns both from the leader.
+   */
+  readonly founders: readonly number[] | undefined;
+}
+
+/** The loop that drives the groups, as they see it. */
+export interface GroupDriver {
+  /** Why no group can be opened; undefined while the loop runs. */
+  refusal(): FlotillaError | undefined;
+  /** Why nothing may be proposed to any group; undefined while the disk has room. */
+  proposalRefusal(): FlotillaError | undefined;
+  /** Something waits for a turn. */
+  wake(): void;
+  /** Writes the hard state even if only its commit index has changed. */
+  persistCommit(group: Group): void;
+  /** Drops what disk and snapshot store hold of the group; resolves when that is durable. */
+  drop(group: Group): Promise<void>;
+}
 
 /** Options shared by all groups of a set. */
 export type GroupDefaults = Pick<

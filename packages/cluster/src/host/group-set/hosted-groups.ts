@@ -2,31 +2,30 @@ import { FlotillaError } from '@flotilla/errors';
 import type { ConfChange, ConfChangeV2, ConfState } from '@flotilla/raft-core';
 import type { Runtime } from '@flotilla/runtime';
 import type { SnapshotMark } from '@flotilla/storage';
+import { untilAborted } from '../async/waits.js';
+import { groupNotFound, loopNotStarted } from '../errors.js';
 import type { AppliedOutcome } from '../group/applied-watermark.js';
 import type { ProposalSink, Proposed, ReadSink } from '../group/completion-sink.js';
-import type { HostAliveness } from '../group/quiescence.js';
-import { DEFAULT_GROUP_LIMITS, type GroupLimits } from '../group/group-limits.js';
-import type { GroupLoad } from '../group/group-load.js';
 import { EMPTY_LOG, GroupLog } from '../group/group-log.js';
 import type { GroupObserver, GroupTraceSink } from '../group/group-observer.js';
 import {
+  DEFAULT_GROUP_LIMITS,
   DEFAULT_GROUP_RULES,
   DEFAULT_GROUP_TIMING,
   DEFAULT_TICK_MS,
+  type GroupLimits,
   type GroupRules,
   type GroupTiming,
 } from '../group/group-options.js';
-import type { GroupStatus, PeerProgress } from '../group/group-status.js';
+import type { GroupLoad, GroupStatus, PeerProgress } from '../group/group-status.js';
 import type { Group } from '../group/group.js';
-import { groupNotFound } from '../group/refusals.js';
-import { wakingClock } from '../group/waking-clock.js';
+import type { HostAliveness } from '../group/quiescence.js';
+import { wakingClock } from '../group/read-lease.js';
+import { KeptVotes } from '../log/recovery.js';
 import type { StateMachine } from '../state-machine.js';
-import { loopNotStarted } from './group-driver.js';
-import { GroupSet } from './group-set.js';
-import type { GroupSpec } from './group-spec.js';
 import { groupLoadOf, groupStatusOf, progressOf } from './group-reports.js';
-import { KeptVotes } from './kept-votes.js';
-import { ProposalPromises, ReadPromises, untilAborted } from './promise-sinks.js';
+import { GroupSet, type GroupSpec } from './group-set.js';
+import { ProposalPromises, ReadPromises } from './promise-sinks.js';
 
 /** Where nodes can be dialled, for redirects. */
 export interface AddressBook {

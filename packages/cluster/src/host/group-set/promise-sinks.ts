@@ -1,7 +1,6 @@
 import type { FlotillaError } from '@flotilla/errors';
-import { onAbort } from '@flotilla/runtime';
-import type { Proposed, ProposalSink, ReadSink } from '../group/completion-sink.js';
-import { aborted } from '../errors.js';
+import { untilAborted } from '../async/waits.js';
+import type { ProposalSink, Proposed, ReadSink } from '../group/completion-sink.js';
 
 /**
  * Slots of promises: the promise API as a thin wrapper over the sinks, one promise a request. A slot is free again when
@@ -38,33 +37,6 @@ class PromiseSlots<T> {
 
 function ignore(): void {
   // The slot is free: nobody waits.
-}
-
-/** Waits for what `start` completes, until the signal aborts. */
-export function untilAborted<T>(
-  what: string,
-  signal: AbortSignal | undefined,
-  start: (resolve: (value: T) => void, reject: (error: unknown) => void) => void,
-): Promise<T> {
-  if (signal === undefined) return new Promise(start);
-  if (signal.aborted) return Promise.reject(gaveUp(what, signal));
-  return new Promise((resolve, reject) => {
-    const unwatch = onAbort(signal, () => reject(gaveUp(what, signal)));
-    start(
-      (value) => {
-        unwatch();
-        resolve(value);
-      },
-      (error) => {
-        unwatch();
-        reject(error);
-      },
-    );
-  });
-}
-
-function gaveUp(what: string, signal: AbortSignal): FlotillaError<'Aborted'> {
-  return aborted(`${what} that was sent may still take effect`, signal);
 }
 
 /** The sink of proposals made by promise. */

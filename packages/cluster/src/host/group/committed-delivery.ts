@@ -1,10 +1,20 @@
 import { invariant } from '@flotilla/errors';
-import type { ApplyWork, ConfState, Message, RawNode } from '@flotilla/raft-core';
+import {
+  type ApplyWork,
+  type ConfChange,
+  type ConfChangeV2,
+  type ConfState,
+  decodeConfChange,
+  decodeConfChangeV2,
+  type Entry,
+  EntryType,
+  type Message,
+  type RawNode,
+} from '@flotilla/raft-core';
 import type { SnapshotMark } from '@flotilla/storage';
 import type { StateMachine } from '../state-machine.js';
 import type { AppliedWatermark } from './applied-watermark.js';
 import { ApplyQueue, type Delivery } from './apply-queue.js';
-import { namedBy, readConfChange } from './conf-change-entry.js';
 import type { GroupLog } from './group-log.js';
 import type { GroupObserver } from './group-observer.js';
 import type { GroupRequests } from './group-requests.js';
@@ -182,4 +192,25 @@ export class CommittedDelivery {
     if (table.size > 0) table.passed(index, term);
     confChanges.applied(index, term, confState);
   }
+}
+
+/**
+ * The membership change that an entry holds.
+ *
+ * @throws InvariantViolation for bytes that are none: a committed entry that cannot be read stops its group, it is
+ * never skipped.
+ */
+function readConfChange(entry: Entry): ConfChange | ConfChangeV2 {
+  const change = entry.type === EntryType.ConfChange ? decodeConfChange(entry.data) : decodeConfChangeV2(entry.data);
+  invariant(
+    change.kind !== 'malformed',
+    () =>
+      `entry ${entry.index} of term ${entry.term} is not a membership change: ${change.kind === 'malformed' ? change.reason : ''}`,
+  );
+  return change;
+}
+
+/** The nodes that a change names, in its order. */
+function namedBy(change: ConfChange | ConfChangeV2): readonly number[] {
+  return change.kind === 'v1' ? [change.nodeId] : change.changes.map((single) => single.nodeId);
 }

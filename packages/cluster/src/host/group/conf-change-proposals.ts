@@ -1,6 +1,6 @@
-import type { ConfState } from '@flotilla/raft-core';
 import type { FlotillaError } from '@flotilla/errors';
-import { proposalDropped } from './refusals.js';
+import type { ConfState } from '@flotilla/raft-core';
+import { proposalDropped } from '../errors.js';
 
 /** Where the outcome of one membership change goes. */
 export interface ConfChangeSink {

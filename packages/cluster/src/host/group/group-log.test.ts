@@ -1,7 +1,7 @@
 import { type Entry, EntryType } from '@flotilla/raft-core';
-import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { GroupLog } from './group-log.js';
+import fc from 'fast-check';
 
 const CONF = { voters: [1], learners: [], votersOutgoing: [], learnersNext: [], autoLeave: false };
 

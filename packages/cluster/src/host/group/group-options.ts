@@ -1,4 +1,4 @@
-export { DEFAULT_GROUP_LIMITS, type GroupLimits } from './group-limits.js';
+import { defaultsOf, integer, type SettingsFor } from '../options/config-setting.js';
 
 /** Timing of elections, in ticks of the loop. */
 export interface GroupTiming {
@@ -23,3 +23,61 @@ export const DEFAULT_GROUP_TIMING: GroupTiming = { electionTicks: 10, heartbeatT
 
 /** Length of a tick, unless an option sets it. */
 export const DEFAULT_TICK_MS = 50;
+
+/** Bounds of one group. What would exceed them is refused with `Overloaded` or `LimitExceeded`. */
+export interface GroupLimits {
+  /** Bytes of one command. */
+  readonly proposalBytesMax: number;
+  /** Proposals that were accepted and have no outcome. */
+  readonly proposalsPendingMax: number;
+  /** Bytes of proposals that wait for the next turn. */
+  readonly proposalBytesQueuedMax: number;
+  /** Reads without an outcome. */
+  readonly readsPendingMax: number;
+  /** Bytes of log entries a leader accepts beyond what is committed. */
+  readonly uncommittedBytesMax: number;
+  /** Bytes of entries in one append message. */
+  readonly messageBytesMax: number;
+  /** Append messages in flight to one peer. */
+  readonly inflightMessagesMax: number;
+  /** Bytes of entries in flight to one peer. */
+  readonly inflightBytesMax: number;
+  /** Committed entries delivered to the state machine in one turn. */
+  readonly applyEntriesMax: number;
+  /** Bytes of committed entries delivered to the state machine in one turn. */
+  readonly applyBytesMax: number;
+  /**
+   * Bytes of log entries that all groups of the node hold in memory together. Groups take snapshots, and compact, early
+   * enough to stay below half of it. Commands that arrive faster than that are refused.
+   */
+  readonly nodeLogBytesMax: number;
+  /** Ticks until a read index that went to another leader is asked for again. */
+  readonly readRetryTicks: number;
+}
+
+const MIB = 1024 * 1024;
+
+/**
+ * A setting for each limit. Without one, a node with little memory keeps less of its logs there than `nodeLogBytesMax`
+ * says.
+ */
+export const GROUP_LIMITS: SettingsFor<GroupLimits> = {
+  proposalBytesMax: integer('largest command, in bytes', { min: 1, default: 4 * MIB }),
+  proposalsPendingMax: integer('commands in flight in a group', { min: 1, default: 16_384 }),
+  proposalBytesQueuedMax: integer('bytes of commands that wait for the next turn of a group', {
+    min: 1,
+    default: 32 * MIB,
+  }),
+  readsPendingMax: integer('reads in flight in a group', { min: 1, default: 65_536 }),
+  uncommittedBytesMax: integer('bytes that a leader accepts beyond what is committed', { min: 1, default: 128 * MIB }),
+  messageBytesMax: integer('bytes of entries in one message to a follower', { min: 1, default: MIB }),
+  inflightMessagesMax: integer('messages in flight to one follower', { min: 1, default: 256 }),
+  inflightBytesMax: integer('bytes in flight to one follower', { min: 1, default: 64 * MIB }),
+  applyEntriesMax: integer('entries applied in one turn', { min: 1, default: 4_096 }),
+  applyBytesMax: integer('bytes applied in one turn', { min: 1, default: 4 * MIB }),
+  nodeLogBytesMax: integer('bytes of log that all groups of the node hold in memory', { min: 1, default: 1024 * MIB }),
+  readRetryTicks: integer('ticks until a read that a leader did not answer is asked again', { min: 1, default: 4 }),
+};
+
+/** Defaults of GroupLimits. */
+export const DEFAULT_GROUP_LIMITS: GroupLimits = defaultsOf(GROUP_LIMITS) as GroupLimits;

@@ -1,12 +1,11 @@
 import type { TraceSink } from '@flotilla/raft-core';
 import type { StateMachine } from '../state-machine.js';
-import type { HostAliveness } from './quiescence.js';
-import type { GroupLimits } from './group-limits.js';
 import type { GroupLog } from './group-log.js';
 import type { GroupObserver } from './group-observer.js';
-import type { GroupRules, GroupTiming } from './group-options.js';
+import type { GroupLimits, GroupRules, GroupTiming } from './group-options.js';
 import type { RequestsHost } from './group-requests.js';
 import type { Group } from './group.js';
+import type { HostAliveness } from './quiescence.js';
 
 /** What a group needs from the set that holds it. */
 export interface GroupHost extends RequestsHost {

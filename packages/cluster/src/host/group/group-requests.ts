@@ -7,18 +7,18 @@ import {
   type RawNode,
   Role,
 } from '@flotilla/raft-core';
+import { notLeader, outcomeUnknown, overloaded, proposalDropped } from '../errors.js';
 import type { StateMachine } from '../state-machine.js';
 import type { ProposalSink, ReadSink } from './completion-sink.js';
 import { ConfChangeProposals, type ConfChangeSink } from './conf-change-proposals.js';
-import type { GroupLimits } from './group-limits.js';
 import type { GroupLog } from './group-log.js';
+import type { GroupLimits } from './group-options.js';
 import { LeadershipTransfers, type TransferSink } from './leadership-transfers.js';
 import { refusalOf } from './machine-checks.js';
 import { ProposalQueue } from './proposal-queue.js';
 import { ProposalTable } from './proposal-table.js';
 import type { ReadLease } from './read-lease.js';
 import { ReadQueue } from './read-queue.js';
-import { notLeader, outcomeUnknown, overloaded, proposalDropped } from './refusals.js';
 
 /** Small enough that the numbers of reads stay small integers for the engine. */
 const FIRST_CONTEXT_MAX = 2 ** 29;

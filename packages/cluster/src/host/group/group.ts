@@ -11,19 +11,18 @@ import {
   type StepResult,
 } from '@flotilla/raft-core';
 import type { SnapshotMark } from '@flotilla/storage';
+import { groupNotFound, groupStopped, outcomeUnknown, shutdown } from '../errors.js';
 import type { StateMachine } from '../state-machine.js';
 import { type AppliedOutcome, AppliedWatermark } from './applied-watermark.js';
 import { CommittedDelivery } from './committed-delivery.js';
-import { GroupClock } from './quiescence.js';
 import { groupCore } from './group-core.js';
-import type { GroupLimits } from './group-limits.js';
 import type { GroupLog } from './group-log.js';
-import type { GroupTiming } from './group-options.js';
+import type { GroupLimits, GroupTiming } from './group-options.js';
 import type { GroupHost, GroupOptions } from './group-parts.js';
 import { GroupRequests } from './group-requests.js';
 import { LostLog } from './lost-log.js';
+import { GroupClock } from './quiescence.js';
 import { ReadLease } from './read-lease.js';
-import { groupNotFound, groupStopped, outcomeUnknown, shutdown } from './refusals.js';
 
 /** Entries that a turn applies before it first reads the clock. */
 const FIRST_RUN_ENTRIES = 128;

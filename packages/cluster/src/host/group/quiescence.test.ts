@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { successionTicks } from './succession.js';
+import { successionTicks } from './quiescence.js';
 
 const waits = (successors: readonly number[], rotation: number) =>
   successors.map((node) => successionTicks(node, successors, rotation, 10));

@@ -1,8 +1,8 @@
 import { utf8Decode, utf8Encode } from '@flotilla/bytes';
 import { encodeHello, WIRE_VERSIONS } from '@flotilla/wire';
 import { describe, expect, test } from 'vitest';
-import { DEFAULT_LINK_TIMING } from './peer-links-options.js';
 import { addressOf, CLUSTER, LinkWorld } from '../../../test/world/link-world.js';
+import { DEFAULT_LINK_TIMING } from './peer-links-options.js';
 
 describe('what a node accepts', () => {
   test('a member that is not known here is asked what it knows, and let in once it is known', async () => {

@@ -5,11 +5,11 @@ import { type Hello, nextIncarnation } from '@flotilla/wire';
 import { describe, expect, test } from 'vitest';
 import {
   leftBehind,
-  judgeCertificate,
-  judgeClient,
-  judgeMember,
-  judgeRequestedId,
   type LocalIdentity,
+  validateCertificate,
+  validateClient,
+  validateMember,
+  validateRequestedId,
 } from './hello-validation.js';
 
 const local: LocalIdentity = {
@@ -55,7 +55,7 @@ function verdict(
   expected?: number,
 ): string {
   try {
-    judgeMember({ ...hello, ...changes }, { ...remote, ...from }, { ...local, ...own }, directory, expected);
+    validateMember({ ...hello, ...changes }, { ...remote, ...from }, { ...local, ...own }, directory, expected);
     return 'accepted';
   } catch (error) {
     return isFlotillaError(error) ? error.code : String(error);
@@ -137,41 +137,41 @@ describe('the certificate of who says hello', () => {
     ['a client with a certificate of a client', ['client.flotilla'], { role: 'client' }, /^accepted$/],
     ['a client with a certificate of a node', ['node-3.node.flotilla'], { role: 'client' }, /^accepted$/],
   ])('%s', (_, names, changes, expected) => {
-    expect(judged(() => judgeCertificate({ ...hello, ...changes }, showing(...names)))).toMatch(expected);
+    expect(judged(() => validateCertificate({ ...hello, ...changes }, showing(...names)))).toMatch(expected);
   });
 
   test('without TLS there is nothing to judge', () => {
-    expect(judged(() => judgeCertificate(hello, remote))).toBe('accepted');
-    expect(judged(() => judgeRequestedId(5, remote))).toBe('accepted');
+    expect(judged(() => validateCertificate(hello, remote))).toBe('accepted');
+    expect(judged(() => validateRequestedId(5, remote))).toBe('accepted');
   });
 
   test('a joiner becomes the node that its certificate names, or none', () => {
     const three = showing('node.flotilla', 'node-3.node.flotilla');
-    expect(judged(() => judgeRequestedId(3, three))).toBe('accepted');
-    expect(judged(() => judgeRequestedId(4, three))).toMatch(/^Unauthorized: .* node 4, .* node 3\b/);
-    expect(judged(() => judgeRequestedId(0, three))).toMatch(/^Unauthorized: .* any id, .* node 3\b/);
-    expect(judged(() => judgeRequestedId(0, showing('node.flotilla')))).toBe('accepted');
+    expect(judged(() => validateRequestedId(3, three))).toBe('accepted');
+    expect(judged(() => validateRequestedId(4, three))).toMatch(/^Unauthorized: .* node 4, .* node 3\b/);
+    expect(judged(() => validateRequestedId(0, three))).toMatch(/^Unauthorized: .* any id, .* node 3\b/);
+    expect(judged(() => validateRequestedId(0, showing('node.flotilla')))).toBe('accepted');
   });
 });
 
 describe('the hello of a client', () => {
   test('may not know the cluster, and must not take it for another', () => {
     const client: Hello = { ...hello, role: 'client', nodeId: 0, incarnation: undefined };
-    expect(() => judgeClient({ ...client, clusterId: undefined }, remote, local)).not.toThrow();
-    expect(() => judgeClient(client, remote, local)).not.toThrow();
-    expect(() => judgeClient({ ...client, clusterId: 'ff'.repeat(16) }, remote, local)).toThrow(/WrongCluster/);
+    expect(() => validateClient({ ...client, clusterId: undefined }, remote, local)).not.toThrow();
+    expect(() => validateClient(client, remote, local)).not.toThrow();
+    expect(() => validateClient({ ...client, clusterId: 'ff'.repeat(16) }, remote, local)).toThrow(/WrongCluster/);
   });
 
   test('may know the cluster from before it was recovered', () => {
     const client: Hello = { ...hello, role: 'client', nodeId: 0, incarnation: undefined };
     const recovered = { ...local, clusterId: nextIncarnation(local.clusterId!, (length) => new Uint8Array(length)) };
-    expect(() => judgeClient(client, remote, recovered)).not.toThrow();
-    expect(() => judgeClient({ ...client, clusterId: recovered.clusterId }, remote, local)).toThrow(/WrongCluster/);
+    expect(() => validateClient(client, remote, recovered)).not.toThrow();
+    expect(() => validateClient({ ...client, clusterId: recovered.clusterId }, remote, local)).toThrow(/WrongCluster/);
   });
 
   test('is refused by a restored node that does not serve yet, with the reason', () => {
     const waiting = { ...local, clusterId: undefined, unavailable: 'found another cluster' };
-    expect(() => judgeClient({ ...hello, role: 'client' }, remote, waiting)).toThrow(/NotReady.*another cluster/);
+    expect(() => validateClient({ ...hello, role: 'client' }, remote, waiting)).toThrow(/NotReady.*another cluster/);
   });
 });
 
@@ -183,7 +183,7 @@ describe('a cluster that was recovered without some of its members', () => {
     ['refuses them', { clusterId: former }, { clusterId: present }, 'the node at ws://127.0.0.1:7002'],
     ['is told apart by them', { clusterId: present }, { clusterId: former }, 'this node'],
   ])('%s, with a word on what to do', (_, theirs, ours, who) => {
-    expect(() => judgeMember({ ...hello, ...theirs }, remote, { ...local, ...ours }, directory)).toThrow(
+    expect(() => validateMember({ ...hello, ...theirs }, remote, { ...local, ...ours }, directory)).toThrow(
       `${who} belongs to cluster ${former}, which was recovered without it and is now ${present}`,
     );
   });

@@ -1,9 +1,9 @@
 import { toHex } from '@flotilla/bytes';
 import { FlotillaError } from '@flotilla/errors';
+import { notReady } from '@flotilla/errors/internal';
 import type { NodeInfo } from '@flotilla/routing';
 import { certificateClaims, type RemoteIdentity } from '@flotilla/transport';
 import { type Hello, isLaterIncarnation, understoodLevel } from '@flotilla/wire';
-import { notReady } from '../errors.js';
 
 /** The identity in this node's hello. */
 export interface LocalIdentity {
@@ -39,7 +39,7 @@ export type NodeDirectory = (id: number) => NodeInfo | undefined;
  * @throws NotReady if either side cannot tell yet (retry), WrongCluster, UnknownIncarnation, NodeIdCollision,
  * Unauthorized, UnexpectedResponse
  */
-export function judgeMember(
+export function validateMember(
   hello: Hello,
   remote: RemoteIdentity,
   local: LocalIdentity,
@@ -61,8 +61,8 @@ export function judgeMember(
       details: { from: remote.address },
     });
   }
-  judgePin(known, remote);
-  judgeLevel(understoodLevel(hello), nodeId, local);
+  validatePin(known, remote);
+  validateLevel(understoodLevel(hello), nodeId, local);
 }
 
 /**
@@ -71,7 +71,7 @@ export function judgeMember(
  *
  * @throws Unauthorized
  */
-export function judgeCertificate(hello: Hello, remote: RemoteIdentity): void {
+export function validateCertificate(hello: Hello, remote: RemoteIdentity): void {
   if (hello.role !== 'peer' || remote.tls === undefined) return;
   const claims = certificateClaims(remote.tls.names);
   if (claims.kind === 'other') {
@@ -89,7 +89,7 @@ export function judgeCertificate(hello: Hello, remote: RemoteIdentity): void {
  * @param node 0: one that joins
  * @throws IncompatibleVersion
  */
-export function judgeLevel(
+export function validateLevel(
   understood: number,
   node: number,
   { clusterLevel }: Pick<LocalIdentity, 'clusterLevel'>,
@@ -118,14 +118,14 @@ export function belowLevel(
  * @param id 0: any
  * @throws Unauthorized
  */
-export function judgeRequestedId(id: number, remote: RemoteIdentity): void {
+export function validateRequestedId(id: number, remote: RemoteIdentity): void {
   const claims = certificateClaims(remote.tls?.names ?? []);
   if (claims.kind !== 'node' || claims.nodeIds.length === 0 || claims.nodeIds.includes(id)) return;
   throw otherNode(remote.address, id, claims.nodeIds);
 }
 
 /** Judges whether a connection shows a key that is on record for its node. @throws Unauthorized */
-export function judgePin(known: NodeInfo, remote: RemoteIdentity): void {
+export function validatePin(known: NodeInfo, remote: RemoteIdentity): void {
   // A browser verifies the dialled host itself, and does not expose the key.
   if (known.spkiPins.length === 0 || remote.tlsUnseen === true) return;
   const shown = remote.tls === undefined ? undefined : toHex(remote.tls.spkiSha256);
@@ -147,7 +147,7 @@ export function isStranger(hello: Hello, local: LocalIdentity, directory: NodeDi
  *
  * @throws WrongCluster, NotReady
  */
-export function judgeClient(hello: Hello, remote: RemoteIdentity, local: LocalIdentity): void {
+export function validateClient(hello: Hello, remote: RemoteIdentity, local: LocalIdentity): void {
   if (local.unavailable !== undefined) throw notReady(local.unavailable);
   if (hello.clusterId === undefined || local.clusterId === undefined) return;
   if (isLaterIncarnation(local.clusterId, hello.clusterId)) return;

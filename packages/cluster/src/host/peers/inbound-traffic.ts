@@ -1,7 +1,7 @@
 import type { IncomingStream } from '@flotilla/transport';
 import { FrameKind } from '@flotilla/wire';
-import type { PeerEvents } from './peer-network.js';
 import { takesNoSnapshots } from './link-errors.js';
+import type { PeerEvents } from './peer-network.js';
 
 /**
  * Passes on what arrives from other nodes: Raft batches and snapshots to the loop once it is attached, all other frames

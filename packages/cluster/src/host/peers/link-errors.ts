@@ -1,5 +1,5 @@
 import { FlotillaError } from '@flotilla/errors';
-import { notReady } from '../errors.js';
+import { notReady } from '@flotilla/errors/internal';
 
 /** Nothing was sent, because there is no link to the node. */
 export function notConnected(node: number): FlotillaError<'Unreachable'> {

@@ -1,12 +1,12 @@
 import type { Connection, IncomingStream } from '@flotilla/transport';
 import type { Hello } from '@flotilla/wire';
 import { takesNoSnapshots } from './link-errors.js';
-import type { Requester } from './requester.js';
+import type { RequestSender } from './peer-requests.js';
 
 /** Where what arrives on a connection goes. */
 export interface MemberConnectionHost {
   frames(node: number, frames: readonly Uint8Array[]): void;
-  serve(from: Requester, body: Uint8Array, signal: AbortSignal): Promise<Uint8Array>;
+  serve(from: RequestSender, body: Uint8Array, signal: AbortSignal): Promise<Uint8Array>;
   snapshotStream(node: number, stream: IncomingStream): void;
   closed(member: MemberConnection, reason: string): void;
 }

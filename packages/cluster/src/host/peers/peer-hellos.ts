@@ -11,16 +11,16 @@ import {
 } from '@flotilla/wire';
 import {
   isStranger,
-  judgeCertificate,
-  judgeClient,
-  judgeLevel,
-  judgeMember,
-  judgePin,
   type LocalIdentity,
   type NodeDirectory,
   startedElsewhere,
+  validateCertificate,
+  validateClient,
+  validateLevel,
+  validateMember,
+  validatePin,
 } from './hello-validation.js';
-import type { PeerEvent } from './peer-event.js';
+import type { PeerEvent } from './peer-network.js';
 
 export interface PeerHellosOptions {
   /** Asked for each hello. */
@@ -63,7 +63,7 @@ export class PeerHellos {
         const closed = this.#options.closed();
         if (closed !== undefined) throw closed;
         const hello = decodeHello(bytes);
-        this.#told(hello.nodeId, remote.address, () => judgeCertificate(hello, remote));
+        this.#told(hello.nodeId, remote.address, () => validateCertificate(hello, remote));
         judge(hello, remote);
       },
       refusal: (error) => encodeRefusal(error),
@@ -78,17 +78,17 @@ export class PeerHellos {
       return { ...this.#own(), clusterId: clusterId ?? foundingId };
     };
     return this.#handshake(own, (hello, remote) => {
-      if (hello.role === 'client') judgeClient(hello, remote, this.#options.identity());
+      if (hello.role === 'client') validateClient(hello, remote, this.#options.identity());
       else if (hello.clusterId === undefined || this.isStranger(hello)) return;
       else this.judge(hello, remote);
     });
   }
 
-  /** Judges the hello of a member; see `judgeMember`. @param expected The node that was dialled; undefined: any */
+  /** Judges the hello of a member; see `validateMember`. @param expected The node that was dialled; undefined: any */
   judge(hello: Hello, remote: RemoteIdentity, expected?: number): void {
     const { identity, directory, latestStart } = this.#options;
     this.#told(hello.nodeId, remote.address, () => {
-      judgeMember(hello, remote, identity(), directory, expected);
+      validateMember(hello, remote, identity(), directory, expected);
       this.#options.checkMember?.(hello);
       const latest = latestStart(hello.nodeId);
       if (latest !== undefined && hello.hostEpoch < latest.hostEpoch)
@@ -106,8 +106,8 @@ export class PeerHellos {
     const known = directory(node);
     if (known === undefined) return;
     this.#told(node, remote.address, () => {
-      judgePin(known, remote);
-      judgeLevel(understood, node, identity());
+      validatePin(known, remote);
+      validateLevel(understood, node, identity());
     });
   }
 

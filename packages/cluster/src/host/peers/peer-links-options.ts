@@ -3,8 +3,8 @@ import type { Runtime } from '@flotilla/runtime';
 import type { Connection, Transport } from '@flotilla/transport';
 import type { Hello } from '@flotilla/wire';
 import type { LocalIdentity, NodeDirectory } from './hello-validation.js';
-import type { PeerEvent } from './peer-event.js';
-import type { Requester } from './requester.js';
+import type { PeerEvent } from './peer-network.js';
+import type { RequestSender } from './peer-requests.js';
 
 /** Options for `PeerLinks`. */
 export interface PeerLinksOptions {
@@ -14,7 +14,7 @@ export interface PeerLinksOptions {
   /** Asked for each hello. */
   readonly identity: () => LocalIdentity;
   /** Answers a request of another node; a rejection travels as an error. */
-  readonly serve: (from: Requester, body: Uint8Array, signal: AbortSignal) => Promise<Uint8Array>;
+  readonly serve: (from: RequestSender, body: Uint8Array, signal: AbortSignal) => Promise<Uint8Array>;
   /** A frame that is not a Raft batch: heartbeats and pushes. */
   readonly control: (node: number, frame: Uint8Array) => void;
   /**

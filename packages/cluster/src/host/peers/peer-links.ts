@@ -1,7 +1,7 @@
 import { type FlotillaError, toFlotillaError } from '@flotilla/errors';
 import type { Connection, Listener, OutgoingStream } from '@flotilla/transport';
 import type { Hello } from '@flotilla/wire';
-import type { PeerNetwork } from './peer-network.js';
+import { nodeStops } from '../errors.js';
 import { AcceptedConnections } from './accepted-connections.js';
 import { InboundTraffic } from './inbound-traffic.js';
 import { type JoinLink, openJoinLink } from './join-link.js';
@@ -11,8 +11,8 @@ import { MemberConnection, type MemberConnectionHost } from './member-connection
 import { PeerHellos } from './peer-hellos.js';
 import { type LinkedNode, type LinkReport, PeerLink } from './peer-link.js';
 import { type BreakKind, DEFAULT_LINK_TIMING, type PeerLinksOptions } from './peer-links-options.js';
+import type { PeerNetwork } from './peer-network.js';
 import { PeerTransports } from './peer-transports.js';
-import { nodeStops } from '../errors.js';
 
 /**
  * One connection to each known node of the cluster, kept alive: dialled by both sides, and where both dials meet, the

@@ -1,5 +1,4 @@
-import type { IncomingStream } from '@flotilla/transport';
-import type { SnapshotStreams } from '../snapshot/snapshot-sender.js';
+import type { IncomingStream, OutgoingStream } from '@flotilla/transport';
 
 /**
  * The connections to other nodes, as the loop uses them. Best effort: frames of one connection arrive in order or not
@@ -7,7 +6,7 @@ import type { SnapshotStreams } from '../snapshot/snapshot-sender.js';
  *
  * There is at most one usable connection a peer; which one, and when to dial again, is not the loop's business.
  */
-export interface PeerNetwork extends SnapshotStreams {
+export interface PeerNetwork {
   /** Called once, before anything is delivered. */
   attach(events: PeerEvents): void;
   /**
@@ -15,6 +14,8 @@ export interface PeerNetwork extends SnapshotStreams {
    * reports the peer unreachable to its groups. The bytes are not changed later.
    */
   send(node: number, frame: Uint8Array): boolean;
+  /** Opens a byte stream for a snapshot. Rejects with Unreachable, ConnectionClosed or Aborted. */
+  openSnapshotStream(node: number, header: Uint8Array, signal: AbortSignal): Promise<OutgoingStream>;
   /** The disk failed: break all connections at once, so that leadership moves. */
   breakAll(error: Error): void;
 }
@@ -38,3 +39,11 @@ export interface EpochMark {
   /** An epoch that arrived with a batch of another node; lower ones are ignored. */
   observe(epoch: number): void;
 }
+
+export type PeerEvent =
+  | { readonly name: 'peer.connected'; readonly peer: number; readonly address: string }
+  | { readonly name: 'peer.broken'; readonly peer: number; readonly reason: string }
+  /** A hello was refused, by either side. `peer` is 0 where the node behind the address is not known. */
+  | { readonly name: 'peer.refused'; readonly peer: number; readonly address: string; readonly error: string }
+  /** A request to another node failed. `group` is the group that it was about. */
+  | { readonly name: 'rpc.failed'; readonly group: number; readonly peer: number; readonly error: string };

@@ -2,9 +2,8 @@ import { FlotillaError } from '@flotilla/errors';
 import { VirtualWorld } from '@flotilla/runtime/virtual';
 import { WIRE_VERSIONS } from '@flotilla/wire';
 import { describe, expect, test } from 'vitest';
-import type { PeerEvent } from './peer-event.js';
-import type { Requester } from './requester.js';
-import { PeerRequests, type RequestKind } from './peer-requests.js';
+import type { PeerEvent } from './peer-network.js';
+import { PeerRequests, type RequestKind, type RequestSender } from './peer-requests.js';
 
 const number = {
   write: (writer: { varint(value: number): void }, value: number) => writer.varint(value),
@@ -21,7 +20,7 @@ const DOUBLE: RequestKind<number, number> = {
 const FENCED: RequestKind<number, number> = { ...DOUBLE, id: 201, name: 'fenced', fenced: true };
 const OPEN: RequestKind<number, number> = { ...DOUBLE, id: 202, name: 'open', open: true };
 
-const from = (node: number): Requester => ({
+const from = (node: number): RequestSender => ({
   node,
   remote: { address: 'mem://x', tls: undefined, loopback: true },
   hello: {

@@ -2,9 +2,41 @@ import { ByteReader, ByteWriter, MalformedBytes } from '@flotilla/bytes';
 import type { Codec } from '@flotilla/bytes/internal';
 import { decodeError, encodeError, FlotillaError, toFlotillaError } from '@flotilla/errors';
 import { type Runtime, withDeadline } from '@flotilla/runtime';
-import type { EpochMark } from './peer-network.js';
-import type { PeerEvent } from './peer-event.js';
-import type { Requester } from './requester.js';
+import type { RemoteIdentity } from '@flotilla/transport';
+import type { Hello } from '@flotilla/wire';
+import type { EpochMark, PeerEvent } from './peer-network.js';
+
+/** Numbers of the kinds of request between nodes, on the wire: stable, and never used again. */
+export const RequestId = {
+  Join: 1,
+  MetadataPropose: 2,
+  MetadataPull: 3,
+  LeaderAnnouncement: 4,
+  ChangeMembership: 5,
+  OpenReplica: 6,
+  Transfer: 7,
+  MemberCommand: 8,
+  ForwardMetadataPropose: 9,
+  ForwardMemberCommand: 10,
+  ForwardJoin: 11,
+  ForwardedJoin: 12,
+  ProposeToGroup: 13,
+  QuotaReport: 14,
+  NodeLoad: 15,
+  Rebalance: 16,
+  ForwardRebalance: 17,
+  CatchUp: 18,
+  ReplicaSurvey: 19,
+  NodeLoadWithMemory: 20,
+  VshardSizes: 21,
+} as const;
+
+export interface RequestSender {
+  /** 0: a node that is not a member yet, and may only ask to join. */
+  readonly node: number;
+  readonly hello: Hello;
+  readonly remote: RemoteIdentity;
+}
 
 /**
  * One kind of request between nodes: its number on the wire, which is stable, and the byte forms of question and
@@ -24,7 +56,7 @@ export interface RequestKind<Q, A> {
 }
 
 /** Answers one kind of request. A rejection travels as a typed error. */
-export type RequestHandler<Q, A> = (question: Q, from: Requester, signal: AbortSignal) => Promise<A>;
+export type RequestHandler<Q, A> = (question: Q, from: RequestSender, signal: AbortSignal) => Promise<A>;
 
 /** How requests leave. */
 export interface RequestCarrier {
@@ -56,7 +88,7 @@ export class PeerRequests {
   readonly #onEvent: ((event: PeerEvent) => void) | undefined;
   readonly #handlers = new Map<
     number,
-    (reader: ByteReader, epoch: number, from: Requester, signal: AbortSignal) => Promise<Uint8Array>
+    (reader: ByteReader, epoch: number, from: RequestSender, signal: AbortSignal) => Promise<Uint8Array>
   >();
 
   constructor(options: {
@@ -127,7 +159,7 @@ export class PeerRequests {
   }
 
   /** Answers a request that arrived. Never rejects. */
-  async serve(from: Requester, body: Uint8Array, signal: AbortSignal): Promise<Uint8Array> {
+  async serve(from: RequestSender, body: Uint8Array, signal: AbortSignal): Promise<Uint8Array> {
     try {
       const reader = new ByteReader(body);
       const version = reader.u8();

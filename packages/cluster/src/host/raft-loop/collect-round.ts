@@ -1,13 +1,13 @@
 import { invariant } from '@flotilla/errors';
 import { type AppendWork, type Message, MessageType, type Ready } from '@flotilla/raft-core';
 import type { Runtime } from '@flotilla/runtime';
-import type { Group } from '../group/group.js';
 import type { GroupSet } from '../group-set/group-set.js';
+import type { Group } from '../group/group.js';
 import type { AppendQueue } from '../log/append-queue.js';
-import type { ApplyRound } from './apply-round.js';
-import type { LearnerWatch } from './learner-watch.js';
-import type { LoopMetrics } from './loop-metrics.js';
 import type { LoopSnapshots } from '../snapshot/snapshots.js';
+import type { ApplyRound } from './apply-round.js';
+import type { LearnerWatch } from './learner-promotion.js';
+import type { LoopMetrics } from './loop-metrics.js';
 import type { Outbox } from './outbox.js';
 
 /** Where what is collected goes. */

@@ -1,16 +1,16 @@
 import { VirtualWorld } from '@flotilla/runtime/virtual';
 import { expect, test } from 'vitest';
-import { BUSY_SENDS, LINGER_MS, Lingering } from './delayed-send.js';
+import { BUSY_SENDS, DelayedSend, SEND_DELAY_MS } from './delayed-send.js';
 
 test('messages wait only on a busy node, and only until the timer', async () => {
   const world = new VirtualWorld({ seed: 1 });
   const whenDue: boolean[] = [];
-  const lingering: Lingering = new Lingering(world.createRuntime(), () => whenDue.push(lingering.mayWait()));
+  const lingering: DelayedSend = new DelayedSend(world.createRuntime(), () => whenDue.push(lingering.mayWait()));
   for (let sends = 1; sends <= BUSY_SENDS; sends++) {
     lingering.sent();
     expect(lingering.mayWait()).toBe(sends === BUSY_SENDS);
   }
-  await world.advance(LINGER_MS + 1);
+  await world.advance(SEND_DELAY_MS + 1);
   expect(whenDue).toEqual([false]);
   lingering.sent();
   expect(lingering.mayWait()).toBe(false);

@@ -3,9 +3,9 @@ import { type Message, MessageType } from '@flotilla/raft-core';
 import type { Runtime } from '@flotilla/runtime';
 import { decodeRaftBatch, type RaftBatch } from '@flotilla/wire';
 import type { GroupSet } from '../group-set/group-set.js';
+import type { EpochMark } from '../peers/peer-network.js';
 import { Inbox } from './inbox.js';
 import type { LoopMetrics } from './loop-metrics.js';
-import type { EpochMark } from '../peers/peer-network.js';
 
 /** Options for a `FrameIntake`. */
 export interface FrameIntakeParts {

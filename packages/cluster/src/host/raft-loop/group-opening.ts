@@ -1,12 +1,12 @@
 import type { GroupWrite, LogEngine, RecoveredGroup, StoredSnapshot } from '@flotilla/storage';
-import { EMPTY_LOG, GroupLog } from '../group/group-log.js';
-import type { GroupSpec } from '../group-set/group-spec.js';
+import { abortable } from '../async/waits.js';
+import type { GroupSpec } from '../group-set/group-set.js';
 import type { HostedGroups } from '../group-set/hosted-groups.js';
-import type { LoopSnapshots } from '../snapshot/snapshots.js';
-import { abortable } from '../snapshot/restore-attempts.js';
-import type { ForkedState, StateMachine } from '../state-machine.js';
+import { EMPTY_LOG, GroupLog } from '../group/group-log.js';
 import type { AppendQueue } from '../log/append-queue.js';
 import { planRecovery, type RecoveryPlan } from '../log/recovery.js';
+import type { LoopSnapshots } from '../snapshot/snapshots.js';
+import type { ForkedState, StateMachine } from '../state-machine.js';
 
 /** What was found on disk at start. */
 export interface RecoveryReport {

@@ -1,4 +1,6 @@
+import type { FlotillaError } from '@flotilla/errors';
 import type { ConfChange, ConfChangeV2, ConfState } from '@flotilla/raft-core';
+import type { Group } from '../group/group.js';
 
 /**
  * Decides on promotion of learners. The loop asks for a led group at most once a turn, only about a learner that has
@@ -22,4 +24,122 @@ export interface LearnerPromotion {
   ): ConfChange | ConfChangeV2 | 'later' | undefined;
   /** The change was proposed (`error` undefined) at `index`, or could not be, and is tried again on a later turn. */
   proposed?(group: number, learner: number, index: number, error: Error | undefined): void;
+}
+
+interface Watched {
+  /**
+   * Commit index at the last tick; undefined until there was one, and after a promotion was refused: it is offered
+   * again a tick later.
+   */
+  commitAtTick: number | undefined;
+  /** Learners that should not be promoted, as far as is known. */
+  readonly declined: Set<number>;
+  /** Learners that were caught up and active at the last check. */
+  caughtUp: ReadonlySet<number>;
+}
+
+/**
+ * Promotes learners that have caught up: at most one per group and turn, and never during another membership change.
+ *
+ * A learner has caught up if it has all entries that were committed one tick ago. The leader must also have committed
+ * in its own term, or its commit index may be far too low, as after a restart of all nodes.
+ */
+export class LearnerWatch {
+  readonly #promotion: LearnerPromotion;
+  readonly #watched = new Map<Group, Watched>();
+  #progressed: Group[] = [];
+
+  constructor(promotion: LearnerPromotion) {
+    this.#promotion = promotion;
+  }
+
+  /** Leadership or membership of the group changed: what was decided about its learners is void. */
+  forget(group: Group): void {
+    this.#watched.delete(group);
+  }
+
+  /** Offers all learners again. */
+  reconsider(): void {
+    for (const watched of this.#watched.values()) watched.declined.clear();
+  }
+
+  /** A tick passed for these led groups with learners. */
+  ticked(groups: ReadonlySet<Group>): void {
+    for (const group of groups) {
+      this.#consider(group);
+      this.#watch(group).commitAtTick = group.raw.commit;
+    }
+  }
+
+  /** A group made progress in this turn. */
+  progressed(group: Group): void {
+    this.#progressed.push(group);
+  }
+
+  /** Promotes what may be, of the groups that made progress and are led with a learner. */
+  run(groups: ReadonlySet<Group>): void {
+    if (this.#progressed.length === 0) return;
+    const progressed = this.#progressed;
+    this.#progressed = [];
+    for (const group of progressed) if (groups.has(group)) this.#consider(group);
+  }
+
+  #consider(group: Group): void {
+    const watched = this.#watch(group);
+    const { commitAtTick } = watched;
+    if (commitAtTick === undefined || !this.#mayChange(group)) return;
+    const isHeard = (node: number): boolean => group.isHeardOf(node);
+    const complete = group.confState.learners.filter((learner) => {
+      const match = group.raw.match(learner);
+      return match > 0 && match >= commitAtTick;
+    });
+    const caughtUp = complete.filter(isHeard);
+    // A learner that was declined alone may be promoted together with another.
+    if (caughtUp.some((learner) => !watched.caughtUp.has(learner))) watched.declined.clear();
+    watched.caughtUp = new Set(caughtUp);
+    for (const learner of complete) {
+      if (watched.declined.has(learner)) continue;
+      const change = this.#promotion.promote(group.id, learner, group.confState, isHeard, caughtUp);
+      if (change === 'later') {
+        // Asked again with whatever is heard next: at a tick, check-quorum may just have forgotten all. A group that
+        // sleeps hears nothing.
+        group.startClock();
+        continue;
+      }
+      if (change === undefined) {
+        watched.declined.add(learner);
+        continue;
+      }
+      group.requests.addConfChange(change, {
+        applied: (index) => this.#promotion.proposed?.(group.id, learner, index, undefined),
+        failed: (error: FlotillaError) => {
+          // Refused at once, as during a transfer of leadership, it would be proposed again in this very instant, for
+          // ever.
+          watched.commitAtTick = undefined;
+          this.#promotion.proposed?.(group.id, learner, 0, error);
+        },
+      });
+      return;
+    }
+  }
+
+  #mayChange(group: Group): boolean {
+    const { raw, requests, confState, log } = group;
+    return (
+      group.isLeader &&
+      requests.confChangesInFlight === 0 &&
+      raw.pendingConfIndex <= group.appliedIndex &&
+      confState.votersOutgoing.length === 0 &&
+      log.term(raw.commit) === raw.term
+    );
+  }
+
+  #watch(group: Group): Watched {
+    let watched = this.#watched.get(group);
+    if (watched === undefined) {
+      watched = { commitAtTick: undefined, declined: new Set(), caughtUp: new Set() };
+      this.#watched.set(group, watched);
+    }
+    return watched;
+  }
 }

@@ -1,11 +1,11 @@
 import { isFlotillaError } from '@flotilla/errors';
 import type { Message } from '@flotilla/raft-core';
 import { RaftBatchEncoder } from '@flotilla/wire';
-import type { Group } from '../group/group.js';
 import type { Observers } from '../group-set/observers.js';
-import type { Lingering } from './delayed-send.js';
-import type { LoopMetrics } from './loop-metrics.js';
+import type { Group } from '../group/group.js';
 import type { PeerNetwork } from '../peers/peer-network.js';
+import type { DelayedSend } from './delayed-send.js';
+import type { LoopMetrics } from './loop-metrics.js';
 
 interface PeerBatch {
   readonly node: number;
@@ -25,11 +25,11 @@ export class Outbox {
   readonly #peers: PeerNetwork;
   readonly #metrics: LoopMetrics;
   readonly #observers: Observers;
-  readonly #lingering: Lingering;
+  readonly #lingering: DelayedSend;
   readonly #batches = new Map<number, PeerBatch>();
   #filled: PeerBatch[] = [];
 
-  constructor(nodeId: number, peers: PeerNetwork, metrics: LoopMetrics, observers: Observers, lingering: Lingering) {
+  constructor(nodeId: number, peers: PeerNetwork, metrics: LoopMetrics, observers: Observers, lingering: DelayedSend) {
     this.#lingering = lingering;
     this.#observers = observers;
     this.#nodeId = nodeId;
@@ -37,7 +37,7 @@ export class Outbox {
     this.#metrics = metrics;
   }
 
-  /** Puts a message into the batch of its addressee. One that `canWait` may stay there for a moment: see `Lingering`. */
+  /** Puts a message into the batch of its addressee. One that `canWait` may stay there for a moment: see `DelayedSend`. */
   add(group: Group, message: Message, canWait: boolean = false): void {
     const batch = this.#batchFor(message.to);
     try {

@@ -2,9 +2,9 @@ import type { FlotillaError } from '@flotilla/errors';
 import type { Runtime } from '@flotilla/runtime';
 import type { LogEngine, SnapshotStore } from '@flotilla/storage';
 import type { HostedGroups } from '../group-set/hosted-groups.js';
+import type { EpochMark, PeerNetwork } from '../peers/peer-network.js';
 import type { SnapshotOptions } from '../snapshot/snapshot-options.js';
 import type { LearnerPromotion } from './learner-promotion.js';
-import type { EpochMark, PeerNetwork } from '../peers/peer-network.js';
 
 /** Options for a `RaftLoop`. Its owner closes `log`, `snapshots` and `peers`. */
 export interface RaftLoopOptions {

@@ -1,30 +1,27 @@
 import type { FlotillaError } from '@flotilla/errors';
 import type { Runtime } from '@flotilla/runtime';
 import type { LogEngine, LogEngineStats, SnapshotMark } from '@flotilla/storage';
+import { loopNotStarted, loopStartedTwice, nodeStops, turnThrew } from '../errors.js';
+import type { GroupDriver, GroupSpec } from '../group-set/group-set.js';
+import type { HostedGroups } from '../group-set/hosted-groups.js';
 import { DEFAULT_TICK_MS } from '../group/group-options.js';
 import type { Group } from '../group/group.js';
-import { type GroupDriver, loopNotStarted } from '../group-set/group-driver.js';
-import type { GroupSpec } from '../group-set/group-spec.js';
-import type { HostedGroups } from '../group-set/hosted-groups.js';
-import { nodeStops } from '../errors.js';
-import { FirstSnapshots } from '../snapshot/first-snapshots.js';
-import { LoopSnapshots } from '../snapshot/snapshots.js';
-import { SnapshotKeeper } from '../snapshot/snapshot-files.js';
 import { type AppendBatch, AppendQueue, type Release } from '../log/append-queue.js';
+import { DiskSilence } from '../log/disk-health.js';
+import { LogWriter } from '../log/log-writer.js';
+import type { EpochMark, PeerNetwork } from '../peers/peer-network.js';
+import { FirstSnapshots } from '../snapshot/first-snapshots.js';
+import { SnapshotKeeper } from '../snapshot/snapshot-files.js';
+import { LoopSnapshots } from '../snapshot/snapshots.js';
 import { ApplyRound } from './apply-round.js';
 import { CollectRound } from './collect-round.js';
-import { DiskSilence } from '../log/disk-health.js';
+import { DelayedSend } from './delayed-send.js';
 import { FrameIntake } from './frame-intake.js';
 import { openGroups, type OpeningPlaces, type RecoveryReport } from './group-opening.js';
-import type { LearnerPromotion } from './learner-promotion.js';
-import { LearnerWatch } from './learner-watch.js';
-import { Lingering } from './delayed-send.js';
-import { LogWriter } from '../log/log-writer.js';
-import { loopStartedTwice, turnThrew } from './loop-errors.js';
+import { type LearnerPromotion, LearnerWatch } from './learner-promotion.js';
 import { type LoopErrorKind, type LoopMetrics, newLoopMetrics } from './loop-metrics.js';
 import { LoopTicks } from './loop-ticks.js';
 import { Outbox } from './outbox.js';
-import type { EpochMark, PeerNetwork } from '../peers/peer-network.js';
 import type { RaftLoopOptions } from './raft-loop-options.js';
 
 const NO_EPOCH: EpochMark = { current: () => 0, observe: () => undefined };
@@ -111,7 +108,7 @@ export class RaftLoop implements AsyncDisposable {
         options.onRoom?.(error);
       },
     });
-    const lingering = new Lingering(this.#runtime, () => this.#wake());
+    const lingering = new DelayedSend(this.#runtime, () => this.#wake());
     this.#outbox = new Outbox(this.groups.nodeId, this.#peers, this.#metrics, this.groups.set.observers, lingering);
     this.#learners = new LearnerWatch(options.promotion ?? NO_PROMOTION);
     this.#snapshots = new LoopSnapshots({

@@ -8,10 +8,10 @@ import type { IncomingStream } from '@flotilla/transport';
 import { encodeSnapshotStreamHeader } from '@flotilla/wire';
 import { describe, expect, test, vi } from 'vitest';
 import { HostedGroups } from '../group-set/hosted-groups.js';
+import type { PeerEvents } from '../peers/peer-network.js';
 import { chunkHeader } from '../snapshot/chunk-framing.js';
 import { onlyVoters } from '../snapshot/staged-snapshot.js';
 import type { PinnedSnapshot, StateMachine } from '../state-machine.js';
-import type { PeerEvents } from '../peers/peer-network.js';
 import { RaftLoop } from './raft-loop.js';
 
 const MARK = { index: 5, term: 1, confState: onlyVoters([1, 2]) };

@@ -1,7 +1,7 @@
 import type { Runtime, Timer } from '@flotilla/runtime';
 import { encodeSessionEnvelope, type ExpiredSession } from '@flotilla/wire';
-import type { ProposalSink } from '../group/completion-sink.js';
 import type { HostedGroups } from '../group-set/hosted-groups.js';
+import type { ProposalSink } from '../group/completion-sink.js';
 import { SessionStateMachine } from './session-state-machine.js';
 
 /** Sessions that one proposal ends at most. */

@@ -2,8 +2,8 @@ import { ByteReader, ByteWriter, concat, MalformedBytes } from '@flotilla/bytes'
 import { FlotillaError } from '@flotilla/errors';
 import { NO_SPLITS, SplitHistory } from '@flotilla/routing';
 import { CLIENT_ID_BYTES } from '@flotilla/wire';
-import type { PinnedSnapshot } from '../state-machine.js';
 import { HeldFork } from '../split/held-fork.js';
+import type { PinnedSnapshot } from '../state-machine.js';
 import { type Session, type SessionLimits, SessionTable } from './session-table.js';
 
 /** First bytes of a snapshot of a group with sessions. The version of the form follows. */

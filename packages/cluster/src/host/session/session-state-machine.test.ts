@@ -1,11 +1,11 @@
 import { concat, utf8Decode, utf8Encode } from '@flotilla/bytes';
 import { encodeSessionEnvelope, type SessionEnvelope } from '@flotilla/wire';
-import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import type { Command, StateMachine } from '../state-machine.js';
 import { decodeSessionResult } from './session-result.js';
 import { SessionStateMachine } from './session-state-machine.js';
 import type { SessionLimits } from './session-table.js';
+import fc from 'fast-check';
 
 /** Counts: each command adds one; its result is the text and the count. */
 class Counter implements StateMachine {

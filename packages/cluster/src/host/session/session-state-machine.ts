@@ -1,15 +1,15 @@
 import { toHex } from '@flotilla/bytes';
 import { FlotillaError, isFlotillaError } from '@flotilla/errors';
+import { invalidArgument } from '@flotilla/errors/internal';
 import { NO_SPLITS, type Split, type SplitHistory } from '@flotilla/routing';
 import { decodeSessionEnvelope, type SessionCommand, type SessionEnvelope } from '@flotilla/wire';
-import { badRequest } from '../errors.js';
 import { applyChecked } from '../group/machine-checks.js';
-import type { Command, ForkedState, PinnedSnapshot, StateMachine } from '../state-machine.js';
 import { HeldFork } from '../split/held-fork.js';
+import { decodeSplitCommand, type SplitCommand } from '../split/split-command.js';
+import type { Command, ForkedState, PinnedSnapshot, StateMachine } from '../state-machine.js';
 import { EMPTY_RESULT, failedResult, okResult } from './session-result.js';
 import { readSessions, sessionSnapshot } from './session-snapshot.js';
 import { DEFAULT_SESSION_LIMITS, type Session, type SessionLimits, SessionTable } from './session-table.js';
-import { decodeSplitCommand, type SplitCommand } from '../split/split-command.js';
 
 /**
  * Bytes of results are brought below their bounds where an index passes a multiple of it: a place that the log decides, and not the
@@ -269,7 +269,10 @@ export function canFork(machine: StateMachine): machine is SessionStateMachine {
 
 /** The refusal to split a group whose state machine cannot fork. */
 export function cannotFork(): FlotillaError {
-  return badRequest('group', 'the group cannot be split: its state machine needs fork() and a SessionStateMachine');
+  return invalidArgument(
+    'group',
+    'the group cannot be split: its state machine needs fork() and a SessionStateMachine',
+  );
 }
 
 /**

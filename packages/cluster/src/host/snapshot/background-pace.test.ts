@@ -1,7 +1,8 @@
+import { concat } from '@flotilla/bytes';
 import { systemRuntime } from '@flotilla/runtime/system';
 import { VirtualWorld } from '@flotilla/runtime/virtual';
 import { expect, test } from 'vitest';
-import { BackgroundPace } from './background-pace.js';
+import { BackgroundPace, timeSlices } from './background-pace.js';
 
 /** The time that `jobs` need together for 100 steps each. */
 async function elapsedMs({ stepMs = 1, jobs = 1, isServing = true }): Promise<number> {
@@ -42,4 +43,33 @@ test('all jobs share that eighth', async () => {
 
 test('a pause of the process during a step causes no long rest', async () => {
   expect(await elapsedMs({ stepMs: 30_000 })).toBe(100 * 30_000 + 100 * 70);
+});
+
+const PIECE = Uint8Array.from({ length: 262_144 }, (_, at) => at % 251);
+
+/** The largest slice that a reader gets, which takes `msPerKiB` with or without blocking. */
+async function largestSlice(msPerKiB: number, how: 'blocks' | 'waits'): Promise<number> {
+  let nowMs = 0;
+  async function* pieces() {
+    yield* [PIECE, PIECE];
+  }
+  const slices: Uint8Array[] = [];
+  for await (const slice of timeSlices(pieces(), new BackgroundPace({ ...systemRuntime, now: () => nowMs }))) {
+    slices.push(slice);
+    nowMs += (msPerKiB * slice.length) / 1_024;
+    if (how === 'waits') await new Promise<void>((resolve) => systemRuntime.nextTurn(resolve));
+  }
+  const whole = concat(slices);
+  expect(whole.length).toBe(2 * PIECE.length);
+  expect(whole.every((byte, at) => byte === PIECE[at % PIECE.length])).toBe(true);
+  return Math.max(...slices.map(({ length }) => length));
+}
+
+test.each([
+  [0, 'blocks', 262_144],
+  [0.05, 'blocks', 16_384],
+  [5, 'blocks', 4_096],
+  [5, 'waits', 262_144],
+] as const)('a reader that takes %s ms per KiB and %s gets up to %s bytes', async (msPerKiB, how, bytes) => {
+  expect(await largestSlice(msPerKiB, how)).toBe(bytes);
 });

@@ -1,7 +1,7 @@
 import { concat } from '@flotilla/bytes';
-import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { chunkHeader, readChunks } from './chunk-framing.js';
+import fc from 'fast-check';
 
 function framed(chunks: readonly Uint8Array[]): Uint8Array {
   return concat(chunks.flatMap((chunk) => [chunkHeader(chunk), chunk]));

@@ -1,4 +1,4 @@
-import { ByteWriter, bulkCrc32c } from '@flotilla/bytes';
+import { bulkCrc32c, ByteWriter } from '@flotilla/bytes';
 import { FlotillaError } from '@flotilla/errors';
 
 /** Length and CRC32C of a chunk, each 4 bytes, little-endian. */

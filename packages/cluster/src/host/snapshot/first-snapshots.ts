@@ -1,8 +1,7 @@
 import type { SnapshotMark, StoredSnapshot } from '@flotilla/storage';
-import type { GroupDriver } from '../group-set/group-driver.js';
-import type { GroupSpec } from '../group-set/group-spec.js';
-import type { ForkedState } from '../state-machine.js';
+import type { GroupDriver, GroupSpec } from '../group-set/group-set.js';
 import { type OpeningPlaces, openPrepared, prepareOpening } from '../raft-loop/group-opening.js';
+import type { ForkedState } from '../state-machine.js';
 
 /** The state with which a group starts. All its founders have the same. */
 export interface FirstSnapshot {

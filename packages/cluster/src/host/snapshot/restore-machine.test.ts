@@ -1,5 +1,5 @@
-import { MemoryFiles } from '@flotilla/storage/memory';
 import { FileSnapshotStore } from '@flotilla/storage';
+import { MemoryFiles } from '@flotilla/storage/memory';
 import { expect, test } from 'vitest';
 import type { StateMachine } from '../state-machine.js';
 import { restoreMachine } from './restore-machine.js';

@@ -3,20 +3,19 @@ import type { Runtime, Timer } from '@flotilla/runtime';
 import type { SnapshotMark, SnapshotStore, StoredSnapshot } from '@flotilla/storage';
 import type { IncomingStream } from '@flotilla/transport';
 import type { SnapshotStreamHeader } from '@flotilla/wire';
+import type { PeerNetwork } from '../peers/peer-network.js';
 import type { PinnedSnapshot, StateMachine } from '../state-machine.js';
-import { BackgroundPace } from './background-pace.js';
-import { restoreInAttempts } from './restore-attempts.js';
-import { restoreMachine } from './restore-machine.js';
+import { BackgroundPace, timeSlices } from './background-pace.js';
+import { restoreInAttempts, restoreMachine } from './restore-machine.js';
 import { DEFAULT_SNAPSHOT_OPTIONS, nodeLogBounds, type SnapshotOptions } from './snapshot-options.js';
 import { type Received, SnapshotReceiver } from './snapshot-receiver.js';
-import { type SnapshotRequest, SnapshotSender, type SnapshotStreams, type TransferEnd } from './snapshot-sender.js';
-import { timeSlices } from './time-slices.js';
+import { type SnapshotRequest, SnapshotSender, type TransferEnd } from './snapshot-sender.js';
 
 /** Options for a `SnapshotKeeper`. */
 export interface SnapshotKeeperOptions {
   readonly runtime: Runtime;
   readonly store: SnapshotStore;
-  readonly peers: SnapshotStreams;
+  readonly peers: PeerNetwork;
   readonly options?: Partial<SnapshotOptions> | undefined;
   /** Aborts when the loop stops or fails. After that, the store is not changed. */
   readonly signal: AbortSignal;

@@ -8,12 +8,12 @@ import {
   type SnapshotStreamAnswer,
   type SnapshotStreamHeader,
 } from '@flotilla/wire';
-import type { Group } from '../group/group.js';
-import { overloaded } from '../group/refusals.js';
+import { Exclusive, Lanes } from '../async/task-queues.js';
+import { overloaded } from '../errors.js';
 import type { GroupSet } from '../group-set/group-set.js';
+import type { Group } from '../group/group.js';
 import type { AppendQueue } from '../log/append-queue.js';
 import type { EpochMark } from '../peers/peer-network.js';
-import { Exclusive, Lanes } from '../async/task-queues.js';
 import type { SnapshotKeeper } from './snapshot-files.js';
 
 /** Options for `SnapshotInstallation`. */

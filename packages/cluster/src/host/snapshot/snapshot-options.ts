@@ -1,6 +1,6 @@
 import type { HostMemory } from '@flotilla/runtime';
-import { DEFAULT_GROUP_LIMITS } from '../group/group-limits.js';
-import { LOG_ENTRY_BYTES } from '../group/group-load.js';
+import { DEFAULT_GROUP_LIMITS } from '../group/group-options.js';
+import { LOG_ENTRY_BYTES } from '../group/group-status.js';
 import { DEFAULT_SNAPSHOT_POLICY, type SnapshotPolicy } from './snapshot-policy.js';
 
 /** How snapshots are taken and carried. */

@@ -8,18 +8,12 @@ import {
   type SnapshotStreamAnswer,
   type SnapshotStreamHeader,
 } from '@flotilla/wire';
-import type { OutgoingStream } from '@flotilla/transport';
-import type { Group } from '../group/group.js';
-import { chunkHeader } from './chunk-framing.js';
 import { Lanes } from '../async/task-queues.js';
+import type { Group } from '../group/group.js';
+import type { PeerNetwork } from '../peers/peer-network.js';
+import { chunkHeader } from './chunk-framing.js';
 import type { SnapshotOptions } from './snapshot-options.js';
 import { Throttle, transferAborted, within } from './throttle.js';
-
-/** Opens byte streams to other nodes. */
-export interface SnapshotStreams {
-  /** Rejects with Unreachable, ConnectionClosed or Aborted. */
-  openSnapshotStream(node: number, header: Uint8Array, signal: AbortSignal): Promise<OutgoingStream>;
-}
 
 /** A leader's MsgSnap: its receiver needs a snapshot. */
 export interface SnapshotRequest {
@@ -33,7 +27,7 @@ export interface SnapshotRequest {
 export interface SnapshotSenderParts {
   readonly runtime: Runtime;
   readonly store: SnapshotStore;
-  readonly peers: SnapshotStreams;
+  readonly peers: PeerNetwork;
   readonly options: SnapshotOptions;
   /** The newest complete snapshot of a group. */
   newest(group: number): StoredSnapshot | undefined;

@@ -1,14 +1,14 @@
 import { FlotillaError, invariant } from '@flotilla/errors';
 import type { Runtime } from '@flotilla/runtime';
 import type { SnapshotMark } from '@flotilla/storage';
+import { type Exclusive, Lanes } from '../async/task-queues.js';
 import type { Group } from '../group/group.js';
 import { pinChecked } from '../group/machine-checks.js';
-import { type Exclusive, Lanes } from '../async/task-queues.js';
+import type { AppendQueue } from '../log/append-queue.js';
 import { ShrunkStates } from '../snapshot/shrunk-states.js';
-import { snapshotAborted, type SnapshotKeeper } from './snapshot-files.js';
 import { cutBehind, isSnapshotDue, sharedPolicy, type SnapshotPolicy } from '../snapshot/snapshot-policy.js';
 import type { PinnedSnapshot } from '../state-machine.js';
-import type { AppendQueue } from '../log/append-queue.js';
+import { snapshotAborted, type SnapshotKeeper } from './snapshot-files.js';
 
 /** Bytes of commands that stay in the log when it is released. */
 const RELEASED_LOG_BYTES = 65_536;

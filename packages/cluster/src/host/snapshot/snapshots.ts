@@ -3,14 +3,14 @@ import { createMessage, type Message, MessageType, type Snapshot } from '@flotil
 import type { Runtime } from '@flotilla/runtime';
 import type { SnapshotMark, StoredSnapshot } from '@flotilla/storage';
 import type { IncomingStream } from '@flotilla/transport';
-import type { Group } from '../group/group.js';
-import { groupNotFound } from '../group/refusals.js';
-import type { GroupSet } from '../group-set/group-set.js';
 import { Exclusive } from '../async/task-queues.js';
-import type { SnapshotKeeper } from './snapshot-files.js';
-import type { PinnedSnapshot, StateMachine } from '../state-machine.js';
+import { groupNotFound } from '../errors.js';
+import type { GroupSet } from '../group-set/group-set.js';
+import type { Group } from '../group/group.js';
 import type { AppendQueue } from '../log/append-queue.js';
 import type { EpochMark } from '../peers/peer-network.js';
+import type { PinnedSnapshot, StateMachine } from '../state-machine.js';
+import type { SnapshotKeeper } from './snapshot-files.js';
 import { SnapshotInstallation } from './snapshot-installer.js';
 import { SnapshotTaking } from './snapshot-taker.js';
 

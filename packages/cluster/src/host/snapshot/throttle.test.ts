@@ -1,7 +1,7 @@
+import { delay } from '@flotilla/runtime';
 import { VirtualWorld } from '@flotilla/runtime/virtual';
 import { describe, expect, test } from 'vitest';
 import { Exclusive, Lanes } from '../async/task-queues.js';
-import { delay } from '@flotilla/runtime';
 import { Throttle, transferAborted, within } from './throttle.js';
 
 describe('Throttle', () => {

@@ -1,7 +1,7 @@
 import type { FlotillaError } from '@flotilla/errors';
-import { groupNotFound, shutdown } from '../group/refusals.js';
+import { untilAborted } from '../async/waits.js';
+import { groupNotFound, shutdown } from '../errors.js';
 import type { HostedGroups, WaitOptions } from '../group-set/hosted-groups.js';
-import { untilAborted } from '../group-set/promise-sinks.js';
 
 /** Options for `propose` and `read`. */
 export interface ProposeOptions extends WaitOptions {

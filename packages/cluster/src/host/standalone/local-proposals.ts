@@ -1,7 +1,7 @@
 import type { FlotillaError } from '@flotilla/errors';
 import { DeadlineSweep, type Runtime } from '@flotilla/runtime';
-import type { ProposalSink, Proposed } from '../group/completion-sink.js';
 import type { HostedGroups } from '../group-set/hosted-groups.js';
+import type { ProposalSink, Proposed } from '../group/completion-sink.js';
 
 /** A proposal to a group that this node leads. */
 export interface LocalProposal {

@@ -1,5 +1,6 @@
 import { ConfChangeTransition, ConfChangeType, type ConfChangeV2 } from '@flotilla/raft-core';
-import { checkNodeId, invalidArgument } from './members.js';
+import { argumentError } from '../errors.js';
+import { checkNodeId } from './members.js';
 
 /** One step of a membership change. */
 export type MemberChange =
@@ -21,14 +22,14 @@ const KINDS = {
  * @throws InvalidArgument
  */
 export function confChangeOf(changes: readonly MemberChange[]): ConfChangeV2 {
-  if (changes.length === 0) throw invalidArgument('changes', 'must name at least one member');
+  if (changes.length === 0) throw argumentError('changes', 'must name at least one member');
   return {
     kind: 'v2',
     transition: ConfChangeTransition.Auto,
     changes: changes.map((change) => {
       const entry = (Object.entries(change) as [keyof typeof KINDS, number][])[0];
       if (entry === undefined || !Object.hasOwn(KINDS, entry[0]))
-        throw invalidArgument('changes', 'each must be { addVoter }, { addLearner } or { remove }');
+        throw argumentError('changes', 'each must be { addVoter }, { addLearner } or { remove }');
       checkNodeId('changes', entry[1]);
       return { type: KINDS[entry[0]], nodeId: entry[1] };
     }),

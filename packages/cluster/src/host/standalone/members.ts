@@ -1,5 +1,6 @@
 import { crc32c, toHex, utf8Encode } from '@flotilla/bytes';
-import { badArgument, check, FlotillaError, record, shown, TEXT } from '@flotilla/errors';
+import { badArgument, check, record, shown, TEXT } from '@flotilla/errors';
+import { argumentError } from '../errors.js';
 
 /**
  * The address of `id` among the members.
@@ -13,14 +14,14 @@ export function ownAddress(id: number, members: ReadonlyMap<number, string>): st
   }
   checkNodeId('id', id);
   const address = members.get(id);
-  if (address === undefined) throw invalidArgument('id', `node ${id} is not among the members`);
+  if (address === undefined) throw argumentError('id', `node ${id} is not among the members`);
   return address;
 }
 
 /** @throws InvalidArgument */
 export function checkNodeId(argument: string, id: number): void {
   if (Number.isSafeInteger(id) && id >= 1) return;
-  throw invalidArgument(argument, `a node id must be an integer ≥ 1, got ${shown(id)}`);
+  throw argumentError(argument, `a node id must be an integer ≥ 1, got ${shown(id)}`);
 }
 
 /** A cluster id made from the member ids: the same on all members, whatever the order in which they list each other. */
@@ -35,9 +36,4 @@ export function hashed(text: string): string {
   const view = new DataView(bytes.buffer);
   for (let at = 0; at < 16; at += 4) view.setUint32(at, crc32c(encoded, at + 1));
   return toHex(bytes);
-}
-
-/** An argument that breaks a rule. */
-export function invalidArgument(argument: string, reason: string): FlotillaError<'InvalidArgument'> {
-  return new FlotillaError('InvalidArgument', { message: `${argument}: ${reason}`, details: { argument, reason } });
 }

@@ -1,6 +1,5 @@
 import type { Proposed } from '../group/completion-sink.js';
-import type { RequestKind } from '../peers/peer-requests.js';
-import { RequestId } from '../peers/request-ids.js';
+import { RequestId, type RequestKind } from '../peers/peer-requests.js';
 
 /** A command for one group. */
 export interface ForwardedProposal {

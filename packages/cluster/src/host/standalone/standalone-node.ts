@@ -4,13 +4,18 @@ import { type Deadline, delay, type Runtime, withDeadline } from '@flotilla/runt
 import type { LogEngine, SnapshotStore } from '@flotilla/storage';
 import type { Transport } from '@flotilla/transport';
 import { FrameKind, frameKind, type Hello, WIRE_VERSIONS } from '@flotilla/wire';
-import type { Proposed } from '../group/completion-sink.js';
-import type { GroupLimits } from '../group/group-limits.js';
-import type { GroupObserver, GroupTraceSink } from '../group/group-observer.js';
-import { DEFAULT_GROUP_TIMING, DEFAULT_TICK_MS, type GroupRules, type GroupTiming } from '../group/group-options.js';
-import type { GroupSpec } from '../group-set/group-spec.js';
+import { untilAborted } from '../async/waits.js';
+import type { GroupSpec } from '../group-set/group-set.js';
 import { HostedGroups } from '../group-set/hosted-groups.js';
-import { untilAborted } from '../group-set/promise-sinks.js';
+import type { Proposed } from '../group/completion-sink.js';
+import type { GroupObserver, GroupTraceSink } from '../group/group-observer.js';
+import {
+  DEFAULT_GROUP_TIMING,
+  DEFAULT_TICK_MS,
+  type GroupLimits,
+  type GroupRules,
+  type GroupTiming,
+} from '../group/group-options.js';
 import { type HostLiveness, livenessTiming } from '../peers/host-liveness.js';
 import { PeerLinks } from '../peers/peer-links.js';
 import { PeerRequests } from '../peers/peer-requests.js';

@@ -1,6 +1,5 @@
 import { record } from '@flotilla/errors';
-import { DEFAULT_GROUP_LIMITS } from '../group/group-limits.js';
-import { DEFAULT_GROUP_RULES, DEFAULT_GROUP_TIMING } from '../group/group-options.js';
+import { DEFAULT_GROUP_LIMITS, DEFAULT_GROUP_RULES, DEFAULT_GROUP_TIMING } from '../group/group-options.js';
 import { booleanOption, integerOption, knownOptions, refuseOption } from '../options/option-checks.js';
 import { DEFAULT_SNAPSHOT_OPTIONS } from '../snapshot/snapshot-options.js';
 import { DEFAULT_SNAPSHOT_POLICY } from '../snapshot/snapshot-policy.js';

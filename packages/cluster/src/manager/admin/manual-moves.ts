@@ -1,4 +1,5 @@
 import { FlotillaError, toFlotillaError } from '@flotilla/errors';
+import { invalidArgument, notReady } from '@flotilla/errors/internal';
 import {
   groupOfVshard,
   leavingHalf,
@@ -19,7 +20,6 @@ import { checkSplit, isAtRest, targetOf } from '../metadata/split-changes.js';
 import { type LeaderFinder, throughLeader } from '../leaders/through-leader.js';
 import type { ReplicaCommands } from '../placement/replica-commands.js';
 import type { WaitOptions } from '../../host/group-set/hosted-groups.js';
-import { badRequest, notReady } from '../../host/errors.js';
 import { cannotFork } from '../../host/session/session-state-machine.js';
 import { untilSeen } from '../../host/async/waits.js';
 import type { LoadProvider } from '../rebalancer/load-provider.js';
@@ -114,7 +114,7 @@ export class ManualMoves {
     const full = voters.find((node) => totalsOn(loads, node, group)?.isShortOfMemory === true);
     if (full !== undefined) {
       const why = `node ${full} has no memory for a second copy of it. Add servers or memory, or delete keys`;
-      throw badRequest('group', `group ${group} cannot be split: ${why}`);
+      throw invalidArgument('group', `group ${group} cannot be split: ${why}`);
     }
     if (replicas.length * 2 > voters.length) return;
     throw notReady(`group ${group} cannot be split now: ${replicas.length} of ${voters.length} voters reachable`);
@@ -235,7 +235,7 @@ export class ManualMoves {
 function checkClients(group: number, loads: readonly NodeLoad[]): void {
   const nodes = loads.flatMap(({ node, hasOldClients }) => (hasOldClients === true ? node : []));
   if (nodes.length === 0) return;
-  throw badRequest(
+  throw invalidArgument(
     'force',
     `group ${group} was not split: a client of release 0.1 has connected to node ${nodes.join(', ')} since ` +
       'its start. A split cannot be undone, and breaks the scans and watches of such clients. Upgrade them, then ' +
@@ -251,20 +251,23 @@ function partlyDone(done: readonly string[], error: FlotillaError): FlotillaErro
 }
 
 function sorted(vshards: readonly number[]): number[] {
-  if (!Array.isArray(vshards)) throw badRequest('vshards', `vshards must be an array, got ${typeof vshards}`);
+  if (!Array.isArray(vshards)) throw invalidArgument('vshards', `vshards must be an array, got ${typeof vshards}`);
   for (const vshard of vshards) checkVshard(vshard);
   return [...new Set<number>(vshards)].sort((a, b) => a - b);
 }
 
 function checkVshard(vshard: number): void {
   if (Number.isInteger(vshard) && vshard >= 0 && vshard < VSHARD_COUNT) return;
-  throw badRequest('vshard', `a vShard must be an integer from 0 to ${VSHARD_COUNT - 1}, got ${String(vshard)}`);
+  throw invalidArgument('vshard', `a vShard must be an integer from 0 to ${VSHARD_COUNT - 1}, got ${String(vshard)}`);
 }
 
 function checkHome({ topology }: MetadataState, loads: readonly NodeLoad[], node: number): void {
   const info = topology.nodes.get(node);
   if (info?.state !== 'active' || !info.voter || info.addresses.length === 0) {
-    throw badRequest('node', `node must be an active member that can vote and has an address, got ${String(node)}`);
+    throw invalidArgument(
+      'node',
+      `node must be an active member that can vote and has an address, got ${String(node)}`,
+    );
   }
   if (!loads.some((load) => load.node === node)) throw notReady(`node ${node} is not reachable`);
 }

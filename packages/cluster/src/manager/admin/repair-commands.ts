@@ -1,4 +1,5 @@
 import { FlotillaError } from '@flotilla/errors';
+import { notReady } from '@flotilla/errors/internal';
 import { hasQuorum, METADATA_GROUP } from '@flotilla/routing';
 import { delay, type Runtime } from '@flotilla/runtime';
 import type { Peers } from '../peers.js';
@@ -10,7 +11,6 @@ import type { MetadataState } from '../metadata/metadata-state.js';
 import { type GroupRepair, REPAIR_LEVEL, repairOf } from '../metadata/repair-changes.js';
 import type { HostedGroups, WaitOptions } from '../../host/group-set/hosted-groups.js';
 import type { LoadProvider } from '../rebalancer/load-provider.js';
-import { notReady } from '../../host/errors.js';
 import { repairEntry } from '../repair/repair-entry.js';
 import { describeRepairs, planRepair, type RepairedGroup, type RepairPlan } from '../repair/repair-plan.js';
 import { REPLICA_SURVEY, type SurveyedReplica, surveyReplicas } from '../repair/replica-survey.js';

@@ -1,7 +1,6 @@
 import type { Codec } from '@flotilla/bytes/internal';
 import type { AdmissionRequest } from '@flotilla/routing';
-import type { RequestKind } from '../../host/peers/peer-requests.js';
-import { RequestId } from '../../host/peers/request-ids.js';
+import { RequestId, type RequestKind } from '../../host/peers/peer-requests.js';
 import { readIds, writeIds } from '../metadata/id-list.js';
 import { readAdmissionRequest, readPins, writeAdmissionRequest, writePins } from '../metadata/cluster-change.js';
 import { decodeMetadataState, encodeMetadataState, type MetadataState } from '../metadata/metadata-state.js';

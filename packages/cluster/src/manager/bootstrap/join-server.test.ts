@@ -2,7 +2,7 @@ import type { NodeInfo } from '@flotilla/routing';
 import { VirtualWorld } from '@flotilla/runtime/virtual';
 import { WIRE_VERSIONS } from '@flotilla/wire';
 import { expect, test } from 'vitest';
-import type { Requester } from '../../host/peers/requester.js';
+import type { RequestSender } from '../../host/peers/peer-requests.js';
 import { ClusterView } from '../metadata/cluster-view.js';
 import { EMPTY_METADATA } from '../metadata/metadata-state.js';
 import { JoinServer } from './join-server.js';
@@ -21,7 +21,7 @@ const request = {
   learnerOf: [],
 };
 
-function from(address: string): Requester {
+function from(address: string): RequestSender {
   const hello = {
     role: 'peer' as const,
     versions: WIRE_VERSIONS,

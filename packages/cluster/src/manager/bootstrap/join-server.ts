@@ -1,10 +1,11 @@
 import { toHex } from '@flotilla/bytes';
 import { FlotillaError } from '@flotilla/errors';
+import { notReady } from '@flotilla/errors/internal';
 import { METADATA_GROUP } from '@flotilla/routing';
 import { type Runtime, withDeadline } from '@flotilla/runtime';
 import { negotiateVersion, understoodLevel, WIRE_VERSIONS } from '@flotilla/wire';
-import { judgeLevel, judgeRequestedId } from '../../host/peers/hello-validation.js';
-import type { Requester } from '../../host/peers/requester.js';
+import { validateLevel, validateRequestedId } from '../../host/peers/hello-validation.js';
+import type { RequestSender } from '../../host/peers/peer-requests.js';
 import { groupsMissing } from '../placement/placement-step.js';
 import type { ClusterView } from '../metadata/cluster-view.js';
 import type { MetadataEntry } from '../metadata/metadata-entry.js';
@@ -14,7 +15,7 @@ import type { MetadataOutcome } from '../metadata/metadata-result.js';
 import type { WaitOptions } from '../../host/group-set/hosted-groups.js';
 import type { ForwardedJoin, JoinAnswer, JoinRequest } from './join-request.js';
 import { checkNodeLimits, type CountedNode } from './node-limits.js';
-import { aborted, notReady } from '../../host/errors.js';
+import { aborted } from '../../host/errors.js';
 import { untilSeen } from '../../host/async/waits.js';
 
 /** Options for a `JoinServer`. */
@@ -58,7 +59,7 @@ export class JoinServer {
    * @throws NotReady, NotLeader (with an address to ask), IncompatibleVersion, Unauthorized, UnknownIncarnation,
    * NodeIdCollision, InvalidArgument, LimitExceeded, Timeout
    */
-  async join(request: JoinRequest, from: Requester, signal: AbortSignal): Promise<JoinAnswer> {
+  async join(request: JoinRequest, from: RequestSender, signal: AbortSignal): Promise<JoinAnswer> {
     this.#checkReady();
     if (!this.#options.acting()) throw this.#redirect(from.remote.address);
     return this.#admit(judge(request, from, this.#options.view.state), signal);
@@ -69,14 +70,14 @@ export class JoinServer {
    *
    * @throws what `join` throws; Unreachable if this node cannot reach the leader either
    */
-  async forward(request: JoinRequest, from: Requester, signal: AbortSignal): Promise<JoinAnswer> {
+  async forward(request: JoinRequest, from: RequestSender, signal: AbortSignal): Promise<JoinAnswer> {
     this.#checkReady();
     const join = judge(request, from, this.#options.view.state);
     return this.#options.acting() ? this.#admit(join, signal) : this.#options.passOn(join, signal);
   }
 
   /** Admits a node whose request another member checked and forwarded. @throws any error of `join` */
-  async joinForwarded(join: ForwardedJoin, from: Requester, signal: AbortSignal): Promise<JoinAnswer> {
+  async joinForwarded(join: ForwardedJoin, from: RequestSender, signal: AbortSignal): Promise<JoinAnswer> {
     this.#checkReady();
     if (!this.#options.acting()) throw this.#redirect(from.remote.address);
     return this.#admit(join, signal);
@@ -136,10 +137,10 @@ export class JoinServer {
 }
 
 /** Identifies the joiner by its connection. @throws IncompatibleVersion, Unauthorized */
-function judge(request: JoinRequest, from: Requester, state: MetadataState): ForwardedJoin {
+function judge(request: JoinRequest, from: RequestSender, state: MetadataState): ForwardedJoin {
   negotiateVersion(WIRE_VERSIONS, request.node.versions);
-  judgeLevel(understoodLevel(from.hello), 0, { clusterLevel: state.level });
-  judgeRequestedId(request.node.id, from.remote);
+  validateLevel(understoodLevel(from.hello), 0, { clusterLevel: state.level });
+  validateRequestedId(request.node.id, from.remote);
   const shown = from.remote.tls?.spkiSha256;
   return { request, spkiPins: shown === undefined ? [] : [toHex(shown)] };
 }

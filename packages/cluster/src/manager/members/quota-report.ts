@@ -1,6 +1,5 @@
 import { nothing } from '@flotilla/bytes/internal';
-import type { RequestKind } from '../../host/peers/peer-requests.js';
-import { RequestId } from '../../host/peers/request-ids.js';
+import { RequestId, type RequestKind } from '../../host/peers/peer-requests.js';
 
 /** The cluster level that the report needs. */
 export const QUOTA_REPORT_LEVEL = 2;

@@ -1,7 +1,7 @@
 import { toFlotillaError } from '@flotilla/errors';
 import { METADATA_GROUP, type NodeInfo } from '@flotilla/routing';
 import { delay, type Runtime } from '@flotilla/runtime';
-import type { PeerEvent } from '../../host/peers/peer-event.js';
+import type { PeerEvent } from '../../host/peers/peer-network.js';
 import type { Peers } from '../peers.js';
 import type { TopologyChange } from '../metadata/cluster-change.js';
 import type { MetadataGroup } from '../metadata/metadata-group.js';

@@ -1,10 +1,10 @@
 import { FlotillaError, isFlotillaError } from '@flotilla/errors';
+import { notReady } from '@flotilla/errors/internal';
 import type { GroupPlacement, RoutingTable } from '@flotilla/routing';
 import { admitEmpty, applyChange, departing, placed } from './metadata-changes.js';
 import type { MetadataEntry } from './metadata-entry.js';
 import { APPLIED, type MetadataResult } from './metadata-result.js';
 import type { MetadataState } from './metadata-state.js';
-import { notReady } from '../../host/errors.js';
 import { applyRepairEntry } from './repair-changes.js';
 import { applySplitEntry } from './split-changes.js';
 

@@ -1,5 +1,5 @@
 import { FlotillaError } from '@flotilla/errors';
-import { badRequest } from '../../host/errors.js';
+import { invalidArgument } from '@flotilla/errors/internal';
 import { CLUSTER_LEVEL } from './cluster-level.js';
 import type { ClusterChange } from './cluster-change.js';
 import type { MetadataEntry } from './metadata-entry.js';
@@ -43,12 +43,12 @@ export function entryRefusal(entry: MetadataEntry): FlotillaError | undefined {
 export function factorRefusal(factor: number): FlotillaError | undefined {
   if (Number.isInteger(factor) && factor >= 1 && factor <= REPLICATION_FACTOR_MAX) return undefined;
   const reason = `the replication factor must be an integer from 1 to ${REPLICATION_FACTOR_MAX}, got ${String(factor)}`;
-  return badRequest('replicationFactor', reason);
+  return invalidArgument('replicationFactor', reason);
 }
 
 function refusalOfChange(entry: ClusterChange): FlotillaError | undefined {
   if (entry.kind === 'routing') {
-    return badRequest(
+    return invalidArgument(
       'vshard',
       `vShard ${entry.change.vshard} cannot move alone: its keys would stay in the group that has them`,
     );
@@ -57,7 +57,7 @@ function refusalOfChange(entry: ClusterChange): FlotillaError | undefined {
   const { change } = entry;
   const id = change.kind === 'admit' ? change.request.id : change.kind === 'reserve' ? change.node : 0;
   return id > NODE_ID_MAX
-    ? badRequest('node', `node id ${id} leaves no ids for later nodes; use one below ${NODE_ID_MAX}`)
+    ? invalidArgument('node', `node id ${id} leaves no ids for later nodes; use one below ${NODE_ID_MAX}`)
     : undefined;
 }
 

@@ -1,4 +1,5 @@
 import { FlotillaError, isFlotillaError } from '@flotilla/errors';
+import { invalidArgument } from '@flotilla/errors/internal';
 import {
   type AdmissionRequest,
   type ClusterTopology,
@@ -17,7 +18,6 @@ import {
   withNodeState,
   withVshardMoved,
 } from '@flotilla/routing';
-import { badRequest } from '../../host/errors.js';
 import { ascends } from './id-list.js';
 import type { ClusterChange, TopologyChange } from './cluster-change.js';
 import type { MetadataEntry } from './metadata-entry.js';
@@ -108,7 +108,7 @@ function withoutAddressesOf(topology: ClusterTopology, node: NodeInfo): ClusterT
 
 function activate(state: MetadataState, id: number, incarnation: string): MetadataState {
   const node = memberOf(state.topology, id);
-  if (node.incarnation !== incarnation) throw badRequest('incarnation', `node ${id} has another incarnation`);
+  if (node.incarnation !== incarnation) throw invalidArgument('incarnation', `node ${id} has another incarnation`);
   if (node.state !== 'joining') return state;
   const topology = withNodeState(state.topology, id, node.voter ? 'active' : 'learner');
   // Others may have left since its admission, and a joining node does not replace them.
@@ -178,12 +178,13 @@ export function placed(state: MetadataState, entry: MetadataEntry & { readonly k
 }
 
 function kept(topology: ClusterTopology, { id, state, voter }: NodeInfo): ClusterTopology {
-  if (state !== 'draining') throw badRequest('kept', `node ${id} is ${state}, and only a drained node can be kept`);
+  if (state !== 'draining')
+    throw invalidArgument('kept', `node ${id} is ${state}, and only a drained node can be kept`);
   return withNodeState(topology, id, voter ? 'active' : 'learner');
 }
 
 function checkSeen(argument: string, { version }: { readonly version: number }, seen: number): void {
-  if (version !== seen) throw badRequest(argument, 'the cluster changed since this was decided');
+  if (version !== seen) throw invalidArgument(argument, 'the cluster changed since this was decided');
 }
 
 /** Whether group 0 refused an entry only because the cluster changed since it was planned. */
@@ -197,7 +198,7 @@ function withTargets(state: MetadataState, changed: readonly GroupTarget[]): Map
     const target = targets.get(group);
     const isSound = voters.length > 0 && ascends(voters) && ascends(learners);
     if (target === undefined || !isSound || learners.some((id) => voters.includes(id))) {
-      throw badRequest('targets', `the target of group ${group} makes no sense`);
+      throw invalidArgument('targets', `the target of group ${group} makes no sense`);
     }
     for (const id of [...voters, ...learners]) memberOf(state.topology, id);
     targets.set(group, { ...target, voters, learners });
@@ -214,11 +215,11 @@ function drained(state: MetadataState, node: NodeInfo): ClusterTopology {
 function decommission(state: MetadataState, id: number): MetadataState {
   const node = memberOf(state.topology, id);
   if (node.state !== 'draining')
-    throw badRequest('node', `node ${id} is ${node.state}, and only a drained node is taken out`);
+    throw invalidArgument('node', `node ${id} is ${node.state}, and only a drained node is taken out`);
   for (const table of [state.routing.groups, state.targets]) {
     for (const { group, voters, learners } of table.values()) {
       if (voters.includes(id) || learners.includes(id))
-        throw badRequest('node', `node ${id} still has a part in group ${group}`);
+        throw invalidArgument('node', `node ${id} still has a part in group ${group}`);
     }
   }
   return { ...state, topology: withNodeState(state.topology, id, 'decommissioned') };
@@ -229,7 +230,10 @@ function pin(state: MetadataState, change: TopologyChange & { readonly kind: 'pi
   const node = memberOf(state.topology, change.node);
   const spkiPins = [...new Set([...node.spkiPins, ...change.add])].filter((key) => !change.remove.includes(key));
   if (spkiPins.length === 0 && node.spkiPins.length > 0) {
-    throw badRequest('remove', `node ${node.id} would be left without a key on record. Put another on record first`);
+    throw invalidArgument(
+      'remove',
+      `node ${node.id} would be left without a key on record. Put another on record first`,
+    );
   }
   return { ...state, topology: withNode(state.topology, { ...node, spkiPins }) };
 }
@@ -241,8 +245,8 @@ function targetTable(state: MetadataState): RoutingTable {
 
 function memberOf(topology: ClusterTopology, id: number): NodeInfo {
   const node = topology.nodes.get(id);
-  if (node === undefined) throw badRequest('node', `there is no node ${id}`);
-  if (node.state === 'decommissioned') throw badRequest('node', `node ${id} was taken out of the cluster`);
+  if (node === undefined) throw invalidArgument('node', `there is no node ${id}`);
+  if (node.state === 'decommissioned') throw invalidArgument('node', `node ${id} was taken out of the cluster`);
   return node;
 }
 

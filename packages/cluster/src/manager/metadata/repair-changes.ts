@@ -1,3 +1,4 @@
+import { invalidArgument } from '@flotilla/errors/internal';
 import type { ByteReader, ByteWriter } from '@flotilla/bytes';
 import {
   type GroupTarget,
@@ -6,7 +7,6 @@ import {
   withNodeState,
   withSplitRouted,
 } from '@flotilla/routing';
-import { badRequest } from '../../host/errors.js';
 import { readIds, writeIds } from './id-list.js';
 import { placed } from './metadata-changes.js';
 import type { MetadataState } from './metadata-state.js';
@@ -62,7 +62,7 @@ function begin(before: MetadataState, entry: RepairEntry & { readonly kind: 'rep
   for (const { group, node, learners, index } of entry.repairs) {
     const known = routing.groups.get(group);
     if (known === undefined || group === METADATA_GROUP || index <= known.confIndex) {
-      throw badRequest('repairs', `the repair of group ${group} makes no sense`);
+      throw invalidArgument('repairs', `the repair of group ${group} makes no sense`);
     }
     routing = withGroupMembership(routing, { ...known, confIndex: index, voters: [node], learners });
   }

@@ -1,3 +1,4 @@
+import { invalidArgument, notReady } from '@flotilla/errors/internal';
 import {
   type GroupPlacement,
   METADATA_GROUP,
@@ -6,7 +7,6 @@ import {
   withChild,
   withSplitRouted,
 } from '@flotilla/routing';
-import { badRequest, notReady } from '../../host/errors.js';
 import type { Changed } from './metadata-changes.js';
 import { APPLIED } from './metadata-result.js';
 import type { MetadataState, PendingSplit } from './metadata-state.js';
@@ -60,14 +60,15 @@ export function checkSplit(state: MetadataState, parent: number, vshards: readon
   const target = targetOf(state, parent);
   if (isSplitting(state, parent)) throw notReady(`group ${parent} is already being split`);
   const owned = vshardCounts(routing).get(parent) ?? 0;
-  if (owned < 2) throw badRequest('group', `group ${parent} cannot be split: it needs 2 vShards, and has ${owned}`);
+  if (owned < 2)
+    throw invalidArgument('group', `group ${parent} cannot be split: it needs 2 vShards, and has ${owned}`);
   for (const [at, vshard] of vshards.entries()) {
     if (routing.vshards[vshard] !== parent)
-      throw badRequest('vshards', `group ${parent} does not own vShard ${vshard}`);
-    if (vshard <= (vshards[at - 1] ?? -1)) throw badRequest('vshards', 'vshards must be ascending');
+      throw invalidArgument('vshards', `group ${parent} does not own vShard ${vshard}`);
+    if (vshard <= (vshards[at - 1] ?? -1)) throw invalidArgument('vshards', 'vshards must be ascending');
   }
   if (vshards.length === 0 || vshards.length === owned) {
-    throw badRequest('vshards', `1 to ${owned - 1} vShards may leave group ${parent}, got ${vshards.length}`);
+    throw invalidArgument('vshards', `1 to ${owned - 1} vShards may leave group ${parent}, got ${vshards.length}`);
   }
   if (!isAtRest(state, target.group)) throw notReady(`group ${parent} is moving; it can be split when it has arrived`);
   if (splits.length >= PENDING_SPLITS_MAX) throw notReady(`${PENDING_SPLITS_MAX} splits are already under way`);
@@ -77,7 +78,7 @@ export function checkSplit(state: MetadataState, parent: number, vshards: readon
 export function targetOf(state: MetadataState, group: number): GroupPlacement {
   const target = state.targets.get(group);
   if (target !== undefined && group !== METADATA_GROUP) return target;
-  throw badRequest('group', `group must be the id of a data group, got ${String(group)}`);
+  throw invalidArgument('group', `group must be the id of a data group, got ${String(group)}`);
 }
 
 /** Whether a data group has no pending split or repair, and no leaving voter. */

@@ -1,7 +1,7 @@
 import type { FoundingEvent } from '../bootstrap/founding-event.js';
 import type { JoinEvent } from '../bootstrap/join-event.js';
 import type { LifecyclePhase } from '../lifecycle/lifecycle-state.js';
-import type { PeerEvent } from '../../host/peers/peer-event.js';
+import type { PeerEvent } from '../../host/peers/peer-network.js';
 import type { MembershipEvent } from '../placement/membership-event.js';
 import type { RebalancerEvent } from '../rebalancer/rebalancer-event.js';
 import type { EpochEvent } from '../metadata/epoch-event.js';

@@ -1,7 +1,6 @@
 import { vshardCounts } from '@flotilla/routing';
 import type { OtherGroupReport } from '@flotilla/wire';
-import type { GroupLoad } from '../../host/group/group-load.js';
-import type { GroupStatus } from '../../host/group/group-status.js';
+import type { GroupLoad, GroupStatus } from '../../host/group/group-status.js';
 import type { LifecycleState } from '../lifecycle/lifecycle-state.js';
 import type { LinkReport } from '../../host/peers/peer-link.js';
 import type { MetadataState } from '../metadata/metadata-state.js';

@@ -1,12 +1,12 @@
 import { FlotillaError } from '@flotilla/errors';
+import { notReady } from '@flotilla/errors/internal';
 import { ConfChangeType, type ConfState } from '@flotilla/raft-core';
-import { notLeader } from '../../host/group/refusals.js';
+import { notLeader } from '../../host/errors.js';
 import type { MetadataState } from '../metadata/metadata-state.js';
 import type { WaitOptions } from '../../host/group-set/hosted-groups.js';
 import type { GroupHost } from './group-host.js';
 import type { MembershipAnswer, MembershipCommand } from '../member-requests.js';
 import { isQuorumHeard } from './quorum-kept.js';
-import { notReady } from '../../host/errors.js';
 
 const NO_CONTEXT = new Uint8Array(0);
 

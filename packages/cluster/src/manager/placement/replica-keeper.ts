@@ -1,5 +1,5 @@
 import type { ClusterView } from '../metadata/cluster-view.js';
-import type { GroupSpec } from '../../host/group-set/group-spec.js';
+import type { GroupSpec } from '../../host/group-set/group-set.js';
 import type { FirstSnapshot, FirstSnapshots } from '../../host/snapshot/first-snapshots.js';
 import type { GroupHost } from './group-host.js';
 import type { HeldGroup } from '../../host/catalog/host-catalog.js';

@@ -1,8 +1,7 @@
 import type { ByteReader, ByteWriter } from '@flotilla/bytes';
 import { nothing } from '@flotilla/bytes/internal';
 import type { NodeMemory } from '@flotilla/routing';
-import type { RequestKind } from '../../host/peers/peer-requests.js';
-import { RequestId } from '../../host/peers/request-ids.js';
+import { RequestId, type RequestKind } from '../../host/peers/peer-requests.js';
 import { readIds, writeIds } from '../metadata/id-list.js';
 
 /** What a group asked of one node since the node holds it. Totals only grow; rates are their differences. */

@@ -1,5 +1,5 @@
 import { utf8Decode, utf8Encode } from '@flotilla/bytes';
-import { RequestId } from '../../host/peers/request-ids.js';
+import { RequestId } from '../../host/peers/peer-requests.js';
 import type { LeaderRequest } from '../leaders/through-leader.js';
 import type { SweepReport } from './sweep-report.js';
 

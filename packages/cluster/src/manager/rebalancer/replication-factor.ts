@@ -1,9 +1,9 @@
 import { FlotillaError } from '@flotilla/errors';
+import { invalidArgument } from '@flotilla/errors/internal';
 import { hasQuorum, isSettled, METADATA_GROUP, nodesInState, planReplicaCount } from '@flotilla/routing';
 import { factorRefusal } from '../metadata/entry-refusal.js';
 import type { MetadataEntry } from '../metadata/metadata-entry.js';
 import type { MetadataState } from '../metadata/metadata-state.js';
-import { badRequest } from '../../host/errors.js';
 import { inputOfLoads } from './node-facts.js';
 import type { NodeLoad } from './node-load.js';
 
@@ -54,7 +54,7 @@ function servers({ topology }: MetadataState): number[] {
 function tooFewServers(state: MetadataState, factor: number): FlotillaError | undefined {
   const { length } = servers(state);
   if (factor <= length || factor <= state.replicationFactor) return undefined;
-  return badRequest(
+  return invalidArgument(
     'replicationFactor',
     `a replication factor of ${factor} needs ${factor} servers, and the cluster has ${length}. Nothing was changed; ` +
       'add servers first',

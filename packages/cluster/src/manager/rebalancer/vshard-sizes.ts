@@ -1,8 +1,7 @@
 import { VSHARD_COUNT } from '@flotilla/routing';
 import type { Runtime } from '@flotilla/runtime';
-import type { PeerRequests, RequestKind } from '../../host/peers/peer-requests.js';
+import { type PeerRequests, RequestId, type RequestKind } from '../../host/peers/peer-requests.js';
 import type { Peers } from '../peers.js';
-import { RequestId } from '../../host/peers/request-ids.js';
 import { readIds, writeIds } from '../metadata/id-list.js';
 import type { HostedGroups } from '../../host/group-set/hosted-groups.js';
 import { MEMORY_REPORT_LEVEL, type NodeLoad, totalsOn } from './node-load.js';

@@ -1,4 +1,5 @@
 import { toFlotillaError } from '@flotilla/errors';
+import { notReady } from '@flotilla/errors/internal';
 import { delay, type Runtime } from '@flotilla/runtime';
 import type { MetadataAuthority } from '../metadata/metadata-group.js';
 import type { ReplicaKeeper } from '../placement/replica-keeper.js';
@@ -7,7 +8,6 @@ import { type GroupRepair, repairOf } from '../metadata/repair-changes.js';
 import type { HostedGroups } from '../../host/group-set/hosted-groups.js';
 import type { FirstSnapshots } from '../../host/snapshot/first-snapshots.js';
 import { RecoveredSplits } from '../recovery/recovered-splits.js';
-import { notReady } from '../../host/errors.js';
 import { onlyVoters } from '../../host/snapshot/staged-snapshot.js';
 import type { StateMachine } from '../../host/state-machine.js';
 import { unappliedCommands } from './replica-survey.js';

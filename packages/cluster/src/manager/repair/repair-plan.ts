@@ -1,10 +1,10 @@
 import { FlotillaError } from '@flotilla/errors';
+import { invalidArgument } from '@flotilla/errors/internal';
 import { type GroupPlacement, METADATA_GROUP, parentOf, vshardCounts, withSplitRouted } from '@flotilla/routing';
 import { belongsTo, dataGroups } from '../placement/placement-step.js';
 import { isQuorumHeard } from '../placement/quorum-kept.js';
 import type { MetadataState } from '../metadata/metadata-state.js';
 import { type GroupRepair, repairOf } from '../metadata/repair-changes.js';
-import { badRequest } from '../../host/errors.js';
 import type { SurveyedReplica } from './replica-survey.js';
 
 /** What a repair does to one group, and what may be lost by it. */
@@ -60,8 +60,8 @@ export function planRepair(findings: RepairFindings, named: readonly number[] | 
   const isAlive = (node: number): boolean => alive.has(node);
   for (const group of named ?? []) {
     if (group === METADATA_GROUP)
-      throw badRequest('groups', 'group 0 cannot be repaired online; use "flotilla recover"');
-    if (!state.routing.groups.has(group)) throw badRequest('groups', `there is no group ${String(group)}`);
+      throw invalidArgument('groups', 'group 0 cannot be repaired online; use "flotilla recover"');
+    if (!state.routing.groups.has(group)) throw invalidArgument('groups', `there is no group ${String(group)}`);
     const isUnderWay = repairOf(state, group) !== undefined;
     if (!isUnderWay && hasMajority(findings, group, isAlive)) throw stillHasMajority(findings, group);
   }

@@ -1,8 +1,7 @@
 import type { ByteReader } from '@flotilla/bytes';
 import { type Entry, EntryType } from '@flotilla/raft-core';
 import type { Group } from '../../host/group/group.js';
-import type { RequestKind } from '../../host/peers/peer-requests.js';
-import { RequestId } from '../../host/peers/request-ids.js';
+import { RequestId, type RequestKind } from '../../host/peers/peer-requests.js';
 import { readIds, writeIds } from '../metadata/id-list.js';
 import type { HostedGroups } from '../../host/group-set/hosted-groups.js';
 import { canFork } from '../../host/session/session-state-machine.js';

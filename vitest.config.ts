@@ -75,14 +75,14 @@ const deno = unitTests('deno', {
         ...DIFFERS_BY_RUNTIME,
       ],
   // Recovery from lost packets is the job of QUIC itself. The ponyfill's slow tests cover that of Deno.
-  exclude: ['packages/storage-browser/**', ...(isFull ? [] : ['**/lossy-conformance.*'])],
+  exclude: ['packages/{storage-browser,node,flotilla}/**', ...(isFull ? [] : ['**/lossy-conformance.*'])],
 });
 
 const chromium = (executablePath: string): Project =>
   unitTests('browser', {
     name: 'chromium',
     include: isFull ? ['packages/*/{src,test}/**/*.test.ts'] : ['**/*.browser.test.ts', ...DIFFERS_BY_RUNTIME],
-    exclude: ['packages/{storage-node,transport-ws,transport-quic}/**'],
+    exclude: ['packages/{storage-node,transport-ws,transport-quic,node,flotilla}/**'],
     globalSetup: ['packages/quic-transport-ponyfill/test/browser-servers.ts'],
     browser: {
       enabled: true,
@@ -108,7 +108,7 @@ const E2E: ProjectOptions = { testTimeout: 240_000, hookTimeout: 240_000, maxWor
 const e2e = processTests({
   ...E2E,
   name: 'e2e',
-  include: ['{apps,tools/proof}/*/e2e/**/*.test.ts'],
+  include: ['{packages,apps,tools/proof}/*/e2e/**/*.test.ts'],
   exclude: [SMOKE],
   env: { FLOTILLA_E2E_RUNTIMES: process.env['FLOTILLA_E2E_RUNTIMES'] ?? 'node,node,deno' },
 });

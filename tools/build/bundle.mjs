@@ -1,5 +1,5 @@
-// Bundles the package `flotilla` from the built packages into `dist`, so that users install a single tarball or git
-// URL. Runs in the root folder. The `dependencies` of the root package.json stay imports.
+// Joins the built library (packages/flotilla) and the built command (apps/server) in `dist`, so that users install a
+// single tarball or git URL. Runs in the root folder. The `dependencies` of the root package.json stay imports.
 // dist/index.js, client.js, testing.js   the entry points; beside each its .cjs, .d.ts and .d.cts
 // dist/bin/flotilla.js                   the command
 // dist/chunks                            what they share, so that each class exists once
@@ -12,7 +12,9 @@ import { licences } from './inline.mjs';
 
 const OWN_PACKAGES = /^@flotilla\//;
 const entries = (extension) =>
-  Object.fromEntries(['index', 'client', 'testing'].map((name) => [name, `apps/flotilla/dist/${name}${extension}`]));
+  Object.fromEntries(
+    ['index', 'client', 'testing'].map((name) => [name, `packages/flotilla/dist/${name}${extension}`]),
+  );
 const shared = {
   target: 'node22.12',
   splitting: true,
@@ -24,7 +26,7 @@ const shared = {
   config: false,
 };
 
-deepEqual(manifestOf('.').dependencies, librariesOf('flotilla'));
+deepEqual(manifestOf('.').dependencies, { ...librariesOf('flotilla'), ...librariesOf('@flotilla/server') });
 rmSync('dist', { recursive: true, force: true });
 await Promise.all([
   build({

@@ -16,5 +16,5 @@ if (isNeeded && !isBuiltClone) {
     await import('../run/install.mjs');
   }
   const { build } = await import('../run/nx.mjs');
-  build('flotilla');
+  build('bundle');
 }

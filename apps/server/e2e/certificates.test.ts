@@ -182,7 +182,7 @@ describe('identities in a cluster with mutual TLS', () => {
 
   test('a server says at its start what is wrong with its certificate, and touches nothing', async () => {
     const at = Date.now();
-    const { createAuthority, createLeaf, openAuthority } = await import('../src/certificates/issue.js');
+    const { createAuthority, createLeaf, openAuthority } = await import('@flotilla/node/internal/issue');
     const read = async (name: string): Promise<string> => await readFile(join(certificates.authority, name), 'utf8');
     const authority = await openAuthority(await read('ca.pem'), await read('ca.key'));
     const other = await createAuthority('another authority', 9, at);

@@ -2,7 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { mkdir, readdir, readFile, rename, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
-import { openAuthority, renewCertificate } from '../src/certificates/issue.js';
+import { openAuthority, renewCertificate } from '@flotilla/node/internal/issue';
 import { Certificates } from './harness/certificates.js';
 import { getIfUp } from './harness/http.js';
 import { freePorts } from './harness/ports.js';

@@ -1,3 +1,1 @@
-export { type EmbeddedServer, serve, type ServeOptions } from './serve/embedded-server.js';
-export type { TransportSettings } from './serve/transport-settings.js';
-export { transportsOf } from './serve/transports.js';
+export { type EmbeddedServer, serve, type ServeOptions, type TransportSettings, transportsOf } from '@flotilla/node';

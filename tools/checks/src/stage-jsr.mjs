@@ -84,9 +84,10 @@ function npmImports(manifest) {
   );
 }
 
-/** The sources import the names of built files (`.js`). JSR needs the names of the sources. */
+/** The sources import built files (`.js`) and package.json. JSR has the sources and deno.json instead. */
 function withTrueNames(text) {
   return text
+    .replace("from '../package.json'", "from '../deno.json'")
     .replaceAll(/((?:from|import)\s*\(?\s*')(\.{1,2}\/[^']+)\.js'/g, "$1$2.ts'")
     .replaceAll(/^(?=(?:import|export) [^;]*from '(\w+)';$)/gm, (_, name) =>
       TYPES[name] === undefined ? '' : `// @ts-types="npm:${TYPES[name]}@${typesVersion(TYPES[name])}"\n`,

@@ -28,10 +28,13 @@ test('files and folders are named after a concept', () => {
   expect(sources.filter(isVague)).toEqual([]);
 });
 
-// `runtime` is the port itself, the ponyfill does not depend on our packages, and real files need real time.
+// `runtime` is the port itself, the ponyfill does not depend on our packages, real files need real time, and
+// certificates need secret randomness.
 const deterministic = linesOf(
   sources
-    .filter((path) => /^packages\/(?!(runtime|quic-transport-ponyfill|storage-node)\/)[^/]+\/src\//.test(path))
+    .filter((path) =>
+      /^packages\/(?!(runtime|quic-transport-ponyfill|storage-node|node\/src\/certificates)\/)[^/]+\/src\//.test(path),
+    )
     .filter((path) => !/\.test\.ts$|\/testdata\//.test(path)),
 ).filter(({ text }) => !/^\s*(\*|\/\/|\/\*)/.test(text));
 

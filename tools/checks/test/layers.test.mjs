@@ -11,16 +11,17 @@ const LAYERS = [
   ['cluster'],
   ['kv'],
   ['client'],
-  ['testing'],
-  ['simulator'],
+  ['testing', 'node'],
+  ['simulator', 'flotilla'],
 ];
-/** Transports and storage engines are passed in by apps and users. */
+/** Transports and storage engines are passed in by apps, by users, and by the packages that assemble a server. */
 const PASSED_IN = LAYERS[2];
+const ASSEMBLING = ['node', 'flotilla'];
 const STANDALONE = ['raft-core', 'linearizability', 'quic-transport-ponyfill'];
 
 /** The code that may import modules of Node. */
 const RUNTIME_BOUND =
-  /^packages\/(transport-ws|transport-quic|quic-transport-ponyfill|storage-node|runtime|linearizability\/src\/main\.ts$)/;
+  /^packages\/(transport-ws|transport-quic|quic-transport-ponyfill|storage-node|runtime|node|flotilla|linearizability\/src\/main\.ts$)/;
 
 const isProduct = (path) => /\/src\/.*\.tsx?$/.test(path) && !/\.test\.ts$|\/testdata\//.test(path);
 
@@ -39,7 +40,7 @@ function importsOf(prefix) {
   return found;
 }
 
-describe.each(projects(['packages']))('$folder', ({ name, manifest }) => {
+describe.each(projects(['packages']))('$folder', ({ folder, name, manifest }) => {
   const short = (full) => full.replace('@flotilla/', '');
   const own = short(name);
   const dependencies = Object.keys(manifest.dependencies ?? {});
@@ -49,11 +50,21 @@ describe.each(projects(['packages']))('$folder', ({ name, manifest }) => {
     expect(layer, 'its place in LAYERS').not.toBe(-1);
     const allowed = LAYERS.slice(0, layer)
       .flat()
-      .filter((other) => !PASSED_IN.includes(other));
+      .filter((other) => ASSEMBLING.includes(own) || !PASSED_IN.includes(other));
     const forbidden = STANDALONE.includes(own)
       ? dependencies
       : dependencies.filter((other) => other.startsWith('@flotilla/') && !allowed.includes(short(other)));
     expect(forbidden).toEqual([]);
+  });
+
+  test('needs no app, neither to run nor to be built or tested', () => {
+    const apps = projects(['apps']).map((app) => app.name);
+    const needed = Object.keys({ ...manifest.dependencies, ...manifest.devDependencies, ...manifest.peerDependencies });
+    expect([...needed, ...(manifest.nx?.implicitDependencies ?? [])].filter((other) => apps.includes(other))).toEqual(
+      [],
+    );
+    const code = filesBelow(folder, (path) => /\.(tsx?|mjs|json)$/.test(path));
+    expect(code.filter((file) => /(\.\.|\{workspaceRoot\})\/apps\//.test(read(file)))).toEqual([]);
   });
 });
 

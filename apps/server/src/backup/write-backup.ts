@@ -2,7 +2,7 @@ import type { ClusterLayout, GroupPage, NodeAnswer } from '@flotilla/client';
 import { FlotillaError, isFlotillaError } from '@flotilla/errors';
 import { type BackupHead, type BackupMark, BackupWriter } from '@flotilla/kv/backup';
 import { readStoredPairs } from '@flotilla/kv/protocol';
-import { VERSION } from '../serve/version.js';
+import { VERSION } from '@flotilla/node/internal';
 import type { BackupOutput } from './backup-output.js';
 import { type BackupSummary, type GroupSummary, summaryOf } from './backup-summary.js';
 import { newestReplicas, type NewestReplicasOptions, pagesOf } from './newest-replicas.js';

@@ -1,8 +1,8 @@
 import { link, open, rename, rm } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import { FlotillaError } from '@flotilla/errors';
+import { readPemFile } from '@flotilla/node/internal';
 import { makeFolders } from '@flotilla/storage-node';
-import { readPemFile } from '../files/read-text.js';
 
 /** Files of an authority's folder. */
 export const AUTHORITY_FILES = { cert: 'ca.pem', key: 'ca.key' } as const;

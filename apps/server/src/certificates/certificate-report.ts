@@ -1,5 +1,4 @@
-import { printable } from '../output/printable.js';
-import type { CertificateFacts } from './certificate-facts.js';
+import { type CertificateFacts, printable } from '@flotilla/node/internal';
 
 /** The output of `flotilla cert --json`. Times are ISO 8601. Hashes are hex, except `sha256Base64`. */
 export function certificateJson(facts: CertificateFacts, nowMs: number): Readonly<Record<string, unknown>> {

@@ -1,6 +1,6 @@
 import { join } from 'node:path';
+import { type Authority, openAuthority } from '@flotilla/node/internal/issue';
 import { AUTHORITY_FILES, readText } from './certificate-files.js';
-import { type Authority, openAuthority } from './issue.js';
 
 /** Reads the authority of a folder that `flotilla cert ca` made. @throws {FlotillaError} InvalidArgument */
 export async function readAuthority(folder: string): Promise<Authority> {

@@ -1,11 +1,8 @@
 import { type AdminOptions, FlotillaAdmin, FlotillaClient, type NodeAnswer } from '@flotilla/client';
 import { FlotillaError, isFlotillaError } from '@flotilla/errors';
+import { CleanupStack, readPemFile, requireCertificates, webSocketOf } from '@flotilla/node/internal';
 import { systemRuntime } from '@flotilla/runtime/system';
 import { type Command, Option } from 'commander';
-import { CleanupStack } from '../cleanup-stack.js';
-import { readPemFile } from '../files/read-text.js';
-import { requireCertificates } from '../serve/address-kinds.js';
-import { webSocketOf } from '../serve/web-socket.js';
 import { endpointsOf } from './endpoints.js';
 import { impatiently, noticeOf, PATIENCE_MS } from './patience.js';
 import { nothingApplied } from './report-error.js';
@@ -105,7 +102,9 @@ async function withTransports<T>(options: ConnectionOptions, work: (how: AdminOp
   const settings = { tls, allowPlain: options.allowPlain === true };
   // QUIC needs certificates, so it is not even loaded without them.
   const transports =
-    tls === undefined ? [webSocketOf(settings)] : (await import('../serve/transports.js')).transportsOf(settings);
+    tls === undefined
+      ? [webSocketOf(settings)]
+      : (await import('@flotilla/node/internal/transports')).transportsOf(settings);
   for (const transport of transports) stack.use(transport);
   return await work({ endpoints, transports, runtime: systemRuntime, requestTimeoutMs: options.timeoutMs });
 }

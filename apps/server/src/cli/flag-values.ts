@@ -1,6 +1,6 @@
+import { parsePath, type PathHost } from '@flotilla/node/internal';
 import { type Argument, type Command, InvalidArgumentError, type Option } from 'commander';
 import { parseNumber, unitOf } from '../config/units.js';
-import { parsePath, type PathHost } from '../files/parse-path.js';
 
 /** The words in a placeholder, such as `<file>` or `<pin|file...>`, that mark a path. */
 const PATH_PLACEHOLDER = /\b(file|folder|path)\b/;

@@ -1,5 +1,5 @@
 import type { FlotillaError } from '@flotilla/errors';
-import { printable } from '../output/printable.js';
+import { printable } from '@flotilla/node/internal';
 
 /** After this long a person wants to know what a command waits for, in ms. */
 export const PATIENCE_MS = 1_200;

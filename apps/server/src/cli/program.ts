@@ -1,8 +1,7 @@
+import { PATH_HOST, type PathHost, VERSION } from '@flotilla/node/internal';
 import { Command, CommanderError } from 'commander';
 import { ExitCode } from '../errors/exit-code.js';
-import { PATH_HOST, type PathHost } from '../files/parse-path.js';
 import { endWithTheReader } from '../output/closed-pipes.js';
-import { VERSION } from '../serve/version.js';
 import { commandsFor, sendsChanges } from './commands.js';
 import { readValuesAlike } from './flag-values.js';
 import { reportError } from './report-error.js';

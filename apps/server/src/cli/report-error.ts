@@ -1,9 +1,8 @@
 import { FlotillaError, isFlotillaError, toFlotillaError } from '@flotilla/errors';
+import { isNotCapable, printable, printableJson } from '@flotilla/node/internal';
 import { CommanderError } from 'commander';
-import { isNotCapable } from '../deno/deno.js';
 import { ExitCode, exitCodeOf, WithExitCode } from '../errors/exit-code.js';
 import { NotFound } from '../errors/not-found.js';
-import { printable, printableJson } from '../output/printable.js';
 
 /** An error as `--json` prints it on standard error, in one line; docs/errors.md describes it. */
 interface ErrorReport {

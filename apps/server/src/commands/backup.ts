@@ -1,4 +1,5 @@
 import type { FlotillaClient } from '@flotilla/client';
+import { printable, printableJson } from '@flotilla/node/internal';
 import { systemRuntime } from '@flotilla/runtime/system';
 import { Command, Option } from 'commander';
 import { BackupInput } from '../backup/backup-input.js';
@@ -8,7 +9,6 @@ import { writeBackup, type WrittenBackup } from '../backup/write-backup.js';
 import { addConnectionOptions, type ConnectionOptions, interruption, withClient } from '../cli/connection.js';
 import { byteSize } from '../output/byte-size.js';
 import { errorLine, json, line } from '../output/print.js';
-import { printable, printableJson } from '../output/printable.js';
 import { progressBar } from '../output/progress.js';
 import { table } from '../output/table.js';
 

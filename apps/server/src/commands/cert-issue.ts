@@ -1,11 +1,10 @@
 import { basename, join } from 'node:path';
+import { certificateFacts, certificateHosts, readCertificates } from '@flotilla/node/internal';
+import type { LeafRequest } from '@flotilla/node/internal/issue';
 import { systemRuntime } from '@flotilla/runtime/system';
 import { Command } from 'commander';
-import { certificateFacts, readCertificates } from '../certificates/certificate-facts.js';
 import { AUTHORITY_FILES, type CertificateFile, LEAF_FILES, writeFiles } from '../certificates/certificate-files.js';
-import { certificateHosts } from '../certificates/certificate-hosts.js';
 import { certificateJson, certificateText } from '../certificates/certificate-report.js';
-import type { LeafRequest } from '../certificates/issue.js';
 import { wholeNumber } from '../cli/whole-number.js';
 import { ignoreInProject } from '../files/ignore-files.js';
 import { json, line } from '../output/print.js';
@@ -39,7 +38,7 @@ export function certAuthorityCommand(): Command {
     .option('--days <number>', 'validity in days', wholeNumber(1, DAYS_MAX), AUTHORITY_DAYS)
     .action(async (options: IssueOptions) => {
       // Loaded lazily, because servers do not need it.
-      const { createAuthority } = await import('../certificates/issue.js');
+      const { createAuthority } = await import('@flotilla/node/internal/issue');
       const { cert, key } = await createAuthority(
         options.name ?? '',
         options.days ?? AUTHORITY_DAYS,
@@ -96,7 +95,7 @@ function addLeafOptions(command: Command): Command {
 }
 
 async function issueLeaf(options: LeafOptions, request: LeafRequest): Promise<void> {
-  const { createLeaf } = await import('../certificates/issue.js');
+  const { createLeaf } = await import('@flotilla/node/internal/issue');
   const { readAuthority } = await import('../certificates/read-authority.js');
   const now = systemRuntime.wallClock();
   const authority = await readAuthority(options.ca);

@@ -1,8 +1,7 @@
+import { certificateFacts, certificateHosts, readCertificates } from '@flotilla/node/internal';
 import { systemRuntime } from '@flotilla/runtime/system';
 import { Command } from 'commander';
-import { certificateFacts, readCertificates } from '../certificates/certificate-facts.js';
 import { readText, writeFiles } from '../certificates/certificate-files.js';
-import { certificateHosts } from '../certificates/certificate-hosts.js';
 import { certificateJson, certificateText } from '../certificates/certificate-report.js';
 import { wholeNumber } from '../cli/whole-number.js';
 import { json, line } from '../output/print.js';
@@ -34,7 +33,7 @@ export function certRenewCommand(): Command {
     .option('--out <file>', 'write it here instead; the file must not exist')
     .option('--json', 'print JSON')
     .action(async (file: string, options: RenewOptions) => {
-      const { renewCertificate } = await import('../certificates/issue.js');
+      const { renewCertificate } = await import('@flotilla/node/internal/issue');
       const { readAuthority } = await import('../certificates/read-authority.js');
       const now = systemRuntime.wallClock();
       const [former] = readCertificates(await readText(file, 'Name the certificate that is to be renewed'), file);

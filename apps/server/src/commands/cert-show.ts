@@ -1,6 +1,6 @@
+import { certificateFacts, readCertificates } from '@flotilla/node/internal';
 import { systemRuntime } from '@flotilla/runtime/system';
 import { Command } from 'commander';
-import { certificateFacts, readCertificates } from '../certificates/certificate-facts.js';
 import { readText } from '../certificates/certificate-files.js';
 import { certificateJson, certificateText } from '../certificates/certificate-report.js';
 import { json } from '../output/print.js';

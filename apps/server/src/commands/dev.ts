@@ -1,23 +1,23 @@
 import { join, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { groupsOf, type NodeAnswer } from '@flotilla/client';
+import { denoHere } from '@flotilla/node/internal';
 import { Command } from 'commander';
 import { endpointsOf } from '../cli/endpoints.js';
 import { wholeNumber } from '../cli/whole-number.js';
-import { denoHere } from '../deno/deno.js';
 import { defaultFolder } from '../dev/cluster-file.js';
 import { firstSteps } from '../dev/first-steps.js';
 import { fetchStatus, LocalServers } from '../dev/local-cluster.js';
 import { replaceLost } from '../dev/replace-lost.js';
 import { quoted, typedCommand } from '../dev/typed-command.js';
 import { ExitCode } from '../errors/exit-code.js';
+import { ignoreInProject } from '../files/ignore-files.js';
 import { clusterHealth, failures } from '../health/cluster-health.js';
 import { groupList } from '../health/problem.js';
-import { ignoreInProject } from '../files/ignore-files.js';
-import type { ServerStatus } from '../serve/host-status.js';
 import { errorLine, line } from '../output/print.js';
 import { progressBar } from '../output/progress.js';
 import { table } from '../output/table.js';
+import type { ServerStatus } from '../serve/host-status.js';
 
 const PROGRAM = fileURLToPath(new URL('../bin/flotilla.js', import.meta.url));
 

@@ -1,15 +1,14 @@
 import type { FlotillaAdmin, NodeReport } from '@flotilla/client';
 import { FlotillaError, toFlotillaError } from '@flotilla/errors';
+import { isMissingPermission, printable } from '@flotilla/node/internal';
 import { Command } from 'commander';
 import { addConnectionOptions, type ConnectionOptions, withAdmin } from '../cli/connection.js';
-import { isMissingPermission } from '../deno/not-permitted.js';
 import { findLocalCluster } from '../dev/cluster-file.js';
 import { ExitCode } from '../errors/exit-code.js';
 import { type ClusterHealth, clusterHealth, failures } from '../health/cluster-health.js';
 import { parseHttpAddress } from '../http/http-address.js';
 import { toned } from '../output/colour.js';
 import { json, line } from '../output/print.js';
-import { printable } from '../output/printable.js';
 import type { ServerStatus } from '../serve/host-status.js';
 
 interface HealthOptions extends ConnectionOptions {

@@ -1,6 +1,6 @@
 import { hostname } from 'node:os';
+import { denoHere } from '@flotilla/node/internal';
 import { Command, Option } from 'commander';
-import { denoHere } from '../deno/deno.js';
 import { hold } from '../held-command/hold.js';
 import { addHoldOptions, type HoldOptions, seconds } from './hold-options.js';
 

@@ -1,7 +1,7 @@
 import type { FlotillaClient, MemberReport } from '@flotilla/client';
 import { FlotillaError } from '@flotilla/errors';
+import { certificateFacts, readCertificates } from '@flotilla/node/internal';
 import { Command } from 'commander';
-import { certificateFacts, readCertificates } from '../certificates/certificate-facts.js';
 import { readText } from '../certificates/certificate-files.js';
 import {
   addConnectionOptions,

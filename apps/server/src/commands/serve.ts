@@ -1,16 +1,15 @@
+import { denoHere, parsePath } from '@flotilla/node/internal';
+import { readServerIdentity, validateConfig } from '@flotilla/node/internal/server';
 import { Command, Option } from 'commander';
 import { loadSettings } from '../config/load-settings.js';
-import { denoHere } from '../deno/deno.js';
-import { visibleEnvironment } from '../deno/environment.js';
+import { serveConfig } from '../config/serve-config.js';
 import { OTHER_VARIABLES, SERVE_SETTINGS } from '../config/serve-settings.js';
 import { flagOf, type Setting, variableOf } from '../config/setting.js';
+import { visibleEnvironment } from '../deno/environment.js';
 import { ExitCode } from '../errors/exit-code.js';
-import { parsePath } from '../files/parse-path.js';
+import { parseHttpAddress } from '../http/http-address.js';
 import { line } from '../output/print.js';
-import { judgeConfig } from '../serve/judge-config.js';
-import { serveConfig } from '../serve/node-config.js';
 import { runServer } from '../serve/run-server.js';
-import { readServerIdentity } from '../serve/tls.js';
 
 /** `flotilla serve`: one server, in the foreground, until SIGINT or SIGTERM. */
 export function serveCommand(): Command {
@@ -60,7 +59,8 @@ async function serve(options: Record<string, string | boolean | undefined>): Pro
     }
   }
   if (options['checkConfig'] === true) {
-    judgeConfig(config);
+    parseHttpAddress(config.http);
+    validateConfig(config);
     await readServerIdentity(config);
     line(`the configuration is valid${file === undefined ? '' : `: ${file}`}`);
   }

@@ -1,6 +1,6 @@
 import { FlotillaError } from '@flotilla/errors';
+import { parsePath } from '@flotilla/node/internal';
 import { closest } from 'fastest-levenshtein';
-import { parsePath } from '../files/parse-path.js';
 import { readConfigFile } from './read-config-file.js';
 import { isServiceVariable } from './service-variables.js';
 import { flagOf, type Setting, type SettingValue, splitList, variableOf } from './setting.js';

@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
-import { type DocumentNode, evaluate, parse } from '@humanwhocodes/momoa';
 import { FlotillaError } from '@flotilla/errors';
-import { readTextFile } from '../files/read-text.js';
+import { readTextFile } from '@flotilla/node/internal';
+import { type DocumentNode, evaluate, parse } from '@humanwhocodes/momoa';
 
 /** A member of the JSON object in a config file. */
 export interface ConfigEntry {

@@ -1,4 +1,4 @@
-import { GIVEN_HEAP_VARIABLE } from '../serve/larger-heap.js';
+import { GIVEN_HEAP_VARIABLE } from '@flotilla/node/internal/server';
 import { NODE_SETTINGS } from './node-settings.js';
 import type { Setting } from './setting.js';
 

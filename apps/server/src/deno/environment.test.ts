@@ -1,5 +1,5 @@
+import type { DenoPermission } from '@flotilla/node/internal';
 import { expect, test } from 'vitest';
-import type { DenoPermission } from './deno.js';
 import { visibleEnvironment } from './environment.js';
 
 type State = 'granted' | 'prompt' | 'denied';

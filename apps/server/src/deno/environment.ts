@@ -1,5 +1,4 @@
-import { type Deno, isNotCapable } from './deno.js';
-import { notPermitted } from './not-permitted.js';
+import { type Deno, isNotCapable, notPermitted } from '@flotilla/node/internal';
 
 /** Variables by name, as `process.env` has them. */
 export type Environment = Readonly<Record<string, string | undefined>>;

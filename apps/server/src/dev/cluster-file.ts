@@ -2,8 +2,7 @@ import { homedir } from 'node:os';
 import { dirname, isAbsolute, join, resolve } from 'node:path';
 import { MalformedText } from '@flotilla/bytes/text-file';
 import { FlotillaError } from '@flotilla/errors';
-import { isNotCapable } from '../deno/deno.js';
-import { readTextFile } from '../files/read-text.js';
+import { isNotCapable, readTextFile } from '@flotilla/node/internal';
 
 /** One server of a local cluster. */
 export interface LocalNode {

@@ -1,6 +1,6 @@
 import { appendFile, readFile } from 'node:fs/promises';
 import { basename, dirname, join, relative, resolve, sep } from 'node:path';
-import { PATH_HOST } from './parse-path.js';
+import { PATH_HOST } from '@flotilla/node/internal';
 
 const RECIPES = ['Dockerfile', 'Containerfile'];
 /** Podman reads `.dockerignore` only if there is no `.containerignore`. */

@@ -1,5 +1,5 @@
 import { fstatSync, lstatSync, readdirSync, readlinkSync } from 'node:fs';
-import { denoHere } from '../deno/deno.js';
+import { denoHere } from '@flotilla/node/internal';
 
 /** Without /proc, pipes with a lower number cannot be told from those of Node's event loops. */
 const FIRST_FOREIGN_PIPE = 32;

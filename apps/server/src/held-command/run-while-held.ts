@@ -3,7 +3,7 @@ import { constants } from 'node:os';
 import { setTimeout } from 'node:timers/promises';
 import type { Lock } from '@flotilla/client';
 import { FlotillaError } from '@flotilla/errors';
-import { isNotCapable } from '../deno/deno.js';
+import { isNotCapable } from '@flotilla/node/internal';
 import { CommandProcesses } from './command-processes.js';
 import { SignalRelay } from './signal-relay.js';
 import { Watchdog } from './watchdog.js';

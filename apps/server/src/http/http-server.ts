@@ -1,10 +1,10 @@
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import { FlotillaError } from '@flotilla/errors';
 import type { MetricFamily, ReadinessCheck } from '@flotilla/cluster';
+import { FlotillaError } from '@flotilla/errors';
+import { printable, printableJson } from '@flotilla/node/internal';
 import { hasLastDescriptor } from '@flotilla/transport-ws';
 import { sendConsole } from '../console/send-console.js';
-import { printable, printableJson } from '../output/printable.js';
 import type { ServerStatus } from '../serve/host-status.js';
 import { isAllowedHost } from './host-check.js';
 import { parseHttpAddress } from './http-address.js';

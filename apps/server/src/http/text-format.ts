@@ -1,5 +1,5 @@
 import type { MetricFamily, MetricSample } from '@flotilla/cluster';
-import { printable } from '../output/printable.js';
+import { printable } from '@flotilla/node/internal';
 
 /** Media type of the text. */
 export const TEXT_FORMAT_TYPE = 'text/plain; version=0.0.4; charset=utf-8';

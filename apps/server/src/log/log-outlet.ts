@@ -1,5 +1,5 @@
 import { fstatSync, write } from 'node:fs';
-import { denoHere } from '../deno/deno.js';
+import { denoHere } from '@flotilla/node/internal';
 
 /** Takes the text of a log. */
 export interface LogOutlet {

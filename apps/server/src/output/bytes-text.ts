@@ -1,4 +1,4 @@
-import { printable, printableJson } from './printable.js';
+import { printable, printableJson } from '@flotilla/node/internal';
 
 const strict = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
 

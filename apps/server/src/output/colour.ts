@@ -1,5 +1,4 @@
-import { denoHere } from '../deno/deno.js';
-import { printable } from './printable.js';
+import { denoHere, printable } from '@flotilla/node/internal';
 
 /** What a colour says. */
 export type Tone = 'good' | 'bad' | 'heading';

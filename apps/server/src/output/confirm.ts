@@ -1,5 +1,5 @@
 import { createInterface } from 'node:readline/promises';
-import { printable } from './printable.js';
+import { printable } from '@flotilla/node/internal';
 
 /** Asks for confirmation; undefined without a terminal. Only "yes" confirms. */
 export async function confirmed(question: string): Promise<boolean | undefined> {

@@ -1,5 +1,5 @@
 import { once } from 'node:events';
-import { printable, printableJson } from './printable.js';
+import { printable, printableJson } from '@flotilla/node/internal';
 
 /** Writes one line to standard output. Control characters are escaped, line breaks too. Tabs separate fields. */
 export function line(text: string): void {

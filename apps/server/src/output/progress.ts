@@ -1,5 +1,5 @@
+import { printable } from '@flotilla/node/internal';
 import { Presets, SingleBar } from 'cli-progress';
-import { printable } from './printable.js';
 
 const LOOK_MS = 250;
 

@@ -1,6 +1,6 @@
 import type { ClusterRecoveryReport, ReplicaRecovery } from '@flotilla/cluster';
+import { printable } from '@flotilla/node/internal';
 import { METADATA_GROUP, VSHARD_COUNT } from '@flotilla/routing';
-import { printable } from '../output/printable.js';
 import { table } from '../output/table.js';
 
 const ROLES: Readonly<Record<ReplicaRecovery['role'], string>> = {

@@ -1,12 +1,7 @@
 import { FlotillaError } from '@flotilla/errors';
+import type { Logger } from '@flotilla/node/internal';
+import { GIVEN_HEAP_VARIABLE } from '@flotilla/node/internal/server';
 import type { HostMemory } from '@flotilla/runtime';
-import type { Logger } from '../log/logger.js';
-
-/**
- * Set by a server for itself when it starts again with a larger heap: the limit of the heap that it was given, in
- * bytes. Its quota follows from that one, so that deletes bring it back.
- */
-export const GIVEN_HEAP_VARIABLE = 'FLOTILLA_GIVEN_HEAP_BYTES';
 
 const isDeno = 'deno' in process.versions;
 const MIB = 1_048_576;
@@ -14,12 +9,6 @@ const GROWTH = 2;
 /** Part of the container's or machine's memory that a heap may take at most. */
 const MEMORY_SHARE = 0.6;
 const HEAP_LIMIT_FLAG = /^"?--?max-(old-space|heap)-size/;
-
-/** The memory of the process, with the heap that it was given rather than the one that it has. */
-export function givenMemory(memory: HostMemory): HostMemory {
-  const given = isDeno ? 0 : Number(process.env[GIVEN_HEAP_VARIABLE]);
-  return given > 0 ? { ...memory, heapLimitBytes: Math.min(given, memory.heapLimitBytes) } : memory;
-}
 
 /** The next heap size to try, in MiB; undefined if memory does not allow a larger one. */
 export function nextHeapMiB({ heapLimitBytes, totalBytes = 0 }: HostMemory): number | undefined {

@@ -1,8 +1,8 @@
 import type { MetricFamily } from '@flotilla/cluster';
 import { storeMetrics } from '@flotilla/kv/endpoint';
+import { VERSION } from '@flotilla/node/internal';
+import type { OpenNode } from '@flotilla/node/internal/server';
 import { systemRuntime } from '@flotilla/runtime/system';
-import type { OpenNode } from './open-node.js';
-import { VERSION } from './version.js';
 
 /** All metrics of a node and its endpoints. */
 export async function nodeMetrics({

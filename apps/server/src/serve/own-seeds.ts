@@ -1,6 +1,6 @@
 import { FlotillaError } from '@flotilla/errors';
+import { bindError } from '@flotilla/node/internal/server';
 import { parseAddress } from '@flotilla/routing';
-import { bindError } from './preconditions.js';
 
 /**
  * Refuses seeds that mean this server by an address at which it does not listen: it would wait for itself for ever. The

@@ -1,11 +1,10 @@
 import { rename } from 'node:fs/promises';
 import type { ClusterNode } from '@flotilla/cluster';
+import type { Logger } from '@flotilla/node/internal';
+import type { OpenNode, ServeConfig } from '@flotilla/node/internal/server';
 import { METADATA_GROUP } from '@flotilla/routing';
 import { systemRuntime } from '@flotilla/runtime/system';
 import { storageError } from '@flotilla/storage-node';
-import type { Logger } from '../log/logger.js';
-import type { ServeConfig } from './node-config.js';
-import type { OpenNode } from './open-node.js';
 
 /** Whether the node failed because it was removed. Peers tell that from a wiped or copied disk only by the message. */
 export function isRemoved({ lifecycle }: ClusterNode): boolean {

@@ -1,12 +1,12 @@
+import { createLogger } from '@flotilla/node/internal';
+import type { ServeConfig } from '@flotilla/node/internal/server';
 import { systemRuntime } from '@flotilla/runtime/system';
 import { reportError } from '../cli/report-error.js';
 import { ExitCode } from '../errors/exit-code.js';
 import { LogBuffer } from '../log/log-buffer.js';
 import { standardError } from '../log/log-outlet.js';
-import { createLogger } from '../log/logger.js';
-import type { ServeConfig } from './node-config.js';
 import { setDataAside } from './removed-member.js';
-import { type Server, startServer } from './serve.js';
+import { type Server, startServer } from './start-server.js';
 import { stopSignal } from './stop-signal.js';
 
 /** Time limit for flushing the log at exit (ms). */

@@ -1,7 +1,7 @@
 import type { ClusterNode } from '@flotilla/cluster';
+import type { Logger } from '@flotilla/node/internal';
+import type { ServeConfig } from '@flotilla/node/internal/server';
 import { METADATA_GROUP, parentOf } from '@flotilla/routing';
-import type { Logger } from '../log/logger.js';
-import type { ServeConfig } from './node-config.js';
 
 const NOTES = {
   numGroups: 'fixed when the cluster was founded',

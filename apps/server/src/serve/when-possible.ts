@@ -1,5 +1,5 @@
+import type { Logger } from '@flotilla/node/internal';
 import { delay, type Runtime } from '@flotilla/runtime';
-import type { Logger } from '../log/logger.js';
 import { passingObstacle } from './passing-obstacle.js';
 
 /** What waiting needs. */

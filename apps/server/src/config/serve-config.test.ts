@@ -1,0 +1,73 @@
+import { DEFAULT_GROUP_LIMITS } from '@flotilla/cluster';
+import type { ServeConfig } from '@flotilla/node/internal/server';
+import { expect, test } from 'vitest';
+import { SERVE_SETTINGS } from '../config/serve-settings.js';
+import type { SettingValue } from '../config/setting.js';
+import { serveConfig } from './serve-config.js';
+
+const configOf = (values: Readonly<Record<string, SettingValue>>): ServeConfig =>
+  serveConfig(
+    new Map(
+      Object.entries({
+        listen: ['wss://10.0.0.1:7101'],
+        logLevel: 'info',
+        logFormat: 'text',
+        tlsCa: 'ca.pem',
+        tlsCert: 'cert.pem',
+        tlsKey: 'key.pem',
+        ...values,
+      }),
+    ),
+  );
+
+test('listeners for pages are listened on beside the others', () => {
+  const { node, listenPages } = configOf({ listenPages: ['wss://10.0.0.1:7102', 'wt://10.0.0.1:7103'] });
+  expect(node.listen).toEqual(['wss://10.0.0.1:7101', 'wss://10.0.0.1:7102', 'wt://10.0.0.1:7103']);
+  expect(listenPages).toEqual(['wss://10.0.0.1:7102', 'wt://10.0.0.1:7103']);
+});
+
+test('of raw QUIC there are none for pages: browsers do not speak it', () => {
+  expect(() => configOf({ listenPages: ['quic://10.0.0.1:7103'] })).toThrow(
+    expect.objectContaining({ code: 'InvalidConfig', details: expect.objectContaining({ key: 'listenPages' }) }),
+  );
+});
+
+test.each([['tlsCa'], ['tlsCert'], ['tlsKey']])('%s alone is not left out: the three go together', (key) => {
+  expect(() => configOf({ [key]: undefined as unknown as SettingValue })).toThrow('go together');
+});
+
+test('the mount point of the data folder holds it', () => {
+  expect(configOf({ dataFolder: '/srv/disk/data', dataMount: '/srv/disk/' })).toMatchObject({ dataMount: '/srv/disk' });
+  expect(configOf({ dataFolder: '/srv/disk', dataMount: '/srv/disk' })).toMatchObject({ dataMount: '/srv/disk' });
+  expect(() => configOf({ dataFolder: '/srv/data', dataMount: '/srv/disk' })).toThrow(
+    /does not contain the data folder/,
+  );
+});
+
+test('every setting of a node has a flag, and its value reaches the node', () => {
+  const limits = Object.fromEntries(Object.keys(DEFAULT_GROUP_LIMITS).map((limit, place) => [limit, place + 1]));
+  const values = Object.fromEntries(
+    Object.entries(limits).map(([limit, value]) => [`limits${limit.charAt(0).toUpperCase()}${limit.slice(1)}`, value]),
+  );
+  const known = new Set(SERVE_SETTINGS.map(({ name }) => name));
+  expect(Object.keys(values).filter((name) => !known.has(name))).toEqual([]);
+  const { node } = configOf({
+    leaseReads: true,
+    joinRetryMaxAttempts: 3,
+    compactionEntries: 5,
+    learnerGroups: ['1', '7'],
+    ...values,
+  });
+  expect(node).toMatchObject({
+    leaseReads: true,
+    joinRetry: { maxAttempts: 3 },
+    compaction: { entries: 5 },
+    learnerGroups: [1, 7],
+    limits,
+  });
+});
+
+test('every setting has a name of its own', () => {
+  const names = SERVE_SETTINGS.map(({ name }) => name);
+  expect(names).toEqual([...new Set(names)]);
+});

@@ -1,0 +1,95 @@
+import { relative, resolve } from 'node:path';
+import { FlotillaError } from '@flotilla/errors';
+import { LOG_LEVELS } from '@flotilla/node/internal';
+import type { ServeConfig } from '@flotilla/node/internal/server';
+import type { SettingSource } from '../config/load-settings.js';
+import { nodeConfig } from '../config/node-settings.js';
+import type { SettingValue } from '../config/setting.js';
+import { parseAllowedHosts } from '../http/host-check.js';
+
+/** A day. */
+const MS_MAX = 86_400_000;
+
+/**
+ * Groups the loaded settings by consumer. The node validates numbers and addresses.
+ *
+ * @throws {FlotillaError} InvalidConfig
+ */
+export function serveConfig(
+  values: ReadonlyMap<string, SettingValue>,
+  sources: ReadonlyMap<string, SettingSource> = new Map(),
+): ServeConfig {
+  const text = (name: string): string | undefined => values.get(name) as string | undefined;
+  const number = (name: string): number | undefined => values.get(name) as number | undefined;
+  const list = (name: string): readonly string[] | undefined => values.get(name) as readonly string[] | undefined;
+  const flag = (name: string): boolean | undefined => values.get(name) as boolean | undefined;
+  const listenPages = list('listenPages') ?? [];
+  const tls = tlsFiles(text('tlsCa'), text('tlsCert'), text('tlsKey'));
+  if (listenPages.length > 0 && tls === undefined) {
+    throw invalid(
+      'listenPages',
+      'needs tlsCa, tlsCert and tlsKey, because pages must prove that they have a certificate',
+    );
+  }
+  const raw = listenPages.find((address) => /^quic:/i.test(address));
+  if (raw !== undefined) throw invalid('listenPages', `${raw}: pages speak ws:, wss: and wt:, and no raw QUIC`);
+  const dataFolder = resolve(text('dataFolder') ?? '');
+  const node = nodeConfig(values);
+  const rejoinAfterRemoval = flag('rejoinAfterRemoval') ?? false;
+  if (rejoinAfterRemoval && node.nodeId !== undefined) {
+    throw invalid('rejoinAfterRemoval', 'contradicts nodeId: the id of a removed member is not used again');
+  }
+  return {
+    node: { ...node, listen: [...node.listen, ...listenPages] },
+    http: text('http') ?? '',
+    allowedHosts: parseAllowedHosts(list('allowedHosts') ?? []),
+    dataFolder,
+    dataMount: mountOf(dataFolder, text('dataMount')),
+    rejoinAfterRemoval,
+    blockingWrites: flag('blockingWrites') ?? false,
+    given: new Set([...sources].filter(([, source]) => source !== 'default').map(([name]) => name)),
+    tls,
+    listenPages,
+    tlsReloadMs: milliseconds('tlsReloadMs', number('tlsReloadMs')),
+    quotaBytes: bytes('quotaBytes', number('quotaBytes')),
+    allowPlain: flag('allowPlain') ?? false,
+    allowedOrigins: list('allowedOrigins') ?? [],
+    logLevel: oneOf('logLevel', text('logLevel'), LOG_LEVELS),
+    logFormat: oneOf('logFormat', text('logFormat'), ['text', 'json'] as const),
+  };
+}
+
+function mountOf(dataFolder: string, mount: string | undefined): string | undefined {
+  if (mount === undefined) return undefined;
+  const path = resolve(mount);
+  if (!relative(path, dataFolder).startsWith('..')) return path;
+  throw invalid('dataMount', `${path} does not contain the data folder, ${dataFolder}`);
+}
+
+function tlsFiles(ca?: string, cert?: string, key?: string): ServeConfig['tls'] {
+  if (ca === undefined && cert === undefined && key === undefined) return undefined;
+  if (ca === undefined || cert === undefined || key === undefined) {
+    throw invalid('tlsCa', 'tlsCa, tlsCert and tlsKey go together: nodes authenticate each other, or stay on loopback');
+  }
+  return { ca, cert, key };
+}
+
+function milliseconds(key: string, value = 0): number {
+  if (Number.isInteger(value) && value >= 0 && value <= MS_MAX) return value;
+  throw invalid(key, `must be an integer from 0 to ${MS_MAX} milliseconds, got ${value}`);
+}
+
+function bytes(key: string, value: number | undefined): number | undefined {
+  if (value === undefined || (Number.isSafeInteger(value) && value >= 0)) return value;
+  throw invalid(key, `must be a whole number of bytes, got ${value}`);
+}
+
+function oneOf<T extends string>(key: string, value: string | undefined, allowed: readonly T[]): T {
+  const found = allowed.find((candidate) => candidate === value);
+  if (found === undefined) throw invalid(key, `"${value}" is not one of ${allowed.join(', ')}`);
+  return found;
+}
+
+function invalid(key: string, reason: string): FlotillaError<'InvalidConfig'> {
+  return new FlotillaError('InvalidConfig', { message: `${key}: ${reason}`, details: { key, reason } });
+}

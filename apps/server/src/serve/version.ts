@@ -1,4 +1,0 @@
-import manifest from '../../package.json' with { type: 'json' };
-
-/** Version of the program, as its package.json has it. */
-export const VERSION: string = manifest.version;

@@ -1,0 +1,63 @@
+import { expect, test } from 'vitest';
+import { built, COMMAND, outputOf } from './built-package.js';
+
+const node = async (code: string): Promise<string> =>
+  await outputOf(process.execPath, ['--input-type=module', '--eval', code]);
+
+test.each(['js', 'cjs'])('the entry points share one copy of each class (.%s)', async (extension) => {
+  const output = await node(`
+    const index = await import('${built(`index.${extension}`)}');
+    const client = await import('${built(`client.${extension}`)}');
+    const { LocalCluster } = await import('${built(`testing.${extension}`)}');
+    await using cluster = await LocalCluster.start({ nodes: 1 });
+    console.log(cluster.client instanceof index.FlotillaClient, client.FlotillaClient === index.FlotillaClient);
+  `);
+  expect(output).toBe('true true\n');
+});
+
+test.each(['index.js', 'client.js', 'testing.js', 'index.cjs', 'client.cjs', 'testing.cjs'])(
+  '%s refuses an old Node before it uses anything that such a Node lacks',
+  async (file) => {
+    const output = await node(`
+      Object.defineProperty(process.versions, 'node', { value: '20.0.0' });
+      delete process.getBuiltinModule;
+      delete Promise.withResolvers;
+      await import('${built(file)}').catch((error) => console.log(error.message));
+    `);
+    expect(output).toBe('flotilla needs Node 22.12 or newer; this is Node 20.0.0.\n');
+  },
+);
+
+/** Prints the URL of each module that a process loads, and the classes that it declares. */
+const REPORT_LOADING = `
+  import { registerHooks } from 'node:module';
+  registerHooks({
+    load(url, context, next) {
+      const loaded = next(url, context);
+      console.log(url);
+      for (const [, name] of String(loaded.source).matchAll(/^var (\\w+) = class/gm)) console.log(name);
+      return loaded;
+    },
+  });
+`;
+
+const loadedBy = async (...args: string[]): Promise<string[]> => {
+  const hook = `data:text/javascript,${encodeURIComponent(REPORT_LOADING)}`;
+  return (await outputOf(process.execPath, ['--import', hook, ...args])).split('\n');
+};
+
+test('"kv get" loads the client, but neither the server nor QUIC', async () => {
+  const loaded = await loadedBy(COMMAND, 'kv', 'get', 'key', '--endpoints', 'ws://127.0.0.1:1', '--timeout-ms', '1');
+  expect(loaded).toContain('FlotillaClient');
+  for (const name of ['ClusterNode', 'KvStore', 'NodeFiles', 'QuicError', 'ProcessMetrics']) {
+    expect(loaded).not.toContain(name);
+  }
+});
+
+test.each(['js', 'cjs'])('the library loads nothing that only the command needs (.%s)', async (extension) => {
+  const loaded = await loadedBy('--input-type=module', '--eval', `await import('${built(`index.${extension}`)}')`);
+  expect(loaded).toContain(built(`index.${extension}`));
+  const ofCommand =
+    /node_modules\/(commander|cli-|fastest-|@humanwhocodes|@peculiar|reflect-metadata)|^ProcessMetrics$/;
+  expect(loaded.filter((line) => ofCommand.test(line))).toEqual([]);
+});

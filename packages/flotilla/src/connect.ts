@@ -1,0 +1,29 @@
+import type { FlotillaClient } from '@flotilla/client';
+import { checkOptions, FLAG } from '@flotilla/errors';
+import { transportsOf } from '@flotilla/node';
+import { connectBy, type ConnectedClientOptions } from './connect-by.js';
+import { type Credentials, readCredentials } from './credentials.js';
+
+/** Options for `connect`. */
+export interface ConnectOptions extends ConnectedClientOptions {
+  /** Needed for `wss:` and `quic:` addresses: the folder that `flotilla cert client` made, or its contents. */
+  readonly tls?: string | Credentials;
+  /** Allows `ws:` beyond this machine, which anybody on the way can read and forge (default false). */
+  readonly allowPlain?: boolean;
+}
+
+/**
+ * Connects to a cluster through any of its nodes. Give several addresses if you can: one that answers is enough.
+ *
+ * Rejects with InvalidConfig for bad options, and as `FlotillaClient.connect` does.
+ */
+export async function connect(
+  endpoints: string | readonly string[],
+  given: ConnectOptions = {},
+): Promise<FlotillaClient> {
+  checkOptions(given, { allowPlain: FLAG });
+  const { tls, allowPlain = false, ...options } = given;
+  const credentials = tls === undefined ? undefined : await readCredentials(tls);
+  const newTransports = () => transportsOf({ tls: credentials, allowPlain });
+  return connectBy(newTransports, endpoints, options, ['tls', 'allowPlain']);
+}

@@ -1,0 +1,35 @@
+import { join } from 'node:path';
+import { check, FlotillaError, record, TEXT } from '@flotilla/errors';
+import { parsePath, readPemFile } from '@flotilla/node/internal';
+
+/** Certificates in PEM: contents of files, not their names. */
+export interface Credentials {
+  /** Certificate of the cluster's authority. No other authority is trusted. */
+  readonly ca: string;
+  /** This side's own certificate. */
+  readonly cert: string;
+  /** Its private key. */
+  readonly key: string;
+}
+
+/**
+ * Reads the credentials of a folder that `flotilla cert client` or `flotilla cert node` made.
+ *
+ * @throws {FlotillaError} InvalidConfig if a file is missing
+ */
+export async function readCredentials(given: string | Credentials): Promise<Credentials> {
+  if (typeof given !== 'string') {
+    const parts = record('tls', given);
+    for (const name of ['ca', 'cert', 'key']) check(`tls.${name}`, parts[name], TEXT);
+    return given;
+  }
+  const folder = parsePath(given, 'tls');
+  const read = async (name: string): Promise<string> => {
+    const path = join(folder, name);
+    return await readPemFile(path).catch((cause: unknown) => {
+      const reason = `cannot read ${path}: ${(cause as Error).message}`;
+      throw new FlotillaError('InvalidConfig', { message: `tls: ${reason}`, details: { key: 'tls', reason }, cause });
+    });
+  };
+  return { ca: await read('ca.pem'), cert: await read('cert.pem'), key: await read('key.pem') };
+}

@@ -1,0 +1,102 @@
+import { existsSync } from 'node:fs';
+import { dirname } from 'node:path';
+import { isQuicAddress } from '../transports/web-socket.js';
+import type { Deno, DenoPermission } from './deno.js';
+import { notPermitted } from './not-permitted.js';
+
+/** What a server uses. */
+export interface Resources {
+  readonly node: { readonly listen: readonly string[]; readonly seeds?: readonly string[] | undefined };
+  /** Empty if it has no HTTP address. */
+  readonly http: string;
+  readonly dataFolder: string;
+  readonly dataMount?: string | undefined;
+  /** Paths of the certificate files. */
+  readonly tls?: { readonly ca: string; readonly cert: string; readonly key: string } | undefined;
+}
+
+/**
+ * Checks all of Deno's permissions up front, so that a running server neither fails nor prompts. `--allow-net` must
+ * also cover members that join later, which cannot be checked here.
+ *
+ * @throws {FlotillaError} InvalidConfig, with the missing flags
+ */
+export function requireServePermissions(
+  config: Resources,
+  deno: Pick<Deno, 'permission' | 'hasQuic'>,
+  exists: (path: string) => boolean = existsSync,
+): void {
+  const missing = neededBy(config).filter((needed) => deno.permission(needed) !== 'granted');
+  const mayLook = missing.every((needed) => needed.name !== 'read');
+  if (mayLook) missing.push(...neededToMake(config.dataFolder, deno, exists));
+  const flags = flagsOf(missing);
+  if (usesQuic(config) && !deno.hasQuic) flags.push('--unstable-net');
+  if (flags.length > 0) throw notPermitted(flags);
+}
+
+/** Whether the server listens on QUIC, or needs it to reach its peers. */
+function usesQuic({ node: { listen, seeds = [] } }: Pick<Resources, 'node'>): boolean {
+  return listen.some(isQuicAddress) || (seeds.length > 0 && seeds.every(isQuicAddress));
+}
+
+/** What Deno's own QUIC binds to dial. */
+const QUIC_DIALS_FROM: DenoPermission = { name: 'net', host: '0.0.0.0:0' };
+
+function neededBy({ node, http, dataFolder, dataMount, tls }: Resources): DenoPermission[] {
+  const files = tls === undefined ? [] : [tls.ca, tls.cert, tls.key];
+  // A mount point is told from a folder by comparing it with the one above it.
+  const mount = dataMount === undefined ? [] : [dataMount, dirname(dataMount)];
+  return [
+    ...[...node.listen, ...(node.seeds ?? []), ...(http === '' ? [] : [http])].map((address) => netOf(address)),
+    ...(usesQuic({ node }) ? [QUIC_DIALS_FROM] : []),
+    ...[dataFolder, ...mount, ...files].map((path) => ({ name: 'read', path }) as const),
+    { name: 'write', path: dataFolder },
+    // The metrics report the free space.
+    ...(http === '' ? [] : [{ name: 'sys', kind: 'statfs' } as const]),
+  ];
+}
+
+/** Creating a data folder syncs its parent folders, which requires opening them. */
+function neededToMake(
+  dataFolder: string,
+  deno: Pick<Deno, 'permission'>,
+  exists: (path: string) => boolean,
+): DenoPermission[] {
+  for (let folder = dataFolder; !exists(folder);) {
+    folder = dirname(folder);
+    const read = { name: 'read', path: folder } as const;
+    if (deno.permission(read) !== 'granted') return [read];
+  }
+  return [];
+}
+
+/** An address is host and port; a name has to be looked up, which Deno allows for all ports of the name or for none. */
+function netOf(address: string): DenoPermission {
+  const { hostname, host, protocol, port } = new URL(address);
+  const isIp = hostname.startsWith('[') || /^[\d.]+$/.test(hostname);
+  const usual = protocol === 'https:' || protocol === 'wss:' ? 443 : 80;
+  return { name: 'net', host: isIp ? (port === '' ? `${host}:${usual}` : host) : hostname };
+}
+
+function flagsOf(permissions: readonly DenoPermission[]): string[] {
+  const byName = new Map<string, Set<string>>();
+  for (const permission of permissions) {
+    const values = byName.get(permission.name) ?? new Set();
+    byName.set(permission.name, values.add(valueOf(permission)));
+  }
+  return [...byName].map(([name, values]) => `--allow-${name}=${[...values].join(',')}`);
+}
+
+function valueOf(permission: DenoPermission): string {
+  switch (permission.name) {
+    case 'read':
+    case 'write':
+      return permission.path;
+    case 'net':
+      return permission.host;
+    case 'env':
+      return permission.variable ?? '';
+    case 'sys':
+      return permission.kind;
+  }
+}

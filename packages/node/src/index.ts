@@ -1,0 +1,3 @@
+export { type EmbeddedServer, serve, type ServeOptions } from './serve.js';
+export { transportsOf } from './transports/transports.js';
+export type { TransportSettings } from './transports/web-socket.js';

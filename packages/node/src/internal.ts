@@ -1,0 +1,15 @@
+// For the other packages of Flotilla only. These names may change in any release.
+// Every command loads this entry point, so it must import neither the server, nor QUIC, nor the X.509 library.
+export { certificateFacts, type CertificateFacts, readCertificates } from './certificates/certificate-facts.js';
+export { certificateHosts } from './certificates/certificate-hosts.js';
+export { type CertificateStatus } from './certificates/identity-keeper.js';
+export { CleanupStack } from './cleanup-stack.js';
+export { type Deno, denoHere, type DenoPermission, isNotCapable } from './deno/deno.js';
+export { isMissingPermission, notPermitted } from './deno/not-permitted.js';
+export { requireServePermissions } from './deno/serve-permissions.js';
+export { parsePath, PATH_HOST, type PathHost } from './files/parse-path.js';
+export { readPemFile, readTextFile } from './files/read-text.js';
+export { createLogger, LOG_LEVELS, type Logger } from './log/logger.js';
+export { printable, printableJson } from './log/printable.js';
+export { requireCertificates, webSocketOf } from './transports/web-socket.js';
+export { VERSION } from './version.js';

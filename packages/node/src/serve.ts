@@ -1,0 +1,120 @@
+import { join, resolve } from 'node:path';
+import type { ClusterNode, ClusterNodeConfig } from '@flotilla/cluster';
+import { check, checkOptions, FLAG, FUNCTION, LIST, oneOf, PATH, record, type Rules, WHOLE } from '@flotilla/errors';
+import { systemRuntime } from '@flotilla/runtime/system';
+import { CleanupStack } from './cleanup-stack.js';
+import { parsePath } from './files/parse-path.js';
+import { createLogger, LOG_LEVELS, type LogLevel } from './log/logger.js';
+import { memoryStatus } from './server/data-memory.js';
+import { openNode } from './server/open-node.js';
+import { type ServeConfig, validateConfig } from './server/server-config.js';
+import { VERSION } from './version.js';
+
+/** Options for `serve`: those of the node, and what its process needs. */
+export interface ServeOptions extends Omit<ClusterNodeConfig, 'listen' | 'seeds'> {
+  /** Folder for the data of this server alone; made if missing. */
+  readonly folder: string;
+  /** Addresses for peers and clients, such as `ws://127.0.0.1:7101`. */
+  readonly listen: string | readonly string[];
+  /** Addresses of the first servers of the cluster, the same on all of them (default: this server alone, which then founds a cluster of one). */
+  readonly seeds?: readonly string[];
+  /** Needed for `wss:` and `quic:` addresses: the folder that `flotilla cert node` made. Renewed certificates are read again every minute. */
+  readonly tls?: string;
+  /** Allows `ws:` beyond this machine, which anybody on the way can read and forge (default false). */
+  readonly allowPlain?: boolean;
+  /** Origins of the pages that may connect (default none). */
+  readonly allowedOrigins?: readonly string[];
+  /** Memory that the data may take, in bytes (default: from the memory of the process; 0: no quota). */
+  readonly quotaBytes?: number;
+  /** Receives the log, line by line (default: no log). */
+  readonly log?: (line: string) => void;
+  /** `debug`, `info` (default), `warn` or `error`. */
+  readonly logLevel?: LogLevel;
+}
+
+/** A server inside this program. */
+export interface EmbeddedServer extends AsyncDisposable {
+  /** The node itself: status, readiness, metrics, members, events. */
+  readonly node: ClusterNode;
+  /** Resolves once the server serves; rejects with what made it fail. */
+  ready(signal?: AbortSignal): Promise<void>;
+  /** Hands over leadership, then closes everything. Idempotent. */
+  stop(): Promise<void>;
+}
+
+const TLS_RELOAD_MS = 60_000;
+/** The node checks the other options. */
+const RULES: Rules = {
+  tls: PATH,
+  allowPlain: FLAG,
+  allowedOrigins: LIST,
+  quotaBytes: WHOLE,
+  log: FUNCTION,
+  logLevel: oneOf(...LOG_LEVELS),
+};
+
+/**
+ * Runs a server inside this program. Resolves once it listens, which is before the cluster has its founders together: await `ready` for that. It
+ * installs no signal handlers and writes nothing but its folder.
+ *
+ * @throws {FlotillaError} StorageLocked, StorageCorrupt, StorageFailed, StorageFull, InvalidConfig, AddressInUse, IncompatibleVersion
+ */
+export async function serve(options: ServeOptions): Promise<EmbeddedServer> {
+  check('folder', record('options', options)['folder'], PATH);
+  checkOptions(options, RULES);
+  const config = embeddedConfig(options);
+  validateConfig(config);
+  const started = systemRuntime.now();
+  const logger = createLogger({
+    level: config.logLevel,
+    format: config.logFormat,
+    write: options.log ?? (() => undefined),
+    wallClock: () => systemRuntime.wallClock(),
+  });
+  const open = await openNode(config, logger, ({ keeper, groups, folder }) => ({
+    pid: process.pid,
+    version: VERSION,
+    http: '',
+    dataFolder: config.dataFolder,
+    dataFolderProblem: folder.problem ?? null,
+    uptimeMs: Math.round(systemRuntime.now() - started),
+    busyMs: systemRuntime.busyMs?.() || null,
+    certificate: keeper?.status() ?? null,
+    memory: memoryStatus(groups),
+  }));
+  const { node } = open;
+  const stack = new CleanupStack();
+  stack.use(open);
+  stack.defer(async () => void (await node.handOver()));
+  let stopping: Promise<void> | undefined;
+  const stop = (): Promise<void> => (stopping ??= stack[Symbol.asyncDispose]());
+  return { node, ready: (signal) => node.whenReady(signal), stop, [Symbol.asyncDispose]: stop };
+}
+
+function embeddedConfig(options: ServeOptions): ServeConfig {
+  const { folder, listen, seeds, tls, allowPlain, allowedOrigins, quotaBytes, log: _log, logLevel, ...node } = options;
+  const addresses = typeof listen === 'string' ? [listen] : listen;
+  const tlsFolder = tls === undefined ? undefined : parsePath(tls, 'tls');
+  return {
+    node: { ...node, listen: addresses, seeds: seeds ?? addresses },
+    http: '',
+    allowedHosts: [],
+    dataFolder: resolve(parsePath(folder, 'folder')),
+    dataMount: undefined,
+    rejoinAfterRemoval: false,
+    // The event loop belongs to the program around the server.
+    blockingWrites: false,
+    given: new Set(),
+    tls:
+      tlsFolder === undefined
+        ? undefined
+        : { ca: join(tlsFolder, 'ca.pem'), cert: join(tlsFolder, 'cert.pem'), key: join(tlsFolder, 'key.pem') },
+    tlsReloadMs: TLS_RELOAD_MS,
+    quotaBytes,
+    allowPlain: allowPlain ?? false,
+    allowedOrigins: allowedOrigins ?? [],
+    listenPages: [],
+    logLevel: logLevel ?? 'info',
+    logFormat: 'text',
+  };
+}

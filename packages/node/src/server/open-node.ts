@@ -1,0 +1,179 @@
+import type { ClusterEvent, ClusterNode } from '@flotilla/cluster';
+import type { KvGroups } from '@flotilla/kv';
+import { groupsWithSessions, type KvEndpoint, startKvNode } from '@flotilla/kv/endpoint';
+import type { HostMemory } from '@flotilla/runtime';
+import { systemRuntime } from '@flotilla/runtime/system';
+import type { SnapshotStore } from '@flotilla/storage';
+import { openNodeStorage } from '@flotilla/storage-node';
+import { parseAddress } from '@flotilla/transport/multiplex';
+import type { CertificateStatus, IdentityKeeper } from '../certificates/identity-keeper.js';
+import { CertificateProofVerifier } from '../certificates/proof-verifier.js';
+import { CleanupStack } from '../cleanup-stack.js';
+import { denoHere } from '../deno/deno.js';
+import type { Logger } from '../log/logger.js';
+import { logTransportEvent } from '../log/transport-events.js';
+import { transportsOf } from '../transports/transports.js';
+import { givenMemory, logQuota, logUnknownMemory, type MemoryStatus } from './data-memory.js';
+import { FolderWatch } from './folder-watch.js';
+import { checkAddress, checkDataFolder, checkMount } from './preconditions.js';
+import type { ServeConfig } from './server-config.js';
+import { certifiedIdError, keepIdentity, pinOption, readServerIdentity, withCertifiedId } from './tls.js';
+
+/** The fields that the server process adds to the node's status. */
+export interface HostStatus {
+  readonly pid: number;
+  readonly version: string;
+  /** Address of the HTTP server. */
+  readonly http: string;
+  /** Absolute path. */
+  readonly dataFolder: string;
+  /** What happened to it while the server runs; null: it is there. */
+  readonly dataFolderProblem: string | null;
+  readonly uptimeMs: number;
+  /** Time in which its thread was not idle; null if the runtime does not measure it. */
+  readonly busyMs: number | null;
+  /** The certificate that it shows; null without TLS. */
+  readonly certificate: CertificateStatus | null;
+  readonly memory: MemoryStatus;
+}
+
+/** What serves beside a node. */
+export interface NodeParts {
+  /** Undefined without TLS. */
+  readonly keeper: IdentityKeeper | undefined;
+  readonly groups: KvGroups;
+  readonly folder: FolderWatch;
+}
+
+/** A node that listens, with what serves beside it. */
+export interface OpenNode extends NodeParts, AsyncDisposable {
+  readonly node: ClusterNode;
+  readonly endpoint: KvEndpoint;
+  readonly snapshots: SnapshotStore;
+  /** Resolves with the memory of the process once the data outgrows its heap. */
+  readonly outgrown: Promise<HostMemory>;
+  /** The peers that have accepted this node as a member since its start. */
+  readonly acceptedBy: ReadonlySet<number>;
+}
+
+/**
+ * Opens the data folder, transports, node and key-value endpoint. Checks preconditions before it writes anything.
+ * Closes all of them if a later step fails.
+ *
+ * @throws {FlotillaError} StorageLocked, StorageCorrupt, StorageFailed, StorageFull, InvalidConfig, AddressInUse,
+ * IncompatibleVersion
+ */
+export async function openNode(
+  config: ServeConfig,
+  logger: Logger,
+  hostStatus: (parts: NodeParts) => Readonly<Record<string, unknown>> & HostStatus,
+): Promise<OpenNode> {
+  // First, since certificates may be on that disk, too.
+  if (config.dataMount !== undefined) await checkMount(config.dataMount);
+  const identity = await readServerIdentity(config);
+  // Deno asks for more permissions than a server needs before it tells whether a folder can be written; there, opening the storage finds out.
+  if (denoHere() === undefined) await checkDataFolder(config.dataFolder);
+  const { advertise, listen } = config.node;
+  for (const address of listen) {
+    const { host, port = 0 } = parseAddress(address);
+    await checkAddress({ key: 'listen', address, host, port });
+  }
+  await using stack = new CleanupStack();
+  const proofs =
+    identity === undefined
+      ? undefined
+      : new CertificateProofVerifier({
+          tls: identity.tls,
+          addresses: () => advertise ?? listen,
+          wallClock: () => systemRuntime.wallClock(),
+        });
+  const transports = transportsOf({
+    tls: identity?.tls,
+    proofs,
+    listenPages: config.listenPages,
+    allowPlain: config.allowPlain,
+    allowedOrigins: config.allowedOrigins,
+    observe: (event) => logTransportEvent(logger, event),
+    warn: (text) => logger.warn('transport.insecure', { note: text }),
+  });
+  for (const transport of transports) stack.use(transport);
+  const storage = stack.use(
+    await openNodeStorage({ folder: config.dataFolder, runtime: systemRuntime, blockingWrites: config.blockingWrites }),
+  );
+  const folder = stack.use(new FolderWatch(config.dataFolder, systemRuntime, logger));
+  const groups = groupsWithSessions();
+  const { quotaBytes } = config;
+  const outgrown = quotaBytes === 0 ? new Promise<never>(() => undefined) : outgrownHeap(groups);
+  const acceptedBy = new Set<number>();
+  let keeper: IdentityKeeper | undefined;
+  const { node, endpoint } = stack.use(
+    await startKvNode({
+      config: withCertifiedId(config.node, identity),
+      transports,
+      ...pinOption(config.node, identity),
+      storage,
+      runtime: { ...systemRuntime, memory: givenHostMemory },
+      groups,
+      onEvent: (event) => {
+        if (event.name === 'peer.connected') acceptedBy.add(event.peer);
+        logEvent(logger, event);
+      },
+      hostStatus: () => hostStatus({ keeper, groups, folder }),
+      ...(quotaBytes === undefined ? {} : { quotaBytes }),
+    }).catch((error: unknown) => {
+      throw certifiedIdError(error, config.node, identity);
+    }),
+  );
+  if (identity !== undefined && config.tls !== undefined) {
+    const files = { files: config.tls, pollMs: config.tlsReloadMs, identity };
+    keeper = stack.use(keepIdentity(files, node, [...transports, ...(proofs === undefined ? [] : [proofs])], logger));
+  }
+  logQuota(groups, logger);
+  if (quotaBytes === undefined) logUnknownMemory(systemRuntime.memory?.(), logger);
+  const kept = stack.move();
+  const { snapshots } = storage;
+  return {
+    node,
+    keeper,
+    groups,
+    folder,
+    endpoint,
+    snapshots,
+    outgrown,
+    acceptedBy,
+    [Symbol.asyncDispose]: () => kept[Symbol.asyncDispose](),
+  };
+}
+
+/** The memory from which the quota follows. */
+function givenHostMemory(): HostMemory | undefined {
+  const memory = systemRuntime.memory?.();
+  return memory === undefined ? undefined : givenMemory(memory);
+}
+
+function outgrownHeap({ quota }: KvGroups): Promise<HostMemory> {
+  return new Promise((resolve) => {
+    const memory = systemRuntime.memory?.();
+    if (memory === undefined) return;
+    const now = (): HostMemory => systemRuntime.memory?.() ?? memory;
+    quota.guardHeap(now, () => resolve(now()));
+  });
+}
+
+/** Events that a person should look at. */
+const LOUD: ReadonlySet<string> = new Set<ClusterEvent['name']>([
+  'group.stopped',
+  'repair.deferred',
+  'catalog.save_failed',
+  'snapshot.failed',
+  'peer.refused',
+  'join.attempt_failed',
+  'founding.waiting',
+  'epoch.persist_failed',
+  'storage.full',
+]);
+
+function logEvent(logger: Logger, { name, ...fields }: ClusterEvent): void {
+  if (LOUD.has(name)) logger.warn(name, fields);
+  else logger.info(name, fields);
+}

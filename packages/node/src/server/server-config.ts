@@ -1,0 +1,106 @@
+import { checkClusterConfig, type ClusterNodeConfig } from '@flotilla/cluster';
+import { FlotillaError } from '@flotilla/errors';
+import { canonicalAddress } from '@flotilla/routing';
+import { isLoopbackAddress } from '@flotilla/transport';
+import { parseAddress } from '@flotilla/transport/multiplex';
+import type { IdentityFiles } from '../certificates/server-identity.js';
+import { denoHere } from '../deno/deno.js';
+import { requireServePermissions } from '../deno/serve-permissions.js';
+import type { LogLevel } from '../log/logger.js';
+import { requireCertificates } from '../transports/web-socket.js';
+
+/** The settings of a server, divided into those of the node and those of the process. */
+export interface ServeConfig {
+  readonly node: ClusterNodeConfig;
+  /** Address of health checks and metrics; empty for a server inside another program, which has none. */
+  readonly http: string;
+  /** Host names that HTTP requests may use besides addresses and localhost. */
+  readonly allowedHosts: readonly string[];
+  /** Absolute. */
+  readonly dataFolder: string;
+  /** A mount point that must be there before the data folder is touched. Absolute. */
+  readonly dataMount: string | undefined;
+  /** Whether a removed member waits to be stopped, and joins as a new one at its next start. */
+  readonly rejoinAfterRemoval: boolean;
+  /** Whether small writes to a fast disk are made on the event loop. */
+  readonly blockingWrites: boolean;
+  /** Settings that were given explicitly, from any source. */
+  readonly given: ReadonlySet<string>;
+  /** Files in PEM; all three or none. */
+  readonly tls: IdentityFiles | undefined;
+  /** How often these files are checked for renewal, in ms. 0: only on request. */
+  readonly tlsReloadMs: number;
+  /** Memory that the data may take, in bytes; 0: without a quota; undefined: it follows from the memory of the process. */
+  readonly quotaBytes: number | undefined;
+  readonly allowPlain: boolean;
+  /** Origins of the pages that may connect. */
+  readonly allowedOrigins: readonly string[];
+  /** The addresses of `node.listen` for pages, which authenticate with a signature instead of mutual TLS. */
+  readonly listenPages: readonly string[];
+  readonly logLevel: LogLevel;
+  readonly logFormat: 'text' | 'json';
+}
+
+/** Validates everything but the HTTP address, without any I/O. @throws {FlotillaError} InvalidConfig naming the setting */
+export function validateConfig(config: ServeConfig): void {
+  checkClusterConfig(config.node, canonicalAddress);
+  checkListenAddresses(config);
+  requireCertificates('seeds', config.node.seeds ?? [], config.tls);
+  const deno = denoHere();
+  if (deno !== undefined) requireServePermissions(config, deno);
+}
+
+const SCHEMES: ReadonlySet<string> = new Set(['ws:', 'wss:', 'quic:', 'wt:']);
+
+/**
+ * Checks that each listen and advertise address has a usable transport and can be dialled. Name resolution and free
+ * ports are checked later, when binding.
+ *
+ * @throws {FlotillaError} InvalidConfig naming the setting
+ */
+export function checkListenAddresses({ node, listenPages, tls, allowPlain }: ServeConfig): void {
+  const seen = new Set<string>();
+  for (const address of node.listen) {
+    const key = listenPages.includes(address) ? 'listenPages' : 'listen';
+    const { scheme, host, kind, port = 0 } = parseAddress(address);
+    if (!SCHEMES.has(scheme)) throw invalid(key, `must begin with ws:, wss:, quic: or wt:, got ${address}`);
+    requireCertificates(key, [address], tls);
+    if (scheme === 'ws:' && kind !== 'name' && !isLoopbackAddress(host) && !allowPlain) {
+      throw invalid(
+        key,
+        `plain ${address} is for loopback only: use wss: with certificates ("flotilla cert" makes them), or allow it with --allow-plain`,
+      );
+    }
+    if (isOfManyMachines(host))
+      throw invalid(key, `${address} cannot be listened on: it is a multicast or reserved address`);
+    // QUIC uses UDP, so its ports do not collide with WebSocket's.
+    const place = `${scheme.startsWith('ws') ? 'TCP' : 'UDP'} ${host} ${port}`;
+    if (port !== 0 && seen.has(place)) throw invalid(key, `${address} is listened on twice`);
+    seen.add(place);
+    if (isEveryAddress(host) && node.advertise === undefined) {
+      throw invalid(
+        'advertise',
+        `${address} is every address of this machine: advertise the one that other nodes can reach`,
+      );
+    }
+  }
+  for (const address of node.advertise ?? []) {
+    const { host, port = 0 } = parseAddress(address);
+    if (isEveryAddress(host) || port === 0) {
+      throw invalid('advertise', `${address} cannot be dialled by other nodes: give a host and a port of this machine`);
+    }
+  }
+}
+
+/** Multicast, reserved and broadcast addresses (RFC 6890): no machine can own one. */
+function isOfManyMachines(host: string): boolean {
+  return /^(22[4-9]|2[3-5]\d)\.|^ff[0-9a-f]{2}:/.test(host);
+}
+
+function isEveryAddress(host: string): boolean {
+  return host === '0.0.0.0' || host === '::';
+}
+
+function invalid(key: string, reason: string): FlotillaError<'InvalidConfig'> {
+  return new FlotillaError('InvalidConfig', { message: `${key}: ${reason}`, details: { key, reason } });
+}

@@ -1,0 +1,21 @@
+import { systemRuntime } from '@flotilla/runtime/system';
+import { quicTransport } from '@flotilla/transport-quic';
+import { type CertifiedTransport, type TransportSettings, webSocketOf } from './web-socket.js';
+
+/**
+ * Creates the WebSocket transport, and the QUIC transport if there are certificates. QUIC's native library is loaded on
+ * the first use of a `quic:` or `wt:` address.
+ */
+export function transportsOf(settings: TransportSettings): CertifiedTransport[] {
+  const { tls, allowedOrigins = [], proofs, observe } = settings;
+  const webSocket = webSocketOf(settings);
+  if (tls === undefined) return [webSocket];
+  const quic = quicTransport({
+    runtime: systemRuntime,
+    allowedOrigins,
+    tls,
+    ...(observe === undefined ? {} : { observe }),
+    ...(proofs === undefined ? {} : { proofs }),
+  });
+  return [webSocket, quic];
+}

@@ -1,0 +1,49 @@
+import { FlotillaError } from '@flotilla/errors';
+import { systemRuntime } from '@flotilla/runtime/system';
+import type { ProofVerifier, Transport, TransportEvent } from '@flotilla/transport';
+import { webSocketTransport } from '@flotilla/transport-ws';
+
+/** Whether an address is one of QUIC. */
+export function isQuicAddress(address: string): boolean {
+  return /^(quic|wt):/i.test(address);
+}
+
+/** @throws {FlotillaError} InvalidConfig where addresses need certificates and there are none. */
+export function requireCertificates(key: string, addresses: readonly string[], tls: unknown): void {
+  const needing = addresses.find((address) => isQuicAddress(address) || /^wss:/i.test(address));
+  if (needing === undefined || tls !== undefined) return;
+  const reason = `${needing} needs certificates: set tlsCa, tlsCert and tlsKey ("flotilla cert" makes them)`;
+  throw new FlotillaError('InvalidConfig', { message: `${key}: ${reason}`, details: { key, reason } });
+}
+
+export interface TransportSettings {
+  /** PEM contents. Without them, only plain connections on loopback are possible. */
+  readonly tls: { readonly ca: string; readonly cert: string; readonly key: string } | undefined;
+  readonly allowPlain: boolean;
+  readonly allowedOrigins?: readonly string[];
+  /** Verifies peers that do not use mutual TLS: on `wt:`, and on the listeners for pages. */
+  readonly proofs?: ProofVerifier | undefined;
+  /** Listeners for pages. */
+  readonly listenPages?: readonly string[];
+  readonly observe?: (event: TransportEvent) => void;
+  readonly warn?: (text: string) => void;
+}
+
+/** A transport whose certificates can be exchanged. */
+export type CertifiedTransport = Transport & {
+  reloadTls(tls: { readonly ca: string; readonly cert: string; readonly key: string }): void;
+};
+
+/** Creates the WebSocket transport. */
+export function webSocketOf(settings: TransportSettings): CertifiedTransport {
+  const { tls, allowPlain, allowedOrigins = [], proofs, listenPages = [], observe, warn } = settings;
+  return webSocketTransport({
+    runtime: systemRuntime,
+    allowedOrigins,
+    ...(tls === undefined ? {} : { tls }),
+    ...(observe === undefined ? {} : { observe }),
+    ...(allowPlain ? { plainOffLoopback: 'i-know-this-is-insecure' as const } : {}),
+    ...(warn === undefined ? {} : { warn }),
+    ...(proofs === undefined ? {} : { proofs, challenging: listenPages.filter((address) => !isQuicAddress(address)) }),
+  });
+}

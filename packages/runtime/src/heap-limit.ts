@@ -1,4 +1,4 @@
-/** What is known about the heap of V8. */
+/** Facts about the heap of V8. */
 export interface HeapFacts {
   /** The limit that V8 reports: the old generation and the young one together. */
   readonly limitBytes: number;

@@ -31,7 +31,7 @@ interface HostDeno {
   readonly permissions: { querySync(permission: Readonly<Record<string, string>>): { readonly state: string } };
 }
 
-/** What is read only once. */
+/** Facts that are read only once. */
 interface Settings {
   readonly flags: string;
   readonly cgroupFiles: readonly string[];

@@ -1,7 +1,4 @@
-/**
- * Who the page is to servers beyond this machine: the certificate of a node, as `flotilla cert node` makes it, and its
- * key.
- */
+/** The identity of the page for remote servers: a node certificate from `flotilla cert node`, and its key. */
 export interface Identity {
   /** PEM. */
   readonly certificate: string;

@@ -2,10 +2,10 @@ import type { GroupStatus, LifecycleState } from '@flotilla/cluster';
 import type { Dialling } from './page-transports.js';
 import type { PortLike } from '@flotilla/transport-message-port';
 
-/** Where the page finds the node in its worker. */
+/** The address of the node in the page's worker. */
 export const MEMBER_ADDRESS = 'port://member';
 
-/** What the page tells its worker, once. */
+/** The settings that the page sends to its worker, once. */
 export interface MemberOrder extends Dialling {
   /** Name of the node, and of its database. */
   readonly name: string;
@@ -16,7 +16,7 @@ export interface MemberOrder extends Dialling {
   readonly port: PortLike;
 }
 
-/** What the node looks like. */
+/** The status of the node. */
 export interface MemberView {
   readonly nodeId: number;
   readonly lifecycle: LifecycleState;
@@ -25,7 +25,7 @@ export interface MemberView {
   readonly peers: readonly { readonly id: number; readonly name: string; readonly connected: boolean }[];
 }
 
-/** What the worker tells the page. */
+/** A message from the worker to the page. */
 export type MemberReport =
   | { readonly kind: 'view'; readonly view: MemberView }
   /** The node could not start. */

@@ -114,7 +114,7 @@ function Keys({ member }: { readonly member: Member }): VNode {
   );
 }
 
-/** Beyond this machine servers ask who the page is. */
+/** Remote servers require the page to prove its identity. */
 function IdentityForm({ member }: { readonly member: Member }): VNode {
   const [certificate, setCertificate] = useState('');
   const [key, setKey] = useState('');

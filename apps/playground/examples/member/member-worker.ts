@@ -10,7 +10,7 @@ declare const self: {
   postMessage(report: MemberReport): void;
 };
 
-/** How often the page is told what the node looks like (ms). */
+/** How often the worker sends the node's status to the page (ms). */
 const VIEW_MS = 200;
 
 /**

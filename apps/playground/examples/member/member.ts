@@ -9,7 +9,7 @@ export type MemberSettings = Omit<MemberOrder, 'port'>;
 
 /** The node of this page, in its worker, and the two clients of the page. */
 export class Member {
-  /** What the node last told; undefined before the first time. */
+  /** The latest status of the node; undefined until the first one arrives. */
   view: MemberView | undefined;
   failure: string | undefined;
   readonly #settings: MemberSettings;

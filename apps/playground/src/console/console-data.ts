@@ -1,6 +1,6 @@
 import type { NodeStatus } from '@flotilla/cluster';
 
-/** What `/status` of a server answers, as far as the console shows it. */
+/** The parts of a server's `/status` that the console shows. */
 export type ConsoleStatus = Pick<
   NodeStatus,
   | 'id'

@@ -29,7 +29,7 @@ interface Shown {
 const recorder = new StatusRecorder();
 const finished = new FinishedMoves();
 
-/** What one server says of its cluster, now and in the last minutes. Reads only. */
+/** A read-only view of the cluster as one server sees it, now and in the last minutes. */
 export function ConsoleView(): VNode {
   const { data, failure, timeMs, earlier } = useServer();
   const [group, showGroup] = useState(1);

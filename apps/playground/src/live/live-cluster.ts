@@ -285,7 +285,7 @@ export class LiveCluster {
       try {
         return await FlotillaClient.connect({ endpoints, transports: [transport], runtime });
       } catch {
-        // Nodes that are still starting answer nobody yet.
+        // Nodes that are still starting do not answer yet.
         await pause(RETRY_MS);
       }
     }

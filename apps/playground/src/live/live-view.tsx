@@ -89,7 +89,7 @@ function LiveClusterView({ cluster }: { readonly cluster: LiveCluster }): VNode 
   );
 }
 
-/** What can be done with the cluster now; and the way out if nothing can be done any more. */
+/** Shows whether the cluster can serve requests, and offers a reset if it is lost. */
 function StandingPanel({ standing, cluster }: { readonly standing: Standing; readonly cluster: LiveCluster }): VNode {
   const { kind, says, more } = standing;
   const [isSure, setSure] = useState(false);

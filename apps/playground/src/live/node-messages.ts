@@ -1,9 +1,9 @@
 import type { Observation } from '@flotilla/simulator';
 import type { PortLike } from '@flotilla/transport-message-port';
 
-/** What the page tells a node's worker. */
+/** A message from the page to a node's worker. */
 export type NodeOrder =
-  /** First, once: who the node is, and its place at the hub. */
+  /** Sent once, first: the identity of the node and its port to the hub. */
   | {
       readonly kind: 'start';
       readonly name: string;
@@ -20,12 +20,12 @@ export type NodeOrder =
   /** From now on nothing passes between this node and these, and between it and all others everything does. */
   | { readonly kind: 'cut'; readonly peers: readonly string[] };
 
-/** What a node's worker tells the page. */
+/** A message from a node's worker to the page. */
 export type NodeReport =
   | { readonly kind: 'observed'; readonly observation: Observation }
   /** The node serves. */
   | { readonly kind: 'ready'; readonly nodeId: number }
-  /** What the node knows of the cluster: the group of each vShard, and the name of each node by its id. */
+  /** The node's view of the cluster: the group of each vShard, and the name of each node by its id. */
   | {
       readonly kind: 'metadata';
       readonly groups: readonly number[];

@@ -1,4 +1,4 @@
-/** How long a tab that was reloaded waits for its former self to let go (ms). */
+/** How long a reloaded tab waits for its previous instance to release the lock (ms). */
 const RELOAD_MS = 3_000;
 /** Clusters that may live side by side in one browser. */
 const PLACES_MAX = 20;

@@ -6,7 +6,7 @@ import type { LiveCluster, StoredPair } from './live-cluster.js';
 const REFRESH_MS = 700;
 const SHOWN_MAX = 50;
 
-/** What the cluster holds. It stays when the page is closed. */
+/** The keys in the cluster. They persist when the page is closed. */
 export function StoredKeys({ cluster }: { readonly cluster: LiveCluster }): VNode {
   const [pairs, setPairs] = useState<readonly StoredPair[]>([]);
   useEffect(() => {

@@ -9,7 +9,7 @@ export interface RecordedScenario {
   readonly horizonMs: number;
 }
 
-/** What is known of the scenarios when the page opens. */
+/** The recorded data about the scenarios that is available when the page opens. */
 export interface Opening {
   readonly first: RecordedScenario;
   /** By scenario: a seed with which chance goes as the story needs. */

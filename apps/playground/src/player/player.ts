@@ -3,16 +3,16 @@ import { type Deed, DEED_STEP_MS, type RunPlan, type RunSetup } from '../run/run
 import type { Opening } from './opening.js';
 import type { RunOrder, RunReport } from '../simulated/run-orders.js';
 
-/** What is played: a scenario, or a plan that a visitor made. */
+/** The input of a playback: a scenario, or a plan that a visitor made. */
 export type Subject = { readonly kind: 'scenario'; readonly id: string } | { readonly kind: 'plan' };
 
-/** Who simulates: a worker, or its double. */
+/** Runs the simulation: a worker, or a test double. */
 export interface Simulator {
   onmessage: ((event: MessageEvent<RunReport>) => void) | null;
   postMessage(order: RunOrder): void;
 }
 
-/** Virtual ms in a ms of the visitor, while messages are on their way. */
+/** Virtual ms per real ms while messages are in flight. */
 const PACE = 1 / 30;
 /** The speed at which a virtual ms lasts a ms. */
 export const REAL_TIME: number = 1 / PACE;
@@ -30,7 +30,7 @@ const AHEAD_MS = 400;
 /** Longest pause between two pictures that is played, so that a page in the background does not leap (ms). */
 const FRAME_MAX_MS = 100;
 
-/** What plays a run: its place in time, its speed, and what the visitor does to it. */
+/** Plays a run back: its position, its speed, and the actions of the visitor. */
 export class Player {
   record: RunRecord = new RunRecord();
   subject: Subject = { kind: 'plan' };
@@ -84,7 +84,7 @@ export class Player {
     if (step !== undefined) this.group = step.group;
   }
 
-  // What is played
+  // The current run
 
   /** Plays a scenario, from the beginning unless told otherwise. */
   openScenario(id: string, atMs = 0): void {

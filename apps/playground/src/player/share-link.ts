@@ -1,7 +1,7 @@
 import { parsePlan, planText, type RunPlan } from '../run/run-plan.js';
 import type { Player } from './player.js';
 
-/** What the address of the page asks for. */
+/** The scenario or plan in the URL of the page. */
 export type Address =
   | { readonly kind: 'scenario'; readonly id: string; readonly atMs: number }
   | { readonly kind: 'plan'; readonly plan: RunPlan; readonly atMs: number }

@@ -1,10 +1,7 @@
 import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
 import type { Player } from './player.js';
 
-/**
- * What `select` reads from the player, read again at each change; the component is drawn again only if that is another
- * value.
- */
+/** Selects a value from the player at each change. The component renders again only if that value changed. */
 export function usePlayer<T>(player: Player, select: (player: Player) => T): T {
   const latest = useRef(select);
   latest.current = select;

@@ -11,11 +11,13 @@ export interface ReplicaState extends ReplicaFacts {
 export interface NodeState {
   readonly name: string;
   readonly process: ProcessState;
-  /** Of its replicas, by group. Kept while the process is down: it is what the disk holds. */
+  /** The state of its replicas, by group. It is kept while the process is down, as it is on the disk. */
   readonly replicas: ReadonlyMap<number, ReplicaState>;
 }
 
-/** Who belongs to a group, by name; a member whose disk is lost is called `old n3` once the machine has joined again. */
+/**
+ * The members of a group, by name. A member whose disk was lost is called `old n3` once the machine has joined again.
+ */
 export interface GroupMembers {
   readonly voters: readonly string[];
   readonly learners: readonly string[];

@@ -9,7 +9,7 @@ const PURPOSES: Readonly<Record<EntryKind, string>> = {
   split: 'A split is written in the log, too, so that all servers divide the keys between the same two writes.',
 };
 
-/** What an entry in a server's log means, and how certain it is. */
+/** Describes an entry in a server's log, and whether it is committed. */
 export function entryWords(entry: LoggedEntry, node: string, isCommitted: boolean): string {
   const certainty = isCommitted
     ? `${node} knows that a majority has it: it stays for ever.`

@@ -12,7 +12,7 @@ export interface MessageWords {
   readonly why: string;
 }
 
-/** What a message says, and why it was sent. */
+/** Describes a message, and why it was sent. */
 export function messageWords(message: SentMessage): MessageWords {
   const { from, to, term, index, logTerm, commit, refused, entries } = message;
   const inTerm = `Term ${term}.`;

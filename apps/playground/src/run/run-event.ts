@@ -3,7 +3,7 @@ import type { LinkState, TimedDeed } from './run-plan.js';
 /** Roles of Raft, in words. */
 export type Role = 'follower' | 'candidate' | 'leader' | 'pre-candidate';
 
-/** What an entry of a log is for. */
+/** The purpose of a log entry. */
 export type EntryKind = 'write' | 'leader' | 'members' | 'session' | 'split';
 
 /** An entry of a log, as the page shows it. */
@@ -37,7 +37,10 @@ export interface SentMessage {
   readonly group: number;
   readonly kind: MessageKind;
   readonly term: number;
-  /** Of an append: the entry before its entries. Of its reply: the last entry that is there. Of a vote request: the candidate's last entry. */
+  /**
+   * In an append: the previous entry. In its reply: the last matching entry. In a vote request: the candidate's last
+   * entry.
+   */
   readonly index: number;
   readonly logTerm: number;
   readonly commit: number;
@@ -49,7 +52,7 @@ export interface SentMessage {
 export interface ReplicaFacts {
   readonly role: Role;
   readonly term: number;
-  /** Name of the node that has its vote in `term`; empty: nobody. */
+  /** The node that it voted for in `term`; empty if it has not voted. */
   readonly vote: string;
   /** Highest index that it knows to be committed. */
   readonly commit: number;
@@ -58,16 +61,16 @@ export interface ReplicaFacts {
 /** Whether a node's process runs. */
 export type ProcessState = 'up' | 'down' | 'paused';
 
-/** What a client asked for. */
+/** The request of a client. */
 export interface ClientCall {
   readonly id: number;
   readonly operation: 'put' | 'get' | 'delete';
   readonly key: string;
-  /** Of a put. */
+  /** Only for a put. */
   readonly value: string;
 }
 
-/** What became of a client's call. `unknown`: no answer came, and it may still take effect. */
+/** The outcome of a client's call. `unknown`: no answer came, and it may still take effect. */
 export type CallOutcome =
   | { readonly kind: 'answered'; readonly value: string | null }
   | { readonly kind: 'refused' | 'unknown'; readonly reason: string };

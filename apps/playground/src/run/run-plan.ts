@@ -1,4 +1,4 @@
-/** What a visitor, or a scenario, does to a simulated cluster. */
+/** An action of a visitor or a scenario on a simulated cluster. */
 export type Deed =
   | { readonly kind: 'kill' | 'start' | 'wipe' | 'pause' | 'resume'; readonly node: string }
   /** One more machine joins the cluster. */
@@ -10,7 +10,7 @@ export type Deed =
   | { readonly kind: 'put'; readonly key: string; readonly value: string; readonly timeoutMs?: number }
   | { readonly kind: 'get' | 'delete'; readonly key: string };
 
-/** What a link between two nodes does to messages. */
+/** The condition of a link between two nodes. */
 export type LinkState = 'whole' | 'cut' | 'slow';
 
 /** A deed and its time, in virtual ms since the run began: a multiple of `DEED_STEP_MS`. */
@@ -35,7 +35,7 @@ export interface RunPlan extends RunSetup {
   readonly deeds: readonly TimedDeed[];
 }
 
-/** Bounds of a plan that somebody else wrote, such as one in a link. */
+/** Limits for a plan from outside, such as one in a link. */
 const LIMITS = { nodes: 7, groups: 16, deeds: 500, text: 200, ms: 600_000 } as const;
 
 /** A plan as text for a link. */

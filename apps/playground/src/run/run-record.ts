@@ -2,7 +2,7 @@ import { type ClusterState, EMPTY_STATE, stateAfter } from './cluster-state.js';
 import type { CallOutcome, ClientCall, Role, RunEvent, SentMessage } from './run-event.js';
 import type { TimedDeed } from './run-plan.js';
 
-/** A message on its way, or at its end. */
+/** A message that is in flight, delivered or dropped. */
 export interface Flight {
   readonly message: SentMessage;
   readonly sentMs: number;
@@ -44,7 +44,7 @@ interface StateChange {
 
 /** So much is forgotten at once (ms). */
 const FORGOTTEN_AT_ONCE_MS = 10_000;
-/** No message is longer on its way, slow links included (virtual ms). */
+/** The longest time that a message is in flight, slow links included (virtual ms). */
 const FLIGHT_MAX_MS = 500;
 
 /** A recorded run: what happened until `horizonMs`, and how things stood at any time before it. Grows at its end only. */
@@ -53,7 +53,7 @@ export class RunRecord {
   readonly calls: RecordedCall[] = [];
   readonly steps: Step[] = [];
   readonly deeds: TimedDeed[] = [];
-  /** Times at which a replica heard from a leader, or began to wait anew, by `node/group`. */
+  /** Times at which a replica reset its election timer, by `node/group`. */
   readonly #heard = new Map<string, number[]>();
   /** Times at which a replica stood for election, by `node/group`. */
   readonly #stood = new Map<string, number[]>();
@@ -64,7 +64,7 @@ export class RunRecord {
   readonly #flightMs: number | undefined;
   #horizonMs = 0;
 
-  /** @param options.flightMs Shows each message for so long, whatever it took: of a live cluster nobody could see them else */
+  /** @param options.flightMs Shows each message for this long. Those of a live cluster would be too fast to see. */
   constructor(options: { readonly flightMs?: number } = {}) {
     this.#flightMs = options.flightMs;
   }
@@ -162,7 +162,7 @@ export class RunRecord {
       .state;
   }
 
-  /** Messages of a group that are on their way at a time. */
+  /** The messages of a group that are in flight at a time. */
   flightsAt(ms: number, group: number): readonly Flight[] {
     const found: Flight[] = [];
     for (let at = countUntil(this.flights, ms, sentMs) - 1; at >= 0; at--) {
@@ -202,7 +202,7 @@ export class RunRecord {
     return Math.max(1, ...logs.map((log) => log.at(-1)?.index ?? 0));
   }
 
-  /** What a replica is from one time to another. */
+  /** The role of a replica during an interval. */
   spansBetween(node: string, group: number, fromMs: number, toMs: number): readonly RoleSpan[] {
     const spans: RoleSpan[] = [];
     const first = Math.max(0, countUntil(this.#states, fromMs, ({ atMs }) => atMs) - 1);

@@ -1,14 +1,14 @@
 import { type ClusterState, leaderOf } from './cluster-state.js';
 
-/** What a visitor can do with a cluster now, in words. */
+/** Describes whether a cluster can serve requests now. */
 export interface Standing {
-  /** `all`: everything can be read and written. `some`, `none`: until somebody acts, or an election is over. `lost`: never again. */
+  /** `all`: all keys can be read and written. `some`, `none`: until a repair or an election. `lost`: never again. */
   readonly kind: 'all' | 'some' | 'none' | 'lost';
   readonly says: string;
   readonly more: string;
 }
 
-/** Machines that lost their disk and whose place nobody has filled: a group counts on them, and they know nothing of it. */
+/** Machines that lost their disk and were not replaced: they are still voters of a group, but hold none of its data. */
 export function lostMachines({ nodes, members }: ClusterState): readonly string[] {
   const lost = new Set<string>();
   for (const { voters } of members.values()) {

@@ -12,7 +12,7 @@ export interface Scenario {
   play(stage: Stage): Promise<void>;
 }
 
-/** Where a scenario plays. */
+/** The cluster that a scenario runs on. */
 export interface Stage {
   /** The cluster as it is now. */
   readonly state: ClusterState;

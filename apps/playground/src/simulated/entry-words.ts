@@ -13,7 +13,7 @@ import {
 import { decodeSessionEnvelope } from '@flotilla/wire';
 import type { EntryKind, LoggedEntry } from '../run/run-event.js';
 
-/** What an entry of a data group's log says. */
+/** Describes an entry in the log of a data group. */
 export function loggedEntry(entry: Entry, nameOf: (nodeId: number) => string): LoggedEntry {
   const { index, term } = entry;
   const [kind, text] = meaningOf(entry, nameOf);

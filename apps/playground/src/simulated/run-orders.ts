@@ -1,7 +1,7 @@
 import type { RunEvent } from '../run/run-event.js';
 import type { RunPlan, RunSetup } from '../run/run-plan.js';
 
-/** What the page asks of the worker that simulates. An order with a higher number replaces all earlier ones. */
+/** A request from the page to the simulation worker. One with a higher number replaces all earlier ones. */
 export type RunOrder =
   | {
       readonly kind: 'scenario';
@@ -15,9 +15,9 @@ export type RunOrder =
   /** Continues the run with that number. */
   | { readonly kind: 'extend'; readonly number: number; readonly untilMs: number };
 
-/** What the worker answers. */
+/** A response of the worker. */
 export type RunReport =
-  /** What happened until `horizonMs`: since the run began, or since the last report. */
+  /** The events until `horizonMs`, since the start of the run or since the last report. */
   | {
       readonly kind: 'events';
       readonly number: number;

@@ -25,7 +25,7 @@ const KINDS: Readonly<Partial<Record<MessageType, MessageKind>>> = {
   [MessageType.TimeoutNow]: 'hand-over',
 };
 
-/** A message on its way between two servers. */
+/** A message in flight between two servers. */
 interface Carried {
   readonly from: string;
   readonly to: string;
@@ -139,7 +139,7 @@ export class RunRecorder implements Observer {
     this.#early.length = 0;
     this.#lose(({ to }) => to === node);
     if (!isWiped) return;
-    // Nobody is left of this cluster: the next one gives the same ids to others.
+    // No node of this cluster is left, and the next cluster reuses its ids.
     if ([...this.#observed.machines.values()].every(({ nodeId }) => nodeId === 0)) this.#names.clear();
     for (const { id } of this.#observed.groups.values()) if (id > 0) this.#event({ kind: 'closed', node, group: id });
   }
@@ -241,7 +241,7 @@ export class RunRecorder implements Observer {
       return this.#event({ kind: 'received', message: id });
     }
     this.#pending.push({ ...carried, id, sentMs });
-    // What reaches a server that has no replica of the group yet is dropped there without a word.
+    // A server that has no replica of the group yet drops the message silently.
     this.#lose((pending) => pending.sentMs < sentMs - LOST_AFTER_MS - this.#stallMs);
   }
 

@@ -137,7 +137,7 @@ export class VirtualRun {
     if (this.#crash !== undefined) throw this.#crash;
   }
 
-  /** Does something to the cluster now. What makes no sense now, such as killing a node that is down, does nothing. */
+  /** Applies an action now. One that does not apply, such as killing a node that is down, has no effect. */
   do(deed: Deed): void {
     this.events.push({ atMs: this.now(), kind: 'done', deed: { ...deed, atMs: this.now() } as TimedDeed });
     switch (deed.kind) {

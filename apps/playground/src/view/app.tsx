@@ -34,7 +34,7 @@ export function App({ player, beginsLive }: { readonly player: Player; readonly 
   );
 }
 
-/** Loaded when it is wanted: the storage and transports of a live cluster are no part of the first picture. */
+/** Loaded on demand: the first view does not need the storage and transports of a live cluster. */
 function Live(): VNode {
   const [View, setView] = useState<ComponentType | undefined>(undefined);
   useEffect(() => {

@@ -5,7 +5,7 @@ import { messageWords } from '../run/message-words.js';
 import type { Deed, LinkState } from '../run/run-plan.js';
 import { type Choice, roleWord } from './ring.js';
 
-/** What can be done to a kind of cluster. */
+/** The actions that a kind of cluster supports. */
 export interface Abilities {
   /** Maximum number of servers. The button for adding one disappears at this limit. */
   readonly nodesMax: number;
@@ -25,7 +25,7 @@ export interface ChoicePanelProps {
   readonly abilities: Abilities;
 }
 
-/** What can be done to the server or link that was chosen, or what the message says. */
+/** Shows the actions for the selected server or link, or explains the selected message. */
 export function ChoicePanel(props: ChoicePanelProps): VNode {
   const { state, group, choice, act, abilities } = props;
   const isReading = choice?.kind === 'message' || choice?.kind === 'entry';

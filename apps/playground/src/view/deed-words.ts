@@ -1,6 +1,6 @@
 import type { Deed } from '../run/run-plan.js';
 
-/** What was done, in two or three words. */
+/** A label of two or three words for an action. */
 export function deedWords(deed: Deed): string {
   switch (deed.kind) {
     case 'kill':

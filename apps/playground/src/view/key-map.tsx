@@ -3,7 +3,7 @@ import { VSHARD_COUNT, vshardOfKey } from '@flotilla/routing';
 import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
 
-/** Where a group is: who leads it. */
+/** The leader of a group. */
 export interface MappedGroup {
   readonly group: number;
   readonly leader: string | undefined;

@@ -53,7 +53,7 @@ function placesOf(names: readonly string[]): ReadonlyMap<string, Point> {
   );
 }
 
-/** The servers in a ring, the links between them, and the messages on their way. */
+/** The servers in a ring, the links between them, and the messages in flight. */
 export function Ring(props: RingProps): VNode {
   const { record, timeMs, group, choice, choose } = props;
   const state = record.stateAt(timeMs);
@@ -89,7 +89,7 @@ export function Ring(props: RingProps): VNode {
   );
 }
 
-/** What makes a part of the picture a button, for pointer and keyboard. */
+/** Attributes that make a part of the picture a button, for pointer and keyboard. */
 function button(label: string, act: () => void): object {
   return {
     role: 'button',
@@ -136,7 +136,7 @@ function Link(props: {
   );
 }
 
-/** What a node is at a time, in a word. */
+/** The state of a node at a time, in one word. */
 export function roleWord(state: ClusterState, node: NodeState, group: number): string {
   const replica = node.replicas.get(group);
   if (node.process === 'down') return 'crashed';

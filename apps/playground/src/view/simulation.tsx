@@ -16,7 +16,7 @@ import { type Choice, Ring } from './ring.js';
 import { StoryCard } from './story-card.js';
 import { TimeLine } from './time-line.js';
 
-/** What free play begins with. */
+/** The initial setup of free play. */
 const FREE_PLAY: RunPlan = { seed: 1, nodes: 3, groups: 1, preVote: true, deeds: [] };
 const ABILITIES: Abilities = { nodesMax: 7, groupsMax: 8, links: ['cut', 'slow', 'whole'], pauses: true };
 const PX_PER_MS = 3.2;

@@ -3,7 +3,7 @@ import type { Player } from '../player/player.js';
 import { usePlayer } from '../player/use-player.js';
 import { lostMachines, standingOf } from '../run/standing.js';
 
-/** What happens, in one plain sentence, and the way to the next one. */
+/** Describes the current step in one sentence, with a button for the next. */
 export function StoryCard({ player }: { readonly player: Player }): VNode {
   const record = usePlayer(player, ({ record: shown }) => shown);
   const isStory = usePlayer(player, ({ subject }) => subject.kind === 'scenario');

@@ -90,7 +90,7 @@ export function TimeLine({ record, timeMs, group, choose, pxPerMs }: TimeLinePro
   );
 }
 
-/** Of deeds that are close together, only the last has a label. */
+/** Among actions that are close together, only the last has a label. */
 function hasRoom(deed: TimedDeed, next: TimedDeed | undefined, pxPerMs: number): boolean {
   return next === undefined || (next.atMs - deed.atMs) * pxPerMs > deedWords(deed).length * DEED_PX_PER_LETTER;
 }

@@ -57,7 +57,7 @@ interface VoteJudged<K extends TraceKind> extends Traced<K> {
   /** Vote or PreVote. */
   readonly type: MessageType;
   readonly from: number;
-  /** This node's log, its vote before judging (0: none) and its term. */
+  /** This node's log, its vote before the request (0: none) and its term. */
   readonly lastTerm: number;
   readonly lastIndex: number;
   readonly vote: number;

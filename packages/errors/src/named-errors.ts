@@ -66,6 +66,14 @@ export function connectionClosed(
   return create('ConnectionClosed', { address }, message, overrides);
 }
 
+export function addressInUse(
+  address: string,
+  message: string,
+  overrides?: ErrorOverrides,
+): FlotillaError<'AddressInUse'> {
+  return create('AddressInUse', { address }, message, overrides);
+}
+
 export function unexpectedResponse(
   from: string,
   message: string,

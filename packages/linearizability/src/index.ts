@@ -5,12 +5,12 @@ export {
   type SlicedCheckOptions,
 } from './check/check-linearizability.js';
 export type { PartitionVerdict, UnknownReason, Verdict, VerdictKind } from './check/verdict.js';
-export { MalformedHistory } from './history/malformed-history.js';
 export {
   type CompletedOperation,
   type History,
   type IndeterminateOperation,
   isIndeterminate,
+  MalformedHistory,
   type Operation,
 } from './history/operation.js';
 export { HistoryRecorder, type OpenCall, type RecorderOptions } from './history/recorder.js';

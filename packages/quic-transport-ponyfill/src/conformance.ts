@@ -4,11 +4,10 @@ import { closingTests } from './conformance/closing.js';
 import { datagramTests } from './conformance/datagrams.js';
 import { limitTests } from './conformance/limits.js';
 import { streamTests } from './conformance/streams.js';
-import { suiteTest } from './conformance/suite.js';
-import type { ConformanceRunner, QuicConformanceOptions } from './conformance/under-test.js';
+import { type ConformanceRunner, type QuicConformanceOptions, suiteTest } from './conformance/suite.js';
 
 export { conformancePeer } from './conformance/peer.js';
-export type { ConformanceRunner, QuicConformanceOptions, SessionUnderTest } from './conformance/under-test.js';
+export type { ConformanceRunner, QuicConformanceOptions, SessionUnderTest } from './conformance/suite.js';
 
 /**
  * Registers the tests that a session must pass on every runtime, on either side. The other side runs `conformancePeer`.

@@ -1,4 +1,4 @@
-import { withDeadline } from './deadline.js';
+import { withDeadline } from './native/cancellation.js';
 import { checkedAlpn, DEFAULT_ALPN, type WholeLimits, wholeLimits } from './defaults.js';
 import { QuicError } from './errors.js';
 import type { NativeSession } from './native/native-session.js';

@@ -1,10 +1,9 @@
 import { checkedAlpn, DEFAULT_ALPN, stackStreams, type WholeLimits, wholeLimits } from './defaults.js';
-import { withDeadline } from './deadline.js';
+import { reasonOf, withDeadline } from './native/cancellation.js';
 import { QuicError } from './errors.js';
 import type { ProofContext } from './framing/proof.js';
 import type { Http3Server } from './http3/index.js';
 import type { QuicListener } from './listener.js';
-import { reasonOf } from './native/cancellation.js';
 import { Mailbox } from './native/mailbox.js';
 import type { NativeListener, NativeSession } from './native/native-session.js';
 import { selectBackend } from './native/select-backend.js';

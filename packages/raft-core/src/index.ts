@@ -32,8 +32,7 @@ export { createMessage, isLocalType, isResponseType, NO_ENTRIES, NO_MESSAGES } f
 export * from './message/message.js';
 export { NUMBER_LIMIT, validateMessage } from './message/validate.js';
 export { jointCommittedIndex, jointVoteResult } from './quorum/joint.js';
-export { majorityCommittedIndex, majorityVoteResult } from './quorum/majority.js';
-export type { VoteResult } from './quorum/vote-result.js';
+export { majorityCommittedIndex, majorityVoteResult, type VoteResult } from './quorum/majority.js';
 export type { RawNodeConfig, ReadOnlyOption } from './raw-node/config.js';
 export type * from './raw-node/propose-result.js';
 export type { BootstrapPeer } from './raw-node/bootstrap.js';
@@ -45,7 +44,7 @@ export type * from './trace/election-events.js';
 export type * from './trace/log-events.js';
 export type * from './trace/membership-events.js';
 export type * from './trace/node-events.js';
-export type * from './trace/read-events.js';
+export type * from './trace/trace-event.js';
 export type * from './trace/replication-events.js';
 export type * from './trace/snapshot-events.js';
 export type * from './trace/trace-event.js';

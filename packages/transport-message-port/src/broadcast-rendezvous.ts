@@ -3,9 +3,8 @@ import type { Runtime, Timer } from '@flotilla/runtime';
 import { systemRuntime } from '@flotilla/runtime/system';
 import { abortError, shutdown } from '@flotilla/transport/multiplex';
 import { type BroadcastMessage, broadcastMessage } from './broadcast-message.js';
-import { addressInUse, unreachable } from './errors.js';
+import { nameInUse, type PortListening, type PortRendezvous, noListener } from './rendezvous.js';
 import type { PortLike, PortMessage } from './port.js';
-import type { PortListening, PortRendezvous } from './rendezvous.js';
 
 declare const BroadcastChannel: new (name: string) => ChannelLike;
 
@@ -74,7 +73,7 @@ class BroadcastRendezvous implements PortRendezvous {
 
   async listen(name: string, accept: (port: PortLike, from: string) => void): Promise<PortListening> {
     if (!this.#open) throw shutdown(`listening on port://${name}`);
-    if (this.#listeners.has(name) || this.#claims.has(name)) throw addressInUse(name);
+    if (this.#listeners.has(name) || this.#claims.has(name)) throw nameInUse(name);
     const won = await new Promise<boolean>((resolve) => {
       const settle = (result: boolean): void => {
         timer.cancel();
@@ -86,7 +85,7 @@ class BroadcastRendezvous implements PortRendezvous {
       this.#post({ kind: 'claim', from: this.#id, name });
     });
     if (!this.#open) throw shutdown(`listening on port://${name}`);
-    if (!won) throw addressInUse(name);
+    if (!won) throw nameInUse(name);
     renewDenoSubscription();
     this.#listeners.set(name, accept);
     return {
@@ -101,7 +100,7 @@ class BroadcastRendezvous implements PortRendezvous {
     const connection = `${this.#id}/${++this.#connections}`;
     try {
       return await new Promise<PortLike>((resolve, reject) => {
-        const timer = this.#runtime.setTimer(this.#answerMs, () => reject(unreachable(name)));
+        const timer = this.#runtime.setTimer(this.#answerMs, () => reject(noListener(name)));
         this.#dials.set(connection, (answering) => {
           timer.cancel();
           // Immediately: the next message from the other side must find its port.

@@ -1,8 +1,7 @@
 import { abortError, shutdown } from '@flotilla/transport/multiplex';
 import { type ControlMessage, controlMessage } from './control-message.js';
-import { addressInUse, unreachable } from './errors.js';
+import { nameInUse, type PortListening, type PortRendezvous, noListener } from './rendezvous.js';
 import { newPortPair, type PortLike, type PortMessage } from './port.js';
-import type { PortListening, PortRendezvous } from './rendezvous.js';
 
 /** The rendezvous of a context that received a port from a {@link PortHub}. It owns the port. */
 export function hubRendezvous(port: PortLike): PortRendezvous {
@@ -26,12 +25,12 @@ class HubRendezvous implements PortRendezvous {
   }
 
   async listen(name: string, accept: (port: PortLike, from: string) => void): Promise<PortListening> {
-    if (this.#listeners.has(name)) throw addressInUse(name);
+    if (this.#listeners.has(name)) throw nameInUse(name);
     this.#listeners.set(name, accept);
     const done = await this.#ask((id) => this.#port.postMessage({ kind: 'listen', id, name }));
     if (!done) {
       this.#listeners.delete(name);
-      throw this.#open ? addressInUse(name) : shutdown(`listening on port://${name}`);
+      throw this.#open ? nameInUse(name) : shutdown(`listening on port://${name}`);
     }
     return { close: () => this.#unlisten(name, accept) };
   }
@@ -44,7 +43,7 @@ class HubRendezvous implements PortRendezvous {
     });
     try {
       if (await Promise.race([asked, aborted])) return ours;
-      throw this.#open ? unreachable(name) : shutdown(`dialling port://${name}`);
+      throw this.#open ? noListener(name) : shutdown(`dialling port://${name}`);
     } catch (error) {
       ours.close();
       throw error;

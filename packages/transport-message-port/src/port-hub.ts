@@ -143,7 +143,7 @@ class LinkSide {
   }
 
   answered(): void {
-    this.#tellAll(true);
+    this.#notifyAll(true);
   }
 
   close(): void {
@@ -151,10 +151,10 @@ class LinkSide {
     this.#open = false;
     this.#port.close();
     this.#gone();
-    this.#tellAll(false);
+    this.#notifyAll(false);
   }
 
-  #tellAll(alive: boolean): void {
+  #notifyAll(alive: boolean): void {
     for (const { told, timer } of this.#questions.splice(0)) {
       timer.cancel();
       told(alive);

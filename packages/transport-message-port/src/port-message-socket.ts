@@ -1,4 +1,4 @@
-import { FlotillaError } from '@flotilla/errors';
+import { connectionClosed } from '@flotilla/errors/internal';
 import type { CloseReason, RemoteIdentity, TransportMetrics } from '@flotilla/transport';
 import {
   LANE_ROOM_BYTES,
@@ -110,10 +110,10 @@ export class PortMessageSocket implements MessageSocket {
   #lost(): void {
     this.#close({
       by: 'broken',
-      error: new FlotillaError('ConnectionClosed', {
-        message: `the connection with ${this.remote.address} broke: the other end of the port was closed`,
-        details: { address: this.remote.address },
-      }),
+      error: connectionClosed(
+        this.remote.address,
+        `the connection with ${this.remote.address} broke: the other end of the port was closed`,
+      ),
     });
   }
 

@@ -1,3 +1,5 @@
+import type { FlotillaError } from '@flotilla/errors';
+import { addressInUse, unreachable } from '@flotilla/errors/internal';
 import type { PortLike } from './port.js';
 
 /** A name with a listener. */
@@ -22,4 +24,16 @@ export interface PortRendezvous {
   connect(name: string, signal: AbortSignal): Promise<PortLike>;
   /** Releases all names. Existing ports keep working. Can be called again. */
   close(): void;
+}
+
+/** @returns the error for a name without a listener. */
+export function noListener(name: string): FlotillaError<'Unreachable'> {
+  const address = `port://${name}`;
+  return unreachable(address, `nothing is listening on ${address}`);
+}
+
+/** @returns the error for a name with another listener. */
+export function nameInUse(name: string): FlotillaError<'AddressInUse'> {
+  const address = `port://${name}`;
+  return addressInUse(address, `${address} already has a listener; names must be unique in a hub or channel`);
 }

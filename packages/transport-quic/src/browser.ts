@@ -2,11 +2,9 @@ import type { Connection } from '@flotilla/transport';
 import { ConnectionSet, PageTransport, type DialOptions, invalidConfig } from '@flotilla/transport/multiplex';
 import { quicAddress } from './address.js';
 import { connectSession } from './dial.js';
-import { type CheckedOptions, checkedOptions, type QuicTransportOptions } from './options.js';
-import type { QuicTransport } from './transport.js';
+import { type CheckedOptions, checkedOptions, type QuicTransport, type QuicTransportOptions } from './options.js';
 
-export type { CertificateHashes, QuicTls, QuicTransportOptions } from './options.js';
-export type { QuicTransport } from './transport.js';
+export type { CertificateHashes, QuicTls, QuicTransport, QuicTransportOptions } from './options.js';
 
 /**
  * Creates a transport that dials `wt:` with the browser's WebTransport, for pages and workers. It cannot listen. It

@@ -1,4 +1,4 @@
-import { FlotillaError } from '@flotilla/errors';
+import { connectionClosed } from '@flotilla/errors/internal';
 import { overloaded } from '@flotilla/transport/multiplex';
 
 /** Codes for closing a QUIC connection (application codes of CONNECTION_CLOSE, RFC 9000 section 19.19). */
@@ -20,9 +20,6 @@ export function closeError(address: string, code: number, reason: string): Error
     case CloseCode.FULL:
       return overloaded(`connections of ${address}`, 0);
     default:
-      return new FlotillaError('ConnectionClosed', {
-        message: `the connection with ${address} broke (close code ${code}${why})`,
-        details: { address },
-      });
+      return connectionClosed(address, `the connection with ${address} broke (close code ${code}${why})`);
   }
 }

@@ -1,11 +1,11 @@
-import { FlotillaError } from '@flotilla/errors';
+import type { FlotillaError } from '@flotilla/errors';
+import { unreachable } from '@flotilla/errors/internal';
 import { connect, type ConnectTlsOptions, type QuicSession } from '@flotilla/quic-transport-ponyfill';
 import { isLoopbackAddress, type RemoteIdentity, type TlsIdentity } from '@flotilla/transport';
 import { abortError, invalidConfig, type MessageSocket } from '@flotilla/transport/multiplex';
 import { ALPN, type QuicAddress, sessionUrl } from './address.js';
-import type { CheckedOptions } from './options.js';
+import { type CheckedOptions, sessionLimits } from './options.js';
 import { dialError } from './session-errors.js';
-import { sessionLimits } from './session-limits.js';
 import { SessionSocket } from './session-socket.js';
 import type { PortProbe } from './port-probe.js';
 
@@ -95,10 +95,7 @@ async function unlessAborted<T>(
 }
 
 function portClosed(url: string): FlotillaError<'Unreachable'> {
-  return new FlotillaError('Unreachable', {
-    message: `${url} cannot be reached: nothing is listening on this port`,
-    details: { address: url },
-  });
+  return unreachable(url, `${url} cannot be reached: nothing is listening on this port`);
 }
 
 /** @throws {FlotillaError} InvalidConfig if the address needs certificates and there are none */

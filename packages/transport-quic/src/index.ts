@@ -1,3 +1,2 @@
 export { quicTransport } from './quic-transport.js';
-export type { CertificateHashes, QuicTls, QuicTransportOptions } from './options.js';
-export type { QuicTransport } from './transport.js';
+export type { CertificateHashes, QuicTls, QuicTransport, QuicTransportOptions } from './options.js';

@@ -1,4 +1,4 @@
-import { FlotillaError } from '@flotilla/errors';
+import { unauthorized } from '@flotilla/errors/internal';
 import {
   listen,
   type PeerAddress,
@@ -16,9 +16,8 @@ import {
 import { asError, ConnectionSet } from '@flotilla/transport/multiplex';
 import { ALPN, type QuicAddress, WEB_TRANSPORT_PATH, withPort } from './address.js';
 import { CloseCode } from './close-codes.js';
-import type { CheckedOptions } from './options.js';
+import { type CheckedOptions, sessionLimits } from './options.js';
 import { sessionError } from './session-errors.js';
-import { sessionLimits } from './session-limits.js';
 import { SessionSocket } from './session-socket.js';
 import { certificateIdentity, type TlsMaterial } from './tls.js';
 import { UnprovenSessions } from './unproven-sessions.js';
@@ -200,7 +199,7 @@ function reportRefusal({ multiplex, metrics }: CheckedOptions, address: string, 
     type: 'handshake-failed',
     side: 'accepted',
     address,
-    error: new FlotillaError('Unauthorized', { message: `${address}: ${reason}`, details: { reason } }),
+    error: unauthorized(reason, { message: `${address}: ${reason}` }),
   });
 }
 

@@ -1,13 +1,21 @@
 import { checkUnknownOptions } from '@flotilla/errors';
-import type { BackendChoice } from '@flotilla/quic-transport-ponyfill';
+import type { BackendChoice, SessionLimits } from '@flotilla/quic-transport-ponyfill';
 import type { Runtime } from '@flotilla/runtime';
-import type { PeerProof, ProofVerifier, TransportEvent, TransportLimits, TransportMetrics } from '@flotilla/transport';
+import type {
+  PeerProof,
+  ProofVerifier,
+  Transport,
+  TransportEvent,
+  TransportLimits,
+  TransportMetrics,
+} from '@flotilla/transport';
 import {
   canonicalOrigin,
   invalidConfig,
   type KeepAlive,
-  multiplexOptions,
   type MultiplexOptions,
+  multiplexOptions,
+  STREAMS_MAX,
 } from '@flotilla/transport/multiplex';
 
 /** TLS certificates of this side and trusted authorities, all as PEM text, not as file names. */
@@ -126,4 +134,48 @@ function checkedHashes(hashes: CertificateHashes | undefined): CertificateHashes
     throw invalidConfig('serverCertificateHashes', 'each SHA-256 hash must have 32 bytes');
   }
   return hashes;
+}
+
+/** Minimum time for QUIC to connect, in ms: it resends its first packet after one second and after two more. */
+const CONNECT_TIMEOUT_MIN_MS = 4_000;
+/** Share of the handshake timeout after which a silent peer counts as unreachable. */
+const CONNECT_TIMEOUT_PART = 0.8;
+/** The streams for control, frames and requests. */
+const LANE_STREAMS = 3;
+/**
+ * Window for all streams together, in bytes: enough for several byte streams at full speed. An unproven peer can fill a
+ * quarter of it.
+ */
+const SESSION_WINDOW_BYTES = 4 * 1024 * 1024;
+
+export function sessionLimits({ multiplex, idleTimeoutMs }: CheckedOptions): SessionLimits {
+  const { handshakeTimeoutMs } = multiplex.limits;
+  return {
+    // If the handshake timeout is shorter than what QUIC needs, it fires first with its own error.
+    connectTimeoutMs: Math.max(CONNECT_TIMEOUT_MIN_MS, CONNECT_TIMEOUT_PART * handshakeTimeoutMs),
+    idleTimeoutMs,
+    // Twice the number of streams that may be open, since streams that have ended here may not have ended on the other
+    // side.
+    maxIncomingBidirectionalStreams: LANE_STREAMS + 2 * STREAMS_MAX,
+    maxIncomingUnidirectionalStreams: 4,
+    sessionWindowBytes: SESSION_WINDOW_BYTES,
+  };
+}
+
+/** A Transport for `quic:` and `wt:`. */
+export interface QuicTransport extends Transport {
+  /** Counters over all connections. */
+  readonly metrics: Readonly<TransportMetrics>;
+  /**
+   * SHA-256 of the leaf certificate of its listeners, for `serverCertificateHashes` in pages. Undefined without
+   * certificates.
+   */
+  readonly certificateHash: Uint8Array | undefined;
+  /**
+   * Uses new certificates. Connections dialled by this side stay. Listeners bind their port again and close their
+   * connections gracefully, so that the other sides reconnect. Invalid or unchanged certificates have no effect.
+   *
+   * @throws {FlotillaError} InvalidConfig
+   */
+  reloadTls(tls: QuicTls): void;
 }

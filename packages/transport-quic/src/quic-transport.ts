@@ -5,10 +5,15 @@ import { certificateProof } from '@flotilla/transport/proof';
 import { type QuicAddress, quicAddress } from './address.js';
 import { connectSession, requireTls } from './dial.js';
 import { QuicListener } from './listener.js';
-import { type CheckedOptions, checkedOptions, type QuicTls, type QuicTransportOptions } from './options.js';
+import {
+  type CheckedOptions,
+  checkedOptions,
+  type QuicTls,
+  type QuicTransport,
+  type QuicTransportOptions,
+} from './options.js';
 import { type PortProbe, portProbe } from './port-probe.js';
 import { certificateIdentity, type TlsMaterial, tlsMaterial } from './tls.js';
-import type { QuicTransport } from './transport.js';
 
 /**
  * Creates a transport over QUIC for Node and Deno: `quic:` between nodes and for clients, with certificates on both

@@ -1,4 +1,5 @@
-import { FlotillaError, toFlotillaError } from '@flotilla/errors';
+import { type FlotillaError, toFlotillaError } from '@flotilla/errors';
+import { addressInUse, connectionClosed, unauthorized, unreachable } from '@flotilla/errors/internal';
 import { isQuicError, type QuicError } from '@flotilla/quic-transport-ponyfill';
 import { asError, invalidConfig, malformedFrame } from '@flotilla/transport/multiplex';
 
@@ -15,16 +16,16 @@ export function dialError(url: string, error: unknown): Error {
   const cause = isQuicError(error, 'ConnectFailed') ? error.cause : error;
   if (cause instanceof Error && cause.name === 'NotCapable') return toFlotillaError(cause);
   if (isQuicError(error, 'NativeLibraryMissing', 'Unsupported')) {
-    return unreachable(url, `cannot be dialled here: ${error.message}`, error);
+    return dialFailed(url, `cannot be dialled here: ${error.message}`, error);
   }
   if (isQuicError(error, 'SessionClosed', 'IdleTimeout', 'ConnectionLost', 'StreamReset', 'StreamStopped')) {
-    return unreachable(url, `closed the connection before it was open: ${error.message}`, error);
+    return dialFailed(url, `closed the connection before it was open: ${error.message}`, error);
   }
   return sessionError(url, error);
 }
 
-function unreachable(url: string, what: string, cause: QuicError): FlotillaError<'Unreachable'> {
-  return new FlotillaError('Unreachable', { message: `${url} ${what}`, details: { address: url }, cause });
+function dialFailed(url: string, what: string, cause: QuicError): FlotillaError<'Unreachable'> {
+  return unreachable(url, `${url} ${what}`, { cause });
 }
 
 function quicError(url: string, error: QuicError): Error {
@@ -35,9 +36,8 @@ function quicError(url: string, error: QuicError): Error {
     case 'ClientCertificateRequired':
     case 'ClientCertificateRefused':
     case 'PeerUnproven':
-      return new FlotillaError('Unauthorized', {
+      return unauthorized(error.code, {
         message: `${url}: a certificate was not accepted, either theirs or ours (${error.code}: ${error.message})`,
-        details: { reason: error.code },
         cause: error,
       });
     case 'NativeLibraryMissing':
@@ -53,16 +53,12 @@ function quicError(url: string, error: QuicError): Error {
     case 'SessionClosed':
     case 'StreamReset':
     case 'StreamStopped':
-      return new FlotillaError('ConnectionClosed', {
-        message: `the connection with ${url} broke: ${error.message}`,
-        details: { address: url },
-        cause: error,
-      });
+      return connectionClosed(url, `the connection with ${url} broke: ${error.message}`, { cause: error });
     case 'ConnectTimeout':
     case 'ConnectFailed':
     case 'AlpnMismatch':
     case 'HelloTimeout':
-      return unreachable(url, `cannot be reached: ${error.message}`, error);
+      return dialFailed(url, `cannot be reached: ${error.message}`, error);
   }
 }
 
@@ -70,9 +66,7 @@ function listenError(url: string, error: QuicError): Error {
   const { cause } = error;
   const code = cause instanceof Error && 'code' in cause ? cause.code : undefined;
   if (code === 'EADDRINUSE' || /EADDRINUSE|address (already )?in use/i.test(error.message)) {
-    return new FlotillaError('AddressInUse', {
-      message: `${url} is in use by another process; choose another port, or 0 for a free one`,
-      details: { address: url },
+    return addressInUse(url, `${url} is in use by another process; choose another port, or 0 for a free one`, {
       cause: error,
     });
   }

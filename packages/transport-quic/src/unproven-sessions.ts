@@ -6,13 +6,13 @@ import type { QuicSession } from '@flotilla/quic-transport-ponyfill';
  */
 export class UnprovenSessions {
   readonly #countMax: number;
-  readonly #crowdedOut: (session: QuicSession) => void;
+  readonly #onEvicted: (session: QuicSession) => void;
   /** In order of arrival. */
   readonly #sessions = new Set<QuicSession>();
 
-  constructor(countMax: number, crowdedOut: (session: QuicSession) => void) {
+  constructor(countMax: number, onEvicted: (session: QuicSession) => void) {
     this.#countMax = countMax;
-    this.#crowdedOut = crowdedOut;
+    this.#onEvicted = onEvicted;
   }
 
   add(session: QuicSession): void {
@@ -23,7 +23,7 @@ export class UnprovenSessions {
     const [oldest] = this.#sessions;
     if (oldest === undefined) return;
     this.remove(oldest);
-    this.#crowdedOut(oldest);
+    this.#onEvicted(oldest);
   }
 
   /** Removes a session that was verified or has ended. */

@@ -5,8 +5,7 @@ import { ConnectionSet } from '@flotilla/transport/multiplex';
 import { quicTransport } from '@flotilla/transport-quic';
 import { expect, test } from 'vitest';
 import { ALPN } from '../src/address.js';
-import { checkedOptions } from '../src/options.js';
-import { sessionLimits } from '../src/session-limits.js';
+import { checkedOptions, sessionLimits } from '../src/options.js';
 import { SessionSocket } from '../src/session-socket.js';
 import { makeCertificate } from './certificates.js';
 

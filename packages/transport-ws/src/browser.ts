@@ -1,4 +1,5 @@
-import { FlotillaError, toFlotillaError } from '@flotilla/errors';
+import { type FlotillaError, toFlotillaError } from '@flotilla/errors';
+import { unreachable } from '@flotilla/errors/internal';
 import { isLoopbackAddress, type Connection } from '@flotilla/transport';
 import {
   abortError,
@@ -10,9 +11,8 @@ import {
   invalidConfig,
   type MessageSocket,
 } from '@flotilla/transport/multiplex';
-import { type WebSocketAddress, webSocketAddress } from './address.js';
+import { requirePlainAllowed, type WebSocketAddress, webSocketAddress } from './address.js';
 import { type CheckedOptions, checkedOptions, SUBPROTOCOL, type WebSocketTransportOptions } from './options.js';
-import { requirePlainAllowed } from './plain-policy.js';
 import type { WebSocketTransport } from './transport.js';
 import { type WebSocketLike, WebSocketMessageSocket } from './web-socket-message-socket.js';
 
@@ -81,7 +81,7 @@ class BrowserTransport extends PageTransport implements WebSocketTransport {
       socket.onerror = (): void => {};
       socket.onclose = (event): void => {
         signal.removeEventListener('abort', onAbort);
-        reject(unreachable(address.url, event.code));
+        reject(dialFailed(address.url, event.code));
       };
       socket.onopen = (): void => {
         signal.removeEventListener('abort', onAbort);
@@ -106,13 +106,12 @@ function opened(url: string): WebSocketLike {
 }
 
 /** Browsers deliberately hide the reason from pages, so the message lists the possible ones. */
-function unreachable(address: string, code: number): FlotillaError<'Unreachable'> {
+function dialFailed(address: string, code: number): FlotillaError<'Unreachable'> {
   const { origin } = globalThis as { readonly origin?: string };
   const refused = origin === undefined ? '' : `, or its allowedOrigins do not name ${origin}`;
-  return new FlotillaError('Unreachable', {
-    message:
-      `no WebSocket connection with ${address} (close code ${code}). The browser hides the reason: nothing is listening there, ` +
+  return unreachable(
+    address,
+    `no WebSocket connection with ${address} (close code ${code}). The browser hides the reason: nothing is listening there, ` +
       `its certificate is not trusted here${refused}`,
-    details: { address },
-  });
+  );
 }

@@ -1,4 +1,4 @@
-import { FlotillaError } from '@flotilla/errors';
+import { connectionClosed } from '@flotilla/errors/internal';
 import type { CloseReason } from '@flotilla/transport';
 
 /** Closed gracefully. */
@@ -16,11 +16,6 @@ export function closeReason(address: string, code: number, ended: boolean, error
   if (orderly && error === undefined) return { by: ended ? 'local' : 'remote', error: undefined };
   return {
     by: 'broken',
-    error:
-      error ??
-      new FlotillaError('ConnectionClosed', {
-        message: `the connection with ${address} broke (WebSocket close code ${code})`,
-        details: { address },
-      }),
+    error: error ?? connectionClosed(address, `the connection with ${address} broke (WebSocket close code ${code})`),
   };
 }

@@ -2,13 +2,13 @@ import type { IncomingMessage } from 'node:http';
 import type { LookupFunction, Socket } from 'node:net';
 import type { TLSSocket } from 'node:tls';
 import { FlotillaError, toFlotillaError } from '@flotilla/errors';
+import { unauthorized, unreachable } from '@flotilla/errors/internal';
 import { isLoopbackAddress, type RemoteIdentity } from '@flotilla/transport';
 import { abortError, invalidConfig, type MessageSocket } from '@flotilla/transport/multiplex';
 import type { Runtime } from '@flotilla/runtime';
 import { WebSocket } from 'ws';
-import type { WebSocketAddress } from './address.js';
+import { plainRefused, type WebSocketAddress } from './address.js';
 import { type CheckedOptions, type ResolvedAddress, SUBPROTOCOL } from './options.js';
-import { plainRefused } from './plain-policy.js';
 import { resolveHost } from './resolve.js';
 import { showedAuthority, tlsIdentity, type TlsMaterial } from './tls.js';
 import { WsMessageSocket, wsOptions } from './ws-message-socket.js';
@@ -111,13 +111,13 @@ function remoteIdentity(address: WebSocketAddress, socket: Socket): RemoteIdenti
 
 function shownAuthority(url: string): Error {
   const reason = 'uses the certificate of an authority (CA:TRUE) as its own';
-  return new FlotillaError('Unauthorized', { message: `${url}: ${reason}`, details: { reason } });
+  return unauthorized(reason, { message: `${url}: ${reason}` });
 }
 
 function refusedBy(url: string, status: number): Error {
   if (status === 401 || status === 403) {
     const reason = `refused by the listener with HTTP status ${status} because of the certificate or the origin; see its log`;
-    return new FlotillaError('Unauthorized', { message: `${url}: ${reason}`, details: { reason } });
+    return unauthorized(reason, { message: `${url}: ${reason}` });
   }
   if (status === 503) {
     return new FlotillaError('Overloaded', {
@@ -125,10 +125,10 @@ function refusedBy(url: string, status: number): Error {
       details: { resource: `connections of ${url}`, limit: 0 },
     });
   }
-  return new FlotillaError('Unreachable', {
-    message: `${url} answered with HTTP status ${status}: not a Flotilla listener. Is it the address for HTTP, or of another program?`,
-    details: { address: url },
-  });
+  return unreachable(
+    url,
+    `${url} answered with HTTP status ${status}: not a Flotilla listener. Is it the address for HTTP, or of another program?`,
+  );
 }
 
 /** Error codes of OpenSSL, Node and Deno for a certificate that is not trusted. */
@@ -141,17 +141,12 @@ function connectError(url: string, error: NodeJS.ErrnoException): Error {
   if (forbidden !== undefined) return toFlotillaError(forbidden);
   const { code = '' } = error;
   if (CERTIFICATE_ERROR.test(code)) {
-    return new FlotillaError('Unauthorized', {
+    return unauthorized(code, {
       message: `${url}: a certificate was not accepted, either theirs or ours (${code}: ${error.message})`,
-      details: { reason: code },
       cause: error,
     });
   }
   const messages =
     error instanceof AggregateError ? error.errors.map((each) => String(each)).join('; ') : error.message;
-  return new FlotillaError('Unreachable', {
-    message: `${url} cannot be reached: ${messages}`,
-    details: { address: url },
-    cause: error,
-  });
+  return unreachable(url, `${url} cannot be reached: ${messages}`, { cause: error });
 }

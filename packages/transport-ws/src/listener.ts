@@ -3,7 +3,7 @@ import type { Server as SecureServer } from 'node:https';
 import type { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import type { TLSSocket } from 'node:tls';
-import { FlotillaError } from '@flotilla/errors';
+import { addressInUse, limitExceeded, unauthorized } from '@flotilla/errors/internal';
 import {
   type Connection,
   type Handshake,
@@ -20,12 +20,11 @@ import {
   PROOF_BYTES_MAX,
 } from '@flotilla/transport/multiplex';
 import { WebSocketServer } from 'ws';
-import { type WebSocketAddress, withPort } from './address.js';
-import { requireNetPermission } from './deno-permissions.js';
+import { plainRefused, type WebSocketAddress, withPort } from './address.js';
+import { requireNetPermission } from './resolve.js';
 import { hasLastDescriptor } from './descriptors.js';
 import { type CheckedOptions, type ResolvedAddress, SUBPROTOCOL } from './options.js';
 import { PendingSockets } from './pending-sockets.js';
-import { plainRefused } from './plain-policy.js';
 import { showedAuthority, showedCertificate, tlsIdentity, type TlsMaterial } from './tls.js';
 import { WsMessageSocket, wsOptions } from './ws-message-socket.js';
 
@@ -189,7 +188,7 @@ export class WebSocketListener implements Listener {
       type: 'handshake-failed',
       side: 'accepted',
       address,
-      error: new FlotillaError('Unauthorized', { message: `${address}: ${reason}`, details: { reason } }),
+      error: unauthorized(reason, { message: `${address}: ${reason}` }),
     });
   }
 
@@ -276,10 +275,12 @@ export class WebSocketListener implements Listener {
       stop();
       this.#options.checked.metrics.malformed++;
       socket.destroy(
-        new FlotillaError('LimitExceeded', {
-          message: `${address} sent ${bytes} bytes before its hello was verified`,
-          details: { limit: 'bytes before the hello is verified', maximum, actual: bytes },
-        }),
+        limitExceeded(
+          'bytes before the hello is verified',
+          maximum,
+          bytes,
+          `${address} sent ${bytes} bytes before its hello was verified`,
+        ),
       );
     };
     const stop = (): void => {
@@ -323,9 +324,7 @@ function remoteAddress(scheme: string, socket: Pick<Socket, 'remoteAddress' | 'r
 
 function bindError(url: string, error: NodeJS.ErrnoException): Error {
   if (error.code === 'EADDRINUSE') {
-    return new FlotillaError('AddressInUse', {
-      message: `${url} is in use by another process; choose another port, or 0 for a free one`,
-      details: { address: url },
+    return addressInUse(url, `${url} is in use by another process; choose another port, or 0 for a free one`, {
       cause: error,
     });
   }

@@ -1,10 +1,9 @@
 import { lookup } from 'node:dns/promises';
-import { FlotillaError } from '@flotilla/errors';
+import type { FlotillaError } from '@flotilla/errors';
+import { invalidConfig, unreachable } from '@flotilla/errors/internal';
 import { isLoopbackAddress } from '@flotilla/transport';
-import type { WebSocketAddress } from './address.js';
-import { requireNetPermission } from './deno-permissions.js';
+import { requirePlainAllowed, type WebSocketAddress } from './address.js';
 import type { CheckedOptions, ResolvedAddress } from './options.js';
-import { requirePlainAllowed } from './plain-policy.js';
 
 /**
  * Resolves the host. For an unencrypted address, all results must be loopback. Connect or bind only to the returned
@@ -37,9 +36,27 @@ export async function resolveHost(
 }
 
 function unresolved(url: string, host: string, cause: unknown): FlotillaError<'Unreachable'> {
-  return new FlotillaError('Unreachable', {
-    message: `${url}: ${host} cannot be resolved`,
-    details: { address: url },
-    cause,
-  });
+  return unreachable(url, `${url}: ${host} cannot be resolved`, { cause });
+}
+
+interface DenoGlobal {
+  readonly permissions: {
+    requestSync(permission: { readonly name: 'net'; readonly host: string }): { readonly state: string };
+  };
+}
+
+/**
+ * Asks Deno for access to a host or `host:port`, which may prompt the user. Does nothing on other runtimes. Left to
+ * itself, Deno reports the missing permission as a failed lookup or, for a listener, as an uncaught exception.
+ *
+ * @throws {FlotillaError} InvalidConfig with the flag to add
+ */
+export function requireNetPermission(host: string, port?: number): void {
+  const { Deno: deno } = globalThis as { readonly Deno?: DenoGlobal };
+  if (deno === undefined) return;
+  const name = host.includes(':') ? `[${host}]` : host;
+  const target = port === undefined ? name : `${name}:${port}`;
+  if (deno.permissions.requestSync({ name: 'net', host: target }).state === 'granted') return;
+  const reason = `Deno was started without a permission that this needs; add --allow-net=${target} to "deno run"`;
+  throw invalidConfig('permissions', reason, { message: reason });
 }

@@ -10,7 +10,7 @@ import {
 import { CLOSE_BROKEN, CLOSE_NORMAL, closeReason } from './close-codes.js';
 
 /** Polling interval for a full socket, in ms: the web's WebSocket has no event for free space. */
-const LOOK_AGAIN_MS = 2;
+const POLL_MS = 2;
 
 /** The part of the web's WebSocket that is used here. */
 export interface WebSocketLike {
@@ -34,7 +34,7 @@ export class WebSocketMessageSocket implements MessageSocket {
   #early: (() => void)[] = [];
   #over = false;
   #ended = false;
-  #lookTimer: Timer | undefined;
+  #pollTimer: Timer | undefined;
 
   constructor(socket: WebSocketLike, remote: RemoteIdentity, runtime: Runtime, metrics: TransportMetrics) {
     this.remote = remote;
@@ -59,13 +59,13 @@ export class WebSocketMessageSocket implements MessageSocket {
   send(message: Uint8Array): void {
     if (this.#over || this.#ended) return;
     this.#socket.send(message);
-    if (this.#lookTimer === undefined && this.unsentBytes > UNSENT_BYTES_MAX - LANE_ROOM_BYTES) this.#lookLater();
+    if (this.#pollTimer === undefined && this.unsentBytes > UNSENT_BYTES_MAX - LANE_ROOM_BYTES) this.#schedulePoll();
   }
 
-  #lookLater(): void {
-    this.#lookTimer = this.#runtime.setTimer(LOOK_AGAIN_MS, () => {
-      this.#lookTimer = undefined;
-      if (this.unsentBytes > UNSENT_BYTES_MAX - LANE_ROOM_BYTES) this.#lookLater();
+  #schedulePoll(): void {
+    this.#pollTimer = this.#runtime.setTimer(POLL_MS, () => {
+      this.#pollTimer = undefined;
+      if (this.unsentBytes > UNSENT_BYTES_MAX - LANE_ROOM_BYTES) this.#schedulePoll();
       else this.#events?.sent();
     });
   }
@@ -101,7 +101,7 @@ export class WebSocketMessageSocket implements MessageSocket {
       return;
     }
     this.#over = true;
-    this.#lookTimer?.cancel();
+    this.#pollTimer?.cancel();
     this.#events.closed(reason);
   }
 }

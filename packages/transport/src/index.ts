@@ -1,4 +1,4 @@
-export { isLoopbackAddress } from './address/internet-address.js';
+export { isLoopbackAddress } from './address/address.js';
 export {
   type CertificateClaims,
   certificateClaims,

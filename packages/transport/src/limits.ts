@@ -1,4 +1,5 @@
-import { FlotillaError } from '@flotilla/errors';
+import type { FlotillaError } from '@flotilla/errors';
+import { invalidConfig } from '@flotilla/errors/internal';
 import type { TransportLimits } from './transport.js';
 
 const MIB = 1024 * 1024;
@@ -39,8 +40,5 @@ export function transportLimits(given: Partial<TransportLimits> = {}): Transport
 }
 
 function invalid(key: string, reason: string): FlotillaError<'InvalidConfig'> {
-  return new FlotillaError('InvalidConfig', {
-    message: `transport limit ${key}: ${reason}`,
-    details: { key: `limits.${key}`, reason },
-  });
+  return invalidConfig(`limits.${key}`, reason, { message: `transport limit ${key}: ${reason}` });
 }

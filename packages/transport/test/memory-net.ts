@@ -2,8 +2,7 @@ import { isFlotillaError } from '@flotilla/errors';
 import { type VirtualRuntime, VirtualWorld } from '@flotilla/runtime/virtual';
 import { TestHandshake } from '../src/conformance.js';
 import type { CloseReason, Connection, ConnectionEvents, Listener, Transport } from '../src/transport.js';
-import type { MemoryNetworkOptions } from '../src/memory/memory-network-options.js';
-import { MemoryNetwork } from '../src/memory/memory-network.js';
+import { MemoryNetwork, type MemoryNetworkOptions } from '../src/memory/memory-network.js';
 
 const encoder = new TextEncoder();
 

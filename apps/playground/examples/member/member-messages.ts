@@ -6,7 +6,7 @@ import type { PortLike } from '@flotilla/transport-message-port';
 export const MEMBER_ADDRESS = 'port://member';
 
 /** The settings that the page sends to its worker, once. */
-export interface MemberOrder extends Dialling {
+export interface MemberRequest extends Dialling {
   /** Name of the node, and of its database. */
   readonly name: string;
   /** Addresses of servers of the cluster. */

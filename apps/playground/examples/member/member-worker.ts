@@ -2,11 +2,11 @@ import { startKvNode } from '@flotilla/kv/endpoint';
 import { systemRuntime as runtime } from '@flotilla/runtime/system';
 import { openBrowserStorage } from '@flotilla/storage-browser';
 import { hubRendezvous, messagePortTransport } from '@flotilla/transport-message-port';
-import { MEMBER_ADDRESS, type MemberOrder, type MemberReport } from './member-messages.js';
+import { MEMBER_ADDRESS, type MemberRequest, type MemberReport } from './member-messages.js';
 import { pageTransports } from './page-transports.js';
 
 declare const self: {
-  onmessage: ((event: { readonly data: MemberOrder }) => void) | null;
+  onmessage: ((event: { readonly data: MemberRequest }) => void) | null;
   postMessage(report: MemberReport): void;
 };
 
@@ -17,7 +17,7 @@ const VIEW_MS = 200;
  * A learner of a cluster of servers: it dials them and keeps copies of some groups in this browser's database. Only the
  * page that it belongs to can dial it, over a port; so it advertises nothing.
  */
-async function start({ name, servers, groups: learnerGroups, port, ...dialling }: MemberOrder): Promise<void> {
+async function start({ name, servers, groups: learnerGroups, port, ...dialling }: MemberRequest): Promise<void> {
   const storage = await openBrowserStorage({ name: `member-${name}`, runtime });
   const { node } = await startKvNode({
     config: {
@@ -33,7 +33,7 @@ async function start({ name, servers, groups: learnerGroups, port, ...dialling }
     storage,
     runtime,
   });
-  const tell = (): void => {
+  const emit = (): void => {
     const { peers } = node.status();
     self.postMessage({
       kind: 'view',
@@ -44,9 +44,9 @@ async function start({ name, servers, groups: learnerGroups, port, ...dialling }
         peers: peers.map(({ id, name: peer, connected }) => ({ id, name: peer, connected })),
       },
     });
-    runtime.setTimer(VIEW_MS, tell);
+    runtime.setTimer(VIEW_MS, emit);
   };
-  tell();
+  emit();
 }
 
 self.onmessage = ({ data }) => {

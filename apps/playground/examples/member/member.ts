@@ -1,11 +1,11 @@
 import { FlotillaClient } from '@flotilla/client';
 import { systemRuntime as runtime } from '@flotilla/runtime/system';
 import { hubRendezvous, messagePortTransport, PortHub } from '@flotilla/transport-message-port';
-import { MEMBER_ADDRESS, type MemberOrder, type MemberReport, type MemberView } from './member-messages.js';
+import { MEMBER_ADDRESS, type MemberRequest, type MemberReport, type MemberView } from './member-messages.js';
 import { pageTransports } from './page-transports.js';
 
 /** Which cluster the page joins, and as what. */
-export type MemberSettings = Omit<MemberOrder, 'port'>;
+export type MemberSettings = Omit<MemberRequest, 'port'>;
 
 /** The node of this page, in its worker, and the two clients of the page. */
 export class Member {
@@ -27,7 +27,7 @@ export class Member {
       changed();
     };
     const { port } = this.#hub.link('member');
-    const order: MemberOrder = { ...settings, port };
+    const order: MemberRequest = { ...settings, port };
     this.#worker.postMessage(order, [port]);
   }
 

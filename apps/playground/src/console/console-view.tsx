@@ -47,7 +47,7 @@ export function ConsoleView(): VNode {
       </header>
       <main class="console">
         <section class="card" role="status" data-testid="standing">
-          <Standing status={status} waitsFor={data?.waitsFor ?? ''} failure={failure} />
+          <Availability status={status} waitsFor={data?.waitsFor ?? ''} failure={failure} />
         </section>
         {status === undefined ? null : (
           <>
@@ -111,7 +111,7 @@ function useServer(): Shown & { readonly earlier: readonly Sample[] } {
   return { ...shown, earlier: history[0] ?? [] };
 }
 
-function Standing(props: {
+function Availability(props: {
   readonly status: ConsoleStatus | undefined;
   readonly waitsFor: string;
   readonly failure: string | undefined;
@@ -137,7 +137,7 @@ function Says({
   readonly more: readonly string[];
 }): VNode {
   return (
-    <div class={`standing ${kind}`}>
+    <div class={`availability ${kind}`}>
       <p class="says">{says}</p>
       {more.map((text) => (
         <p class="more" key={text}>

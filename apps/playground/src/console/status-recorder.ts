@@ -20,10 +20,10 @@ export class StatusRecorder {
       const node = nameOf(id);
       const state = connected ? 'up' : 'down';
       if (this.#state.nodes.get(node)?.process !== state)
-        this.#tell({ atMs, kind: 'process', node, nodeId: id, state });
+        this.#emit({ atMs, kind: 'process', node, nodeId: id, state });
     }
     for (const node of this.#state.nodes.keys()) {
-      if (!known.some(({ id }) => nameOf(id) === node)) this.#tell({ atMs, kind: 'left', node });
+      if (!known.some(({ id }) => nameOf(id) === node)) this.#emit({ atMs, kind: 'left', node });
     }
     this.#takeGroups(status, nameOf, atMs);
     this.record.append([], atMs);
@@ -35,22 +35,22 @@ export class StatusRecorder {
       if (group === 0) continue;
       const holders = new Set([...voters, ...learners].map(nameOf));
       for (const { name: node, replicas } of this.#state.nodes.values()) {
-        if (replicas.has(group) && !holders.has(node)) this.#tell({ atMs, kind: 'closed', node, group });
+        if (replicas.has(group) && !holders.has(node)) this.#emit({ atMs, kind: 'closed', node, group });
       }
       const before = this.#state.members.get(group);
       const members = { voters: voters.map(nameOf), learners: learners.map(nameOf) };
-      if (JSON.stringify(before) !== JSON.stringify(members)) this.#tell({ atMs, kind: 'members', group, ...members });
+      if (JSON.stringify(before) !== JSON.stringify(members)) this.#emit({ atMs, kind: 'members', group, ...members });
       for (const id of [...voters, ...learners]) {
         const now: Role = id === leader ? 'leader' : id === status.id && role !== 'learner' ? role : 'follower';
         const replica = this.#state.nodes.get(nameOf(id))?.replicas.get(group);
         if (replica?.role === now && replica.term === term) continue;
         const facts = { role: now, term, vote: '', commit: commitIndex };
-        this.#tell({ atMs, kind: 'replica', node: nameOf(id), group, facts });
+        this.#emit({ atMs, kind: 'replica', node: nameOf(id), group, facts });
       }
     }
   }
 
-  #tell(event: RunEvent): void {
+  #emit(event: RunEvent): void {
     this.#state = stateAfter(this.#state, event);
     this.record.append([event], event.atMs);
   }

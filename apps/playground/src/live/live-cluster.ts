@@ -4,12 +4,12 @@ import { type HubLink, hubRendezvous, messagePortTransport, PortHub } from '@flo
 import { callClient } from '../run/call-client.js';
 import { linkKey } from '../run/cluster-state.js';
 import type { ClientCall, RunEvent } from '../run/run-event.js';
-import type { Deed } from '../run/run-plan.js';
+import type { Action } from '../run/run-plan.js';
 import { RunRecord } from '../run/run-record.js';
 import { RunRecorder } from '../simulated/run-recorder.js';
-import type { NodeOrder, NodeReport } from './node-messages.js';
+import type { NodeRequest, NodeReport } from './node-messages.js';
 
-interface Life {
+interface NodeWorker {
   readonly worker: Worker;
   readonly link: HubLink;
 }
@@ -38,7 +38,7 @@ export class LiveCluster {
   readonly failures: Map<string, string> = new Map();
   readonly #place: number;
   readonly #hub = new PortHub({ runtime });
-  readonly #lives = new Map<string, Life>();
+  readonly #workers = new Map<string, NodeWorker>();
   readonly #cuts = new Set<string>();
   /** Names by node id, as the cluster knows them. */
   readonly #names = new Map<number, string>();
@@ -52,7 +52,7 @@ export class LiveCluster {
     this.#place = place;
     this.#recorder = new RunRecorder({
       now: () => this.now(),
-      tell: (event) => this.#take(event),
+      emit: (event) => this.#take(event),
       nameInTopology: (nodeId) => this.#names.get(nodeId),
       stallMs: 10_000,
     });
@@ -87,29 +87,29 @@ export class LiveCluster {
   }
 
   /** Does what a visitor asks for. */
-  do(deed: Deed): void {
-    switch (deed.kind) {
+  do(action: Action): void {
+    switch (action.kind) {
       case 'kill':
-        return this.#kill(deed.node);
+        return this.#kill(action.node);
       case 'start':
-        return this.#start(deed.node);
+        return this.#start(action.node);
       case 'wipe':
-        void this.#wipe(deed.node);
+        void this.#wipe(action.node);
         return;
       case 'link':
-        return this.#link(deed.a, deed.b, deed.state === 'cut');
+        return this.#link(action.a, action.b, action.state === 'cut');
       case 'put':
       case 'get':
       case 'delete':
         void this.#call({
           id: ++this.#calls,
-          operation: deed.kind,
-          key: deed.key,
-          value: 'value' in deed ? deed.value : '',
+          operation: action.kind,
+          key: action.key,
+          value: 'value' in action ? action.value : '',
         });
         return;
       default:
-        throw new Error(`a live cluster cannot ${deed.kind}`);
+        throw new Error(`a live cluster cannot ${action.kind}`);
     }
   }
 
@@ -155,28 +155,28 @@ export class LiveCluster {
 
   /** The worker is terminated, as a process is killed: its node is not asked. */
   #kill(name: string): void {
-    const life = this.#lives.get(name);
+    const life = this.#workers.get(name);
     if (life === undefined) return;
-    this.#lives.delete(name);
+    this.#workers.delete(name);
     life.worker.terminate();
     life.link.close();
     this.#recorder.observe({ kind: 'node-ended', node: name, life: 1, how: 'killed' });
   }
 
   #start(name: string): void {
-    if (this.#lives.has(name)) return;
+    if (this.#workers.has(name)) return;
     this.failures.delete(name);
     const worker = new Worker(new URL('./node-worker.ts', import.meta.url), { type: 'module', name });
     const link = this.#hub.link(name);
-    this.#lives.set(name, { worker, link });
-    const isCurrent = (): boolean => this.#lives.get(name)?.worker === worker;
+    this.#workers.set(name, { worker, link });
+    const isCurrent = (): boolean => this.#workers.get(name)?.worker === worker;
     worker.onmessage = ({ data }: MessageEvent<NodeReport>) => {
-      if (isCurrent()) this.#told(name, data);
+      if (isCurrent()) this.#receive(name, data);
     };
     worker.onerror = (event) => {
       if (isCurrent()) this.#failed(name, event.message);
     };
-    const order: NodeOrder = {
+    const order: NodeRequest = {
       kind: 'start',
       name,
       database: this.#databaseOf(name),
@@ -216,11 +216,11 @@ export class LiveCluster {
 
   #orderCuts(name: string): void {
     const peers = NAMES.filter((other) => this.#cuts.has(linkKey(name, other)));
-    const order: NodeOrder = { kind: 'cut', peers };
-    this.#lives.get(name)?.worker.postMessage(order);
+    const order: NodeRequest = { kind: 'cut', peers };
+    this.#workers.get(name)?.worker.postMessage(order);
   }
 
-  #told(name: string, report: NodeReport): void {
+  #receive(name: string, report: NodeReport): void {
     switch (report.kind) {
       case 'observed':
         return this.#recorder.observe(report.observation);
@@ -247,7 +247,7 @@ export class LiveCluster {
    * The operator's part: the node that a machine was before it lost its disk gives its place to the one that it is now.
    */
   async #replaceFormer(name: string, nodeId: number): Promise<void> {
-    const isCurrent = (): boolean => this.#lives.has(name) && this.lost.includes(name);
+    const isCurrent = (): boolean => this.#workers.has(name) && this.lost.includes(name);
     while (isCurrent()) {
       try {
         const { members } = (await this.#connected()).admin;

@@ -1,17 +1,17 @@
 import type { VNode } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
 import { leaderOf } from '../run/cluster-state.js';
-import type { Deed } from '../run/run-plan.js';
+import type { Action } from '../run/run-plan.js';
 import { type Abilities, ChoicePanel } from '../view/choice-panel.js';
 import { ClientPanel } from '../view/client-panel.js';
-import { Happenings } from '../view/happenings.js';
+import { EventList } from '../view/event-list.js';
 import { KeyMap } from '../view/key-map.js';
 import { Logs } from '../view/logs.js';
 import { type Choice, Ring } from '../view/ring.js';
 import { TimeLine } from '../view/time-line.js';
 import { LiveCluster } from './live-cluster.js';
 import { takePlace } from './place.js';
-import { type Standing, standingOf } from '../run/standing.js';
+import { type Availability, availabilityOf } from '../run/availability.js';
 import { StoredKeys } from './stored-keys.js';
 
 const ABILITIES: Abilities = { nodesMax: 0, groupsMax: 0, links: ['cut', 'whole'], pauses: false };
@@ -51,7 +51,7 @@ function LiveClusterView({ cluster }: { readonly cluster: LiveCluster }): VNode 
   const { record } = cluster;
   const state = record.stateAt(timeMs);
   const groups = [...new Set(state.routing)].sort((a, b) => a - b);
-  const act = (deed: Deed): void => cluster.do(deed);
+  const act = (action: Action): void => cluster.do(action);
   return (
     <>
       <div class="stage live">
@@ -60,7 +60,7 @@ function LiveClusterView({ cluster }: { readonly cluster: LiveCluster }): VNode 
           <ChoicePanel {...{ state, group, choice, act }} abilities={ABILITIES} />
         </div>
         <div class="card told">
-          <StandingPanel standing={standingOf(state, cluster.lost)} cluster={cluster} />
+          <AvailabilityPanel availability={availabilityOf(state, cluster.lost)} cluster={cluster} />
         </div>
         <div class="card written">
           <h2>Logs of group {group}</h2>
@@ -70,7 +70,7 @@ function LiveClusterView({ cluster }: { readonly cluster: LiveCluster }): VNode 
       <div class="card">
         <h2>The last seconds</h2>
         <TimeLine {...{ record, timeMs, group, choose }} pxPerMs={PX_PER_MS} />
-        <Happenings {...{ record, timeMs, group, choose }} />
+        <EventList {...{ record, timeMs, group, choose }} />
       </div>
       <div class="pair">
         <div>
@@ -90,15 +90,21 @@ function LiveClusterView({ cluster }: { readonly cluster: LiveCluster }): VNode 
 }
 
 /** Shows whether the cluster can serve requests, and offers a reset if it is lost. */
-function StandingPanel({ standing, cluster }: { readonly standing: Standing; readonly cluster: LiveCluster }): VNode {
-  const { kind, says, more } = standing;
+function AvailabilityPanel({
+  availability,
+  cluster,
+}: {
+  readonly availability: Availability;
+  readonly cluster: LiveCluster;
+}): VNode {
+  const { kind, says, more } = availability;
   const [isSure, setSure] = useState(false);
   const startOver = (): void => {
     if (kind === 'lost' || isSure) void cluster.startOver();
     setSure(kind !== 'lost' && !isSure);
   };
   return (
-    <section class={`story standing ${kind}`} aria-label="State">
+    <section class={`story availability ${kind}`} aria-label="State">
       <div role="status" data-testid="standing">
         <p class="says">{says}</p>
         <p class="more">{more}</p>

@@ -2,7 +2,7 @@ import type { Observation } from '@flotilla/simulator';
 import type { PortLike } from '@flotilla/transport-message-port';
 
 /** A message from the page to a node's worker. */
-export type NodeOrder =
+export type NodeRequest =
   /** Sent once, first: the identity of the node and its port to the hub. */
   | {
       readonly kind: 'start';

@@ -6,10 +6,10 @@ import type { LogEngine } from '@flotilla/storage';
 import { openBrowserStorage } from '@flotilla/storage-browser';
 import { hubRendezvous, messagePortTransport } from '@flotilla/transport-message-port';
 import { CutPorts } from './cut-ports.js';
-import type { NodeOrder, NodeReport } from './node-messages.js';
+import type { NodeRequest, NodeReport } from './node-messages.js';
 
 declare const self: {
-  onmessage: ((event: { readonly data: NodeOrder }) => void) | null;
+  onmessage: ((event: { readonly data: NodeRequest }) => void) | null;
   postMessage(report: NodeReport): void;
 };
 
@@ -18,20 +18,20 @@ const links = new CutPorts();
 /**
  * One node of the cluster. It communicates over message ports, stores its data in IndexedDB, and reports to the page.
  */
-async function start(order: Extract<NodeOrder, { kind: 'start' }>): Promise<void> {
+async function start(order: Extract<NodeRequest, { kind: 'start' }>): Promise<void> {
   const { name, database, seeds, existingCluster, numGroups, port } = order;
   const storage = await openBrowserStorage({ name: database, runtime });
   let nodeId = 0;
   const replica = (group: number): ReplicaId => ({ node: name, life: 1, nodeId, group });
-  const tell = (observation: Observation): void => {
+  const emit = (observation: Observation): void => {
     // Group 0 holds the cluster's own metadata, which is not shown.
     if ('replica' in observation && observation.replica.group === 0) return;
     self.postMessage({ kind: 'observed', observation });
   };
   const observer: GroupObserver = {
-    confChangeApplied: (change) => tell({ kind: 'conf-change', replica: replica(change.group), change }),
-    messageLeaves: (group, message) => tell({ kind: 'message-leaves', replica: replica(group), message }),
-    groupRemoved: (group) => tell({ kind: 'group-dropped', replica: replica(group) }),
+    confChangeApplied: (change) => emit({ kind: 'conf-change', replica: replica(change.group), change }),
+    messageLeaves: (group, message) => emit({ kind: 'message-leaves', replica: replica(group), message }),
+    groupRemoved: (group) => emit({ kind: 'group-dropped', replica: replica(group) }),
   };
   const { node } = await startKvNode({
     config: {
@@ -49,14 +49,14 @@ async function start(order: Extract<NodeOrder, { kind: 'start' }>): Promise<void
         keepAlive: { intervalMs: 500, missedMax: 4 },
       }),
     ],
-    log: async (worker) => toldLog(await storage.log(worker), name, tell),
+    log: async (worker) => observedLog(await storage.log(worker), name, emit),
     snapshots: storage.snapshots,
     catalog: storage.catalog,
     runtime,
     observers: [observer],
     trace: (group, event) => {
       nodeId = event.id;
-      tell({ kind: 'trace', replica: replica(group), event });
+      emit({ kind: 'trace', replica: replica(group), event });
     },
   });
   const tellMetadata = (): void => {
@@ -70,12 +70,12 @@ async function start(order: Extract<NodeOrder, { kind: 'start' }>): Promise<void
 }
 
 /** Wraps the log to report its recovered entries. At start, a core only traces the length of its log. */
-function toldLog(engine: LogEngine, node: string, tell: (observation: Observation) => void): LogEngine {
+function observedLog(engine: LogEngine, node: string, emit: (observation: Observation) => void): LogEngine {
   return {
     durability: engine.durability,
     recover: async () => {
       const groups = await engine.recover();
-      tell({ kind: 'recovered', node, life: 1, groups });
+      emit({ kind: 'recovered', node, life: 1, groups });
       return groups;
     },
     append: (batch) => engine.append(batch),

@@ -1,7 +1,7 @@
 import { RunRecord, type Step } from '../run/run-record.js';
-import { type Deed, DEED_STEP_MS, type RunPlan, type RunSetup } from '../run/run-plan.js';
+import { type Action, ACTION_STEP_MS, type RunPlan, type RunSetup } from '../run/run-plan.js';
 import type { Opening } from './opening.js';
-import type { RunOrder, RunReport } from '../simulated/run-orders.js';
+import type { RunRequest, RunReport } from '../simulated/worker-messages.js';
 
 /** The input of a playback: a scenario, or a plan that a visitor made. */
 export type Subject = { readonly kind: 'scenario'; readonly id: string } | { readonly kind: 'plan' };
@@ -9,7 +9,7 @@ export type Subject = { readonly kind: 'scenario'; readonly id: string } | { rea
 /** Runs the simulation: a worker, or a test double. */
 export interface Simulator {
   onmessage: ((event: MessageEvent<RunReport>) => void) | null;
-  postMessage(order: RunOrder): void;
+  postMessage(order: RunRequest): void;
 }
 
 /** Virtual ms per real ms while messages are in flight. */
@@ -62,7 +62,7 @@ export class Player {
     this.#simulator = simulator;
     this.#opening = options.opening;
     this.#isStill = options.isStill;
-    simulator.onmessage = ({ data }) => this.#told(data);
+    simulator.onmessage = ({ data }) => this.#receive(data);
   }
 
   /** Tells of every change. @returns what ends that */
@@ -96,7 +96,7 @@ export class Player {
     this.#simulator.postMessage({ kind: 'scenario', number, id, seed: opening?.seeds[id] });
     // The same run as it was recorded is shown until the simulator has played it.
     if (opening?.first.id === id) {
-      this.#told({ kind: 'events', number, since: 'beginning', ...opening.first });
+      this.#receive({ kind: 'events', number, since: 'beginning', ...opening.first });
     }
   }
 
@@ -111,17 +111,17 @@ export class Player {
   /** The plan that repeats this run until the present time. */
   get plan(): RunPlan | undefined {
     if (this.setup === undefined) return undefined;
-    return { ...this.setup, deeds: this.record.deeds.filter(({ atMs }) => atMs <= this.timeMs) };
+    return { ...this.setup, actions: this.record.actions.filter(({ atMs }) => atMs <= this.timeMs) };
   }
 
   /**
    * The visitor does something, now. The run is another one from here on: what was simulated of the future is dropped.
    */
-  do(deed: Deed): void {
+  do(action: Action): void {
     const { plan } = this;
     if (plan === undefined || this.isWaiting) return;
-    const atMs = Math.ceil(this.timeMs / DEED_STEP_MS) * DEED_STEP_MS;
-    this.openPlan({ ...plan, deeds: [...plan.deeds, { ...deed, atMs }] }, atMs, true);
+    const atMs = Math.ceil(this.timeMs / ACTION_STEP_MS) * ACTION_STEP_MS;
+    this.openPlan({ ...plan, actions: [...plan.actions, { ...action, atMs }] }, atMs, true);
   }
 
   #expect(atMs: number, plays: boolean): void {
@@ -133,7 +133,7 @@ export class Player {
     this.#changed();
   }
 
-  #told(report: RunReport): void {
+  #receive(report: RunReport): void {
     if (report.number !== this.#number) return;
     if (report.kind === 'failed') {
       this.failure = report.error;

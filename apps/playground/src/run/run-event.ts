@@ -1,4 +1,4 @@
-import type { LinkState, TimedDeed } from './run-plan.js';
+import type { LinkState, TimedAction } from './run-plan.js';
 
 /** Roles of Raft, in words. */
 export type Role = 'follower' | 'candidate' | 'leader' | 'pre-candidate';
@@ -104,7 +104,7 @@ export type RunEvent = { readonly atMs: number } & (
   | { readonly kind: 'received' | 'lost'; readonly message: number }
   | { readonly kind: 'called'; readonly call: ClientCall }
   | { readonly kind: 'returned'; readonly call: number; readonly outcome: CallOutcome }
-  | { readonly kind: 'done'; readonly deed: TimedDeed }
+  | { readonly kind: 'done'; readonly action: TimedAction }
   /** A step of a scenario begins. */
   | { readonly kind: 'step'; readonly says: string; readonly more: string; readonly group: number }
 );

@@ -6,7 +6,7 @@ const plan: RunPlan = {
   nodes: 3,
   groups: 2,
   preVote: true,
-  deeds: [
+  actions: [
     { kind: 'put', key: 'ä {x}', value: '1 & 2', atMs: 0 },
     { kind: 'kill', node: 'n1', atMs: 5 },
     { kind: 'link', a: 'n2', b: 'n3', state: 'slow', atMs: 5 },
@@ -24,11 +24,11 @@ describe('a plan in a link', () => {
     ['no list', '{}'],
     ['too many nodes', planText({ ...plan, nodes: 1_000 })],
     ['no seed', planText({ ...plan, seed: -1 })],
-    ['a time between two steps', planText({ ...plan, deeds: [{ kind: 'add', atMs: 3 }] })],
-    ['a time too far away', planText({ ...plan, deeds: [{ kind: 'add', atMs: 5_000_000 }] })],
-    ['deeds out of order', planText({ ...plan, deeds: plan.deeds.toReversed() })],
-    ['an unknown deed', planText({ ...plan, deeds: [{ kind: 'explode', atMs: 0 } as never] })],
-    ['a node that cannot be', planText({ ...plan, deeds: [{ kind: 'kill', node: '<b>', atMs: 0 }] })],
+    ['a time between two steps', planText({ ...plan, actions: [{ kind: 'add', atMs: 3 }] })],
+    ['a time too far away', planText({ ...plan, actions: [{ kind: 'add', atMs: 5_000_000 }] })],
+    ['actions out of order', planText({ ...plan, actions: plan.actions.toReversed() })],
+    ['an unknown action', planText({ ...plan, actions: [{ kind: 'explode', atMs: 0 } as never] })],
+    ['a node that cannot be', planText({ ...plan, actions: [{ kind: 'kill', node: '<b>', atMs: 0 }] })],
   ])('is refused: %s', (_what, text) => {
     expect(parsePlan(text)).toBeUndefined();
   });

@@ -1,5 +1,5 @@
 /** An action of a visitor or a scenario on a simulated cluster. */
-export type Deed =
+export type Action =
   | { readonly kind: 'kill' | 'start' | 'wipe' | 'pause' | 'resume'; readonly node: string }
   /** One more machine joins the cluster. */
   | { readonly kind: 'add' }
@@ -13,11 +13,11 @@ export type Deed =
 /** The condition of a link between two nodes. */
 export type LinkState = 'whole' | 'cut' | 'slow';
 
-/** A deed and its time, in virtual ms since the run began: a multiple of `DEED_STEP_MS`. */
-export type TimedDeed = Deed & { readonly atMs: number };
+/** An action and its time, in virtual ms since the run began: a multiple of `ACTION_STEP_MS`. */
+export type TimedAction = Action & { readonly atMs: number };
 
-/** Deeds happen at multiples of this, so that a replay does them between the same events. */
-export const DEED_STEP_MS = 5;
+/** Actions happen at multiples of this, so that a replay does them between the same events. */
+export const ACTION_STEP_MS = 5;
 
 /** The shape of a simulated cluster. */
 export interface RunSetup {
@@ -32,16 +32,16 @@ export interface RunSetup {
 /** Everything that decides a run: the same plan is the same run, on every machine. */
 export interface RunPlan extends RunSetup {
   /** In order of time. */
-  readonly deeds: readonly TimedDeed[];
+  readonly actions: readonly TimedAction[];
 }
 
 /** Limits for a plan from outside, such as one in a link. */
-const LIMITS = { nodes: 7, groups: 16, deeds: 500, text: 200, ms: 600_000 } as const;
+const LIMITS = { nodes: 7, groups: 16, actions: 500, text: 200, ms: 600_000 } as const;
 
 /** A plan as text for a link. */
 export function planText(plan: RunPlan): string {
-  const { seed, nodes, groups, preVote, deeds } = plan;
-  return JSON.stringify([seed, nodes, groups, preVote ? 1 : 0, deeds]);
+  const { seed, nodes, groups, preVote, actions } = plan;
+  return JSON.stringify([seed, nodes, groups, preVote ? 1 : 0, actions]);
 }
 
 /** Reads a plan from a link. @returns undefined if it is not one */
@@ -53,12 +53,12 @@ export function parsePlan(text: string): RunPlan | undefined {
     return undefined;
   }
   if (!Array.isArray(value) || value.length !== 5) return undefined;
-  const [seed, nodes, groups, preVote, deeds] = value as unknown[];
+  const [seed, nodes, groups, preVote, actions] = value as unknown[];
   if (!isInteger(seed, 0, Number.MAX_SAFE_INTEGER) || !isInteger(nodes, 1, LIMITS.nodes)) return undefined;
   if (!isInteger(groups, 1, LIMITS.groups) || (preVote !== 0 && preVote !== 1)) return undefined;
-  if (!Array.isArray(deeds) || deeds.length > LIMITS.deeds || !deeds.every(isDeed)) return undefined;
-  const isSorted = deeds.every((deed, at) => deed.atMs >= (deeds[at - 1]?.atMs ?? 0));
-  return isSorted ? { seed, nodes, groups, preVote: preVote === 1, deeds } : undefined;
+  if (!Array.isArray(actions) || actions.length > LIMITS.actions || !actions.every(isAction)) return undefined;
+  const isSorted = actions.every((action, at) => action.atMs >= (actions[at - 1]?.atMs ?? 0));
+  return isSorted ? { seed, nodes, groups, preVote: preVote === 1, actions } : undefined;
 }
 
 function isInteger(value: unknown, min: number, max: number): value is number {
@@ -73,32 +73,32 @@ function isNode(value: unknown): value is string {
   return typeof value === 'string' && /^n[1-9]\d?$/.test(value);
 }
 
-function isDeed(value: unknown): value is TimedDeed {
+function isAction(value: unknown): value is TimedAction {
   if (typeof value !== 'object' || value === null) return false;
-  const deed = value as Readonly<Record<string, unknown>>;
-  if (!isInteger(deed['atMs'], 0, LIMITS.ms) || deed['atMs'] % DEED_STEP_MS !== 0) return false;
-  switch (deed['kind']) {
+  const action = value as Readonly<Record<string, unknown>>;
+  if (!isInteger(action['atMs'], 0, LIMITS.ms) || action['atMs'] % ACTION_STEP_MS !== 0) return false;
+  switch (action['kind']) {
     case 'kill':
     case 'start':
     case 'wipe':
     case 'pause':
     case 'resume':
-      return isNode(deed['node']);
+      return isNode(action['node']);
     case 'add':
       return true;
     case 'split':
-      return isInteger(deed['group'], 1, LIMITS.groups);
+      return isInteger(action['group'], 1, LIMITS.groups);
     case 'link':
-      return isNode(deed['a']) && isNode(deed['b']) && ['whole', 'cut', 'slow'].includes(String(deed['state']));
+      return isNode(action['a']) && isNode(action['b']) && ['whole', 'cut', 'slow'].includes(String(action['state']));
     case 'put':
       return (
-        isText(deed['key']) &&
-        isText(deed['value']) &&
-        (deed['timeoutMs'] === undefined || isInteger(deed['timeoutMs'], 1, 60_000))
+        isText(action['key']) &&
+        isText(action['value']) &&
+        (action['timeoutMs'] === undefined || isInteger(action['timeoutMs'], 1, 60_000))
       );
     case 'get':
     case 'delete':
-      return isText(deed['key']);
+      return isText(action['key']);
     default:
       return false;
   }

@@ -1,6 +1,6 @@
 import { type ClusterState, EMPTY_STATE, stateAfter } from './cluster-state.js';
 import type { CallOutcome, ClientCall, Role, RunEvent, SentMessage } from './run-event.js';
-import type { TimedDeed } from './run-plan.js';
+import type { TimedAction } from './run-plan.js';
 
 /** A message that is in flight, delivered or dropped. */
 export interface Flight {
@@ -52,11 +52,11 @@ export class RunRecord {
   readonly flights: Flight[] = [];
   readonly calls: RecordedCall[] = [];
   readonly steps: Step[] = [];
-  readonly deeds: TimedDeed[] = [];
+  readonly actions: TimedAction[] = [];
   /** Times at which a replica reset its election timer, by `node/group`. */
   readonly #heard = new Map<string, number[]>();
   /** Times at which a replica stood for election, by `node/group`. */
-  readonly #stood = new Map<string, number[]>();
+  readonly #timerResets = new Map<string, number[]>();
   readonly #states: StateChange[] = [{ atMs: 0, state: EMPTY_STATE }];
   readonly #flightsById = new Map<number, Flight>();
   /** Times at which messages, heartbeats apart, left or arrived, by group: in order, as events are. */
@@ -87,7 +87,7 @@ export class RunRecord {
     const gone = this.flights.splice(0, countBefore(this.flights, beforeMs, sentMs));
     for (const { message } of gone) this.#flightsById.delete(message.id);
     this.#states.splice(0, Math.max(0, countUntil(this.#states, beforeMs, ({ atMs }) => atMs) - 1));
-    for (const map of [this.#heard, this.#stood]) {
+    for (const map of [this.#heard, this.#timerResets]) {
       for (const list of map.values())
         list.splice(
           0,
@@ -122,12 +122,12 @@ export class RunRecord {
         this.steps.push({ atMs, says: event.says, more: event.more, group: event.group });
         return;
       case 'done':
-        this.deeds.push(event.deed);
+        this.actions.push(event.action);
         return;
       case 'replica': {
         const { role } = event.facts;
         const key = replicaKey(event.node, event.group);
-        if (role === 'candidate' || role === 'pre-candidate') times(this.#stood, key).push(atMs);
+        if (role === 'candidate' || role === 'pre-candidate') times(this.#timerResets, key).push(atMs);
         if (role !== undefined) times(this.#heard, key).push(atMs);
         break;
       }
@@ -189,7 +189,7 @@ export class RunRecord {
     const count = countUntil(heard, ms, (time) => time);
     const since = heard[count - 1];
     if (since === undefined) return 0;
-    const stood = this.#stood.get(replicaKey(node, group)) ?? [];
+    const stood = this.#timerResets.get(replicaKey(node, group)) ?? [];
     const next = stood[countUntil(stood, ms, (time) => time)];
     const isInterrupted = next === undefined || (heard[count] ?? Infinity) < next;
     return Math.min(1, (ms - since) / (isInterrupted ? waitMaxMs : next - since));

@@ -1,6 +1,6 @@
 import type { ClusterState } from '../run/cluster-state.js';
 import type { CallOutcome, MessageKind } from '../run/run-event.js';
-import type { Deed, RunSetup } from '../run/run-plan.js';
+import type { Action, RunSetup } from '../run/run-plan.js';
 
 /** A story played by real nodes. Each sentence appears when the run reaches it, and uses the names of this run. */
 export interface Scenario {
@@ -22,7 +22,7 @@ export interface Stage {
   others(node: string): readonly string[];
   /** A step begins: one plain sentence, what a curious reader may want to know besides, and the group to be shown (default 1). */
   say(sentence: string, more: string, group?: number): void;
-  do(deed: Deed): void;
+  do(action: Action): void;
   /** Lets virtual time pass. */
   wait(ms: number): Promise<void>;
   /** Lets time pass until the cluster is so. @throws {StoryMissed} if that takes longer than `withinMs` (default 2,000) */

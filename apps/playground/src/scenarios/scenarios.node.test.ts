@@ -17,9 +17,9 @@ describe.each(SCENARIOS.map((scenario) => [scenario.id, scenario] as const))('sc
     expect(record.steps.length).toBeGreaterThan(4);
 
     const again = await VirtualRun.begin(setup);
-    for (const deed of record.deeds) {
-      await again.advanceTo(deed.atMs);
-      again.do(deed);
+    for (const action of record.actions) {
+      await again.advanceTo(action.atMs);
+      again.do(action);
     }
     await again.advanceTo(run.now());
     expect(happened(again.events)).toEqual(happened(run.events));

@@ -1,7 +1,7 @@
 import { utf8Encode } from '@flotilla/bytes';
 import { vshardOfKey } from '@flotilla/routing';
 import { type ClusterState, leaderOf } from '../run/cluster-state.js';
-import { DEED_STEP_MS } from '../run/run-plan.js';
+import { ACTION_STEP_MS } from '../run/run-plan.js';
 import { GROUP, hasWrite, knowsCommitted, type Scenario, type Stage } from './scenario.js';
 
 const CHILD = 2;
@@ -27,8 +27,8 @@ class Writer {
         stage.expect(++this.writes <= WRITES_MAX);
         stage.do({ kind: 'put', key: this.writes % 2 === 0 ? STAYING : LEAVING, value: String(this.writes) });
       }
-      await stage.wait(DEED_STEP_MS);
-      this.#passedMs += DEED_STEP_MS;
+      await stage.wait(ACTION_STEP_MS);
+      this.#passedMs += ACTION_STEP_MS;
     } while (!condition(stage.state));
   }
 }

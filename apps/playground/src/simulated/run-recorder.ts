@@ -3,7 +3,7 @@ import { type Observation, ObservedCluster, type ObservedReplica, type Observer 
 import type { MessageKind, ReplicaFacts, Role, RunEvent } from '../run/run-event.js';
 import type { LinkState } from '../run/run-plan.js';
 import { linkKey } from '../run/cluster-state.js';
-import { loggedEntry } from './entry-words.js';
+import { loggedEntry } from './describe-command.js';
 
 const ROLES: Readonly<Record<CoreRole, Role>> = {
   [CoreRole.Follower]: 'follower',
@@ -52,7 +52,7 @@ const LOST_AFTER_MS = 300;
  * and then first what there is.
  */
 export class RunRecorder implements Observer {
-  readonly #tell: (event: RunEvent) => void;
+  readonly #emit: (event: RunEvent) => void;
   readonly #now: () => number;
   readonly #nameInTopology: (nodeId: number) => string | undefined;
   readonly #stallMs: number;
@@ -60,7 +60,7 @@ export class RunRecorder implements Observer {
   /** Names of machines by the ids that their nodes have, or had. */
   readonly #names = new Map<number, string>();
   /** Groups whose members were reported. */
-  readonly #introduced = new Set<number>();
+  readonly #announced = new Set<number>();
   readonly #cut = new Set<string>();
   #pending: Pending[] = [];
   readonly #early: Carried[] = [];
@@ -70,7 +70,7 @@ export class RunRecorder implements Observer {
   constructor(options: {
     /** Virtual ms since the run began. */
     readonly now: () => number;
-    readonly tell: (event: RunEvent) => void;
+    readonly emit: (event: RunEvent) => void;
     /** The name that the cluster knows for a node that has not said anything yet. */
     readonly nameInTopology: (nodeId: number) => string | undefined;
     /** How long a busy machine may delay a server (ms). Default 0, as in virtual time. */
@@ -78,7 +78,7 @@ export class RunRecorder implements Observer {
   }) {
     this.#stallMs = options.stallMs ?? 0;
     this.#now = options.now;
-    this.#tell = options.tell;
+    this.#emit = options.emit;
     this.#nameInTopology = options.nameInTopology;
   }
 
@@ -87,7 +87,7 @@ export class RunRecorder implements Observer {
     this.#begun = true;
     for (const machine of this.#observed.machines.values()) {
       this.#process(machine.name, machine.isUp ? 'up' : 'down');
-      for (const replica of machine.replicas.values()) if (replica.group.id > 0) this.#whole(replica);
+      for (const replica of machine.replicas.values()) if (replica.group.id > 0) this.#recordReplica(replica);
     }
     for (const { id } of this.#observed.groups.values()) this.#members(id);
   }
@@ -127,7 +127,7 @@ export class RunRecorder implements Observer {
 
   #event(event: DistributiveOmit<RunEvent, 'atMs'>): void {
     // Messages in flight at the start are recorded, so that their arrivals are not matched with later sends.
-    if (this.#begun) this.#tell({ atMs: this.#now(), ...event } as RunEvent);
+    if (this.#begun) this.#emit({ atMs: this.#now(), ...event } as RunEvent);
   }
 
   #process(node: string, state: 'up' | 'down' | 'paused'): void {
@@ -150,8 +150,8 @@ export class RunRecorder implements Observer {
     switch (event.kind) {
       case TraceKind.NodeStarted:
         // The child of a split begins with its members, and never applies a change that names them.
-        if (!this.#introduced.has(group)) this.#members(group);
-        return this.#whole(replica);
+        if (!this.#announced.has(group)) this.#members(group);
+        return this.#recordReplica(replica);
       case TraceKind.RoleChanged:
       case TraceKind.VoteCast:
         return this.#event({ kind: 'replica', node, group, facts: this.#facts(replica) });
@@ -166,7 +166,7 @@ export class RunRecorder implements Observer {
       case TraceKind.LogRestored:
       case TraceKind.SnapshotRestored:
       case TraceKind.SnapshotRestoreStarted:
-        return this.#whole(replica);
+        return this.#recordReplica(replica);
       case TraceKind.MessageSent:
         // Snapshots travel as streams, and are not among the messages that leave.
         if (event.message.type === MessageType.Snap) this.#sent(node, group, event.message);
@@ -181,7 +181,7 @@ export class RunRecorder implements Observer {
     return { role: ROLES[role], term, vote: vote === 0 ? '' : this.#nameOf(vote), commit };
   }
 
-  #whole(replica: ObservedReplica): void {
+  #recordReplica(replica: ObservedReplica): void {
     const { machine, group } = replica;
     this.#event({ kind: 'replica', node: machine.name, group: group.id, facts: this.#facts(replica) });
     this.#log(replica, replica.log.firstIndex);
@@ -203,7 +203,7 @@ export class RunRecorder implements Observer {
     const group = this.#observed.groups.get(id);
     const configuration = group?.configuration ?? [...(group?.replicas.values() ?? [])][0]?.configuration;
     if (id === 0 || configuration === undefined) return;
-    if (configuration.voters.length > 0) this.#introduced.add(id);
+    if (configuration.voters.length > 0) this.#announced.add(id);
     const names = (ids: readonly number[]): string[] => ids.map((nodeId) => this.#memberName(nodeId));
     const voters = [...new Set([...configuration.voters, ...configuration.votersOutgoing])];
     this.#event({ kind: 'members', group: id, voters: names(voters), learners: names(configuration.learners) });

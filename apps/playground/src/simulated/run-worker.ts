@@ -1,11 +1,11 @@
 import { type RunPlan, type RunSetup, sameSetup } from '../run/run-plan.js';
 import { SCENARIOS } from '../scenarios/scenarios.js';
-import type { RunOrder, RunReport } from './run-orders.js';
+import type { RunRequest, RunReport } from './worker-messages.js';
 import { VirtualRun } from './virtual-run.js';
 import { playScenario } from './virtual-stage.js';
 
 declare const self: {
-  onmessage: ((event: { readonly data: RunOrder }) => void) | null;
+  onmessage: ((event: { readonly data: RunRequest }) => void) | null;
   postMessage(report: RunReport): void;
 };
 
@@ -22,7 +22,7 @@ let latest = 0;
 let current: Current | undefined;
 /** A cluster that was founded ahead of time, so that the next replay need not wait for that. */
 let spare: { readonly setup: RunSetup; readonly run: Promise<VirtualRun> } | undefined;
-/** Orders are done one after the other. */
+/** Requests are done one after the other. */
 let work: Promise<void> = Promise.resolve();
 
 function begin(setup: RunSetup): Promise<VirtualRun> {
@@ -31,17 +31,17 @@ function begin(setup: RunSetup): Promise<VirtualRun> {
   return ready ?? VirtualRun.begin(setup);
 }
 
-async function replay({ deeds, ...setup }: RunPlan, untilMs: number): Promise<VirtualRun> {
+async function replay({ actions, ...setup }: RunPlan, untilMs: number): Promise<VirtualRun> {
   const run = await begin(setup);
-  for (const deed of deeds) {
-    await run.advanceTo(deed.atMs);
-    run.do(deed);
+  for (const action of actions) {
+    await run.advanceTo(action.atMs);
+    run.do(action);
   }
   await run.advanceTo(untilMs);
   return run;
 }
 
-function tell(): void {
+function emit(): void {
   if (current === undefined) return;
   const { number, setup, run, told } = current;
   current.told = run.events.length;
@@ -55,13 +55,13 @@ function tell(): void {
   });
 }
 
-async function obey(order: RunOrder): Promise<void> {
+async function obey(order: RunRequest): Promise<void> {
   const { number } = order;
   if (number !== latest) return;
   if (order.kind === 'extend') {
     if (current?.number !== number) return;
     await current.run.advanceTo(order.untilMs);
-    return tell();
+    return emit();
   }
   if (order.kind === 'scenario') {
     const scenario = SCENARIOS.find(({ id }) => id === order.id);
@@ -69,10 +69,10 @@ async function obey(order: RunOrder): Promise<void> {
     const { run, setup } = await playScenario(scenario, order.seed);
     current = { number, setup, run, told: 0 };
   } else {
-    const { deeds: _deeds, ...setup } = order.plan;
+    const { actions: _actions, ...setup } = order.plan;
     current = { number, setup, run: await replay(order.plan, order.untilMs), told: 0 };
   }
-  tell();
+  emit();
   const { setup } = current;
   if (spare === undefined || !sameSetup(spare.setup, setup)) {
     const run = VirtualRun.begin(setup);

@@ -3,7 +3,7 @@ import { VirtualWorld } from '@flotilla/runtime/virtual';
 import { kvApplication, SimulatedCluster, Story } from '@flotilla/simulator';
 import { callClient } from '../run/call-client.js';
 import type { ClientCall, RunEvent } from '../run/run-event.js';
-import type { Deed, LinkState, RunSetup, TimedDeed } from '../run/run-plan.js';
+import type { Action, LinkState, RunSetup, TimedAction } from '../run/run-plan.js';
 import { RunRecorder } from './run-recorder.js';
 
 /** Times are those of the Raft paper: a message takes far less than an election timeout. */
@@ -21,7 +21,7 @@ const FOUNDING_MAX_MS = 60_000;
 
 /**
  * Real nodes, storage and a real client in virtual time, recorded. Time 0 is when the cluster has been founded and is at rest. Whatever happens is a
- * function of the setup and of the deeds with their times.
+ * function of the setup and of the actions with their times.
  */
 export class VirtualRun {
   readonly events: RunEvent[] = [];
@@ -41,7 +41,7 @@ export class VirtualRun {
     this.#world = new VirtualWorld({ seed });
     this.#recorder = new RunRecorder({
       now: () => this.now(),
-      tell: (event) => this.events.push(event),
+      emit: (event) => this.events.push(event),
       nameInTopology: (nodeId) => this.#cluster.readyNode()?.topology().nodes.get(nodeId)?.name,
     });
     this.#cluster = new SimulatedCluster({
@@ -138,23 +138,23 @@ export class VirtualRun {
   }
 
   /** Applies an action now. One that does not apply, such as killing a node that is down, has no effect. */
-  do(deed: Deed): void {
-    this.events.push({ atMs: this.now(), kind: 'done', deed: { ...deed, atMs: this.now() } as TimedDeed });
-    switch (deed.kind) {
+  do(action: Action): void {
+    this.events.push({ atMs: this.now(), kind: 'done', action: { ...action, atMs: this.now() } as TimedAction });
+    switch (action.kind) {
       case 'add': {
         const node = this.#cluster.addMachine();
         return this.#start(node.name);
       }
       case 'split':
-        return this.#cluster.background('split', this.#cluster.admin.split(deed.group));
+        return this.#cluster.background('split', this.#cluster.admin.split(action.group));
       case 'link':
-        return this.#link(deed.a, deed.b, deed.state);
+        return this.#link(action.a, action.b, action.state);
       case 'put':
       case 'get':
       case 'delete':
-        return this.#call(deed);
+        return this.#call(action);
       default:
-        if (this.#cluster.nodes.has(deed.node)) this.#machine(deed.kind, deed.node);
+        if (this.#cluster.nodes.has(action.node)) this.#machine(action.kind, action.node);
     }
   }
 
@@ -197,14 +197,14 @@ export class VirtualRun {
     this.#recorder.link(a, b, state);
   }
 
-  #call(deed: Extract<Deed, { readonly key: string }>): void {
+  #call(action: Extract<Action, { readonly key: string }>): void {
     const client = this.#client;
     if (client === undefined) return;
-    const { kind, key } = deed;
+    const { kind, key } = action;
     const id = ++this.#calls;
-    const call: ClientCall = { id, operation: kind, key, value: kind === 'put' ? deed.value : '' };
+    const call: ClientCall = { id, operation: kind, key, value: kind === 'put' ? action.value : '' };
     this.events.push({ atMs: this.now(), kind: 'called', call });
-    const timeoutMs = kind === 'put' ? deed.timeoutMs : undefined;
+    const timeoutMs = kind === 'put' ? action.timeoutMs : undefined;
     void callClient(client, call, timeoutMs).then((outcome) =>
       this.events.push({ atMs: this.now(), kind: 'returned', call: id, outcome }),
     );

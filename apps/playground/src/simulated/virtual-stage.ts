@@ -1,6 +1,6 @@
 import { type ClusterState, EMPTY_STATE, leaderOf, stateAfter } from '../run/cluster-state.js';
 import type { CallOutcome, MessageKind, RunEvent } from '../run/run-event.js';
-import { type Deed, DEED_STEP_MS } from '../run/run-plan.js';
+import { type Action, ACTION_STEP_MS } from '../run/run-plan.js';
 import { GROUP, type Scenario, type Stage, StoryMissed } from '../scenarios/scenario.js';
 import { VirtualRun } from './virtual-run.js';
 
@@ -29,7 +29,7 @@ export async function playScenario(
   throw new Error(`scenario ${scenario.id}: no seed of ${SEEDS_MAX} plays it`);
 }
 
-/** Drives a run in steps at whose ends deeds may be done, so that a replay of the deeds is the same run. */
+/** Drives a run in steps at whose ends actions may be done, so that a replay of the actions is the same run. */
 class VirtualStage implements Stage {
   readonly #run: VirtualRun;
   #state: ClusterState = EMPTY_STATE;
@@ -61,12 +61,12 @@ class VirtualStage implements Stage {
     this.#run.events.push({ atMs: this.#run.now(), kind: 'step', says, more, group });
   }
 
-  do(deed: Deed): void {
-    this.#run.do(deed);
+  do(action: Action): void {
+    this.#run.do(action);
   }
 
   wait(ms: number): Promise<void> {
-    return this.#run.advanceTo(this.#run.now() + Math.ceil(ms / DEED_STEP_MS) * DEED_STEP_MS);
+    return this.#run.advanceTo(this.#run.now() + Math.ceil(ms / ACTION_STEP_MS) * ACTION_STEP_MS);
   }
 
   async until(condition: (state: ClusterState) => boolean, withinMs = PATIENCE_MS): Promise<void> {
@@ -110,7 +110,7 @@ class VirtualStage implements Stage {
     const endMs = this.#run.now() + withinMs;
     while (!holds()) {
       if (this.#run.now() >= endMs) throw new StoryMissed(`it did not come true within ${withinMs} ms`);
-      await this.wait(DEED_STEP_MS);
+      await this.wait(ACTION_STEP_MS);
     }
   }
 }

@@ -1,8 +1,8 @@
 import type { VNode } from 'preact';
 import { type ClusterState, linkKey } from '../run/cluster-state.js';
-import { entryWords } from '../run/entry-words.js';
-import { messageWords } from '../run/message-words.js';
-import type { Deed, LinkState } from '../run/run-plan.js';
+import { messageWords } from '../run/describe-messages.js';
+import type { EntryKind, LoggedEntry } from '../run/run-event.js';
+import type { Action, LinkState } from '../run/run-plan.js';
 import { type Choice, roleWord } from './ring.js';
 
 /** The actions that a kind of cluster supports. */
@@ -21,7 +21,7 @@ export interface ChoicePanelProps {
   readonly state: ClusterState;
   readonly group: number;
   readonly choice: Choice;
-  readonly act: (deed: Deed) => void;
+  readonly act: (action: Action) => void;
   readonly abilities: Abilities;
 }
 
@@ -87,7 +87,7 @@ function Chosen({ state, group, choice, act, abilities }: ChoicePanelProps): VNo
   const node = state.nodes.get(choice.node);
   if (node === undefined) return <p>Click a server, a link, a message or an entry.</p>;
   const { name, process } = node;
-  const deed = (kind: 'kill' | 'start' | 'wipe' | 'pause' | 'resume', label: string): VNode => (
+  const action = (kind: 'kill' | 'start' | 'wipe' | 'pause' | 'resume', label: string): VNode => (
     <button type="button" key={kind} class={kind === 'wipe' ? 'danger' : ''} onClick={() => act({ kind, node: name })}>
       {label}
     </button>
@@ -98,10 +98,27 @@ function Chosen({ state, group, choice, act, abilities }: ChoicePanelProps): VNo
         <b>{name}</b> {roleWord(state, node, group)}
         {process === 'up' && !node.replicas.has(group) ? ' of this group yet: it needs no more than three' : null}
       </p>
-      {process === 'down' ? deed('start', 'Start it') : deed('kill', 'Crash it')}
-      {process === 'up' && abilities.pauses ? deed('pause', 'Pause it') : null}
-      {process === 'paused' ? deed('resume', 'Let it go on') : null}
-      {deed('wipe', 'Wipe its disk')}
+      {process === 'down' ? action('start', 'Start it') : action('kill', 'Crash it')}
+      {process === 'up' && abilities.pauses ? action('pause', 'Pause it') : null}
+      {process === 'paused' ? action('resume', 'Let it go on') : null}
+      {action('wipe', 'Wipe its disk')}
     </>
   );
+}
+
+const PURPOSES: Readonly<Record<EntryKind, string>> = {
+  write: 'Every server applies the entries of its log in order, and so comes to the same data.',
+  leader:
+    'A new leader begins its term with an entry that says nothing: once that is committed, so is everything before it.',
+  members: 'Who belongs to the group is written in the log, too, so that all agree on who counts for a majority.',
+  session: 'A client makes itself known, so that a write that it has to send twice is done once.',
+  split: 'A split is written in the log, too, so that all servers divide the keys between the same two writes.',
+};
+
+/** Describes an entry in a server's log, and whether it is committed. */
+function entryWords(entry: LoggedEntry, node: string, isCommitted: boolean): string {
+  const certainty = isCommitted
+    ? `${node} knows that a majority has it: it stays for ever.`
+    : `${node} does not know whether a majority has it: another leader may still replace it.`;
+  return `Entry ${entry.index} in the log of ${node}, from term ${entry.term}. ${certainty} ${PURPOSES[entry.kind]}`;
 }

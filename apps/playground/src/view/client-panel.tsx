@@ -8,7 +8,7 @@ import {
 import type { VNode } from 'preact';
 import { useMemo, useState } from 'preact/hooks';
 import type { RecordedCall } from '../run/run-record.js';
-import type { Deed } from '../run/run-plan.js';
+import type { Action } from '../run/run-plan.js';
 
 const SHOWN_MAX = 8;
 const MODEL = keyValue();
@@ -18,7 +18,7 @@ type Called = Operation<KeyValueInput<string>, KeyValueOutput<string>>;
 export interface ClientPanelProps {
   readonly calls: readonly RecordedCall[];
   readonly timeMs: number;
-  readonly act: (deed: Deed) => void;
+  readonly act: (action: Action) => void;
 }
 
 /** The visitor as a client: reads and writes, what became of them, and whether the answers fit together. */

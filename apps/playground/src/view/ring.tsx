@@ -1,6 +1,6 @@
 import type { VNode } from 'preact';
 import { type ClusterState, leaderOf, linkKey, type NodeState } from '../run/cluster-state.js';
-import { messageWords } from '../run/message-words.js';
+import { messageWords } from '../run/describe-messages.js';
 import type { LoggedEntry, SentMessage } from '../run/run-event.js';
 import { type Flight, isHeartbeat, LOSS_SHOWN_MS, type RunRecord } from '../run/run-record.js';
 import type { LinkState } from '../run/run-plan.js';

@@ -9,7 +9,7 @@ import { SCENARIO_TITLES } from '../scenarios/scenario-titles.js';
 import { type Abilities, ChoicePanel } from './choice-panel.js';
 import { ClientPanel } from './client-panel.js';
 import { Controls } from './controls.js';
-import { Happenings } from './happenings.js';
+import { EventList } from './event-list.js';
 import { KeyMap } from './key-map.js';
 import { Logs } from './logs.js';
 import { type Choice, Ring } from './ring.js';
@@ -17,7 +17,7 @@ import { StoryCard } from './story-card.js';
 import { TimeLine } from './time-line.js';
 
 /** The initial setup of free play. */
-const FREE_PLAY: RunPlan = { seed: 1, nodes: 3, groups: 1, preVote: true, deeds: [] };
+const FREE_PLAY: RunPlan = { seed: 1, nodes: 3, groups: 1, preVote: true, actions: [] };
 const ABILITIES: Abilities = { nodesMax: 7, groupsMax: 8, links: ['cut', 'slow', 'whole'], pauses: true };
 const PX_PER_MS = 3.2;
 /** Twice the election timeout of the simulated nodes (ms). */
@@ -52,7 +52,7 @@ export function SimulationView({ player }: { readonly player: Player }): VNode {
       <div class="card">
         <Controls player={player} />
         <MovingTimeLine player={player} choose={choose} />
-        <LatestHappenings player={player} choose={choose} />
+        <LatestEvents player={player} choose={choose} />
       </div>
       <div class="pair">
         <Calls player={player} />
@@ -125,7 +125,7 @@ function MovingTimeLine({
 }
 
 /** Drawn when a message leaves or arrives. */
-function LatestHappenings({
+function LatestEvents({
   player,
   choose,
 }: {
@@ -134,7 +134,7 @@ function LatestHappenings({
 }): VNode {
   usePlayer(player, (shown) => shown.record.previousMoment(shown.timeMs + 0.02, shown.group));
   const { record, timeMs, group } = player;
-  return <Happenings {...{ record, timeMs, group, choose }} />;
+  return <EventList {...{ record, timeMs, group, choose }} />;
 }
 
 function Calls({ player }: { readonly player: Player }): VNode {
@@ -145,7 +145,7 @@ function Calls({ player }: { readonly player: Player }): VNode {
   );
   // Without calls nothing moves here.
   const timeMs = usePlayer(player, (shown) => (count === 0 ? 0 : shown.timeMs));
-  return <ClientPanel calls={calls} timeMs={timeMs} act={(deed) => player.do(deed)} />;
+  return <ClientPanel calls={calls} timeMs={timeMs} act={(action) => player.do(action)} />;
 }
 
 function ShareLink({ player }: { readonly player: Player }): VNode {

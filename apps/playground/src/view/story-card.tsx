@@ -1,7 +1,7 @@
 import type { VNode } from 'preact';
 import type { Player } from '../player/player.js';
 import { usePlayer } from '../player/use-player.js';
-import { lostMachines, standingOf } from '../run/standing.js';
+import { lostMachines, availabilityOf } from '../run/availability.js';
 
 /** Describes the current step in one sentence, with a button for the next. */
 export function StoryCard({ player }: { readonly player: Player }): VNode {
@@ -53,9 +53,9 @@ export function StoryCard({ player }: { readonly player: Player }): VNode {
 /** In free play, the card describes what the cluster can still do. */
 function FreePlay({ player }: { readonly player: Player }): VNode {
   const state = usePlayer(player, ({ record, timeMs }) => record.stateAt(timeMs));
-  const { kind, says, more } = standingOf(state, lostMachines(state));
+  const { kind, says, more } = availabilityOf(state, lostMachines(state));
   return (
-    <section class={`story standing ${kind}`} aria-label="State">
+    <section class={`story availability ${kind}`} aria-label="State">
       <div role="status" data-testid="standing">
         <p class="says">{says}</p>
         <p class="more">{more}</p>

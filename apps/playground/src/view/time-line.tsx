@@ -1,9 +1,8 @@
 import type { VNode } from 'preact';
 import type { Role } from '../run/run-event.js';
-import type { TimedDeed } from '../run/run-plan.js';
+import type { Action, TimedAction } from '../run/run-plan.js';
 import { type Flight, isHeartbeat, type RunRecord } from '../run/run-record.js';
 import type { Choice } from './ring.js';
-import { deedWords } from './deed-words.js';
 import { shownNodes } from './shown-nodes.js';
 import { termClass } from './term-colour.js';
 import { useWidth } from './use-width.js';
@@ -13,7 +12,7 @@ const TOP_PX = 34;
 /** Room for names of servers: at least so much, and more for long ones. */
 const LEFT_MIN_PX = 34;
 const PX_PER_LETTER = 9;
-const DEED_PX_PER_LETTER = 6.8;
+const ACTION_PX_PER_LETTER = 6.8;
 /** Part of its way after which a lost message ends: between two lanes. */
 const LOST_WAY = 0.4;
 /** Room to the right of the present. */
@@ -70,14 +69,14 @@ export function TimeLine({ record, timeMs, group, choose, pxPerMs }: TimeLinePro
                 />
               )),
           )}
-          {record.deeds
+          {record.actions
             .filter(({ atMs }) => atMs >= fromMs && atMs <= timeMs)
-            .map((deed, at, deeds) => (
-              <g key={at} class="deed">
-                <path d={`M${xOf(deed.atMs)} 4V${height - 6}`} />
-                {!hasRoom(deed, deeds[at + 1], pxPerMs) ? null : (
-                  <text x={xOf(deed.atMs) + 4} y="13">
-                    {deedWords(deed)}
+            .map((action, at, actions) => (
+              <g key={at} class="action">
+                <path d={`M${xOf(action.atMs)} 4V${height - 6}`} />
+                {!hasRoom(action, actions[at + 1], pxPerMs) ? null : (
+                  <text x={xOf(action.atMs) + 4} y="13">
+                    {actionWords(action)}
                   </text>
                 )}
               </g>
@@ -91,8 +90,8 @@ export function TimeLine({ record, timeMs, group, choose, pxPerMs }: TimeLinePro
 }
 
 /** Among actions that are close together, only the last has a label. */
-function hasRoom(deed: TimedDeed, next: TimedDeed | undefined, pxPerMs: number): boolean {
-  return next === undefined || (next.atMs - deed.atMs) * pxPerMs > deedWords(deed).length * DEED_PX_PER_LETTER;
+function hasRoom(action: TimedAction, next: TimedAction | undefined, pxPerMs: number): boolean {
+  return next === undefined || (next.atMs - action.atMs) * pxPerMs > actionWords(action).length * ACTION_PX_PER_LETTER;
 }
 
 function laneClass(role: Role | 'down' | 'paused' | 'none'): string {
@@ -127,4 +126,32 @@ function Trace(props: {
       {isStopped ? <path d={`M${x2 - 3} ${y2 - 3}l6 6m0 -6l-6 6`} /> : null}
     </g>
   );
+}
+
+/** A label of two or three words for an action. */
+function actionWords(action: Action): string {
+  switch (action.kind) {
+    case 'kill':
+      return `${action.node} crashes`;
+    case 'start':
+      return `${action.node} starts`;
+    case 'wipe':
+      return `${action.node} wiped`;
+    case 'pause':
+      return `${action.node} paused`;
+    case 'resume':
+      return `${action.node} goes on`;
+    case 'add':
+      return 'one more server';
+    case 'split':
+      return `split group ${action.group}`;
+    case 'link':
+      return action.state === 'whole' ? 'mended' : action.state;
+    case 'put':
+      return `write ${action.key} = ${action.value}`;
+    case 'get':
+      return `read ${action.key}`;
+    case 'delete':
+      return `delete ${action.key}`;
+  }
 }

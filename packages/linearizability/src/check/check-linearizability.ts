@@ -1,5 +1,4 @@
-import { checkTimes } from '../history/check-times.js';
-import type { History } from '../history/operation.js';
+import { checkTimes, type History } from '../history/operation.js';
 import type { Model } from '../model/model.js';
 import type { CheckOptions } from './budget.js';
 import { RoundRobin } from './round-robin.js';

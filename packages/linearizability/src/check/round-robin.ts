@@ -46,16 +46,16 @@ export class RoundRobin<State, Input, Output> {
     else {
       this.#undecided.splice(this.#turn, 1);
       this.#hasProgressed = true;
-      if (check.verdict === 'not-linearizable' && this.#stopsAtRefutation) this.#giveUp('refuted-elsewhere');
+      if (check.verdict === 'not-linearizable' && this.#stopsAtRefutation) this.#endUnknown('refuted-elsewhere');
     }
-    if (this.#steps >= this.#limits.steps) this.#giveUp('steps');
-    if (this.#limits.isTimeOver()) this.#giveUp('time');
+    if (this.#steps >= this.#limits.steps) this.#endUnknown('steps');
+    if (this.#limits.isTimeOver()) this.#endUnknown('time');
     return this.#undecided.length === 0 ? 'done' : 'running';
   }
 
   /** Abandons all undecided partitions. */
   abort(): void {
-    this.#giveUp('aborted');
+    this.#endUnknown('aborted');
   }
 
   /** The current result. */
@@ -78,7 +78,7 @@ export class RoundRobin<State, Input, Output> {
     this.#quantum = Math.min(this.#quantum * 2, QUANTUM_MAX);
   }
 
-  #giveUp(reason: UnknownReason): void {
+  #endUnknown(reason: UnknownReason): void {
     for (const check of this.#undecided) check.giveUp(reason);
     this.#undecided = [];
   }

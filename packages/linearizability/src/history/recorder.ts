@@ -1,5 +1,4 @@
-import { MalformedHistory } from './malformed-history.js';
-import type { History, Operation } from './operation.js';
+import { type History, MalformedHistory, type Operation } from './operation.js';
 
 /** A call without an end. */
 export interface OpenCall {

@@ -1,7 +1,6 @@
 import { structurallyEqual } from '../model/structure.js';
 import type { Model, ModelOperation } from '../model/model.js';
-import { INITIAL, type UniqueWriteRole } from '../unique-writes/role.js';
-import { ValueNumbers } from '../unique-writes/value-numbers.js';
+import { INITIAL, type UniqueWriteRole, ValueNumbers } from '../unique-writes/role.js';
 import { show } from './show.js';
 
 /** Operations on an append-only list. */

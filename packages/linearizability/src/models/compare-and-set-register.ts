@@ -1,7 +1,6 @@
 import { structurallyEqual } from '../model/structure.js';
 import type { Model, ModelOperation } from '../model/model.js';
-import type { UniqueWriteRole } from '../unique-writes/role.js';
-import { ValueNumbers } from '../unique-writes/value-numbers.js';
+import { type UniqueWriteRole, ValueNumbers } from '../unique-writes/role.js';
 import type { RegisterInput } from './register.js';
 import { show } from './show.js';
 

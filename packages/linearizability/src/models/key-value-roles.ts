@@ -1,6 +1,5 @@
 import type { ModelOperation } from '../model/model.js';
-import { INITIAL, type UniqueWriteRole } from '../unique-writes/role.js';
-import { ValueNumbers } from '../unique-writes/value-numbers.js';
+import { INITIAL, type UniqueWriteRole, ValueNumbers } from '../unique-writes/role.js';
 import type { KeyValueInput, KeyValueOutput } from './key-value.js';
 
 type KeyOperation<Value> = ModelOperation<KeyValueInput<Value>, KeyValueOutput<Value>>;

@@ -267,7 +267,7 @@ export class LinearizationSearch<State, Input, Output> {
       this.#candidate = this.#candidateAfter(this.#writes);
       return;
     }
-    this.#takeBack(start);
+    this.#undo(start);
     this.#state = before;
     if (isLastBranch) this.#candidate = this.#candidateAfter(operation);
   }
@@ -279,7 +279,7 @@ export class LinearizationSearch<State, Input, Output> {
     this.#frames--;
     const start = this.#frameStart[this.#frames] as number;
     const operation = this.#order[start] as number;
-    this.#takeBack(start);
+    this.#undo(start);
     this.#state = this.#frameState[this.#frames] as number;
     this.#branch = this.#frameBranch[this.#frames] as number;
     this.#candidate = this.#branch === 0 ? this.#candidateAfter(operation) : operation;
@@ -326,7 +326,7 @@ export class LinearizationSearch<State, Input, Output> {
   }
 
   /** Undoes operations until `linearized` are left. */
-  #takeBack(linearized: number): void {
+  #undo(linearized: number): void {
     while (this.#linearized > linearized) {
       this.#linearized--;
       const operation = this.#order[this.#linearized] as number;

@@ -30,7 +30,7 @@ interface Work {
 
 class Peer {
   readonly #session: QuicSession;
-  readonly #works = new Map<string, Work>();
+  readonly #tasks = new Map<string, Work>();
   readonly #held = new Map<string, () => void>();
 
   constructor(session: QuicSession) {
@@ -83,14 +83,14 @@ class Peer {
     writer.closed.catch(() => undefined); // whoever writes hears of it
     try {
       const { command, rest } = await readCommand(reader);
-      await this.#obey(command, { reader, writer, rest });
+      await this.#execute(command, { reader, writer, rest });
     } catch (error) {
       await Promise.allSettled([reader.cancel(), writer.abort()]);
       throw error;
     }
   }
 
-  async #obey(command: Command, io: Io): Promise<void> {
+  async #execute(command: Command, io: Io): Promise<void> {
     const { reader, writer } = io;
     switch (command.do) {
       case 'echo':
@@ -197,7 +197,7 @@ class Peer {
   }
 
   #work(tag: string): Work {
-    const known = this.#works.get(tag);
+    const known = this.#tasks.get(tag);
     if (known !== undefined) return known;
     let over: () => void = () => undefined;
     const work: Work = {
@@ -211,7 +211,7 @@ class Peer {
         over();
       },
     };
-    this.#works.set(tag, work);
+    this.#tasks.set(tag, work);
     return work;
   }
 }

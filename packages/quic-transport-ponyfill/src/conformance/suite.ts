@@ -1,6 +1,33 @@
 import type { SessionLimits } from '../options.js';
-import type { QuicSession } from '../session.js';
-import type { ConformanceRunner, QuicConformanceOptions, SessionUnderTest } from './under-test.js';
+import type { CloseInfo, QuicSession } from '../session.js';
+
+/** The functions that the suite needs from a test runner. Vitest, node:test and Deno's bdd module fit. */
+export interface ConformanceRunner {
+  describe(name: string, body: () => void): void;
+  test(name: string, body: () => Promise<void>): void;
+}
+
+/** A session whose other side runs `conformancePeer`, here or in another process. */
+export interface SessionUnderTest extends AsyncDisposable {
+  readonly session: QuicSession;
+  /** Resolves to how the session ended on the other side. */
+  peerEnded(): Promise<CloseInfo | { readonly errorCode: string }>;
+  /** Kills the other side's process or cuts the connection, if possible. */
+  kill?(): Promise<void>;
+}
+
+/** Options for `quicConformance`. */
+export interface QuicConformanceOptions {
+  /** Creates a session with a peer, with these limits on both sides. Called once per test. */
+  create(limits: SessionLimits): Promise<SessionUnderTest>;
+  /** The amount of data is divided by this number, for connections that lose packets. Default 1. */
+  readonly lighter?: number;
+  /**
+   * Whether the session uses the frames of this package, which affects ends, aborts and back-pressure. Default true;
+   * false for framing `none`.
+   */
+  readonly framed?: boolean;
+}
 
 /** The arguments of a test. */
 export interface TestContext extends SessionUnderTest {

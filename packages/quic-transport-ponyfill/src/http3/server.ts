@@ -59,11 +59,11 @@ export function serveHttp3(native: NativeSession, options: ServeOptions = {}): H
 class Server implements Http3Server {
   readonly closed: Promise<void>;
   readonly #connection: Http3Connection;
-  readonly #judge: (request: SessionRequest) => Promise<number | undefined>;
+  readonly #check: (request: SessionRequest) => Promise<number | undefined>;
   readonly #limits: Http3Limits;
   readonly #accepted = new Mailbox<AcceptedSession>();
   /** Number of requests that may still become sessions. */
-  #judging = 0;
+  #pendingChecks = 0;
   #lastRequest = 0;
   #draining = false;
   #idle: ReturnType<typeof setTimeout> | undefined;
@@ -72,10 +72,10 @@ class Server implements Http3Server {
 
   constructor(
     native: NativeSession,
-    judge: (request: SessionRequest) => Promise<number | undefined>,
+    check: (request: SessionRequest) => Promise<number | undefined>,
     limits: Http3Limits,
   ) {
-    this.#judge = judge;
+    this.#check = check;
     this.#limits = limits;
     this.#connection = new Http3Connection(
       native,
@@ -117,10 +117,10 @@ class Server implements Http3Server {
    */
   #closeWhenIdle(): void {
     clearTimeout(this.#idle);
-    if (this.#connection.sessionCount > 0 || this.#judging > 0) return;
+    if (this.#connection.sessionCount > 0 || this.#pendingChecks > 0) return;
     const leftMs = Math.max(ANSWER_MS, this.#idleUntil - performance.now());
     this.#idle = setTimeout(() => {
-      if (this.#judging === 0) this.#connection.close(H3_NO_ERROR, 'no session');
+      if (this.#pendingChecks === 0) this.#connection.close(H3_NO_ERROR, 'no session');
     }, leftMs);
   }
 
@@ -159,11 +159,11 @@ class Server implements Http3Server {
     if (fields === undefined) return refuse(stream, 431);
     const reading = readRequest(fields);
     if (reading.type === 'refused') return refuse(stream, reading.status);
-    if (this.#connection.sessionCount + this.#judging >= this.#limits.sessions) {
+    if (this.#connection.sessionCount + this.#pendingChecks >= this.#limits.sessions) {
       throw new Http3Error('stream', H3_REQUEST_REJECTED, 'too many sessions on this connection');
     }
     if (this.#overdue) throw new Http3Error('stream', H3_REQUEST_REJECTED, 'the time to open a session is over');
-    this.#judging += 1;
+    this.#pendingChecks += 1;
     try {
       const settings = await this.#connection.peerSettings;
       if (settings.get(H3_DATAGRAM) !== 1) {
@@ -171,13 +171,13 @@ class Server implements Http3Server {
       }
       const { path, framed } = takeFramingParameter(reading.request.path);
       const request = { path, authority: reading.request.authority, origin: reading.request.origin };
-      const status = await this.#judge(request);
+      const status = await this.#check(request);
       if (status !== undefined) return await refuse(stream, status);
       await stream.write(encodeHeaders(acceptance(reading.request)), false);
       this.#open(stream, reader, request, framed);
       return true;
     } finally {
-      this.#judging -= 1;
+      this.#pendingChecks -= 1;
       this.#closeWhenIdle();
     }
   }

@@ -143,7 +143,7 @@ export class WebTransportSession implements NativeSession {
   close(code: number, reason: string): void {
     if (this.#end !== undefined) return;
     this.#stop({ by: 'local', code, reason });
-    void this.#sayClose(code, reason);
+    void this.#sendClose(code, reason);
   }
 
   /** Accepts a stream of the peer for this session; `reader` is positioned after the prefix. */
@@ -251,7 +251,7 @@ export class WebTransportSession implements NativeSession {
    * streams are reset only after that. Otherwise the peer could see them reset, or on some implementations ended,
    * before it learns that the session has ended.
    */
-  async #sayClose(code: number, reason: string): Promise<void> {
+  async #sendClose(code: number, reason: string): Promise<void> {
     await this.#settled();
     await this.#writeCapsule(encodeCloseCapsule(code, reason), true);
     const timeout = Promise.withResolvers<void>();

@@ -280,7 +280,7 @@ export class LibrarySession implements NativeSession {
     const unidirectional = (event.streamId & 2) !== 0;
     const untaken = unidirectional ? this.#unidirectional : this.#bidirectional;
     if (untaken.size >= MAX_UNTAKEN_STREAMS) {
-      this.#giveUp(`${MAX_UNTAKEN_STREAMS} streams are waiting to be accepted`);
+      this.#closeOverLimit(`${MAX_UNTAKEN_STREAMS} streams are waiting to be accepted`);
       return undefined;
     }
     const stream = this.#add(event.streamId, unidirectional ? 'incoming' : 'bidirectional');
@@ -290,11 +290,11 @@ export class LibrarySession implements NativeSession {
 
   #unread(change: number): void {
     this.#unreadBytes += change;
-    if (this.#unreadBytes > this.#unreadBytesMax) this.#giveUp(`${this.#unreadBytesMax} bytes are unread`);
+    if (this.#unreadBytes > this.#unreadBytesMax) this.#closeOverLimit(`${this.#unreadBytesMax} bytes are unread`);
   }
 
   /** Closes the connection because the peer sends too much. */
-  #giveUp(reason: string): void {
+  #closeOverLimit(reason: string): void {
     if (this.#end !== undefined) return;
     const code = this.alpn === 'h3' ? EXCESSIVE_LOAD.h3 : EXCESSIVE_LOAD.other;
     const gone = this.#connection.close(code, reason);

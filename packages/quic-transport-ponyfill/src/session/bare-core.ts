@@ -100,11 +100,11 @@ export class BareCore implements SessionCore {
 /** Reports a failure once. */
 class Failure {
   readonly told: Promise<QuicError>;
-  #tell: (error: QuicError) => void = () => undefined;
+  #reportFailure: (error: QuicError) => void = () => undefined;
 
   constructor() {
     this.told = new Promise((resolve) => {
-      this.#tell = resolve;
+      this.#reportFailure = resolve;
     });
   }
 
@@ -112,7 +112,7 @@ class Failure {
     const known = isQuicError(error)
       ? error
       : new QuicError('ConnectionLost', `the stream failed: ${String(error)}`, { source: 'stream', cause: error });
-    this.#tell(known);
+    this.#reportFailure(known);
     return known;
   }
 }

@@ -253,7 +253,7 @@ export class FramedCore implements SessionCore {
       return;
     }
     // CONNECTION_CLOSE is sent once and can be lost; the control stream retransmits. The peer answers by closing.
-    this.#sayClose(control, kind, info);
+    this.#sendClose(control, kind, info);
   }
 
   /**
@@ -264,10 +264,10 @@ export class FramedCore implements SessionCore {
     const control = this.#control;
     const { carrier, hello } = this.#options;
     if (control === undefined || carrier === 'quic' || hello.side === 'client') this.#closeNative(kind, info);
-    else this.#sayClose(control, kind, info);
+    else this.#sendClose(control, kind, info);
   }
 
-  #sayClose(control: ControlChannel, kind: CloseKind, info: CloseInfo): void {
+  #sendClose(control: ControlChannel, kind: CloseKind, info: CloseInfo): void {
     control.send({ type: 'close', kind, code: info.closeCode, reason: info.reason });
     const timer = setTimeout(() => this.#closeNative(kind, info), CLOSE_MS);
     void this.native.closed.then(() => clearTimeout(timer));

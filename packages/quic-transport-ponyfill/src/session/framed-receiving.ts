@@ -37,7 +37,7 @@ export class FramedReceiving implements ReceivingHalf {
   #nativeOver = false;
   #taken = false;
   #done = false;
-  #tellFailure: (error: QuicError) => void = () => undefined;
+  #reportFailure: (error: QuicError) => void = () => undefined;
 
   /**
    * @param frames - Contains the data that has already arrived
@@ -57,7 +57,7 @@ export class FramedReceiving implements ReceivingHalf {
     this.#opener = opener;
     this.#link = link;
     this.failed = new Promise((resolve) => {
-      this.#tellFailure = resolve;
+      this.#reportFailure = resolve;
     });
   }
 
@@ -145,7 +145,7 @@ export class FramedReceiving implements ReceivingHalf {
     this.#ended = true;
     this.#unread.fail(error);
     this.#window.close();
-    if (!this.#cancelled) this.#tellFailure(error);
+    if (!this.#cancelled) this.#reportFailure(error);
   }
 
   #maybeDone(): void {

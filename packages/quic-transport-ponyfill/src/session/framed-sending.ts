@@ -40,7 +40,7 @@ export class FramedSending implements SendingHalf {
   #flushing = false;
   #waiters: Waiter[] = [];
   #finished: { readonly resolve: () => void; readonly reject: (error: QuicError) => void }[] = [];
-  #tellFailure: (error: QuicError) => void = () => undefined;
+  #reportFailure: (error: QuicError) => void = () => undefined;
 
   constructor(native: NativeStream, prefix: Uint8Array, limit: number, onDone: () => void) {
     this.#native = native;
@@ -48,7 +48,7 @@ export class FramedSending implements SendingHalf {
     this.#limit = limit;
     this.#onDone = onDone;
     this.failed = new Promise((resolve) => {
-      this.#tellFailure = resolve;
+      this.#reportFailure = resolve;
     });
   }
 
@@ -81,7 +81,7 @@ export class FramedSending implements SendingHalf {
 
   abort(code: number): void {
     if (this.#state === 'done' || this.#state === 'aborting') return;
-    this.#giveUp(code, new QuicError('SessionClosed', 'this side has aborted the stream', { source: 'stream' }));
+    this.#abortWith(code, new QuicError('SessionClosed', 'this side has aborted the stream', { source: 'stream' }));
   }
 
   /** The reader wants no more data. */
@@ -91,7 +91,7 @@ export class FramedSending implements SendingHalf {
       source: 'stream',
       streamErrorCode: code,
     });
-    this.#giveUp(code, error);
+    this.#abortWith(code, error);
   }
 
   /** The reader allows this total number of bytes. */
@@ -108,7 +108,7 @@ export class FramedSending implements SendingHalf {
     this.#over();
   }
 
-  #giveUp(code: number, error: QuicError): void {
+  #abortWith(code: number, error: QuicError): void {
     this.#state = 'aborting';
     this.#abortCode = code;
     this.#pending = [];
@@ -119,7 +119,7 @@ export class FramedSending implements SendingHalf {
 
   #fail(error: QuicError): void {
     this.#error ??= error;
-    this.#tellFailure(this.#error);
+    this.#reportFailure(this.#error);
     for (const waiter of this.#waiters) waiter.reject(this.#error);
     this.#waiters = [];
     for (const waiting of this.#finished) waiting.reject(this.#error);

@@ -16,12 +16,12 @@ export class KeepAlive {
   readonly #everyMs: number;
   readonly #timer: ReturnType<typeof setInterval>;
   #heardAt = performance.now();
-  #lookedAt = performance.now();
+  #checkedAt = performance.now();
 
   constructor(options: KeepAliveOptions) {
     this.#options = options;
     this.#everyMs = Math.max(1, Math.min(options.keepAliveMs, options.idleTimeoutMs / 4));
-    this.#timer = setInterval(() => this.#look(), this.#everyMs);
+    this.#timer = setInterval(() => this.#check(), this.#everyMs);
   }
 
   /** Something was received. */
@@ -33,10 +33,10 @@ export class KeepAlive {
     clearInterval(this.#timer);
   }
 
-  #look(): void {
+  #check(): void {
     const now = performance.now();
-    const stoodStill = now - this.#lookedAt > this.#everyMs * 3 + 100;
-    this.#lookedAt = now;
+    const stoodStill = now - this.#checkedAt > this.#everyMs * 3 + 100;
+    this.#checkedAt = now;
     // Data that arrived during the pause is still unread, and no pings were sent.
     if (stoodStill) this.#heardAt = Math.max(this.#heardAt, now - this.#options.idleTimeoutMs / 2);
     const silence = now - this.#heardAt;

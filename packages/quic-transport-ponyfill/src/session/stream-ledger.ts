@@ -8,14 +8,14 @@ export class StreamLedger {
   #allowed = 0;
   /** Streams of the peer: currently open, maximum at once, and total allowed. */
   readonly #live = new Set<number>();
-  #most = 0;
+  #concurrentMax = 0;
   #granted = 0;
   #waiting: { readonly resolve: (number: number) => void; readonly reject: (error: Error) => void }[] = [];
 
   /** The initial limit for the peer. */
-  grantFirst(most: number): void {
-    this.#most = most;
-    this.#granted = most;
+  grantFirst(concurrentMax: number): void {
+    this.#concurrentMax = concurrentMax;
+    this.#granted = concurrentMax;
   }
 
   /** The peer allows this total number of streams. */
@@ -55,10 +55,10 @@ export class StreamLedger {
 
   /** The peer opened a stream. @throws QuicError `ProtocolViolation` if that exceeds the limit */
   arrived(number: number): void {
-    if (number > this.#granted || this.#live.size >= this.#most || this.#live.has(number)) {
+    if (number > this.#granted || this.#live.size >= this.#concurrentMax || this.#live.has(number)) {
       throw new QuicError(
         'ProtocolViolation',
-        `the peer opened stream ${number}, but may have only ${this.#most} open streams`,
+        `the peer opened stream ${number}, but may have only ${this.#concurrentMax} open streams`,
       );
     }
     this.#live.add(number);

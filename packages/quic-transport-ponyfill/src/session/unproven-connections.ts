@@ -7,26 +7,26 @@ import type { NativeSession } from '../native/native-session.js';
 export class UnprovenConnections {
   readonly #max: number;
   /** In order of arrival. */
-  readonly #giveUp = new Map<NativeSession, () => void>();
+  readonly #evictions = new Map<NativeSession, () => void>();
 
   /** @param max Maximum number, above 0. */
   constructor(max: number) {
     this.#max = max;
   }
 
-  /** @param giveUp Closes the connection in the way of its carrier. */
-  add(connection: NativeSession, giveUp: () => void): void {
-    for (const [oldest, close] of this.#giveUp) {
-      if (this.#giveUp.size < this.#max) break;
-      this.#giveUp.delete(oldest);
+  /** @param evict Closes the connection in the way of its carrier. */
+  add(connection: NativeSession, evict: () => void): void {
+    for (const [oldest, close] of this.#evictions) {
+      if (this.#evictions.size < this.#max) break;
+      this.#evictions.delete(oldest);
       close();
     }
-    this.#giveUp.set(connection, giveUp);
-    void connection.closed.then(() => this.#giveUp.delete(connection));
+    this.#evictions.set(connection, evict);
+    void connection.closed.then(() => this.#evictions.delete(connection));
   }
 
   /** The connection has become a session. */
   proven(connection: NativeSession): void {
-    this.#giveUp.delete(connection);
+    this.#evictions.delete(connection);
   }
 }

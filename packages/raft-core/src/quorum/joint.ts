@@ -1,5 +1,4 @@
-import { majorityCommittedIndex, majorityVoteResult } from './majority.js';
-import type { VoteResult } from './vote-result.js';
+import { majorityCommittedIndex, majorityVoteResult, type VoteResult } from './majority.js';
 
 /**
  * The highest index that majorities of both halves have reached (Raft paper, section 6). Takes arrays like those of

@@ -1,4 +1,5 @@
-import type { VoteResult } from './vote-result.js';
+/** The result of the votes so far. `pending`: the missing votes can still decide either way. */
+export type VoteResult = 'pending' | 'lost' | 'won';
 
 /**
  * The highest index that a majority has reached (Raft paper, figure 2, Rules for Servers, Leaders).

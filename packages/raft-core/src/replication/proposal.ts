@@ -1,9 +1,9 @@
-import { asConfChangeV2, decodeConfChange, decodeConfChangeV2, transitionOf } from '../conf-change/codec.js';
 import { Changer, type ChangeResult } from '../conf-change/changer.js';
+import { asConfChangeV2, decodeConfChange, decodeConfChangeV2, transitionOf } from '../conf-change/codec.js';
 import type { ConfChange, ConfChangeV2 } from '../conf-change/conf-change.js';
 import { isJoint } from '../conf-change/configuration.js';
 import { unreachable } from '../invariant.js';
-import { EntryType, NO_BYTES, type Entry } from '../log/entry.js';
+import { type Entry, EntryType, NO_BYTES } from '../log/entry.js';
 import type { ConfChangeRefusal, ProposalRefusal } from '../raw-node/propose-result.js';
 import type { Raft } from '../role/raft.js';
 import { TraceKind } from '../trace/trace-kind.js';
@@ -115,4 +115,20 @@ function decodeChange(entry: Entry): ConfChange | ConfChangeV2 {
   return change.kind === 'malformed'
     ? unreachable(`proposed membership change is ${change.kind}: ${change.reason}`)
     : change;
+}
+
+/**
+ * Converts the proposals of a MsgProp to entries of this leader's log, and reports whether any is a membership change.
+ */
+export function ownEntries(
+  raft: Raft,
+  proposed: readonly Entry[],
+): { readonly entries: Entry[]; readonly hasConfChange: boolean } {
+  const first = raft.log.lastIndex + 1;
+  let hasConfChange = false;
+  const entries = proposed.map(({ type, data }, at) => {
+    if (type !== EntryType.Normal) hasConfChange = true;
+    return { term: raft.term, index: first + at, type, data };
+  });
+  return { entries, hasConfChange };
 }

@@ -63,7 +63,7 @@ export function campaign(raft: Raft, campaignType: Campaign): void {
  * Decides about a vote or pre-vote (Raft paper, figure 2, RequestVote). Learners vote too: a candidate that asks one
  * knows a newer configuration, in which it is a voter.
  */
-export function judgeVote(raft: Raft, message: Message): void {
+export function handleVoteRequest(raft: Raft, message: Message): void {
   const { type, from } = message;
   const isPreVote = type === MessageType.PreVote;
   const canVote =

@@ -1,10 +1,9 @@
-import { ownEntries } from '../replication/forwarded.js';
+import { ownEntries, proposeAsLeader } from '../replication/proposal.js';
 import { MessageType, type Message } from '../message/message.js';
 import type { StepResult } from '../raw-node/step-result.js';
 import { answerConfirmedReads, readAsLeader, releasePostponedReads } from '../read-index/read-index.js';
 import { broadcastAppend, maybeCommit, sendAllPending, sendAppend } from '../replication/append.js';
 import { broadcastHeartbeat } from '../replication/heartbeat.js';
-import { proposeAsLeader } from '../replication/proposal.js';
 import { TraceKind } from '../trace/trace-kind.js';
 import { ProgressState, type Progress } from '../tracker/progress.js';
 import { checkQuorum } from './check-quorum.js';

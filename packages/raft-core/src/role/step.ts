@@ -6,7 +6,7 @@ import { entriesApplied } from '../replication/applied.js';
 import { writeStored } from '../replication/stored.js';
 import { TraceKind } from '../trace/trace-kind.js';
 import { stepCandidate } from './candidate.js';
-import { firstCampaign, isInLease, judgeVote, rejectVote, startElection } from './election.js';
+import { firstCampaign, isInLease, handleVoteRequest, rejectVote, startElection } from './election.js';
 import { stepFollower } from './follower.js';
 import { stepLeader } from './leader.js';
 import type { Raft } from './raft.js';
@@ -34,7 +34,7 @@ export function step(raft: Raft, message: Message): StepResult {
       return 'ok';
     case MessageType.Vote:
     case MessageType.PreVote:
-      judgeVote(raft, message);
+      handleVoteRequest(raft, message);
       return 'ok';
     case MessageType.StorageApplyResp:
       entriesApplied(raft, message.entries, entriesSize(message.entries));

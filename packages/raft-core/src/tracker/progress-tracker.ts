@@ -1,7 +1,6 @@
 import { allVoters, EMPTY_CONFIGURATION, isJoint, type Configuration } from '../conf-change/configuration.js';
-import { majorityCommittedIndex, majorityVoteResult } from '../quorum/majority.js';
+import { majorityCommittedIndex, majorityVoteResult, type VoteResult } from '../quorum/majority.js';
 import { jointVoteResult } from '../quorum/joint.js';
-import type { VoteResult } from '../quorum/vote-result.js';
 import { type InflightLimits, Inflights } from './inflights.js';
 import { Progress } from './progress.js';
 

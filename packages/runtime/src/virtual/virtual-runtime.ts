@@ -43,7 +43,7 @@ export class VirtualRuntime implements Runtime {
   #wallClockOffsetMs: number;
   #state: 'running' | 'paused' | 'halted' = 'running';
   /** The world's time at which the clock was stopped, in ms. */
-  #stoodSinceMs: number | undefined;
+  #frozenSinceMs: number | undefined;
   #parked: VirtualEvent[] = [];
 
   /** Not for callers: use `VirtualWorld.createRuntime`. */
@@ -111,15 +111,15 @@ export class VirtualRuntime implements Runtime {
     if (this.#state !== 'running') return;
     this.#state = 'paused';
     this.#parked = this.#world.queue.removeSource(this.source);
-    if (options.clock === 'stands-still') this.#stoodSinceMs = this.#world.now();
+    if (options.clock === 'stands-still') this.#frozenSinceMs = this.#world.now();
   }
 
   /** Ends a pause. Events that became due during the pause happen now, in order. */
   resume(): void {
     if (this.#state !== 'paused') return;
     const nowMs = this.#world.now();
-    const stoodMs = nowMs - (this.#stoodSinceMs ?? nowMs);
-    this.#stoodSinceMs = undefined;
+    const stoodMs = nowMs - (this.#frozenSinceMs ?? nowMs);
+    this.#frozenSinceMs = undefined;
     this.#anchorMs += stoodMs;
     this.#state = 'running';
     const parked = this.#parked;
@@ -143,7 +143,7 @@ export class VirtualRuntime implements Runtime {
 
   /** The world's time that this clock is based on: the time of the pause while the clock stands still. */
   #clockMs(): number {
-    return this.#stoodSinceMs ?? this.#world.now();
+    return this.#frozenSinceMs ?? this.#world.now();
   }
 
   #localMs(worldMs: number): number {

@@ -2,8 +2,7 @@ import { parseIpv4, parseIpv6 } from '@flotilla/bytes';
 import { isFlotillaError } from '@flotilla/errors';
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { formatAddress, parseAddress } from './address.js';
-import { ipv6Text, isLoopbackAddress } from './internet-address.js';
+import { formatAddress, ipv6Text, isLoopbackAddress, parseAddress } from './address.js';
 
 const canonical = (text: string): string => formatAddress(parseAddress(text));
 

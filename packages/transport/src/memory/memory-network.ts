@@ -1,4 +1,5 @@
-import { FlotillaError } from '@flotilla/errors';
+import type { FlotillaError } from '@flotilla/errors';
+import { addressInUse, invalidArgument, shutdown, unreachable } from '@flotilla/errors/internal';
 import type { Runtime } from '@flotilla/runtime';
 import { systemRuntime } from '@flotilla/runtime/system';
 import { Prng } from '@flotilla/runtime/virtual';
@@ -6,17 +7,41 @@ import { formatAddress, parseAddress, type ParsedAddress } from '../address/addr
 import { transportLimits } from '../limits.js';
 import { abortError, overloaded } from '../multiplex/errors.js';
 import type { MessageSocket } from '../multiplex/message-socket.js';
-import { transportMetrics } from '../observe.js';
-import type { TransportLimits } from '../transport.js';
+import type { KeepAlive } from '../multiplex/options.js';
+import { type TransportEvent, transportMetrics } from '../observe.js';
+import type { TlsIdentity, TransportLimits } from '../transport.js';
 import type { Delay } from './delay.js';
 import type { InjectedFaults, NetworkEffect } from './injected-faults.js';
 import { LinkTable } from './link-table.js';
 import type { Link, LinkLoss } from './link.js';
-import type { MemoryNetworkOptions, MemoryTransportOptions } from './memory-network-options.js';
 import { MemoryNode } from './memory-node.js';
 import { MemorySocket } from './memory-socket.js';
 import { type MemoryListener, type MemoryNetworkSide, MemoryTransport } from './memory-transport.js';
 import { NetworkCarrier } from './network-carrier.js';
+
+/** Options for `MemoryNetwork`. */
+export interface MemoryNetworkOptions {
+  /** The runtime whose clock, timers and turns deliver the messages (default: the system's). */
+  readonly runtime?: Runtime;
+  /** Seed for all delays and losses (default: drawn from the runtime). */
+  readonly seed?: number | string;
+  /** The latency between any two nodes, until changed by `setLatency` (default 0). */
+  readonly latency?: Delay;
+  /** The limits of transports that have none of their own. */
+  readonly limits?: Partial<TransportLimits>;
+}
+
+/** Options for `MemoryNetwork.transport`. */
+export interface MemoryTransportOptions {
+  /** The node's own clock (default: the network's). While it is paused, nothing is delivered to the node. */
+  readonly runtime?: Runtime;
+  readonly limits?: Partial<TransportLimits>;
+  /** By default there is none, so a half-open connection lasts until it is used. */
+  readonly keepAlive?: KeepAlive;
+  /** The node's identity by certificate. With one, its connections do not count as loopback. */
+  readonly tls?: TlsIdentity;
+  readonly observe?: (event: TransportEvent) => void;
+}
 
 /**
  * A network in memory for tests, simulations and demonstrations. Connections behave like TCP: ordered, with
@@ -203,7 +228,7 @@ export class MemoryNetwork {
     const name = nodeName(node);
     this.#inject('crashed', name, name);
     if (options.peers === 'silence') this.#carrier.powerOff(name);
-    const error = new FlotillaError('Shutdown', { message: `node ${name} crashed`, details: {} });
+    const error = shutdown(`node ${name} crashed`);
     for (const transport of this.#transports.get(name) ?? []) transport.destroy(error);
     this.#transports.delete(name);
   }
@@ -234,10 +259,7 @@ export class MemoryNetwork {
       while (this.#listeners.has(bound));
     }
     if (this.#listeners.has(bound)) {
-      throw new FlotillaError('AddressInUse', {
-        message: `${bound} already has a listener; port 0 picks a free port`,
-        details: { address: bound },
-      });
+      throw addressInUse(bound, `${bound} already has a listener; port 0 picks a free port`);
     }
     this.#listeners.set(bound, listener);
     return bound;
@@ -256,7 +278,7 @@ export class MemoryNetwork {
       this.#carrier.transmit(there, undefined, {
         deliver: () => {
           const listener = this.#listeners.get(url);
-          if (listener === undefined) return refuse(unreachable(url));
+          if (listener === undefined) return refuse(noListener(url));
           if (!listener.admits()) return refuse(overloaded(`connections of ${url}`, listener.connectionsMax));
           const loopback = listener.node.tls === undefined && node.tls === undefined;
           const dialled = new MemorySocket(
@@ -290,14 +312,13 @@ export class MemoryNetwork {
 function nodeName(name: string): string {
   const address = parseAddress(`mem://${name}`);
   if (address.port !== undefined) {
-    throw new FlotillaError('InvalidArgument', {
+    throw invalidArgument('node', 'must be a valid host name', {
       message: `invalid node name ${JSON.stringify(name)}`,
-      details: { argument: 'node', reason: 'must be a valid host name' },
     });
   }
   return address.host;
 }
 
-function unreachable(address: string): FlotillaError<'Unreachable'> {
-  return new FlotillaError('Unreachable', { message: `nobody listens on ${address}`, details: { address } });
+function noListener(address: string): FlotillaError<'Unreachable'> {
+  return unreachable(address, `nobody listens on ${address}`);
 }

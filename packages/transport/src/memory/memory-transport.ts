@@ -1,4 +1,4 @@
-import { FlotillaError } from '@flotilla/errors';
+import { invalidConfig } from '@flotilla/errors/internal';
 import { formatAddress, parseAddress, type ParsedAddress } from '../address/address.js';
 import { ConnectionSet } from '../multiplex/connection-set.js';
 import { shutdown } from '../multiplex/errors.js';
@@ -117,9 +117,8 @@ export class MemoryTransport implements Transport {
     const parsed = memoryAddress(address);
     if (!this.#open) throw shutdown(`listening on ${address}`);
     if (parsed.host !== this.#node.name) {
-      throw new FlotillaError('InvalidConfig', {
+      throw invalidConfig('listen', 'the address belongs to another node', {
         message: `node ${this.#node.name} cannot listen on ${address}, which belongs to another node`,
-        details: { key: 'listen', reason: 'the address belongs to another node' },
       });
     }
     const listener = new MemoryListener(this.#node, parsed, this.#network, this.#options, options, (closed) =>
@@ -159,9 +158,8 @@ export class MemoryTransport implements Transport {
 function memoryAddress(text: string): ParsedAddress {
   const address = parseAddress(text);
   if (address.scheme !== 'mem:') {
-    throw new FlotillaError('InvalidConfig', {
+    throw invalidConfig('address', 'must begin with mem:', {
       message: `invalid memory network address ${text}; use mem://node or mem://node:port`,
-      details: { key: 'address', reason: 'must begin with mem:' },
     });
   }
   return address;

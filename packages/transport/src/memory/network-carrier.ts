@@ -167,15 +167,15 @@ export class NetworkCarrier implements SocketCarrier {
     this.transmit(link, from, {
       deliver: () => {
         if (peer.deaf || peer.over || from.gap) return;
-        this.#tellEnded(peer, { by: 'remote', error: undefined });
+        this.#reportEnd(peer, { by: 'remote', error: undefined });
         this.transmit(peer.link, peer, {
-          deliver: () => this.#tellEnded(from, { by: 'remote', error: undefined }),
+          deliver: () => this.#reportEnd(from, { by: 'remote', error: undefined }),
         });
       },
     });
   }
 
-  #tellEnded(socket: MemorySocket, reason: CloseReason): void {
+  #reportEnd(socket: MemorySocket, reason: CloseReason): void {
     socket.over = true;
     socket.node.deliver(() => socket.close(reason));
   }
@@ -189,7 +189,7 @@ export class NetworkCarrier implements SocketCarrier {
     this.transmit(link, from, {
       deliver: () => {
         if (peer.deaf) return;
-        this.#tellEnded(peer, { by: 'broken', error: new Error('the other side reset the connection') });
+        this.#reportEnd(peer, { by: 'broken', error: new Error('the other side reset the connection') });
         if (!from.over) this.reset(peer);
       },
     });

@@ -43,7 +43,7 @@ class AcceptedHello extends HelloExchange {
   protected override read(kind: number, reader: ByteReader): void {
     const { proofs } = this.#accepting;
     if (kind === Piece.HELLO && this.#remoteHello === undefined && this.#challenge === undefined) {
-      if (proofs === undefined) this.#judge(reader);
+      if (proofs === undefined) this.#verifyHello(reader);
       else this.#challengeFor(reader.raw(reader.remaining));
     } else if (
       kind === Piece.PROOF &&
@@ -81,10 +81,10 @@ class AcceptedHello extends HelloExchange {
     } catch (error) {
       return this.refuse(asError(error));
     }
-    this.#judge(new ByteReader(hello));
+    this.#verifyHello(new ByteReader(hello));
   }
 
-  #judge(reader: ByteReader): void {
+  #verifyHello(reader: ByteReader): void {
     this.#remoteHello = this.verifyHello(reader);
     if (this.#remoteHello !== undefined) this.#answer();
   }

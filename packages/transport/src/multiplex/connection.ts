@@ -1,4 +1,5 @@
-import { FlotillaError, InvariantViolation } from '@flotilla/errors';
+import { type FlotillaError, InvariantViolation } from '@flotilla/errors';
+import { internalError } from '@flotilla/errors/internal';
 import type { Timer } from '@flotilla/runtime';
 import type { TransportMetrics } from '../observe.js';
 import type {
@@ -14,9 +15,8 @@ import { asError, connectionClosed, limitExceeded, malformedBy, malformedFrame }
 import { FrameLane } from './frame-lane.js';
 import { IncomingChannels } from './incoming-channels.js';
 import type { IncomingRequests } from './incoming-requests.js';
-import { type Inlet, PieceLane } from './inlet.js';
+import { type Inlet, MessageReader, type MessageReaderHost, PieceLane } from './message-reader.js';
 import { Liveness } from './liveness.js';
-import { MessageReader, type MessageReaderHost } from './message-reader.js';
 import type { MessageChannel, MessageChannels, MessageSocket } from './message-socket.js';
 import type { ConnectionOptions } from './options.js';
 import type { Outlet } from './outlet.js';
@@ -103,7 +103,7 @@ export class MultiplexedConnection implements Connection, MessageReaderHost {
     });
     this.#incomingChannels = new IncomingChannels(
       (channel) => void this.#streamOutlet(channel, undefined),
-      () => this.#breakOff(malformedFrame(this.address, 'too many open channels')),
+      () => this.#abort(malformedFrame(this.address, 'too many open channels')),
     );
     const { channels } = socket;
     const main = this.#outlets.add(socket);
@@ -147,7 +147,7 @@ export class MultiplexedConnection implements Connection, MessageReaderHost {
     if (keepAlive !== undefined) {
       this.#liveness = new Liveness(options.runtime, keepAlive, this.address, {
         ask: (missed) => this.#ask(missed),
-        giveUp: (error) => this.#break(error),
+        timedOut: (error) => this.#break(error),
       });
     }
   }
@@ -254,12 +254,12 @@ export class MultiplexedConnection implements Connection, MessageReaderHost {
     try {
       this.#reader.read(bytes, this.#events, inlet);
     } catch (error) {
-      this.#breakOff(malformedBy(this.address, error));
+      this.#abort(malformedBy(this.address, error));
     }
   }
 
   /** The other side violated the protocol. */
-  #breakOff(error: Error): void {
+  #abort(error: Error): void {
     this.metrics.malformed++;
     this.#break(error);
   }
@@ -271,9 +271,8 @@ export class MultiplexedConnection implements Connection, MessageReaderHost {
     } catch (error) {
       this.report(asError(error));
       this.destroy(
-        new FlotillaError('Internal', {
+        internalError('a callback of the connection threw', {
           message: `a callback of the connection with ${this.address} threw`,
-          details: { reason: 'a callback of the connection threw' },
           cause: error,
         }),
       );

@@ -1,5 +1,6 @@
 import { type ByteReader, ByteWriter } from '@flotilla/bytes';
-import { FlotillaError } from '@flotilla/errors';
+import type { FlotillaError } from '@flotilla/errors';
+import { unauthorized } from '@flotilla/errors/internal';
 import { NONCE_BYTES, type PeerProof } from '../proof/peer-proof.js';
 import type { Handshake } from '../transport.js';
 import type { MultiplexedConnection } from './connection.js';
@@ -102,5 +103,5 @@ export function dialHandshake(
 
 function nothingToProve(address: string): FlotillaError<'Unauthorized'> {
   const reason = 'it asks for a proof of identity, but no certificate is configured';
-  return new FlotillaError('Unauthorized', { message: `${address}: ${reason}`, details: { reason } });
+  return unauthorized(reason, { message: `${address}: ${reason}` });
 }

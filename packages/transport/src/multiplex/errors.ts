@@ -1,5 +1,6 @@
 import { MalformedBytes } from '@flotilla/bytes';
 import { FlotillaError, isFlotillaError, type Outcome } from '@flotilla/errors';
+import { aborted, invalidArgument } from '@flotilla/errors/internal';
 import type { CloseReason } from '../transport.js';
 
 /** @returns the error for operations that were pending when the connection ended. */
@@ -18,8 +19,8 @@ export function connectionClosed(
 }
 
 /** @returns the error for an aborted operation. */
-export function aborted(operation: string, cause: unknown, outcome: Outcome): FlotillaError<'Aborted'> {
-  return new FlotillaError('Aborted', { message: `${operation} was aborted`, details: {}, outcome, cause });
+export function operationAborted(operation: string, cause: unknown, outcome: Outcome): FlotillaError<'Aborted'> {
+  return aborted(`${operation} was aborted`, { outcome, cause });
 }
 
 /** The abort reason for aborts by the transport itself, with the error to report. */
@@ -34,7 +35,7 @@ export class OwnAbort {
 /** @returns the error for an aborted signal: Aborted, or the error of an `OwnAbort`. */
 export function abortError(operation: string, signal: AbortSignal): Error {
   if (signal.reason instanceof OwnAbort) return signal.reason.error;
-  return aborted(operation, signal.reason, 'definite');
+  return operationAborted(operation, signal.reason, 'definite');
 }
 
 /** @returns the error for any call on a closed transport. */
@@ -91,5 +92,5 @@ export function asError(thrown: unknown): Error {
 
 /** A stream was used in a way that its state does not allow. */
 export function misuse(reason: string): FlotillaError<'InvalidArgument'> {
-  return new FlotillaError('InvalidArgument', { message: reason, details: { argument: 'stream', reason } });
+  return invalidArgument('stream', reason);
 }

@@ -1,5 +1,6 @@
 import { ByteReader, ByteWriter } from '@flotilla/bytes';
-import { FlotillaError, isFlotillaError } from '@flotilla/errors';
+import { type FlotillaError, isFlotillaError } from '@flotilla/errors';
+import { incompatibleVersion, timedOut, unreachable } from '@flotilla/errors/internal';
 import type { CloseReason, Handshake, RemoteIdentity, TransportLimits } from '../transport.js';
 import { MultiplexedConnection } from './connection.js';
 import { asError, limitExceeded, malformedBy, malformedFrame } from './errors.js';
@@ -81,11 +82,11 @@ export abstract class HelloExchange {
     const { error } = reason;
     if (isFlotillaError(error, 'Unauthorized') || isFlotillaError(error, 'Overloaded')) return this.#fail(error);
     this.#fail(
-      new FlotillaError('Unreachable', {
-        message: `${address} closed the connection before it was open${reason.error === undefined ? '' : `: ${reason.error.message}`}`,
-        details: { address },
-        cause: reason.error,
-      }),
+      unreachable(
+        address,
+        `${address} closed the connection before it was open${reason.error === undefined ? '' : `: ${reason.error.message}`}`,
+        { cause: reason.error },
+      ),
     );
   }
 
@@ -174,18 +175,11 @@ export abstract class HelloExchange {
 
 /** @returns the error for a handshake that took too long. */
 export function handshakeTimeout(address: string, ms: number): FlotillaError<'Timeout'> {
-  return new FlotillaError('Timeout', {
-    message: `no connection with ${address} within ${ms} ms`,
-    details: { operation: 'handshake', ms },
-    outcome: 'definite',
-  });
+  return timedOut('handshake', ms, { message: `no connection with ${address} within ${ms} ms`, outcome: 'definite' });
 }
 
 function incompatibleFormat(address: string, min: number, max: number): FlotillaError<'IncompatibleVersion'> {
   const ours = `transport format ${FORMAT_VERSION_MIN} to ${FORMAT_VERSION_MAX}`;
   const theirs = `transport format ${min} to ${max}`;
-  return new FlotillaError('IncompatibleVersion', {
-    message: `${address} supports ${theirs}, this side ${ours}`,
-    details: { ours, theirs },
-  });
+  return incompatibleVersion(ours, theirs, `${address} supports ${theirs}, this side ${ours}`);
 }

@@ -1,6 +1,6 @@
 import type { ByteReader } from '@flotilla/bytes';
 import type { CloseReason, ConnectionEvents } from '../transport.js';
-import { aborted, asError, connectionClosed, limitExceeded, malformedFrame } from './errors.js';
+import { operationAborted, asError, connectionClosed, limitExceeded, malformedFrame } from './errors.js';
 import type { LaneHost, LaneOutlet } from './lane-host.js';
 import { Failure, Piece } from './pieces.js';
 import type { RequestLane } from './request-lane.js';
@@ -103,7 +103,7 @@ export class IncomingRequests {
     const handled = this.#handled.get(number);
     if (handled === undefined || !this.#finish(number)) return;
     this.#fail(number, Failure.CANCELLED, 0, 0);
-    handled.controller.abort(aborted('the request', undefined, 'unknown'));
+    handled.controller.abort(operationAborted('the request', undefined, 'unknown'));
   }
 
   /** The connection has ended: aborts all handlers. */

@@ -1,7 +1,7 @@
-import { FlotillaError } from '@flotilla/errors';
+import { aborted } from '@flotilla/errors/internal';
 import type { IncomingStream } from '../transport.js';
 import { abortText } from './control-lane.js';
-import { aborted, limitExceeded, malformedFrame, misuse } from './errors.js';
+import { operationAborted, limitExceeded, malformedFrame, misuse } from './errors.js';
 import type { LaneHost, LaneOutlet } from './lane-host.js';
 import { Piece, STREAM_HEADER_BYTES_MAX, STREAM_WINDOW_BYTES } from './pieces.js';
 
@@ -54,7 +54,7 @@ export class MultiplexedIncomingStream implements IncomingStream {
 
   abort(error: Error): void {
     this.#settle(Piece.STREAM_REFUSE, abortText(error));
-    this.fail(aborted('the stream', error, 'unknown'));
+    this.fail(operationAborted('the stream', error, 'unknown'));
   }
 
   #settle(kind: number, bytes: Uint8Array): void {
@@ -153,7 +153,7 @@ export class MultiplexedIncomingStream implements IncomingStream {
   readAbort(text: string): void {
     this.#refuseAfterEnd();
     this.#endReceived = true;
-    this.fail(new FlotillaError('Aborted', { message: `the sender aborted the stream: ${text}`, details: {} }));
+    this.fail(aborted(`the sender aborted the stream: ${text}`));
     if (!this.#settled) {
       this.#settled = true;
       this.#owner.outlet.control.pushBytes(Piece.STREAM_REFUSE, this.number, new Uint8Array(0));

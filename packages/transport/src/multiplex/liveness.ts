@@ -1,4 +1,4 @@
-import { FlotillaError } from '@flotilla/errors';
+import { timedOut } from '@flotilla/errors/internal';
 import type { Runtime, Timer } from '@flotilla/runtime';
 import type { KeepAlive } from './options.js';
 
@@ -6,7 +6,7 @@ import type { KeepAlive } from './options.js';
 export interface LivenessActions {
   /** @param missed Number of intervals without a byte, ≥ 1. */
   ask(missed: number): void;
-  giveUp(error: Error): void;
+  timedOut(error: Error): void;
 }
 
 /** Detects a silent peer. Counts intervals instead of time, so that a process that was paused asks first. */
@@ -37,18 +37,17 @@ export class Liveness {
   }
 
   #arm(): Timer {
-    return this.#runtime.setTimer(this.#keepAlive.intervalMs, () => this.#look());
+    return this.#runtime.setTimer(this.#keepAlive.intervalMs, () => this.#check());
   }
 
-  #look(): void {
+  #check(): void {
     this.#missed = this.#heard ? 0 : this.#missed + 1;
     this.#heard = false;
     if (this.#missed > this.#keepAlive.missedMax) {
       const ms = this.#keepAlive.intervalMs * this.#missed;
-      this.#actions.giveUp(
-        new FlotillaError('Timeout', {
+      this.#actions.timedOut(
+        timedOut('keep-alive', ms, {
           message: `${this.#address} sent nothing for ${ms} ms, not even an answer to a ping`,
-          details: { operation: 'keep-alive', ms },
         }),
       );
       return;

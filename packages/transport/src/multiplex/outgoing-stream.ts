@@ -1,8 +1,8 @@
 import type { ByteWriter } from '@flotilla/bytes';
-import { FlotillaError } from '@flotilla/errors';
+import { aborted } from '@flotilla/errors/internal';
 import type { OutgoingStream } from '../transport.js';
 import { abortText } from './control-lane.js';
-import { aborted, malformedFrame, misuse, overloaded } from './errors.js';
+import { operationAborted, malformedFrame, misuse, overloaded } from './errors.js';
 import type { LaneHost, LaneOutlet } from './lane-host.js';
 import { PART_BYTES_MIN, Piece, PIECE_BYTES_MAX, STREAM_WINDOW_BYTES } from './pieces.js';
 
@@ -91,7 +91,7 @@ export class MultiplexedOutgoingStream implements OutgoingStream {
   abort(error: Error): void {
     if (this.#error !== undefined || (this.#endSent && this.#settledByReceiver)) return;
     if (!this.#endSent) this.#sendAbort(error);
-    this.fail(aborted('the stream', error, 'unknown'));
+    this.fail(operationAborted('the stream', error, 'unknown'));
     this.#checkOver();
   }
 
@@ -181,7 +181,7 @@ export class MultiplexedOutgoingStream implements OutgoingStream {
   readRefusal(text: string): void {
     this.#settled();
     if (!this.#endSent) this.#sendAbort(new Error(text));
-    this.fail(new FlotillaError('Aborted', { message: `the receiver aborted the stream: ${text}`, details: {} }));
+    this.fail(aborted(`the receiver aborted the stream: ${text}`));
     this.#checkOver();
   }
 

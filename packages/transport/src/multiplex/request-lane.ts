@@ -1,8 +1,8 @@
 import type { ByteReader, ByteWriter } from '@flotilla/bytes';
-import { FlotillaError } from '@flotilla/errors';
+import { internalError } from '@flotilla/errors/internal';
 import type { CloseReason } from '../transport.js';
 import { Assembly } from './assembly.js';
-import { aborted, connectionClosed, limitExceeded, malformedFrame, overloaded } from './errors.js';
+import { operationAborted, connectionClosed, limitExceeded, malformedFrame, overloaded } from './errors.js';
 import type { LaneHost, LaneOutlet } from './lane-host.js';
 import { Failure, PART_BYTES_MIN, Piece, PIECE_BYTES_MAX } from './pieces.js';
 
@@ -76,7 +76,7 @@ export class RequestLane {
   }
 
   #refusalOf(body: Uint8Array, signal: AbortSignal | undefined): Error | undefined {
-    if (signal?.aborted === true) return aborted('the request', signal.reason, 'definite');
+    if (signal?.aborted === true) return operationAborted('the request', signal.reason, 'definite');
     if (body.length > this.#host.sendLimits.frameBytesMax) {
       return limitExceeded('frameBytesMax', this.#host.sendLimits.frameBytesMax, body.length);
     }
@@ -111,7 +111,7 @@ export class RequestLane {
     pending.abandoned = true;
     if (unsent) this.#pending.delete(pending.number);
     else if (pending.state === 'sent') this.#cancel(pending);
-    pending.reject(aborted('the request', pending.signal?.reason, unsent ? 'definite' : 'unknown'));
+    pending.reject(operationAborted('the request', pending.signal?.reason, unsent ? 'definite' : 'unknown'));
   }
 
   #cancel(pending: PendingRequest): void {
@@ -208,9 +208,8 @@ export class RequestLane {
     const { address } = this.#host;
     switch (reason) {
       case Failure.INTERNAL:
-        return new FlotillaError('Internal', {
+        return internalError('the request handler failed', {
           message: `the request handler at ${address} failed; see its log`,
-          details: { reason: 'the request handler failed' },
         });
       case Failure.OVERLOADED:
         return overloaded(`requests handled by ${address}`, maximum);
@@ -219,7 +218,7 @@ export class RequestLane {
       default:
         throw malformedFrame(address, `unexpected failure reason ${reason}`);
       case Failure.CANCELLED:
-        return aborted('the request', undefined, 'unknown');
+        return operationAborted('the request', undefined, 'unknown');
     }
   }
 

@@ -1,9 +1,9 @@
 import type { ByteReader, ByteWriter } from '@flotilla/bytes';
 import type { CloseReason, OutgoingStream } from '../transport.js';
 import { readAbortText } from './control-lane.js';
-import { aborted, connectionClosed, limitExceeded, malformedFrame } from './errors.js';
+import { operationAborted, connectionClosed, limitExceeded, malformedFrame } from './errors.js';
 import { MultiplexedIncomingStream } from './incoming-stream.js';
-import type { Inlet } from './inlet.js';
+import type { Inlet } from './message-reader.js';
 import type { LaneHost, LaneOutlet } from './lane-host.js';
 import { MultiplexedOutgoingStream } from './outgoing-stream.js';
 import type { Outlet } from './outlet.js';
@@ -48,7 +48,8 @@ export class StreamLane {
 
   /** Opens a stream; see `Connection.openStream`. */
   open(header: Uint8Array, signal: AbortSignal | undefined): Promise<OutgoingStream> {
-    if (signal?.aborted === true) return Promise.reject(aborted('opening a stream', signal.reason, 'definite'));
+    if (signal?.aborted === true)
+      return Promise.reject(operationAborted('opening a stream', signal.reason, 'definite'));
     if (header.length > STREAM_HEADER_BYTES_MAX) {
       return Promise.reject(limitExceeded('the header of a stream', STREAM_HEADER_BYTES_MAX, header.length));
     }
@@ -59,7 +60,7 @@ export class StreamLane {
         waiting.onAbort = () => {
           this.#waiting.splice(this.#waiting.indexOf(waiting), 1);
           this.#stopWaiting(waiting);
-          reject(aborted('opening a stream', signal.reason, 'definite'));
+          reject(operationAborted('opening a stream', signal.reason, 'definite'));
         };
         signal.addEventListener('abort', waiting.onAbort);
       }

@@ -13,7 +13,7 @@ const RESOLVED = Promise.resolve();
 export class TurnEnd {
   readonly #enough: () => boolean;
   readonly #ended: () => void;
-  readonly #onMicrotask = (): void => this.#look();
+  readonly #onMicrotask = (): void => this.#check();
   #scheduled = false;
   /** Increases with everything that is queued. */
   #queued = 0;
@@ -41,7 +41,7 @@ export class TurnEnd {
     void RESOLVED.then(this.#onMicrotask);
   }
 
-  #look(): void {
+  #check(): void {
     this.#quietRounds = this.#queued === this.#queuedSeen ? this.#quietRounds + 1 : 0;
     if (this.#quietRounds < QUIET_ROUNDS && !this.#enough()) {
       this.#queuedSeen = this.#queued;

@@ -1,4 +1,5 @@
-import { FlotillaError } from '@flotilla/errors';
+import type { FlotillaError } from '@flotilla/errors';
+import { invalidConfig } from '@flotilla/errors/internal';
 import { parseAddress } from '../address/address.js';
 import type { PeerProof } from './peer-proof.js';
 import { encodeProof, provenBytes } from './proof-format.js';
@@ -67,9 +68,5 @@ function pemBytes(pem: string, label: string): Uint8Array {
 }
 
 function invalid(reason: string, cause?: unknown): FlotillaError<'InvalidConfig'> {
-  return new FlotillaError('InvalidConfig', {
-    message: `proof: ${reason}`,
-    details: { key: 'proof', reason },
-    ...(cause === undefined ? {} : { cause }),
-  });
+  return invalidConfig('proof', reason, { ...(cause === undefined ? {} : { cause }) });
 }

@@ -1,8 +1,7 @@
 import { statSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { discover } from './discover.js';
-import { describeFile, describeTally, tally } from './report.js';
-import { runFile } from './run-file.js';
+import { describeFile, describeTally, runFile, tally } from './run-file.js';
 
 /** The environment of the command. */
 export interface CliEnvironment {

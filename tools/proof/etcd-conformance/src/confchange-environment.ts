@@ -2,8 +2,7 @@ import { Changer, type ChangeResult, type ConfChangeSingle, ProgressTracker } fr
 import { parseBoolean, singleValue } from './datadriven/arguments.js';
 import { type Directive, DirectiveError } from './datadriven/directive.js';
 import { parseConfChanges } from './text/conf-change.js';
-import { describeConfiguration } from './text/configuration.js';
-import { describeProgressOfAll } from './text/progress.js';
+import { describeConfiguration, describeProgressOfAll } from './text/configuration.js';
 
 /** All commands of etcd/raft's confchange files. */
 export const CONF_CHANGE_COMMANDS: ReadonlySet<string> = new Set(['simple', 'enter-joint', 'leave-joint']);

@@ -7,8 +7,8 @@ import {
 } from '@flotilla/raft-core';
 import { parseNumber } from './datadriven/arguments.js';
 import { type Directive, DirectiveError } from './datadriven/directive.js';
-import { describeMajority } from './text/majority.js';
-import { hexId } from './text/node-id.js';
+import { describeMajority } from './text/configuration.js';
+import { hexId } from './text/names.js';
 
 /** All commands of etcd/raft's quorum files. */
 export const QUORUM_COMMANDS: ReadonlySet<string> = new Set(['committed', 'vote']);

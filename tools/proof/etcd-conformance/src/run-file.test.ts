@@ -1,8 +1,7 @@
 import { expect, test } from 'vitest';
 import { parseDataDrivenFile } from './datadriven/parse-file.js';
 import type { FileKind } from './discover.js';
-import { describeFile, tally } from './report.js';
-import { runFile } from './run-file.js';
+import { describeFile, runFile, tally } from './run-file.js';
 
 const run = (kind: FileKind, ...lines: readonly string[]) =>
   runFile({ kind, directives: parseDataDrivenFile(lines.join('\n')) });

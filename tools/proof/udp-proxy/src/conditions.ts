@@ -38,3 +38,14 @@ export function checkConditions(conditions: Conditions): void {
   const by = conditions.reorderByMs ?? 0;
   if (!(by >= 0 && by <= 60_000)) throw new RangeError(`reorderByMs must be between 0 and 60000, got ${by}`);
 }
+
+/** Returns a generator of random numbers in [0, 1), determined by the seed (mulberry32). */
+export function seededRandom(seed: number): () => number {
+  let state = seed >>> 0;
+  return () => {
+    state = (state + 0x6d2b79f5) >>> 0;
+    let mixed = Math.imul(state ^ (state >>> 15), state | 1);
+    mixed ^= mixed + Math.imul(mixed ^ (mixed >>> 7), mixed | 61);
+    return ((mixed ^ (mixed >>> 14)) >>> 0) / 0x1_0000_0000;
+  };
+}

@@ -1,8 +1,7 @@
 import { createSocket, type Socket } from 'node:dgram';
 import { once } from 'node:events';
 import { describe, expect, test } from 'vitest';
-import { fateOf } from './conditions.js';
-import { seededRandom } from './random.js';
+import { fateOf, seededRandom } from './conditions.js';
 import { type Conditions, startUdpProxy, type UdpProxyOptions } from './index.js';
 
 async function bound(): Promise<Socket> {

@@ -1,6 +1,5 @@
 import { isIPv6 } from 'node:net';
-import { type Conditions, checkConditions, fateOf } from './conditions.js';
-import { seededRandom } from './random.js';
+import { checkConditions, type Conditions, fateOf, seededRandom } from './conditions.js';
 import { type Address, bindUdp, type UdpSocket } from './udp-socket.js';
 
 export type Direction = 'to-target' | 'to-client';

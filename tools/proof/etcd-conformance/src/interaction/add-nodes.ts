@@ -9,8 +9,7 @@ import {
 } from '@flotilla/raft-core';
 import { firstNumber, parseBoolean, parseNumber } from '../datadriven/arguments.js';
 import { type Directive, type DirectiveArgument, DirectiveError } from '../datadriven/directive.js';
-import { HistoryStorage } from './history-storage.js';
-import { InteractionNode } from './node.js';
+import { HistoryStorage, InteractionNode } from './node.js';
 
 const ELECTION_TICKS = 3;
 const HEARTBEAT_TICKS = 1;

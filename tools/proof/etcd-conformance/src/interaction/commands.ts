@@ -13,7 +13,7 @@ import { type Directive, DirectiveError } from '../datadriven/directive.js';
 import { parseConfChanges } from '../text/conf-change.js';
 import { describeMessage } from '../text/message.js';
 import { messageTypeOf, roleName } from '../text/names.js';
-import { describeProgressOfAll } from '../text/progress.js';
+import { describeProgressOfAll } from '../text/configuration.js';
 import { parseAddNodes } from './add-nodes.js';
 import type { InteractionEnvironment, Recipient } from './environment.js';
 import { type InteractionNode, StorageError } from './node.js';

@@ -1,9 +1,7 @@
 import { type Message, MessageType, type StepResult, type TraceEvent } from '@flotilla/raft-core';
 import { DirectiveError } from '../datadriven/directive.js';
-import { describeEntries } from '../text/entry.js';
+import { describeEntries, describeMessage, describeReady } from '../text/message.js';
 import { logLineOf } from '../text/log-line.js';
-import { describeMessage } from '../text/message.js';
-import { describeReady } from '../text/ready.js';
 import { createNode, type AddNodes } from './add-nodes.js';
 import { MessagesInFlight } from './network.js';
 import type { InteractionNode } from './node.js';

@@ -6,11 +6,21 @@ import {
   type Entry,
   EntryType,
   type HardState,
+  MemoryStorage,
   type Message,
   type RawNode,
   type Snapshot,
 } from '@flotilla/raft-core';
-import type { HistoryStorage } from './history-storage.js';
+
+/** Memory storage that always offers the latest snapshot of the node, regardless of compaction. */
+export class HistoryStorage extends MemoryStorage {
+  /** One snapshot per applied entry, after the initial one. Never empty while the node runs. */
+  readonly history: Snapshot[] = [];
+
+  override snapshot(): Snapshot | 'unavailable' {
+    return this.history.at(-1) ?? 'unavailable';
+  }
+}
 
 /** An error that etcd/raft's storage returns. */
 export class StorageError extends Error {

@@ -1,10 +1,8 @@
 import { asConfChangeV2, Role, TraceKind, type TraceEvent } from '@flotilla/raft-core';
 import { type LogLevel } from '../interaction/output.js';
 import { describeConfChange } from './conf-change.js';
-import { describeConfiguration } from './configuration.js';
-import { messageTypeName, roleName } from './names.js';
-import { hexId } from './node-id.js';
-import { describeProgress } from './progress.js';
+import { describeConfiguration, describeProgress } from './configuration.js';
+import { hexId, messageTypeName, roleName } from './names.js';
 
 export interface LogLine {
   readonly level: LogLevel;

@@ -1,4 +1,14 @@
-import { ConfChangeTransition, ConfChangeType, EntryType, MessageType, ProgressState, Role } from '@flotilla/raft-core';
+import {
+  ConfChangeTransition,
+  ConfChangeType,
+  EntryType,
+  LOCAL_APPEND_THREAD,
+  LOCAL_APPLY_THREAD,
+  MessageType,
+  NO_NODE,
+  ProgressState,
+  Role,
+} from '@flotilla/raft-core';
 
 /** Turns `{ App: 3 }` into `[3, 'MsgApp']`: the names of the core with the prefix of etcd/raft. */
 function namesOf(values: Readonly<Record<string, number>>, prefix: string): ReadonlyMap<number, string> {
@@ -37,3 +47,20 @@ export const confChangeTypeName = (type: number): string => nameOf(confChangeTyp
 
 /** For example `ConfChangeTransitionAuto`. */
 export const transitionName = (transition: number): string => nameOf(transitions, transition);
+
+/** Node ids are printed in hexadecimal. */
+export const hexId = (id: number): string => id.toString(16);
+
+/** The sender or recipient of a message. */
+export function describeTarget(id: number): string {
+  if (id === NO_NODE) return 'None';
+  if (id === LOCAL_APPEND_THREAD) return 'AppendThread';
+  if (id === LOCAL_APPLY_THREAD) return 'ApplyThread';
+  return hexId(id);
+}
+
+/** A sorted set of ids, such as `(1 2 3)`. */
+export const idSet = (ids: readonly number[]): string => `(${ids.map(hexId).join(' ')})`;
+
+/** A list of ids in decimal, such as `[1 2 3]`. */
+export const idList = (ids: readonly number[]): string => `[${ids.join(' ')}]`;

@@ -1,7 +1,7 @@
 import { type ClusterState, leaderOf } from './cluster-state.js';
 
 /** Describes whether a cluster can serve requests now. */
-export interface Standing {
+export interface Availability {
   /** `all`: all keys can be read and written. `some`, `none`: until a repair or an election. `lost`: never again. */
   readonly kind: 'all' | 'some' | 'none' | 'lost';
   readonly says: string;
@@ -26,7 +26,7 @@ export function lostMachines({ nodes, members }: ClusterState): readonly string[
  *
  * @param lost Machines whose disk was emptied and whose place is not filled
  */
-export function standingOf(state: ClusterState, lost: readonly string[]): Standing {
+export function availabilityOf(state: ClusterState, lost: readonly string[]): Availability {
   const groups = [...new Set(state.routing)].sort((a, b) => a - b);
   const isGone = (group: number): boolean => !hasMajority(state, group, (name) => !lost.includes(name));
   if (lost.length > 0 && (groups.length === 0 ? lost.length > state.nodes.size / 2 : groups.some(isGone))) {

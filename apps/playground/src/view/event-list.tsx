@@ -1,5 +1,5 @@
 import type { VNode } from 'preact';
-import { messageWords } from '../run/message-words.js';
+import { messageWords } from '../run/describe-messages.js';
 import { isHeartbeat, type RunRecord } from '../run/run-record.js';
 import type { Choice } from './ring.js';
 
@@ -8,7 +8,7 @@ const SHOWN_MAX = 5;
 const BACK_MS = 600;
 
 /** A text alternative to the picture: the latest messages, newest first. */
-export function Happenings(props: {
+export function EventList(props: {
   readonly record: RunRecord;
   readonly timeMs: number;
   readonly group: number;
@@ -21,7 +21,7 @@ export function Happenings(props: {
     .slice(-SHOWN_MAX)
     .reverse();
   return (
-    <ol class="happenings" aria-label="Latest messages, the newest first">
+    <ol class="event-list" aria-label="Latest messages, the newest first">
       {latest.map(({ message, isLost, sentMs, endMs }) => (
         <li key={message.id}>
           <button type="button" onClick={() => choose({ kind: 'message', message })}>

@@ -2,7 +2,7 @@ import type { RunEvent } from '../run/run-event.js';
 import type { RunPlan, RunSetup } from '../run/run-plan.js';
 
 /** A request from the page to the simulation worker. One with a higher number replaces all earlier ones. */
-export type RunOrder =
+export type RunRequest =
   | {
       readonly kind: 'scenario';
       readonly number: number;

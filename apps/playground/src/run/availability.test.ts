@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { type ClusterState, EMPTY_STATE, stateAfter } from './cluster-state.js';
 import type { ProcessState, Role, RunEvent } from './run-event.js';
-import { lostMachines, standingOf } from './standing.js';
+import { lostMachines, availabilityOf } from './availability.js';
 
 /** Three servers with one group. */
 function cluster(
@@ -24,17 +24,17 @@ function cluster(
   return [...events, ...known].reduce(stateAfter, EMPTY_STATE);
 }
 
-const standing = (state: ClusterState): string => standingOf(state, lostMachines(state)).kind;
+const availability = (state: ClusterState): string => availabilityOf(state, lostMachines(state)).kind;
 
 describe('whether writes are possible', () => {
   test('yes with a leader, also while one server is down', () => {
-    expect(standing(cluster(['up', 'up', 'up'], ['leader']))).toBe('all');
-    expect(standing(cluster(['up', 'down', 'up'], ['leader']))).toBe('all');
+    expect(availability(cluster(['up', 'up', 'up'], ['leader']))).toBe('all');
+    expect(availability(cluster(['up', 'down', 'up'], ['leader']))).toBe('all');
   });
 
   test('no while a majority is down or there is no leader', () => {
-    expect(standing(cluster(['up', 'down', 'down'], []))).toBe('none');
-    expect(standing(cluster(['up', 'up', 'up'], ['candidate']))).toBe('none');
+    expect(availability(cluster(['up', 'down', 'down'], []))).toBe('none');
+    expect(availability(cluster(['up', 'up', 'up'], ['candidate']))).toBe('none');
   });
 
   test('servers without a replica do not count', () => {
@@ -46,22 +46,22 @@ describe('whether writes are possible', () => {
       state: 'up',
     }));
     const state = spare.reduce(stateAfter, cluster(['up', 'down', 'down'], []));
-    expect(standingOf(state, []).says).toContain('the majority of the servers is down');
+    expect(availabilityOf(state, []).says).toContain('the majority of the servers is down');
   });
 
   test('a former leader that is down does not count as leader', () => {
-    expect(standing(cluster(['down', 'up', 'up'], ['leader']))).toBe('none');
+    expect(availability(cluster(['down', 'up', 'up'], ['leader']))).toBe('none');
   });
 
   test('never again once a majority of the disks is lost', () => {
     const state = cluster(['up', 'up', 'up'], ['follower'], ['n1', 'old n2', 'old n3']);
     expect(lostMachines(state)).toEqual(['n2', 'n3']);
-    expect(standing(state)).toBe('lost');
+    expect(availability(state)).toBe('lost');
   });
 });
 
 test('a server may fail only if the others are a connected majority', () => {
-  expect(standingOf(cluster(['up', 'up', 'up'], ['leader']), []).more).toContain('any one of them may fail');
-  expect(standingOf(cluster(['up', 'up'], ['leader'], ['n1']), []).more).toContain('n1 is needed');
-  expect(standingOf(cluster(['up', 'up', 'paused'], ['leader']), []).more).not.toContain('may fail');
+  expect(availabilityOf(cluster(['up', 'up', 'up'], ['leader']), []).more).toContain('any one of them may fail');
+  expect(availabilityOf(cluster(['up', 'up'], ['leader'], ['n1']), []).more).toContain('n1 is needed');
+  expect(availabilityOf(cluster(['up', 'up', 'paused'], ['leader']), []).more).not.toContain('may fail');
 });

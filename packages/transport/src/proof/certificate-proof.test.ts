@@ -76,3 +76,10 @@ describe('a proof of a certificate', () => {
     expect(() => decodeProof(make(proof))).toThrow('MalformedFrame');
   });
 });
+
+test('a proof has the same bytes as in earlier releases', () => {
+  const proof = { certificate: Uint8Array.of(7, 8), host: 'a', signature: new Uint8Array(64).fill(9) };
+  const bytes = Uint8Array.of(1, 2, 7, 8, 1, 0x61, ...proof.signature);
+  expect(encodeProof(proof)).toEqual(bytes);
+  expect(decodeProof(bytes)).toEqual(proof);
+});

@@ -1,0 +1,95 @@
+// The bytes that earlier releases store and send. Never change them: a new version of a format gets a new row.
+import { fromHex, toHex, utf8Decode, utf8Encode } from '@flotilla/bytes';
+import { EMPTY_ROUTING_TABLE, EMPTY_TOPOLOGY, VSHARD_COUNT } from '@flotilla/routing';
+import { expect, test } from 'vitest';
+import { decodeHead, encodeHead } from '../src/backup/backup-format.js';
+import { BackupWriter } from '../src/backup/backup-writer.js';
+import * as protocol from '../src/protocol.js';
+import { decodeExportBody, encodeExportBody } from '../src/protocol/group-export.js';
+
+function format<T>(write: (value: T) => Uint8Array, read: (bytes: Uint8Array) => T) {
+  return (name: string, value: NoInfer<T>, hex: string) => ({ name, value, hex, write: () => write(value), read });
+}
+const command = (operation: protocol.Command['operation'], hex: string) =>
+  format(protocol.encodeCommand, protocol.decodeCommand)(operation.kind, { keyspace: 1, operation }, hex);
+const answer = (value: protocol.CommandAnswer['answer'], hex: string) =>
+  format(protocol.encodeAnswer, protocol.decodeAnswer)(`answer to ${value.kind}`, { revision: 9, answer: value }, hex);
+const clusterMap = format(protocol.encodeClusterMap, protocol.decodeClusterMap);
+const exportRequest = format(encodeExportBody, decodeExportBody);
+const exportPage = format(protocol.encodeExportPage, protocol.decodeExportPage);
+const backupHead = format(encodeHead, decodeHead);
+const cursor = format(
+  (value: protocol.Cursor) => utf8Encode(protocol.encodeCursor(value)),
+  (bytes) => protocol.decodeCursor(utf8Decode(bytes), 7),
+);
+
+const key = Uint8Array.of(7, 8);
+const clusterId = 'cd'.repeat(16);
+const map = { nodeId: 3, routing: EMPTY_ROUTING_TABLE, topology: EMPTY_TOPOLOGY, leaders: [{ group: 1, node: 2 }] };
+const vshards = Array.from({ length: VSHARD_COUNT }, () => 2);
+const head = { clusterId, time: 300, software: '0.3.0', replicationFactor: 3, groups: [1, 2], vshards };
+const lease = { lease: 7, ttlMs: 5_000, remainingMs: 300, keyCount: 1 };
+
+/** `hex` abbreviates long runs of one byte: `[01*1024]`. */
+const GOLDEN = [
+  command({ kind: 'compact', revision: 300 }, '010401ac02'),
+  command({ kind: 'leaseGrant', lease: 7, ttlMs: 5_000 }, '020601078827'),
+  command({ kind: 'leaseGrant', lease: 7, ttlMs: 5_001, isExact: true }, '030c01078927'),
+  command({ kind: 'leaseRevoke', lease: 7 }, '02070107'),
+  command({ kind: 'leaseExpire', leases: [{ keyspace: 2, lease: 7 }] }, '020801010207'),
+  command({ kind: 'leaseKeepAlive', leases: [7, 8] }, '020901020708'),
+  command({ kind: 'leaseList', lease: 7 }, '020a0107'),
+  command(
+    { kind: 'leaseCheckpoint', term: 2, timeMs: 9, leases: [{ keyspace: 3, lease: 7, deadline: 300 }] },
+    '030b010209010307ac02',
+  ),
+  answer({ kind: 'compact' }, '0409'),
+  answer({ kind: 'leaseGrant', ttlMs: 5_000 }, '06098827'),
+  answer({ kind: 'leaseRevoke', deleted: 2 }, '070902'),
+  answer({ kind: 'leaseExpire', deleted: 2 }, '080902'),
+  answer({ kind: 'leaseKeepAlive', ttlMs: [5_000, 0] }, '090902882700'),
+  answer({ kind: 'leaseList', more: true, leases: [lease], keys: [key] }, '0a090101078827ac020101020708'),
+  clusterMap(
+    'cluster map',
+    { ...map, clusterId },
+    '010320636463646364636463646364636463646364636463646364636463646364636485080100008008[00*1024]0401000000' +
+      '010102',
+  ),
+  clusterMap(
+    'cluster map without an id',
+    { ...map, clusterId: undefined },
+    '01030085080100008008[00*1024]0401000000010102',
+  ),
+  exportRequest('export request', { group: 2, revision: 9, from: key, stale: true, splits: 3 }, '02090207080103'),
+  exportPage('export page', { revision: 9, next: key, pairs: Uint8Array.of(1, 2, 3) }, '09020708010203'),
+  cursor(
+    'cursor of a scan',
+    { scope: 7, positions: [{ group: 2, revision: 9 }], after: key },
+    '415163414141414241676b42416763494d4c77583341',
+  ),
+  cursor('cursor of a watch', { scope: 7, positions: [], after: undefined }, '415163414141414141416936644655'),
+  backupHead('head of a backup', head, '[cd*16]ac0205302e332e30030201028008[02*1024]'),
+];
+
+const expand = (hex: string): string =>
+  hex.replaceAll(/\[(..)\*(\d+)\]/g, (_, byte: string, count: string) => byte.repeat(Number(count)));
+
+test.each(GOLDEN)('$name is written and read as in earlier releases', ({ value, hex, write, read }) => {
+  expect(toHex(write())).toBe(expand(hex));
+  expect(read(fromHex(expand(hex)))).toEqual(value);
+});
+
+test('the scope of a cursor is computed as in earlier releases', () => {
+  expect([protocol.cursorScope(1, key, undefined), protocol.cursorScope(1, key, key)]).toEqual([736140745, 883034174]);
+});
+
+test('the preamble and the blocks of a backup are written as in earlier releases', () => {
+  const writer = new BackupWriter();
+  const blocks = [writer.head(head).subarray(0, 21), writer.group(1, 300), writer.groupEnd(), writer.end()];
+  expect(blocks.map(toHex)).toEqual([
+    '464c4f544241434b0100000026b1f0dc011e040000',
+    '020300000001ac02d8a87dd4',
+    '0400000000210196e5',
+    '0500000000e00d996f',
+  ]);
+});

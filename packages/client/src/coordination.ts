@@ -1,7 +1,7 @@
 import { checkOptionNames, type FlotillaError, WHOLE } from '@flotilla/errors';
 import { groupOfKeyspace, LEASE_TTL_MS_MAX, LEASE_TTL_MS_MIN } from '@flotilla/kv/protocol';
 import { vshardOfKey } from '@flotilla/routing';
-import type { KeyValueClient } from './client-face.js';
+import type { KeyValueClient } from './client-api.js';
 import {
   badArgument,
   type BytesLike,
@@ -17,7 +17,7 @@ import { checkCall, FOLLOW_RULES, LEASE_CALL_RULES } from './data/option-rules.j
 import type { KeyCallOptions } from './data/requests.js';
 import { type Grant, KeptLeases, type LeaseRequest } from './lease/kept-leases.js';
 import { LeaseCalls, type LeaseCallsOptions } from './lease/lease-calls.js';
-import type { Lease, LeaseInfo, LeaseOptions, Leases } from './lease/lease-face.js';
+import type { Lease, LeaseInfo, LeaseOptions, Leases } from './lease/lease-api.js';
 import { readContenders } from './lock/contenders.js';
 import { HeldLock, HeldOffice } from './lock/held-lock.js';
 import type {
@@ -29,13 +29,13 @@ import type {
   Lock,
   LockOptions,
   TryLockOptions,
-} from './lock/lock-face.js';
+} from './lock/lock-api.js';
 import { LockKeys, type QueueKind } from './lock/lock-keys.js';
 import { LockQueue, type LockQueueOptions, type LockRequest } from './lock/lock-queue.js';
 import { observeLeader } from './lock/observed-leader.js';
 import { KeptRegistration } from './presence/kept-registration.js';
 import { LivePairs, type ObserverParts } from './presence/live-pairs.js';
-import type { LiveView, Registration, RegisterOptions } from './presence/presence-face.js';
+import type { LiveView, Registration, RegisterOptions } from './presence/presence-api.js';
 import { LongCalls } from './request/long-calls.js';
 import { KeyDeletions } from './watch/key-deletions.js';
 

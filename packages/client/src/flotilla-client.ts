@@ -12,9 +12,9 @@ import {
 } from '@flotilla/kv/protocol';
 import type { Runtime } from '@flotilla/runtime';
 import { basicRuntime } from '@flotilla/runtime/system';
-import type { AdminClient } from './admin/admin-face.js';
+import type { AdminClient } from './admin/admin-api.js';
 import { FlotillaAdmin } from './admin/flotilla-admin.js';
-import type { KeyValueClient } from './client-face.js';
+import type { KeyValueClient } from './client-api.js';
 import { clientClosed, clientOverloaded, withOutcome } from './client-errors.js';
 import { type ClientOptions, type ClientSettings, clientSettings } from './client-options.js';
 import { ClusterView } from './cluster-view/cluster-view.js';
@@ -62,7 +62,7 @@ import type {
 } from './data/requests.js';
 import type { DeleteResult, PutResult, RangeResult, TxnResult, WriteResult } from './data/results.js';
 import { TxnBuilder } from './data/txn-builder.js';
-import type { Lease, LeaseOptions, Leases } from './lease/lease-face.js';
+import type { Lease, LeaseOptions, Leases } from './lease/lease-api.js';
 import type {
   Contender,
   ContendersOptions,
@@ -72,11 +72,11 @@ import type {
   Lock,
   LockOptions,
   TryLockOptions,
-} from './lock/lock-face.js';
-import type { LiveView, Registration, RegisterOptions } from './presence/presence-face.js';
+} from './lock/lock-api.js';
+import type { LiveView, Registration, RegisterOptions } from './presence/presence-api.js';
 import { RequestEngine } from './request/request-engine.js';
 import { KeyWatch } from './watch/key-watch.js';
-import type { ConnectedWatch, WatchOptions } from './watch/watch-face.js';
+import type { ConnectedWatch, WatchOptions } from './watch/watch-api.js';
 
 interface ClientParts {
   readonly runtime: Runtime;

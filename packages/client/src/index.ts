@@ -1,4 +1,4 @@
-export type { AdminClient, MembersAdmin, NodeAnswer } from './admin/admin-face.js';
+export type { AdminClient, MembersAdmin, NodeAnswer } from './admin/admin-api.js';
 export { type AdminOptions, FlotillaAdmin } from './admin/flotilla-admin.js';
 export { groupsOf } from './admin/group-summaries.js';
 export type {
@@ -9,7 +9,7 @@ export type {
   OtherGroupReport,
   PeerReport,
 } from './admin/node-report.js';
-export type { KeyValueClient } from './client-face.js';
+export type { KeyValueClient } from './client-api.js';
 export { CLIENT_OPTION_NAMES, type ClientLimits, type ClientOptions, DEFAULT_CLIENT_LIMITS } from './client-options.js';
 export { FlotillaClient } from './flotilla-client.js';
 export type { BytesLike } from './data/arguments.js';
@@ -32,7 +32,7 @@ export type {
 } from './data/requests.js';
 export type { DeleteResult, PutResult, RangeResult, TxnOpResult, TxnResult, WriteResult } from './data/results.js';
 export { compare, exists, missing, op, TxnBuilder } from './data/txn-builder.js';
-export type { Lease, LeaseInfo, LeaseOptions, Leases } from './lease/lease-face.js';
+export type { Lease, LeaseInfo, LeaseOptions, Leases } from './lease/lease-api.js';
 export type {
   Contender,
   ContendersOptions,
@@ -42,9 +42,9 @@ export type {
   Lock,
   LockOptions,
   TryLockOptions,
-} from './lock/lock-face.js';
-export type { LiveView, Registration, RegisterOptions } from './presence/presence-face.js';
-export type { ConnectedWatch, Watch, WatchBatch, WatchedEvent, WatchOptions } from './watch/watch-face.js';
+} from './lock/lock-api.js';
+export type { LiveView, Registration, RegisterOptions } from './presence/presence-api.js';
+export type { ConnectedWatch, Watch, WatchBatch, WatchedEvent, WatchOptions } from './watch/watch-api.js';
 export type {
   AddedMemberReport,
   Consistency,

@@ -19,7 +19,7 @@ export {
   type SplitReport,
   type StoreReport,
   type VshardReport,
-} from './protocol/admin.js';
+} from './protocol/request-lane.js';
 export {
   decodeAnswer,
   encodeAnswer,

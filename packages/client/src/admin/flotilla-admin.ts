@@ -24,7 +24,7 @@ import { CALL_RULES, check, FLAG, LIST, record, TEXT, WHOLE } from '../data/argu
 import { callRules, checkCall, DRY_RUN } from '../data/option-rules.js';
 import type { CallOptions } from '../data/requests.js';
 import { failureKind } from '../request/retry-rules.js';
-import type { AdminClient, MembersAdmin, NodeAnswer, RepairOptions } from './admin-face.js';
+import type { AdminClient, MembersAdmin, NodeAnswer, RepairOptions } from './admin-api.js';
 import {
   addedMember,
   memberReports,

@@ -1,4 +1,4 @@
-import type { NodeAnswer } from './admin-face.js';
+import type { NodeAnswer } from './admin-api.js';
 import type { GroupSummary, NodeReport, OtherGroupReport } from './node-report.js';
 
 type Replica = GroupSummary['replicas'][number];

@@ -1,7 +1,7 @@
 import { FlotillaError } from '@flotilla/errors';
 import type { Runtime, Timer } from '@flotilla/runtime';
 import { DONE } from '../request/long-calls.js';
-import type { Lease } from './lease-face.js';
+import type { Lease } from './lease-api.js';
 
 /**
  * The part of its time to live for which a lease is relied on: its owner's clock and its leader's may differ in rate by

@@ -18,7 +18,7 @@ import type { Caller, Destination } from '../data/call.js';
 import type { CallOptions } from '../data/requests.js';
 import { otherKind } from '../data/answers.js';
 import { acrossSplits, wholeGroup } from '../data/spread.js';
-import type { LeaseInfo } from './lease-face.js';
+import type { LeaseInfo } from './lease-api.js';
 
 /** What requests about leases need of a client. */
 export interface LeaseCallsOptions {

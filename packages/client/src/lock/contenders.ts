@@ -1,7 +1,7 @@
-import type { KeyValueClient } from '../client-face.js';
+import type { KeyValueClient } from '../client-api.js';
 import { type KeyValuePair, losslessText } from '../data/key-value-pair.js';
 import type { KeyCallOptions } from '../data/requests.js';
-import type { Contender, Leader } from './lock-face.js';
+import type { Contender, Leader } from './lock-api.js';
 import type { LockKeys } from './lock-keys.js';
 
 /** Reads a queue as of one revision, in order of arrival. */

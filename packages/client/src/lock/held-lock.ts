@@ -1,7 +1,7 @@
 import type { BytesLike } from '../data/arguments.js';
-import type { KeyValueClient } from '../client-face.js';
+import type { KeyValueClient } from '../client-api.js';
 import { KEY_GONE, leaseLost } from '../lease/held-lease.js';
-import type { Leadership, Lock } from './lock-face.js';
+import type { Leadership, Lock } from './lock-api.js';
 import type { Place } from './lock-queue.js';
 
 /** A lock that this client holds. */

@@ -5,7 +5,7 @@ import type { KeyValuePair } from '../data/key-value-pair.js';
 import type { KeyCallOptions } from '../data/requests.js';
 import type { ObserverParts } from '../presence/live-pairs.js';
 import { leaderOf } from './contenders.js';
-import type { Leader } from './lock-face.js';
+import type { Leader } from './lock-api.js';
 import type { LockKeys } from './lock-keys.js';
 
 const OPERATION = 'observing the election';

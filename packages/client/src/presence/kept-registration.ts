@@ -7,7 +7,7 @@ import type { Grant, KeptLeases, LeaseRequest } from '../lease/kept-leases.js';
 import type { LeaseCalls } from '../lease/lease-calls.js';
 import { DONE, linkedAbort, type LongCalls } from '../request/long-calls.js';
 import type { KeyDeletions } from '../watch/key-deletions.js';
-import type { Registration } from './presence-face.js';
+import type { Registration } from './presence-api.js';
 
 /** Until a key that was lost is written again after a failure, in ms. */
 const RETRY_MS = 1_000;

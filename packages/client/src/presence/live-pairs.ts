@@ -1,12 +1,12 @@
 import { type FlotillaError, isFlotillaError } from '@flotilla/errors';
 import { onAbort } from '@flotilla/runtime';
 import { aborted, clientClosed } from '../client-errors.js';
-import type { KeyValueClient } from '../client-face.js';
+import type { KeyValueClient } from '../client-api.js';
 import type { KeySelector } from '../data/key-selector.js';
 import { detachedPair, type KeyValuePair, losslessText } from '../data/key-value-pair.js';
 import type { KeyCallOptions } from '../data/requests.js';
 import { DONE, linkedAbort, type LongCalls } from '../request/long-calls.js';
-import type { LiveView } from './presence-face.js';
+import type { LiveView } from './presence-api.js';
 
 const OPERATION = 'following the keys';
 

@@ -10,7 +10,7 @@ import { KeyValuePair, pairOf } from '../data/key-value-pair.js';
 import { checkCall, WATCH_RULES } from '../data/option-rules.js';
 import { positionOf, spreadOf } from '../data/spread.js';
 import { GroupWatch, type GroupWatchOwner } from './group-watch.js';
-import type { ConnectedWatch, WatchBatch, WatchedEvent, WatchOptions } from './watch-face.js';
+import type { ConnectedWatch, WatchBatch, WatchedEvent, WatchOptions } from './watch-api.js';
 
 /** Options for a watch over several groups. */
 export interface KeyWatchOptions {

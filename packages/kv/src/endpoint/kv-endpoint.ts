@@ -10,7 +10,7 @@ import type { EndpointNode } from './endpoint-node.js';
 import { GroupExports } from './group-exports.js';
 import { DEFAULT_HISTORY_POLICY, HistoryKeeper, type HistoryPolicy } from './history-keeper.js';
 import { HistoryReaders } from './history-readers.js';
-import { serveLane } from './lane.js';
+import { serveLane } from './admin-handlers.js';
 import { Leadership } from './leadership.js';
 import { LeaseKeeper } from './lease-keeper.js';
 import { MemoryWatch } from './memory-watch.js';

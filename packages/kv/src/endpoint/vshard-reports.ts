@@ -1,6 +1,6 @@
 import { VSHARD_COUNT } from '@flotilla/routing';
 import { type Runtime, turn } from '@flotilla/runtime';
-import type { VshardReport } from '../protocol/admin.js';
+import type { VshardReport } from '../protocol/request-lane.js';
 import { vshardSizes } from '../split/vshard-sizes.js';
 import type { KvGroups } from '../state-machine/kv-groups.js';
 import type { EndpointNode } from './endpoint-node.js';

@@ -10,7 +10,7 @@ import {
   isPing,
   type MemberReport,
   type StoreReport,
-} from '../protocol/admin.js';
+} from '../protocol/request-lane.js';
 import { encodeClusterMap, type GroupLeader } from '../protocol/cluster-map.js';
 import { invalidArgument } from '../protocol/command-check.js';
 import type { KvGroups } from '../state-machine/kv-groups.js';

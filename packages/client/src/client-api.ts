@@ -1,4 +1,4 @@
-import type { AdminClient } from './admin/admin-face.js';
+import type { AdminClient } from './admin/admin-api.js';
 import type { BytesLike } from './data/arguments.js';
 import type { KeySelector } from './data/key-selector.js';
 import type { KeyValuePair } from './data/key-value-pair.js';
@@ -15,7 +15,7 @@ import type {
 } from './data/requests.js';
 import type { DeleteResult, PutResult, RangeResult, TxnResult, WriteResult } from './data/results.js';
 import type { TxnBuilder } from './data/txn-builder.js';
-import type { Watch, WatchOptions } from './watch/watch-face.js';
+import type { Watch, WatchOptions } from './watch/watch-api.js';
 
 /**
  * The key-value API. `FlotillaClient` implements it, and tests can substitute their own. Every method rejects with a

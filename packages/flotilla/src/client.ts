@@ -7,7 +7,8 @@ import { connectBy, type ConnectedClientOptions } from './connect-by.js';
 
 export * from '@flotilla/client';
 export { type ErrorCode, FlotillaError, isFlotillaError } from '@flotilla/errors';
-export { certificateProof } from '@flotilla/transport/proof';
+export { certificateProof, type CertificateProofOptions, type PeerProof } from '@flotilla/transport/proof';
+export { vshardOfKey } from './vshard-of-key.js';
 
 /** Options for `connect` in pages, workers and on edge platforms. */
 export interface ConnectOptions extends ConnectedClientOptions {

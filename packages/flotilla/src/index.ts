@@ -2,21 +2,41 @@ export { connect, type ConnectOptions } from './connect.js';
 export type { Credentials } from './credentials.js';
 export { type EmbeddedServer, serve, type ServeOptions } from '@flotilla/node';
 export { replicate, type ReplicateOptions } from './replicate.js';
+export { vshardOfKey } from './vshard-of-key.js';
 export {
+  CLUSTER_SETTINGS,
   ClusterNode,
   type ClusterNodeConfig,
   type ClusterNodeOptions,
   type Command,
+  type ConfigSetting,
+  type ConfigSettings,
+  decodeSessionResult,
+  type ElectionGate,
+  type ForkedState,
+  type LoadProvider,
   type MemberChange,
+  type MigrateOptions,
+  type MigrationResult,
+  type MoveDispatcher,
   MultiRaft,
   type MultiRaftOptions,
   type PinnedSnapshot,
   RaftNode,
   type RaftNodeOptions,
+  type RebalancerParts,
+  type ReplaceRebalancerParts,
+  type SessionLimits,
+  SessionStateMachine,
+  type SplitOptions,
+  type SplitResult,
   type StateMachine,
   type Submitted,
+  type SweepOptions,
+  type SweepReport,
 } from '@flotilla/cluster';
 export {
+  type BytesLike,
   type ClientOptions,
   compare,
   exists,
@@ -36,5 +56,7 @@ export {
   type WatchedEvent,
 } from '@flotilla/client';
 export { type ErrorCode, FlotillaError, isFlotillaError } from '@flotilla/errors';
+export type { Split } from '@flotilla/routing';
 export { openNodeStorage } from '@flotilla/storage-node';
 export { webSocketTransport } from '@flotilla/transport-ws';
+export { encodeSessionEnvelope, type SessionEnvelope } from '@flotilla/wire';

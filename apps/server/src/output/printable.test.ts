@@ -1,9 +1,9 @@
 import { FlotillaError } from '@flotilla/errors';
 import { createLogger, printable, printableJson } from '@flotilla/node/internal';
 import { expect, test } from 'vitest';
-import { reportError } from '../../../../apps/server/src/cli/report-error.js';
-import { familyText } from '../../../../apps/server/src/http/text-format.js';
-import { linesOf } from '../../../../apps/server/src/output/bytes-text.js';
+import { reportError } from '../cli/report-error.js';
+import { familyText } from '../http/text-format.js';
+import { linesOf } from './bytes-text.js';
 import fc from 'fast-check';
 
 const EVIL = 'x\u001B]0;title\u0007\u009B2J\u007F\u202E\r\nforged';

@@ -1,3 +1,3 @@
-import { runProgram } from './cli/program.js';
+import { runProgram } from './program.js';
 
 process.exitCode = await runProgram(process.argv.slice(2));

@@ -1,7 +1,7 @@
 import { FlotillaError } from '@flotilla/errors';
 import { type PairCount, restoredMemory } from '@flotilla/kv/backup';
 import { votersAtRest } from '@flotilla/routing';
-import { byteSize } from '../output/byte-size.js';
+import { byteSize } from '../output/numbers.js';
 import { sum } from './backup-summary.js';
 
 /** The groups that one server is restored with, and the memory that they take there; an estimate. */

@@ -3,9 +3,9 @@ import { FlotillaError, isFlotillaError } from '@flotilla/errors';
 import { CleanupStack, readPemFile, requireCertificates, webSocketOf } from '@flotilla/node/internal';
 import { systemRuntime } from '@flotilla/runtime/system';
 import { type Command, Option } from 'commander';
+import { nothingApplied } from '../errors/report-error.js';
 import { endpointsOf } from './endpoints.js';
 import { impatiently, noticeOf, PATIENCE_MS } from './patience.js';
-import { nothingApplied } from './report-error.js';
 import { wholeNumber } from './whole-number.js';
 
 /** Options of every command that speaks to a cluster. */

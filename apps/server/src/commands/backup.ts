@@ -7,7 +7,7 @@ import { type BackupOutput, openBackupOutput } from '../backup/backup-output.js'
 import { type BackupContent, inspectBackup } from '../backup/backup-summary.js';
 import { writeBackup, type WrittenBackup } from '../backup/write-backup.js';
 import { addConnectionOptions, type ConnectionOptions, interruption, withClient } from '../cli/connection.js';
-import { byteSize } from '../output/byte-size.js';
+import { byteSize } from '../output/numbers.js';
 import { errorLine, json, line } from '../output/print.js';
 import { progressBar } from '../output/progress.js';
 import { table } from '../output/table.js';

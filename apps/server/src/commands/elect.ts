@@ -2,8 +2,8 @@ import { isFlotillaError } from '@flotilla/errors';
 import { Command } from 'commander';
 import { interruption, withClient } from '../cli/connection.js';
 import { hold } from '../held-command/hold.js';
+import { addHoldOptions, type HoldOptions } from '../held-command/hold-options.js';
 import { json, line, readerKeepsUp } from '../output/print.js';
-import { addHoldOptions, type HoldOptions } from './hold-options.js';
 
 interface ElectOptions extends HoldOptions {
   readonly value?: string;

@@ -2,9 +2,9 @@ import { groupsOf, type GroupSummary } from '@flotilla/client';
 import { Command } from 'commander';
 import { addConnectionOptions, type ConnectionOptions, withClient } from '../cli/connection.js';
 import { clusterHealth, failures } from '../health/cluster-health.js';
+import { nodeNames, reportsOf } from '../health/known-nodes.js';
 import { errorLine, json } from '../output/print.js';
 import { table } from '../output/table.js';
-import { nodeNames, reportsOf } from './known-nodes.js';
 import { groupJson } from './status.js';
 
 export function groupsCommand(): Command {

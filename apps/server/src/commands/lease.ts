@@ -4,9 +4,9 @@ import { Command } from 'commander';
 import { addConnectionOptions, type ConnectionOptions, withClient } from '../cli/connection.js';
 import { wholeNumber } from '../cli/whole-number.js';
 import { NotFound } from '../errors/not-found.js';
+import { keyspaceOption, ttlOption } from '../held-command/hold-options.js';
 import { textOf } from '../output/bytes-text.js';
 import { json, line } from '../output/print.js';
-import { keyspaceOption, ttlOption } from './hold-options.js';
 
 interface LeaseOptions extends ConnectionOptions {
   readonly keyspace: number;

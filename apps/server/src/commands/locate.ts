@@ -5,10 +5,10 @@ import { vshardOfKey } from '@flotilla/routing';
 import { Command } from 'commander';
 import { withClient } from '../cli/connection.js';
 import { NotFound } from '../errors/not-found.js';
+import { nodeNames } from '../health/known-nodes.js';
 import { jsonField, textOf } from '../output/bytes-text.js';
 import { json } from '../output/print.js';
 import { type Cell, table } from '../output/table.js';
-import { nodeNames } from './known-nodes.js';
 import { bytesArgument } from './kv-arguments.js';
 import { addKvOptions, type KvOptions } from './kv-options.js';
 

@@ -2,7 +2,7 @@ import { hostname } from 'node:os';
 import { denoHere } from '@flotilla/node/internal';
 import { Command, Option } from 'commander';
 import { hold } from '../held-command/hold.js';
-import { addHoldOptions, type HoldOptions, seconds } from './hold-options.js';
+import { addHoldOptions, type HoldOptions, seconds } from '../held-command/hold-options.js';
 
 /** A year, in s. */
 const PERIOD_MAX_S = 31_536_000;

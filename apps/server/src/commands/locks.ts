@@ -1,10 +1,10 @@
 import type { FlotillaClient } from '@flotilla/client';
 import { Command } from 'commander';
 import { addConnectionOptions, type ConnectionOptions, withClient } from '../cli/connection.js';
+import { keyspaceOption } from '../held-command/hold-options.js';
 import { jsonField, textOf } from '../output/bytes-text.js';
 import { json, line } from '../output/print.js';
 import { type Cell, table } from '../output/table.js';
-import { keyspaceOption } from './hold-options.js';
 
 /** How many locks are read at a time. */
 const AT_ONCE = 32;

@@ -12,11 +12,11 @@ import {
 } from '../cli/connection.js';
 import { wholeNumber } from '../cli/whole-number.js';
 import { NotFound } from '../errors/not-found.js';
+import { withLiveness } from '../health/known-nodes.js';
 import { numberRanges } from '../output/number-ranges.js';
 import { json, line } from '../output/print.js';
 import { withProgress } from '../output/progress.js';
 import { table } from '../output/table.js';
-import { withLiveness } from './known-nodes.js';
 
 /** `flotilla members`: the cluster's nodes, and changes of them. */
 export function membersCommand(): Command {

@@ -9,7 +9,7 @@ import { sum } from '../backup/backup-summary.js';
 import { restoreBackup, type Restored } from '../backup/restore-backup.js';
 import { interruption } from '../cli/connection.js';
 import { wholeNumber } from '../cli/whole-number.js';
-import { byteSize } from '../output/byte-size.js';
+import { byteSize } from '../output/numbers.js';
 import { errorLine, json, line } from '../output/print.js';
 import { table } from '../output/table.js';
 import { CLOCK_BEHIND } from '../recovery/recovery-text.js';

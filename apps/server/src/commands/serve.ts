@@ -1,11 +1,11 @@
 import { denoHere, parsePath } from '@flotilla/node/internal';
 import { readServerIdentity, validateConfig } from '@flotilla/node/internal/server';
 import { Command, Option } from 'commander';
+import { visibleEnvironment } from '../config/environment.js';
 import { loadSettings } from '../config/load-settings.js';
 import { serveConfig } from '../config/serve-config.js';
 import { OTHER_VARIABLES, SERVE_SETTINGS } from '../config/serve-settings.js';
 import { flagOf, type Setting, variableOf } from '../config/setting.js';
-import { visibleEnvironment } from '../deno/environment.js';
 import { ExitCode } from '../errors/exit-code.js';
 import { parseHttpAddress } from '../http/http-address.js';
 import { line } from '../output/print.js';

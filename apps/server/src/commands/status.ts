@@ -3,10 +3,10 @@ import { Command } from 'commander';
 import { addConnectionOptions, type ConnectionOptions, statusesOf } from '../cli/connection.js';
 import { ExitCode } from '../errors/exit-code.js';
 import { type ClusterHealth, clusterHealth, problemText } from '../health/cluster-health.js';
+import { latestReport, nodeNames, reportsOf, votersWithoutAddress, withoutRemoved } from '../health/known-nodes.js';
 import { releaseOf } from '../health/releases.js';
 import { json, line } from '../output/print.js';
 import { type Cell, table } from '../output/table.js';
-import { latestReport, nodeNames, reportsOf, votersWithoutAddress, withoutRemoved } from './known-nodes.js';
 
 /** `flotilla status`: every node as it sees itself, and what is wrong with the cluster. Works without any leader. */
 export function statusCommand(): Command {

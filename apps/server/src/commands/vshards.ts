@@ -1,10 +1,10 @@
-import { systemRuntime } from '@flotilla/runtime/system';
 import { VSHARD_COUNT } from '@flotilla/routing';
+import { systemRuntime } from '@flotilla/runtime/system';
 import { Command, Option } from 'commander';
 import { addConnectionOptions, type ConnectionOptions, withClient } from '../cli/connection.js';
 import { wholeNumber } from '../cli/whole-number.js';
 import { NotFound } from '../errors/not-found.js';
-import { byteSize } from '../output/byte-size.js';
+import { byteSize } from '../output/numbers.js';
 import { errorLine, json } from '../output/print.js';
 import { type Cell, table } from '../output/table.js';
 import { type VshardFigure, vshardFigures } from '../top/vshard-figures.js';

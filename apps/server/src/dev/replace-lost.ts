@@ -2,7 +2,7 @@ import { FlotillaAdmin, type NodeAnswer } from '@flotilla/client';
 import { CleanupStack } from '@flotilla/node/internal';
 import { transportsOf } from '@flotilla/node/internal/transports';
 import { systemRuntime } from '@flotilla/runtime/system';
-import { votersWithoutAddress } from '../commands/known-nodes.js';
+import { votersWithoutAddress } from '../health/known-nodes.js';
 
 /**
  * Replaces the node of each wiped server with that server's new node. Otherwise its groups would keep a voter that

@@ -1,6 +1,6 @@
 import { groupsOf, type NodeAnswer } from '@flotilla/client';
-import { nodeNames, reportsOf, withoutRemoved } from '../commands/known-nodes.js';
 import { groupProblems } from './group-problems.js';
+import { nodeNames, reportsOf, withoutRemoved } from './known-nodes.js';
 import { labelProblems } from './label-problems.js';
 import { nodeProblems } from './node-problems.js';
 import type { Problem } from './problem.js';

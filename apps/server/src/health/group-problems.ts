@@ -1,6 +1,6 @@
 import type { GroupSummary, NodeReport } from '@flotilla/client';
 import { METADATA_GROUP, METADATA_VOTERS_MAX, VSHARD_COUNT } from '@flotilla/routing';
-import { latestReport } from '../commands/known-nodes.js';
+import { latestReport } from './known-nodes.js';
 import { groupList, type Problem, problem, type ProblemKind } from './problem.js';
 
 /** Groups that do not serve, or that have fewer working voters than they should. */

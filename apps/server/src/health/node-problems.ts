@@ -1,7 +1,7 @@
 import type { GroupSummary, NodeAnswer, NodeReport, PeerReport } from '@flotilla/client';
 import type { CertificateStatus } from '@flotilla/node/internal';
 import type { MemoryStatus } from '@flotilla/node/internal/server';
-import { latestReport, reportsOf, votersWithoutAddress, withoutRemoved } from '../commands/known-nodes.js';
+import { latestReport, reportsOf, votersWithoutAddress, withoutRemoved } from './known-nodes.js';
 import { groupList, type Problem, problem, type ProblemKind } from './problem.js';
 
 const DAY_SECONDS = 86_400;

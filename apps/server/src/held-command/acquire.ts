@@ -1,8 +1,8 @@
 import { setTimeout } from 'node:timers/promises';
 import type { FlotillaClient, Lock } from '@flotilla/client';
 import { FlotillaError } from '@flotilla/errors';
-import type { HoldOptions } from '../commands/hold-options.js';
 import { WithExitCode } from '../errors/exit-code.js';
+import type { HoldOptions } from './hold-options.js';
 
 /** After the time to wait, how long the cluster has to grant the lock or to show that it is busy, in ms. */
 const VERDICT_MS = 3_000;

@@ -2,10 +2,10 @@ import { once } from 'node:events';
 import type { FlotillaClient, Lock } from '@flotilla/client';
 import { isFlotillaError } from '@flotilla/errors';
 import { interruption, withClient } from '../cli/connection.js';
-import { commandOf, type HoldOptions } from '../commands/hold-options.js';
 import { ExitCode, exitCodeOf, WithExitCode } from '../errors/exit-code.js';
 import { errorLine, json, line } from '../output/print.js';
 import { acquire, type Claim } from './acquire.js';
+import { commandOf, type HoldOptions } from './hold-options.js';
 import { runWhileHeld } from './run-while-held.js';
 import { claimTick } from './tick.js';
 

@@ -1,10 +1,10 @@
 import { FlotillaError } from '@flotilla/errors';
 import { createLogger, printable, printableJson } from '@flotilla/node/internal';
+import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { reportError } from '../cli/report-error.js';
+import { reportError } from '../errors/report-error.js';
 import { familyText } from '../http/text-format.js';
 import { linesOf } from './bytes-text.js';
-import fc from 'fast-check';
 
 const EVIL = 'x\u001B]0;title\u0007\u009B2J\u007F\u202E\r\nforged';
 const OBEYED = /[\p{Cc}\p{Bidi_Control}\p{Zl}\p{Zp}]/u;

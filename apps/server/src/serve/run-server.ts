@@ -1,8 +1,8 @@
 import { createLogger } from '@flotilla/node/internal';
 import type { ServeConfig } from '@flotilla/node/internal/server';
 import { systemRuntime } from '@flotilla/runtime/system';
-import { reportError } from '../cli/report-error.js';
 import { ExitCode } from '../errors/exit-code.js';
+import { reportError } from '../errors/report-error.js';
 import { LogBuffer } from '../log/log-buffer.js';
 import { standardError } from '../log/log-outlet.js';
 import { setDataAside } from './removed-member.js';

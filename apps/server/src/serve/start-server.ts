@@ -23,10 +23,10 @@ import { releaseHeapAfterDeletes } from './heap-release.js';
 import type { ServerStatus } from './host-status.js';
 import { startWithLargerHeap } from './larger-heap.js';
 import { nodeMetrics } from './node-metrics.js';
-import { checkOwnSeeds } from './own-seeds.js';
 import { afterRemoval, isRemoved } from './removed-member.js';
+import { whenPossible } from './retry-startup.js';
 import { reportShape } from './shape-report.js';
-import { whenPossible } from './when-possible.js';
+import { checkOwnSeeds } from './startup-checks.js';
 
 /** A running server. */
 export interface Server {

@@ -1,6 +1,6 @@
 import { groupsOf, type GroupSummary, type MoveReport, type NodeAnswer, type NodeReport } from '@flotilla/client';
-import { nodeNames, reportsOf, votersWithoutAddress, withoutRemoved } from '../commands/known-nodes.js';
 import { type ClusterHealth, clusterHealth } from '../health/cluster-health.js';
+import { nodeNames, reportsOf, votersWithoutAddress, withoutRemoved } from '../health/known-nodes.js';
 import { movesOf, newestReport } from '../moves/moves.js';
 import type { TopSample } from './top-sample.js';
 

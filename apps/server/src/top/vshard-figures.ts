@@ -1,7 +1,7 @@
 import { type FlotillaClient, groupsOf, type NodeAnswer, type VshardReport } from '@flotilla/client';
 import { isFlotillaError, toFlotillaError } from '@flotilla/errors';
 import { delay, type Runtime } from '@flotilla/runtime';
-import { withoutRemoved } from '../commands/known-nodes.js';
+import { withoutRemoved } from '../health/known-nodes.js';
 
 const COUNTER_SPAN = 2 ** 32;
 

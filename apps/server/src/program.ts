@@ -1,11 +1,11 @@
 import { PATH_HOST, type PathHost, VERSION } from '@flotilla/node/internal';
 import { Command, CommanderError } from 'commander';
-import { ExitCode } from '../errors/exit-code.js';
-import { endWithTheReader } from '../output/closed-pipes.js';
-import { commandsFor, sendsChanges } from './commands.js';
-import { readValuesAlike } from './flag-values.js';
-import { reportError } from './report-error.js';
-import { separateCommand } from './trailing-command.js';
+import { commandsFor, sendsChanges } from './cli/commands.js';
+import { readValuesAlike } from './cli/flag-values.js';
+import { separateCommand } from './cli/trailing-command.js';
+import { ExitCode } from './errors/exit-code.js';
+import { reportError } from './errors/report-error.js';
+import { endWithTheReader } from './output/closed-pipes.js';
 
 /** Runs the flotilla command with its arguments; resolves with the exit code. */
 export async function runProgram(args: readonly string[]): Promise<number> {

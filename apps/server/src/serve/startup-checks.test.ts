@@ -1,7 +1,7 @@
-import { createServer, type AddressInfo } from 'node:net';
+import { type AddressInfo, createServer } from 'node:net';
 import { networkInterfaces } from 'node:os';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { checkOwnSeeds } from './own-seeds.js';
+import { checkOwnSeeds } from './startup-checks.js';
 
 /** An address of this machine that is not a loopback address; undefined without a network. */
 const outer = Object.values(networkInterfaces())

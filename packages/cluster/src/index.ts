@@ -77,12 +77,8 @@ export type {
 export type { RepairOptions, RepairResult } from './manager/admin/repair-commands.js';
 export type { MoveDispatcher } from './manager/rebalancer/move-dispatcher.js';
 export type { GroupTotals, NodeLoad } from './manager/rebalancer/node-load.js';
-export {
-  RebalancerLoop,
-  type RebalancerLoopOptions,
-  type RebalancerMetrics,
-  type SweepOptions,
-} from './manager/rebalancer/rebalancer-loop.js';
+export { RebalancerLoop } from './manager/rebalancer/rebalancer-loop.js';
+export type { RebalancerLoopOptions, RebalancerMetrics, SweepOptions } from './manager/rebalancer/sweeper.js';
 export type { RebalancerParts, ReplaceRebalancerParts } from './manager/rebalancer/rebalancer.js';
 export type { PlannedSplit, SplitThresholds } from './manager/rebalancer/split-plan.js';
 export type { SweepReport } from './manager/rebalancer/sweep-report.js';

@@ -16,6 +16,8 @@ import { answerRequests } from './member-handlers.js';
 import { memberDataPlane } from './member-data-plane.js';
 import { ReplicaKeeper } from './placement/replica-keeper.js';
 import { CLUSTER_LEVEL, levelOutlook } from './metadata/cluster-level.js';
+import type { Pass } from './control/reconcile-loop.js';
+import { MetadataPulls } from './metadata/metadata-pulls.js';
 import { MetadataReplica } from './metadata/metadata-replica.js';
 import { MetadataSaves } from './metadata/metadata-saves.js';
 import { ReadinessLatch } from './metadata/readiness-latch.js';
@@ -36,10 +38,10 @@ export class ClusterMember {
   readonly peers: Peers;
   readonly #options: ClusterMemberOptions;
   readonly #metadataSaves: MetadataSaves;
+  readonly #pulls: MetadataPulls;
   readonly #expiry: SessionExpiry;
   readonly #latch = new ReadinessLatch();
   readonly #abort = new AbortController();
-  #reacting = false;
   #ready = false;
   #stopping: Promise<void> | undefined;
 
@@ -47,7 +49,7 @@ export class ClusterMember {
     const { runtime, config, nodeId, view, links, requests, held } = options;
     const stopping = this.#abort.signal;
     this.#options = options;
-    this.#metadataSaves = new MetadataSaves(options.runtime, {
+    this.#metadataSaves = new MetadataSaves({
       // `#saving` reports a failure. What a full disk refused is saved with the next change.
       save: (state) => void this.#saving(options.catalog.saveMetadata(state)).catch(() => undefined),
       offer: (state) => options.catalog.offerMetadata(state),
@@ -73,7 +75,18 @@ export class ClusterMember {
       save: (changed) => this.#saving(options.catalog.saveGroups(changed)),
       failed: (error) => this.#catalogFailed(error),
     });
-    this.control = new ControlPlane({ ...options, replica, groups, firstSnapshots, replicas, peers, stopping });
+    this.#pulls = new MetadataPulls({ runtime, view, groups, peers, replicaPatienceMs: config.electionTimeoutMs });
+    const isReady = (): boolean => this.#ready;
+    this.control = new ControlPlane({
+      ...options,
+      replica,
+      groups,
+      firstSnapshots,
+      replicas,
+      peers,
+      stopping,
+      isReady,
+    });
     const { metadata, leaders, commands, decisions, rebalancer } = this.control;
     const { loads, sizes } = rebalancer;
     this.admin = {
@@ -109,11 +122,11 @@ export class ClusterMember {
       },
       alive: (node) => {
         this.data.groups.hostAlive(node);
-        this.control.peerAlive(node);
+        this.control.loop.wake({ kind: 'peer-alive', node });
       },
       beat: (node, { clusterEpoch, topologyVersion, routingVersion }) => {
         epoch.observe(clusterEpoch);
-        this.control.pulls.heard(node, topologyVersion, routingVersion);
+        this.#pulls.heard(node, topologyVersion, routingVersion);
         if (this.control.isUpToDate(node, topologyVersion, routingVersion)) this.replicas.viewConfirmed();
       },
     });
@@ -144,11 +157,7 @@ export class ClusterMember {
   async start(): Promise<void> {
     const { view, links, config, epoch, held } = this.#options;
     const { groups } = this.data;
-    view.watch((state, previous) => {
-      epoch.observe(state.epoch);
-      this.control.decided(state, previous);
-      this.#reactSoon();
-    });
+    view.watch((state) => epoch.observe(state.epoch));
     await this.data.start(held);
     this.replicas.start();
     if (foundingEntry(view.state) !== undefined) groups.campaignAll();
@@ -160,7 +169,7 @@ export class ClusterMember {
       if (hostEpoch !== undefined) this.peerConnected(id, hostEpoch);
     }
     this.liveness.start();
-    this.control.start();
+    this.control.start([(pass) => this.#metadataSaves.reconcile(pass), (pass) => this.#followMetadata(pass)]);
     if (!groups.hasGroup(METADATA_GROUP)) return this.#becomeReady();
     // A restored snapshot was applied too, and nothing may follow it for long.
     if (groups.status(METADATA_GROUP).appliedIndex > 0) this.#latch.open();
@@ -177,7 +186,6 @@ export class ClusterMember {
     this.#abort.abort(nodeStops());
     this.#metadataSaves.flush();
     this.liveness.stop();
-    this.control.stop();
     this.#expiry[Symbol.dispose]();
     await this.data.stop();
     await this.replicas.stop();
@@ -196,36 +204,21 @@ export class ClusterMember {
     if (this.#ready || this.#isStopped) return;
     this.#ready = true;
     this.#options.ready();
-    this.control.introduce();
+    this.control.loop.wake();
   }
 
-  // The cluster changed
-
-  /** Changes arrive during a turn of the loop. They are handled together in a later turn. */
-  #reactSoon(): void {
-    if (this.#reacting || this.#isStopped) return;
-    this.#reacting = true;
-    this.#options.runtime.nextTurn(() => {
-      this.#reacting = false;
-      if (!this.#isStopped) this.#react();
-    });
-  }
-
-  #react(): void {
-    const { view, links } = this.#options;
-    this.#metadataSaves.changed(view.state);
+  /** Brings links, promotions and local replicas in line with new metadata. */
+  #followMetadata(pass: Pass): void {
+    if (!pass.changes.some(({ kind }) => kind === 'metadata')) return;
     const expulsion = this.#expulsion();
     if (expulsion !== undefined) {
       this.#options.failed(expulsion);
       return;
     }
-    links.setPeers(this.peers.all());
+    this.#options.links.setPeers(this.peers.all());
     this.data.reconsiderPromotions();
     this.replicas.reconcile();
-    this.control.changed();
-    if (!this.#ready) return;
-    this.#options.ready();
-    this.control.introduce();
+    if (this.#ready) this.#options.ready();
   }
 
   /** Why this node is not a member any more; undefined: it is one. */

@@ -50,7 +50,7 @@ import type {
   SplitOptions,
   SplitResult,
 } from './admin/manual-moves.js';
-import type { SweepOptions } from './rebalancer/rebalancer-loop.js';
+import type { SweepOptions } from './rebalancer/sweeper.js';
 import type { SweepReport } from './rebalancer/sweep-report.js';
 import type { RepairOptions, RepairResult } from './admin/repair-commands.js';
 import type { StateMachine } from '../host/state-machine.js';

@@ -26,10 +26,11 @@ export function answerRequests(member: ClusterMember, options: ClusterMemberOpti
   requests.handle(JOIN, (request, from, signal) => joins.join(request, from, signal));
   requests.handle(FORWARD_JOIN, (request, from, signal) => joins.forward(request, from, signal));
   requests.handle(FORWARDED_JOIN, (join, from, signal) => joins.joinForwarded(join, from, signal));
-  control.rebalancer.answer(requests);
   requests.handle(METADATA_PULL, () => Promise.resolve(view.state));
   requests.handle(LEADER_ANNOUNCEMENT, async (led, from) => {
-    control.announcements.heard(from.node, led);
+    for (const { group, term } of led) {
+      if (control.leaders.hints.learn(group, from.node, term)) control.loop.wake({ kind: 'leader', group });
+    }
     return undefined;
   });
   requests.handle(QUOTA_REPORT, async (report, from) => {
@@ -55,7 +56,7 @@ export function answerRequests(member: ClusterMember, options: ClusterMemberOpti
 }
 
 function joinServer(member: ClusterMember, { runtime, requests, view }: ClusterMemberOptions): JoinServer {
-  const { leaders, metadata, placement, rebalancer } = member.control;
+  const { leaders, metadata, loop, rebalancer } = member.control;
   return new JoinServer({
     runtime,
     view,
@@ -74,6 +75,6 @@ function joinServer(member: ClusterMember, { runtime, requests, view }: ClusterM
           ? Promise.reject(redirect(leaders))
           : requests.call(leader, FORWARDED_JOIN, join, { timeoutMs: FORWARDED_JOIN_TIMEOUT_MS, signal }),
       ),
-    place: () => placement.kick(),
+    place: () => loop.wake(),
   });
 }

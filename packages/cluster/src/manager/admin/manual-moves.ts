@@ -26,7 +26,7 @@ import type { LoadProvider } from '../rebalancer/load-provider.js';
 import { placementEntry } from '../rebalancer/move-dispatcher.js';
 import { inputOfLoads, withShare } from '../rebalancer/node-facts.js';
 import { type NodeLoad, totalsOn } from '../rebalancer/node-load.js';
-import { checkRebalanceLevel } from '../rebalancer/rebalancer-loop.js';
+import { checkRebalanceLevel } from '../rebalancer/sweeper.js';
 import { isReplicated, REPLICATION_FACTOR_LEVEL, replicationFactorEntry } from '../rebalancer/replication-factor.js';
 import type { VshardSizes } from '../rebalancer/vshard-sizes.js';
 

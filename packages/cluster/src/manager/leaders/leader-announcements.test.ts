@@ -1,20 +1,22 @@
 import { VirtualWorld } from '@flotilla/runtime/virtual';
 import { expect, test } from 'vitest';
-import { LeaderAnnouncements, type LeaderAnnouncementsOptions } from './leader-announcements.js';
+import type { ControlContext } from '../control/control-context.js';
+import { ReconcileLoop } from '../control/reconcile-loop.js';
+import { announceLeaders } from './leader-announcements.js';
 
 test('a leader repeats its announcement until it stops', async () => {
   const world = new VirtualWorld();
   const led = [{ group: 1, term: 6 }];
   const told: unknown[] = [];
-  const announcements = new LeaderAnnouncements({
-    runtime: world.createRuntime(),
-    repeatMs: 1_000,
+  const announcements = announceLeaders({
+    config: { electionTimeoutMs: 10 },
     groups: { led: () => led },
     peers: { connected: () => [2], call: async (_node: number, _kind: unknown, body: unknown) => told.push(body) },
-  } as unknown as LeaderAnnouncementsOptions);
-  announcements.start();
+  } as unknown as ControlContext);
+  const stopping = new AbortController();
+  new ReconcileLoop(world.createRuntime()).run([announcements], stopping.signal);
   await world.advance(2_500);
-  announcements.stop();
+  stopping.abort();
   await world.advance(5_000);
   expect(told).toEqual([led, led]);
 });

@@ -1,6 +1,7 @@
 import { EMPTY_TOPOLOGY, initialRoutingTable, type NodeState, withNode } from '@flotilla/routing';
 import { VirtualWorld } from '@flotilla/runtime/virtual';
 import { expect, test } from 'vitest';
+import { ReconcileLoop } from '../control/reconcile-loop.js';
 import { EMPTY_METADATA, type MetadataState } from '../metadata/metadata-state.js';
 import { LeaderBalancer } from './leader-balancer.js';
 
@@ -22,12 +23,13 @@ function stateOf(dataGroups: number, states: readonly NodeState[]): MetadataStat
   return { ...EMPTY_METADATA, topology, routing: initialRoutingTable({ nodes, dataGroups, replicationFactor: 3 }) };
 }
 
-/** Moves who leads each group at once; 0: nobody does. */
-function newBalancer(world: VirtualWorld, state: MetadataState, leaders: Map<number, number>): LeaderBalancer {
-  return new LeaderBalancer({
-    runtime: world.createRuntime(),
+/** A running balancer whose transfers change `leaders` at once; 0: the group has no leader. */
+function startBalancer(world: VirtualWorld, state: MetadataState, leaders: Map<number, number>): LeaderBalancer {
+  const runtime = world.createRuntime();
+  const balancer = new LeaderBalancer({
+    runtime,
     nodeId: 1,
-    timing: { intervalMs: 500, quietMs: 1_000, penaltyMs: 5_000 },
+    electionTimeoutMs: 500,
     metadata: { state, acting: true, propose: () => Promise.reject(new Error('nothing is proposed')) },
     leaders: { leaderOf: (group) => (leaders.get(group) === 0 ? undefined : leaders.get(group)) },
     mayLead: () => true,
@@ -37,16 +39,16 @@ function newBalancer(world: VirtualWorld, state: MetadataState, leaders: Map<num
       },
     },
   });
+  new ReconcileLoop(runtime).run([(pass) => balancer.reconcile(pass)], new AbortController().signal);
+  return balancer;
 }
 
 /** Leads all groups from node 1, but one that has no leader, and gives who leads them in the end. */
 async function balanced(state: MetadataState, leaderless: number): Promise<Map<number, number>> {
   const world = new VirtualWorld({ seed: 1 });
   const leaders = new Map([...state.routing.groups.keys()].map((group) => [group, group === leaderless ? 0 : 1]));
-  const balancer = newBalancer(world, state, leaders);
-  balancer.start();
+  startBalancer(world, state, leaders);
   await world.advance(30_000);
-  balancer.stop();
   return leaders;
 }
 
@@ -64,8 +66,7 @@ test('nor from leaving a node that is being drained', async () => {
 test('a busy leader changes places with a quiet one where the numbers are even, once for each weighing', async () => {
   const world = new VirtualWorld({ seed: 1 });
   const leaders = new Map([1, 2, 3, 4].map((group) => [group, group <= 2 ? 1 : 2]));
-  const balancer = newBalancer(world, stateOf(4, ['active', 'active']), leaders);
-  balancer.start();
+  const balancer = startBalancer(world, stateOf(4, ['active', 'active']), leaders);
   await world.advance(5_000);
   expect([...leaders.values()]).toEqual([1, 1, 2, 2]);
   const loads = new Map([
@@ -81,5 +82,17 @@ test('a busy leader changes places with a quiet one where the numbers are even, 
   balancer.weigh(new Map([...loads].map(([group, load]) => [group, 1_000 - load])));
   await world.advance(5_000);
   expect([...leaders.values()]).toEqual([2, 1, 2, 1]);
-  balancer.stop();
+});
+
+test('a leader that was chosen by load hands over at once when it must leave its group', async () => {
+  const world = new VirtualWorld();
+  const state = stateOf(4, ['active', 'active', 'active']);
+  const targets = new Map(state.routing.groups);
+  const leaders = new Map([1, 1, 1, 2, 3].entries());
+  startBalancer(world, { ...state, targets }, leaders).weigh(new Map([1, 2].map((group) => [group, 500])));
+  await world.advance(2_500);
+  expect(leaders.get(1)).toBe(3);
+  targets.set(1, { ...targets.get(1)!, voters: [1, 2] });
+  await world.advance(2_500);
+  expect(leaders.get(1)).not.toBe(3);
 });

@@ -6,28 +6,19 @@ import {
   planLeaderTransfers,
   planLoadExchange,
 } from '@flotilla/routing';
-import type { Runtime, Timer } from '@flotilla/runtime';
+import type { Runtime } from '@flotilla/runtime';
+import type { Change, Pass } from '../control/reconcile-loop.js';
 import type { MetadataState } from '../metadata/metadata-state.js';
 import type { KnownLeaders } from './known-leaders.js';
 import type { MetadataAuthority } from '../metadata/metadata-group.js';
 import { dataGroups } from '../placement/placement-step.js';
 import type { ReplicaCommands } from '../placement/replica-commands.js';
 
-/** Pace of the balancer (ms). */
-export interface BalancerTiming {
-  /** Between two looks, and after a transfer. */
-  readonly intervalMs: number;
-  /** Balancing pauses this long after any leader change, so that it does not interfere with a failover. */
-  readonly quietMs: number;
-  /** How long a group is left alone after a failed transfer. */
-  readonly penaltyMs: number;
-}
-
 /** Options for a `LeaderBalancer`. */
 export interface LeaderBalancerOptions {
   readonly runtime: Runtime;
   readonly nodeId: number;
-  readonly timing: BalancerTiming;
+  readonly electionTimeoutMs: number;
   readonly metadata: MetadataAuthority;
   readonly leaders: Pick<KnownLeaders, 'leaderOf'>;
   /** Whether a node, this one included, is alive and about to stay. */
@@ -37,77 +28,62 @@ export interface LeaderBalancerOptions {
 
 /** Maximum number of concurrent transfers. */
 const TRANSFERS_MAX = 2;
+/** Election timeouts that balancing pauses after a change in the cluster, so that it does not disturb a failover. */
+const QUIET_ELECTIONS = 2;
+/** Election timeouts that a group is left alone after a failed transfer. */
+const PENALTY_ELECTIONS = 10;
 /** A group whose leader moved by load keeps the new one for this long (ms). */
 const LOAD_REST_MS = 300_000;
 /** Time after a transfer until all nodes know the new leader (ms). */
 const SETTLING_MS = 50;
 
 /**
- * Spreads leadership of data groups evenly within one over the nodes that may lead, then takes busy groups off a node
- * that is asked for much more than others, and off nodes that are being drained, by a few transfers at a time, while
- * this node leads group 0. It waits until no group changed its leader for a while. A group that has none is left alone
- * and holds up no other.
+ * While this node leads group 0, spreads the leaders of data groups evenly over the nodes that may lead, which takes
+ * them off draining nodes. Then it moves busy groups off a node with much more load than the others. It runs a few
+ * transfers at a time, once the cluster has been quiet for a while. A group without a leader delays no other.
  */
 export class LeaderBalancer {
   readonly #options: LeaderBalancerOptions;
-  readonly #underWay = new Set<number>();
+  /** Groups with a transfer in progress, and when it counts as settled. */
+  readonly #underWay = new Map<number, number>();
   /** Until when a group is left alone because its transfer failed. */
   readonly #penalised = new Map<number, number>();
   /** Until when a group keeps a leader that it got by load. */
   readonly #resting = new Map<number, number>();
   #loads: ReadonlyMap<number, number> | undefined;
-  #changedAtMs = 0;
-  #timer: Timer | undefined;
+  #quietFromMs: number | undefined;
 
   constructor(options: LeaderBalancerOptions) {
     this.#options = options;
   }
 
-  start(): void {
-    this.#changedAtMs = this.#options.runtime.now();
-    this.#arm();
-  }
-
-  stop(): void {
-    this.#timer?.cancel();
-    this.#timer = undefined;
-  }
-
-  /** A node connected or left, or the cluster changed otherwise. */
-  changed(): void {
-    this.#changedAtMs = this.#options.runtime.now();
-  }
-
-  /** A group got another leader. Changes that this balancer made do not delay it. */
-  leaderChanged(group: number): void {
-    if (!this.#underWay.has(group)) this.changed();
-  }
-
-  /**
-   * What each data group asks of its leader now, in requests a second. It is good for one exchange of leaders, once
-   * they are even in number.
-   */
+  /** Takes the requests per second of each data group. They are used for one exchange, once the counts are even. */
   weigh(loads: ReadonlyMap<number, number>): void {
     this.#loads = loads;
   }
 
-  #arm(): void {
-    this.#timer = this.#options.runtime.setTimer(this.#options.timing.intervalMs, () => {
-      this.#arm();
-      this.#look();
-    });
-  }
-
-  #look(): void {
-    const { runtime, timing, metadata } = this.#options;
-    if (this.#timer === undefined || !metadata.acting || runtime.now() - this.#changedAtMs < timing.quietMs) return;
-    this.#drainOwnMetadata();
+  reconcile(pass: Pass): void {
+    const { metadata, electionTimeoutMs } = this.#options;
+    if (this.#quietFromMs === undefined || pass.changes.some((change) => this.#disturbs(change))) {
+      this.#quietFromMs = pass.nowMs + QUIET_ELECTIONS * electionTimeoutMs;
+    }
+    for (const [group, settledMs] of this.#underWay) if (pass.isDue(settledMs)) this.#underWay.delete(group);
+    if (!metadata.acting || !pass.isDue(this.#quietFromMs)) return;
+    // Loads, penalties and hints change without a wake.
+    pass.runAt(pass.nowMs + electionTimeoutMs);
     const eligible = this.#eligible();
+    this.#start(pass, this.#offDrainingSelf(eligible));
     const groups = this.#groups();
     const movable = groups.filter((led) => this.#isMovable(led));
     const even = planLeaderTransfers(movable, { eligible, transfersMax: TRANSFERS_MAX - this.#underWay.size });
-    const planned = even.length > 0 ? even : this.#byLoad(groups, eligible);
-    for (const { group, from, to } of planned) if (!this.#underWay.has(group)) void this.#move(group, from, to);
+    this.#start(pass, even.length > 0 ? even : this.#byLoad(groups, eligible));
+  }
+
+  /** The balancer's own transfers do not delay it, and neither does a node that never votes. */
+  #disturbs(change: Change): boolean {
+    if (change.kind === 'leader') return !this.#underWay.has(change.group);
+    if (change.kind !== 'peer-alive' && change.kind !== 'peer-dead') return change.kind === 'metadata';
+    return this.#options.metadata.state.topology.nodes.get(change.node)?.voter !== false;
   }
 
   /** A leader that must leave its group does not rest, since a move or drain waits for it. */
@@ -148,28 +124,30 @@ export class LeaderBalancer {
     return new Set(active.filter(mayLead));
   }
 
-  /** A drained node that leads group 0 itself gives that up too, last of all. */
-  #drainOwnMetadata(): void {
+  /** If this node is draining, it also gives up the leadership of group 0. */
+  #offDrainingSelf(eligible: ReadonlySet<number>): readonly LeaderTransfer[] {
     const { nodeId, metadata } = this.#options;
     const { topology, routing } = metadata.state;
-    const placement = routing.groups.get(METADATA_GROUP);
-    if (topology.nodes.get(nodeId)?.state !== 'draining' || placement === undefined) return;
-    const eligible = this.#eligible();
-    const to = placement.voters.find((voter) => eligible.has(voter));
-    if (to !== undefined && !this.#underWay.has(METADATA_GROUP)) void this.#move(METADATA_GROUP, nodeId, to);
+    if (topology.nodes.get(nodeId)?.state !== 'draining') return [];
+    const to = routing.groups.get(METADATA_GROUP)?.voters.find((voter) => eligible.has(voter));
+    return to === undefined ? [] : [{ group: METADATA_GROUP, from: nodeId, to }];
   }
 
-  async #move(group: number, from: number, to: number): Promise<void> {
-    this.#underWay.add(group);
-    try {
-      await this.#options.commands.transferLeadership(from, group, to);
-    } catch {
-      this.#penalised.set(group, this.#options.runtime.now() + this.#options.timing.penaltyMs);
+  #start(pass: Pass, transfers: readonly LeaderTransfer[]): void {
+    for (const transfer of transfers) {
+      if (!this.#underWay.has(transfer.group)) pass.start(`transfer ${transfer.group}`, () => this.#transfer(transfer));
     }
-    this.#options.runtime.setTimer(SETTLING_MS, () => {
-      this.#underWay.delete(group);
-      this.#look();
-    });
+  }
+
+  async #transfer({ group, from, to }: LeaderTransfer): Promise<void> {
+    const { runtime, commands, electionTimeoutMs } = this.#options;
+    this.#underWay.set(group, Infinity);
+    try {
+      await commands.transferLeadership(from, group, to);
+    } catch {
+      this.#penalised.set(group, runtime.now() + PENALTY_ELECTIONS * electionTimeoutMs);
+    }
+    this.#underWay.set(group, runtime.now() + SETTLING_MS);
   }
 }
 

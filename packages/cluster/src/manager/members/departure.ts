@@ -5,6 +5,7 @@ import type { MetadataState } from '../metadata/metadata-state.js';
 import { beforeDrain, type DecidingLeader, reachableNodes } from './drain-changes.js';
 import type { WaitOptions } from '../../host/group-set/hosted-groups.js';
 import type { MemberCommand, MemberDecision } from '../member-requests.js';
+import { raiseLevelWithout } from './level-raiser.js';
 import { placementInput } from '../placement/placement-input.js';
 import { isQuorumHeard } from '../placement/quorum-kept.js';
 
@@ -65,7 +66,7 @@ async function departAtFirstLevel(
   leader: DecidingLeader,
   wait: WaitOptions,
 ): Promise<MemberDecision> {
-  const { metadata, levels } = leader;
+  const { metadata } = leader;
   const reachable = reachableNodes(leader);
   const drain = (counted: readonly number[]): Promise<MemberDecision> =>
     metadata.proposeAsLeader(
@@ -80,7 +81,7 @@ async function departAtFirstLevel(
     return decisionOf(await drain([...reachable, ...excused].toSorted((a, b) => a - b)));
   }
   planWithout(node, leader);
-  const heldBackBy = await levels.raiseWithout(node, DEPARTURE_LEVEL);
+  const heldBackBy = await raiseLevelWithout(leader, node, DEPARTURE_LEVEL);
   if (heldBackBy.length > 0) throw needsUpgrade(node, outcome, heldBackBy);
   const targets = planWithout(node, leader);
   const { version } = metadata.state.topology;

@@ -5,7 +5,6 @@ import type { WaitOptions } from '../../host/group-set/hosted-groups.js';
 import type { MetadataGroup } from '../metadata/metadata-group.js';
 import type { Peers } from '../peers.js';
 import type { NodeFacts } from '../placement/placement-input.js';
-import type { LevelRaiser } from './level-raiser.js';
 import type { MemberDecision } from '../member-requests.js';
 
 /** The cluster level that calling off or redirecting a drain needs. */
@@ -15,7 +14,6 @@ export const DRAIN_CHANGES_LEVEL = 2;
 export interface DecidingLeader {
   readonly metadata: MetadataGroup;
   readonly peers: Peers;
-  readonly levels: LevelRaiser;
   /** Asks the nodes. */
   readonly facts: () => Promise<NodeFacts>;
 }

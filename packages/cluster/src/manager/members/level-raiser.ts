@@ -1,32 +1,16 @@
-import type { Runtime, Timer } from '@flotilla/runtime';
+import type { ControlContext } from '../control/control-context.js';
+import type { Step } from '../control/reconcile-loop.js';
 import { levelOutlook } from '../metadata/cluster-level.js';
-import type { Peers } from '../peers.js';
-import type { MetadataAuthority } from '../metadata/metadata-group.js';
 
+/** Election timeouts between two checks of the levels that the members understand. */
+const CHECK_ELECTIONS = 30;
 /** The epoch of a cluster's first leader. */
 const FIRST_EPOCH = 1;
 /** The level of the first release that could restore a cluster. It is also that of leases. */
 const RESTORED_LEVEL = 2;
 
-/** Options for a `LevelRaiser`. */
-export interface LevelRaiserOptions {
-  readonly runtime: Runtime;
-  /** Time between two looks (ms). */
-  readonly intervalMs: number;
-  /** The same while the cluster has its first leader. */
-  readonly foundingIntervalMs: number;
-  /** Canonical addresses of the founding nodes. */
-  readonly seeds: readonly string[];
-  /** Whether the cluster was made from a backup. */
-  readonly isRestored: boolean;
-  /** The highest level that this node takes part in. */
-  readonly levelMax: number;
-  readonly metadata: MetadataAuthority;
-  readonly peers: Peers;
-}
-
 /**
- * Raises the cluster level while this node leads group 0, once two looks in a row found that every member understands
+ * Raises the cluster level while this node leads group 0, once two checks in a row found that every member understands
  * the next one. The time between them leaves room to start nodes of two releases together, and to go back when an
  * upgrade goes wrong at once.
  *
@@ -34,94 +18,89 @@ export interface LevelRaiserOptions {
  * all understand it. If a seed stays away for one interval, the usual rule applies. A restored cluster reaches
  * `RESTORED_LEVEL` without its seeds, because the clients of its predecessor are waiting for their locks.
  *
- * Each new leader commits the level once more. A replica that ran an earlier release when the level rose ignored it,
- * and learns it so.
+ * Each new leader commits the level once more, because a replica that ran an earlier release when the level rose has
+ * ignored it.
  */
-export class LevelRaiser {
-  readonly #options: LevelRaiserOptions;
-  #timer: Timer | undefined;
-  /** What the last look found, and in which epoch; 0: nothing. */
-  #found = { epoch: 0, level: 0 };
-  /** The epoch in which this node committed the level. */
-  #committedIn = 0;
-  /** How long this node has waited for seeds as the first leader (ms). */
-  #waitedMs = 0;
+export function raiseClusterLevel({ config, metadata, peers }: ControlContext, isRestored: boolean): Step {
+  const { electionTimeoutMs, maxClusterLevel } = config;
+  const intervalMs = CHECK_ELECTIONS * electionTimeoutMs;
+  const founders = serversAmongSeeds(config);
+  let nextCheck: { readonly atMs: number; readonly isFounding: boolean } | undefined;
+  let lastFound = { epoch: 0, level: 0 };
+  /** The epoch in which this node last committed the level. */
+  let committedIn = 0;
+  /** How long this node has waited for seeds as the first leader. */
+  let waitedMs = 0;
 
-  constructor(options: LevelRaiserOptions) {
-    this.#options = options;
+  function understoodLevel(wanted: number): number {
+    return levelOutlook(metadata.state.topology, wanted, (node) => peers.understoodLevelOf(node)).level;
   }
 
-  start(): void {
-    const { runtime, intervalMs, foundingIntervalMs } = this.#options;
-    const isFounding = this.#isFounding();
-    this.#timer = runtime.setTimer(isFounding ? foundingIntervalMs : intervalMs, () => {
-      this.start();
-      void (isFounding ? this.#lookAtSeeds() : this.#look());
-    });
-  }
-
-  /** Whether the cluster has its first leader, and is not at the level yet. */
-  #isFounding(): boolean {
-    const { epoch, level } = this.#options.metadata.state;
-    return epoch <= FIRST_EPOCH && level < this.#options.levelMax && this.#waitedMs < this.#options.intervalMs;
-  }
-
-  async #lookAtSeeds(): Promise<void> {
-    const { metadata, levelMax, seeds, isRestored, peers } = this.#options;
+  /** The level that a new cluster commits now, if any. */
+  function foundingLevel(): number | undefined {
     const { epoch, topology, level: present } = metadata.state;
-    if (!metadata.acting || epoch !== FIRST_EPOCH) return;
-    this.#waitedMs += this.#options.foundingIntervalMs;
-    // Counted, since a seed may be another name for a member's address.
-    const isComplete = topology.nodes.size >= seeds.length;
-    if (!isComplete && !isRestored) return;
-    const wanted = isComplete ? levelMax : Math.min(levelMax, RESTORED_LEVEL);
-    const { level } = levelOutlook(topology, wanted, (node) => peers.understoodLevelOf(node));
-    if (level > present) await this.#commit(level);
+    if (epoch !== FIRST_EPOCH) return undefined;
+    waitedMs += electionTimeoutMs;
+    // Members are counted and not matched, since a seed may be another name for a member's address.
+    const isComplete = topology.nodes.size >= founders;
+    if (!isComplete && !isRestored) return undefined;
+    const level = understoodLevel(isComplete ? maxClusterLevel : Math.min(maxClusterLevel, RESTORED_LEVEL));
+    return level > present ? level : undefined;
   }
 
-  stop(): void {
-    this.#timer?.cancel();
+  /** The level that an established cluster commits now, if any. */
+  function steadyLevel(): number | undefined {
+    const { epoch, level: present } = metadata.state;
+    const level = Math.max(present, understoodLevel(maxClusterLevel));
+    const isSteady = lastFound.epoch === epoch && lastFound.level === level;
+    lastFound = { epoch, level };
+    return !isSteady || level === 1 || (level === present && committedIn === epoch) ? undefined : level;
   }
 
-  /**
-   * Raises the level at once if only this node holds it back, which is about to leave. A running voter still counts: the
-   * new level would stop it before it has handed over its groups.
-   * @returns the nodes that hold it back; none: the cluster is at the level
-   */
-  async raiseWithout(leaving: number, wanted: number): Promise<readonly number[]> {
-    const { metadata, peers } = this.#options;
-    const { topology, routing, level } = metadata.state;
-    if (level >= wanted) return [];
-    const isNeeded =
-      peers.isReachable(leaving) && [...routing.groups.values()].some(({ voters }) => voters.includes(leaving));
-    const understoodBy = (node: number): number | undefined =>
-      node === leaving && !isNeeded ? wanted : peers.understoodLevelOf(node);
-    const outlook = levelOutlook(topology, wanted, understoodBy);
-    if (outlook.heldBackBy.length === 0)
-      await metadata.propose({ kind: 'level', level: wanted, nodes: topology.nodes.size });
-    return outlook.heldBackBy;
-  }
-
-  async #look(): Promise<void> {
-    const { metadata, levelMax, peers } = this.#options;
-    if (!metadata.acting) return;
-    const { epoch, topology, level: present } = metadata.state;
-    const outlook = levelOutlook(topology, levelMax, (node) => peers.understoodLevelOf(node));
-    const level = Math.max(present, outlook.level);
-    const isSteady = this.#found.epoch === epoch && this.#found.level === level;
-    this.#found = { epoch, level };
-    if (!isSteady || level === 1 || (level === present && this.#committedIn === epoch)) return;
-    await this.#commit(level);
-  }
-
-  async #commit(level: number): Promise<void> {
-    const { metadata } = this.#options;
+  /** After a failure, the next check tries again. */
+  async function commit(level: number): Promise<void> {
     const { epoch, topology } = metadata.state;
-    try {
-      await metadata.propose({ kind: 'level', level, nodes: topology.nodes.size });
-      this.#committedIn = epoch;
-    } catch {
-      // The next look tries again.
-    }
+    await metadata.propose({ kind: 'level', level, nodes: topology.nodes.size });
+    committedIn = epoch;
   }
+
+  return (pass) => {
+    if (nextCheck !== undefined && !pass.isDue(nextCheck.atMs)) return;
+    const check = nextCheck;
+    const { epoch, level: present } = metadata.state;
+    const isFounding = epoch <= FIRST_EPOCH && present < maxClusterLevel && waitedMs < intervalMs;
+    nextCheck = { atMs: pass.nowMs + (isFounding ? electionTimeoutMs : intervalMs), isFounding };
+    pass.runAt(nextCheck.atMs);
+    if (check === undefined || !metadata.acting) return;
+    const level = check.isFounding ? foundingLevel() : steadyLevel();
+    if (level !== undefined) pass.start('commit', () => commit(level));
+  };
+}
+
+/** Several seeds may be addresses of this node. They count as one. */
+function serversAmongSeeds({ seeds, listen, advertise = [] }: ControlContext['config']): number {
+  const others = seeds.filter((seed) => !listen.includes(seed) && !advertise.includes(seed)).length;
+  return others < seeds.length ? others + 1 : others;
+}
+
+/**
+ * Raises the level at once if only a leaving node holds it back. A running voter still counts: the new level would stop
+ * it before it has handed over its groups.
+ *
+ * @returns The nodes that hold the level back; none if the cluster has reached it
+ */
+export async function raiseLevelWithout(
+  { metadata, peers }: Pick<ControlContext, 'metadata' | 'peers'>,
+  leaving: number,
+  wanted: number,
+): Promise<readonly number[]> {
+  const { topology, routing, level } = metadata.state;
+  if (level >= wanted) return [];
+  const isNeeded =
+    peers.isReachable(leaving) && [...routing.groups.values()].some(({ voters }) => voters.includes(leaving));
+  const understoodBy = (node: number): number | undefined =>
+    node === leaving && !isNeeded ? wanted : peers.understoodLevelOf(node);
+  const { heldBackBy } = levelOutlook(topology, wanted, understoodBy);
+  if (heldBackBy.length === 0) await metadata.propose({ kind: 'level', level: wanted, nodes: topology.nodes.size });
+  return heldBackBy;
 }

@@ -1,26 +1,20 @@
 import { toFlotillaError } from '@flotilla/errors';
 import { METADATA_GROUP, type NodeInfo } from '@flotilla/routing';
-import { delay, type Runtime } from '@flotilla/runtime';
-import type { PeerEvent } from '../../host/peers/peer-network.js';
-import type { Peers } from '../peers.js';
+import type { ControlContext } from '../control/control-context.js';
+import type { Step } from '../control/reconcile-loop.js';
 import type { TopologyChange } from '../metadata/cluster-change.js';
-import type { MetadataGroup } from '../metadata/metadata-group.js';
 
-/** Options for an `Introduction`. */
-export interface IntroductionOptions {
-  readonly runtime: Runtime;
-  readonly incarnation: string;
-  /** What this node advertises. */
-  readonly addresses: readonly string[];
-  readonly metadata: MetadataGroup;
-  readonly peers: Peers;
-  readonly onEvent: (event: PeerEvent) => void;
-  /** The node stops. */
-  readonly signal: AbortSignal;
-}
-
-/** Wait before this node tells the cluster about itself again (ms). */
+/** Minimum time between two proposals (ms). */
 const RETRY_MS = 300;
+
+/** This node, as it should appear in the topology. */
+export interface Registration {
+  readonly incarnation: string;
+  /** The advertised addresses. */
+  readonly addresses: readonly string[];
+  /** Whether this node serves. It registers only then. */
+  readonly isReady: () => boolean;
+}
 
 /**
  * Keeps this node's state and addresses in group 0 up to date.
@@ -28,53 +22,39 @@ const RETRY_MS = 300;
  * An address belongs to the node that claimed it last. That may have been this very server, started without its disk.
  * This node reclaims the address only if the other is gone. Otherwise the two would compete forever.
  */
-export class Introduction {
-  readonly #options: IntroductionOptions;
-  #running = false;
-  #hasClaimed = false;
+export function registerNode(context: ControlContext, { incarnation, addresses, isReady }: Registration): Step {
+  const { runtime, metadata, peers, onEvent, stopping } = context;
+  let hasClaimed = false;
+  let nextProposalMs = -Infinity;
 
-  constructor(options: IntroductionOptions) {
-    this.#options = options;
+  function isAddressInUse(): boolean {
+    const isHolder = (other: NodeInfo): boolean =>
+      other.id !== peers.nodeId && other.addresses.some((address) => addresses.includes(address));
+    return [...metadata.state.topology.nodes.values()].some((other) => isHolder(other) && peers.isReachable(other.id));
   }
 
-  /** This node serves, or the cluster changed. */
-  async check(): Promise<void> {
-    if (this.#running) return;
-    this.#running = true;
-    const { runtime, metadata, onEvent, signal } = this.#options;
-    while (!signal.aborted) {
-      const change = this.#due();
-      if (change === undefined) break;
-      try {
-        await metadata.propose({ kind: 'topology', change }, { signal });
-      } catch (error) {
-        if (signal.aborted) break;
-        onEvent({ name: 'rpc.failed', group: METADATA_GROUP, peer: 0, error: toFlotillaError(error).message });
-      }
-      await delay(runtime, RETRY_MS, signal).catch(() => {
-        // The node stops: the loop ends.
-      });
-    }
-    this.#running = false;
-  }
-
-  /** The change that group 0 still lacks, if any. */
-  #due(): TopologyChange | undefined {
-    const { incarnation, addresses, metadata, peers } = this.#options;
+  function missingChange(): TopologyChange | undefined {
     const self = metadata.state.topology.nodes.get(peers.nodeId);
     if (self === undefined) return undefined;
-    if (self.addresses.join() !== addresses.join() && this.#mayClaim()) {
+    if (self.addresses.join() !== addresses.join() && !(hasClaimed && isAddressInUse())) {
       return { kind: 'admit', request: { ...self, addresses }, learnerOf: [] };
     }
-    this.#hasClaimed = true;
+    hasClaimed = true;
     return self.state === 'joining' ? { kind: 'activate', node: self.id, incarnation } : undefined;
   }
 
-  #mayClaim(): boolean {
-    if (!this.#hasClaimed) return true;
-    const { addresses, metadata, peers } = this.#options;
-    const isHolder = (other: NodeInfo): boolean =>
-      other.id !== peers.nodeId && other.addresses.some((address) => addresses.includes(address));
-    return ![...metadata.state.topology.nodes.values()].some((other) => isHolder(other) && peers.isReachable(other.id));
+  async function propose(change: TopologyChange): Promise<void> {
+    try {
+      await metadata.propose({ kind: 'topology', change }, { signal: stopping });
+    } catch (error) {
+      const { message } = toFlotillaError(error);
+      if (!stopping.aborted) onEvent({ name: 'rpc.failed', group: METADATA_GROUP, peer: 0, error: message });
+    }
+    nextProposalMs = runtime.now() + RETRY_MS;
   }
+
+  return (pass) => {
+    const change = isReady() ? missingChange() : undefined;
+    if (change !== undefined && pass.isDue(nextProposalMs)) pass.start('register', () => propose(change));
+  };
 }

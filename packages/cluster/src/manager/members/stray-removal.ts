@@ -1,27 +1,15 @@
 import { isFlotillaError } from '@flotilla/errors';
 import { type ClusterTopology, type NodeInfo, nodesInState } from '@flotilla/routing';
-import type { Runtime, Timer } from '@flotilla/runtime';
+import type { ControlContext } from '../control/control-context.js';
+import type { Pass } from '../control/reconcile-loop.js';
 import type { MetadataState } from '../metadata/metadata-state.js';
-import type { Peers } from '../peers.js';
 import { DRAIN_CHANGES_LEVEL } from './drain-changes.js';
 import type { MemberDecisions } from './member-decisions.js';
-import type { MembershipEvent } from '../placement/membership-event.js';
-import type { MetadataAuthority } from '../metadata/metadata-group.js';
 
-/** Options for `StrayRemoval`. */
-export interface StrayRemovalOptions {
-  readonly runtime: Runtime;
-  /** Interval between attempts to remove a stray (ms). */
-  readonly intervalMs: number;
-  /** How long a server has to come back with its disk before its newer node takes over (ms). */
-  readonly graceMs: number;
-  /** Whether a stray that votes is replaced. */
-  readonly replacesVoters: boolean;
-  readonly metadata: MetadataAuthority;
-  readonly peers: Peers;
-  readonly decisions: MemberDecisions;
-  readonly onEvent: (event: MembershipEvent) => void;
-}
+/** Election timeouts between two attempts to remove a stray. */
+const INTERVAL_ELECTIONS = 6;
+/** Election timeouts in which a server that started without its disk can return with it. */
+const GRACE_ELECTIONS = 30;
 
 interface Stray {
   /** The addresses that it had; empty if this node did not see it lose them. */
@@ -31,7 +19,7 @@ interface Stray {
 }
 
 /**
- * Takes strays out of the cluster while this node leads group 0. A server that starts without its disk joins as another
+ * Removes strays from the cluster while this node leads group 0. A server that starts without its disk joins as another
  * node at the same address. Its former node is then a stray: it has no address, and no process. If the server comes
  * back with its disk, the older node takes its address back, and the newer one is the stray.
  *
@@ -39,16 +27,19 @@ interface Stray {
  * member sees how a stray lost its address. After a restart of all of them, a stray is known only by its name.
  */
 export class StrayRemoval {
-  readonly #options: StrayRemovalOptions;
+  readonly #context: ControlContext;
+  readonly #decisions: MemberDecisions;
   readonly #strays = new Map<number, Stray>();
-  #timer: Timer | undefined;
-  #stopped = false;
+  #nextAttemptMs: number | undefined;
 
-  constructor(options: StrayRemovalOptions) {
-    this.#options = options;
+  constructor(context: ControlContext, decisions: MemberDecisions) {
+    this.#context = context;
+    this.#decisions = decisions;
+    // Not left to the next pass: a sweep must never see a new node without the stray whose address it took.
+    context.view.watch((state, previous) => this.#track(state, previous));
   }
 
-  /** Strays that will be taken out without anybody's help, as far as is known. */
+  /** Strays that are expected to be removed automatically. */
   get due(): number[] {
     return [...this.#strays].flatMap(([node, stray]) =>
       !stray.isRefused && this.#successorOf(node, stray) !== undefined ? node : [],
@@ -60,16 +51,26 @@ export class StrayRemoval {
    * whatever was moved to such a node is lost.
    */
   get provisional(): number[] {
-    const { topology } = this.#options.metadata.state;
+    const { topology } = this.#context.metadata.state;
     return [...this.#strays].flatMap(([node, { addresses }]) => {
       const info = topology.nodes.get(node);
       return info !== undefined && this.#votes(node) ? (ownerOf(topology, info, addresses) ?? []) : [];
     });
   }
 
-  /** The cluster changed. */
-  changed({ topology }: MetadataState, { topology: previous }: MetadataState): void {
-    const sinceMs = this.#options.runtime.now();
+  reconcile(pass: Pass): void {
+    if (this.#strays.size === 0 || pass.isRunning('remove')) {
+      this.#nextAttemptMs = undefined;
+      return;
+    }
+    this.#nextAttemptMs ??= pass.nowMs + INTERVAL_ELECTIONS * this.#context.config.electionTimeoutMs;
+    if (!pass.isDue(this.#nextAttemptMs)) return;
+    this.#nextAttemptMs = undefined;
+    pass.start('remove', () => this.#removeExpired());
+  }
+
+  #track({ topology }: MetadataState, { topology: previous }: MetadataState): void {
+    const sinceMs = this.#context.runtime.now();
     for (const node of topology.nodes.values()) {
       const { id, state } = node;
       if (node.addresses.length > 0 || state === 'draining' || state === 'decommissioned') this.#strays.delete(id);
@@ -79,42 +80,28 @@ export class StrayRemoval {
           this.#strays.set(id, { addresses, sinceMs, isRefused: false });
       }
     }
-    if (this.#strays.size > 0) this.#arm();
   }
 
-  stop(): void {
-    this.#stopped = true;
-    this.#timer?.cancel();
-  }
-
-  #arm(): void {
-    if (this.#stopped) return;
-    this.#timer ??= this.#options.runtime.setTimer(this.#options.intervalMs, () => {
-      this.#timer = undefined;
-      void this.#look();
-    });
-  }
-
-  async #look(): Promise<void> {
-    const { runtime, graceMs, metadata, onEvent } = this.#options;
+  async #removeExpired(): Promise<void> {
+    const { runtime, config, metadata, onEvent } = this.#context;
+    const graceMs = Math.min(GRACE_ELECTIONS * config.electionTimeoutMs, config.replaceDeadAfterMs || Infinity);
     for (const [node, stray] of this.#strays) {
       const owner = metadata.acting ? this.#successorOf(node, stray) : undefined;
       const isEmpty = owner !== undefined && owner < node && !this.#votes(node);
       if (owner === undefined || (!isEmpty && runtime.now() - stray.sinceMs < graceMs)) continue;
       try {
-        await this.#takeOut(node, owner);
+        await this.#remove(node, owner);
         onEvent({ name: 'member.stray_removed', node, owner });
       } catch (error) {
-        // The next look tries again.
+        // The next attempt tries again.
         stray.isRefused = isFlotillaError(error) && !['NotLeader', 'NotReady'].includes(error.code);
       }
     }
-    if (this.#strays.size > 0) this.#arm();
   }
 
-  async #takeOut(node: number, replacement: number): Promise<void> {
-    const { decisions, metadata } = this.#options;
-    const { level, topology } = metadata.state;
+  async #remove(node: number, replacement: number): Promise<void> {
+    const decisions = this.#decisions;
+    const { level, topology } = this.#context.metadata.state;
     // The server came back with its disk while the stray was replacing it.
     const isBack = replacement < node && topology.nodes.get(replacement)?.state === 'draining';
     if (isBack && level >= DRAIN_CHANGES_LEVEL) await decisions.decideHere({ kind: 'keep', node: replacement });
@@ -132,17 +119,17 @@ export class StrayRemoval {
 
   /** The running node that has taken over from a stray; undefined while the stray has to stay. */
   #successorOf(node: number, { addresses }: Stray): number | undefined {
-    const { metadata, peers, replacesVoters } = this.#options;
+    const { metadata, peers, config } = this.#context;
     const { topology } = metadata.state;
     const info = topology.nodes.get(node);
     const isRunning = (id: number): boolean => id === peers.nodeId || peers.isAlive(id);
     const owner = info === undefined ? undefined : ownerOf(topology, info, addresses);
     if (owner === undefined || !isRunning(owner) || isRunning(node) || peers.isReachable(node)) return undefined;
-    return replacesVoters || !this.#votes(node) ? owner : undefined;
+    return config.replaceDeadAfterMs > 0 || !this.#votes(node) ? owner : undefined;
   }
 
   #votes(node: number): boolean {
-    return [...this.#options.metadata.state.routing.groups.values()].some(({ voters }) => voters.includes(node));
+    return [...this.#context.metadata.state.routing.groups.values()].some(({ voters }) => voters.includes(node));
   }
 }
 

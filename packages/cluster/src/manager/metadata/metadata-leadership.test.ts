@@ -3,16 +3,19 @@ import { Role } from '@flotilla/raft-core';
 import { VirtualWorld } from '@flotilla/runtime/virtual';
 import { expect, test } from 'vitest';
 import type { ProposalSink } from '../../host/group/completion-sink.js';
+import { ReconcileLoop } from '../control/reconcile-loop.js';
 import { MetadataLeadership } from './metadata-leadership.js';
 import { EMPTY_METADATA } from './metadata-state.js';
 
 /** A leader of group 0 whose proposals are refused by `refusal` for one virtual second; how many it made. */
 async function proposalsRefusedWith(refusal: FlotillaError<ErrorCode>): Promise<number> {
   const world = new VirtualWorld();
+  const loop = new ReconcileLoop(world.createRuntime());
+  const stopping = new AbortController().signal;
   let proposals = 0;
   const leadership = new MetadataLeadership({
     nodeId: 1,
-    runtime: world.createRuntime(),
+    stopping,
     groups: {
       submit: (_group: number, _command: Uint8Array, sink: ProposalSink, slot: number) => {
         proposals++;
@@ -21,9 +24,10 @@ async function proposalsRefusedWith(refusal: FlotillaError<ErrorCode>): Promise<
     },
     applied: { state: EMPTY_METADATA },
     founding: undefined,
-    changed: () => undefined,
+    wake: () => loop.wake(),
     onEvent: () => undefined,
   });
+  loop.run([(pass) => leadership.reconcile(pass)], stopping);
   leadership.leaderChanged({ group: 0, leader: 1, term: 3, role: Role.Leader });
   await world.advance(1_000);
   return proposals;

@@ -1,10 +1,10 @@
 import type { ErrorCode, FlotillaError } from '@flotilla/errors';
 import { Role } from '@flotilla/raft-core';
-import type { Runtime } from '@flotilla/runtime';
 import { METADATA_GROUP } from '@flotilla/routing';
+import type { HostedGroups } from '../../host/group-set/hosted-groups.js';
 import type { ProposalSink } from '../../host/group/completion-sink.js';
 import type { LeaderChange } from '../../host/group/group-status.js';
-import type { HostedGroups } from '../../host/group-set/hosted-groups.js';
+import type { Pass } from '../control/reconcile-loop.js';
 import type { EpochEvent } from './epoch-event.js';
 import { encodeMetadataEntry, type MetadataEntry } from './metadata-entry.js';
 import type { MetadataState } from './metadata-state.js';
@@ -12,14 +12,14 @@ import type { MetadataState } from './metadata-state.js';
 /** Options for `MetadataLeadership`. */
 export interface MetadataLeadershipOptions {
   readonly nodeId: number;
-  readonly runtime: Runtime;
   readonly groups: Pick<HostedGroups, 'submit'>;
   /** What group 0 has applied on this node. */
   readonly applied: { readonly state: MetadataState };
   /** What this node founds the cluster with, where it does; proposed until the state has it. */
   readonly founding: (MetadataEntry & { readonly kind: 'found' }) | undefined;
-  /** `acting` changed. */
-  readonly changed: () => void;
+  readonly stopping: AbortSignal;
+  /** Wakes the reconcile loop. */
+  readonly wake: () => void;
   readonly onEvent: (event: EpochEvent) => void;
 }
 
@@ -48,22 +48,19 @@ export class MetadataLeadership {
    */
   #term = 0;
   #acting = false;
-  #stopped = false;
+  /** A proposal that failed in this term, and when it is retried. */
+  #retry: { dueMs?: number } | undefined;
 
   constructor(options: MetadataLeadershipOptions) {
     this.#options = options;
-    const failed = (term: number, error: FlotillaError): void => this.#retry(term, error);
+    const failed = (term: number, error: FlotillaError): void => this.#onFailed(term, error);
     this.#bumped = { applied: (term) => this.#onBumped(term), failed };
     this.#founded = { applied: (term) => this.#onFounded(term), failed };
   }
 
   /** Whether this node leads group 0 and may act as its leader: its epoch bump and the founding are applied. */
   get acting(): boolean {
-    return this.#acting && !this.#stopped;
-  }
-
-  stop(): void {
-    this.#stopped = true;
+    return this.#acting && !this.#options.stopping.aborted;
   }
 
   /** Leader, term or role of group 0 changed on this node. */
@@ -71,8 +68,16 @@ export class MetadataLeadership {
     const term = change.role === Role.Leader ? change.term : 0;
     if (term === this.#term) return;
     this.#term = term;
+    this.#retry = undefined;
     this.#setActing(false);
     if (term !== 0) this.#propose({ kind: 'epoch-bump', node: this.#options.nodeId }, this.#bumped);
+  }
+
+  /** Retries a failed proposal, starting with the bump. A bump that was proposed twice in a term counts once. */
+  reconcile(pass: Pass): void {
+    if (this.#retry === undefined || this.#acting || !pass.isDue((this.#retry.dueMs ??= pass.nowMs + RETRY_MS))) return;
+    this.#retry = undefined;
+    this.#propose({ kind: 'epoch-bump', node: this.#options.nodeId }, this.#bumped);
   }
 
   #propose(entry: MetadataEntry, sink: ProposalSink): void {
@@ -91,18 +96,15 @@ export class MetadataLeadership {
     if (term === this.#term) this.#setActing(this.#options.applied.state.clusterId !== undefined);
   }
 
-  /** A bump that was proposed twice in a term counts once. */
-  #retry(term: number, { code }: FlotillaError): void {
-    if (FINAL.has(code)) return;
-    this.#options.runtime.setTimer(RETRY_MS, () => {
-      if (term !== this.#term || this.#acting) return;
-      this.#propose({ kind: 'epoch-bump', node: this.#options.nodeId }, this.#bumped);
-    });
+  #onFailed(term: number, { code }: FlotillaError): void {
+    if (FINAL.has(code) || term !== this.#term) return;
+    this.#retry = {};
+    this.#options.wake();
   }
 
   #setActing(acting: boolean): void {
     if (acting === this.#acting) return;
     this.#acting = acting;
-    this.#options.changed();
+    this.#options.wake();
   }
 }

@@ -1,4 +1,4 @@
-import type { Runtime, Timer } from '@flotilla/runtime';
+import type { Pass } from '../control/reconcile-loop.js';
 import type { MetadataState } from './metadata-state.js';
 
 /** The longest time that a change of placement waits for its save, in ms. */
@@ -16,29 +16,29 @@ export interface MetadataStore {
  * them to reach group 0. Other changes share a save: one move has several, and the syncs of each would delay the log.
  */
 export class MetadataSaves {
-  readonly #runtime: Runtime;
   readonly #store: MetadataStore;
   #saved: MetadataState | undefined;
   #unsaved: MetadataState | undefined;
-  #timer: Timer | undefined;
+  #dueMs = Infinity;
 
-  constructor(runtime: Runtime, store: MetadataStore) {
-    this.#runtime = runtime;
+  constructor(store: MetadataStore) {
     this.#store = store;
   }
 
-  changed(state: MetadataState): void {
-    this.#unsaved = state;
-    if (state.topology.version !== this.#saved?.topology.version || state.level !== this.#saved.level)
-      return this.flush();
-    this.#store.offer(state);
-    this.#timer ??= this.#runtime.setTimer(SAVE_DELAY_MS, () => this.flush());
+  reconcile(pass: Pass): void {
+    const state = pass.changes.findLast((change) => change.kind === 'metadata')?.state;
+    if (state !== undefined) {
+      const isUrgent = state.topology.version !== this.#saved?.topology.version || state.level !== this.#saved.level;
+      this.#unsaved = state;
+      this.#dueMs = Math.min(this.#dueMs, pass.nowMs + (isUrgent ? 0 : SAVE_DELAY_MS));
+      if (!isUrgent) this.#store.offer(state);
+    }
+    if (pass.isDue(this.#dueMs)) this.flush();
   }
 
   /** Starts the save that is waiting, if any. */
   flush(): void {
-    this.#timer?.cancel();
-    this.#timer = undefined;
+    this.#dueMs = Infinity;
     if (this.#unsaved === undefined) return;
     this.#saved = this.#unsaved;
     this.#unsaved = undefined;

@@ -4,7 +4,7 @@ import { LIFECYCLE_PHASES, type LifecycleState } from '../lifecycle/lifecycle-st
 import { oneHot } from '../lifecycle/lifecycle.js';
 import type { LinkReport } from '../../host/peers/peer-link.js';
 import { LOOP_ERROR_KINDS, type LoopMetrics } from '../../host/raft-loop/loop-metrics.js';
-import type { RebalancerMetrics } from '../rebalancer/rebalancer-loop.js';
+import type { RebalancerMetrics } from '../rebalancer/sweeper.js';
 import type { ClusterEvent, ClusterEventName } from './cluster-event.js';
 import { histogramSamples } from './histogram-samples.js';
 import type { MetricSample, MetricsRegistry } from './metrics-registry.js';

@@ -1,6 +1,7 @@
 import { EMPTY_TOPOLOGY, type GroupPlacement, initialRoutingTable, withNode } from '@flotilla/routing';
 import { VirtualWorld } from '@flotilla/runtime/virtual';
 import { expect, test } from 'vitest';
+import { ReconcileLoop } from '../control/reconcile-loop.js';
 import { EMPTY_METADATA, type MetadataState } from '../metadata/metadata-state.js';
 import { PlacementDriver } from './placement-driver.js';
 
@@ -12,7 +13,8 @@ function unchangedState(): MetadataState {
       id,
       name: undefined,
       addresses: [],
-      state: 'active',
+      // Moves to a joining node are not paced.
+      state: id === 4 ? 'joining' : 'active',
       incarnation: String(id).repeat(16),
       voter: true,
       versions: { min: 1, max: 1 },
@@ -32,13 +34,12 @@ function unchangedState(): MetadataState {
   };
 }
 
-test('groups that are kicked while both are busy do not do the same steps over and over, until group 0 has heard of them', async () => {
+test('a wake while two groups are busy repeats the steps of each only once', async () => {
   const world = new VirtualWorld({ seed: 1, eventsPerInstantMax: 10_000 });
   const runtime = world.createRuntime();
   const state = unchangedState();
   let changes = 0;
   const driver = new PlacementDriver({
-    runtime,
     metadata: { state, acting: true, propose: () => Promise.reject(new Error('nothing is proposed')) },
     leaders: { leaderOf: () => 1, learnLeader: () => undefined },
     peers: { isReachable: () => true },
@@ -53,12 +54,11 @@ test('groups that are kicked while both are busy do not do the same steps over a
       },
     },
   });
-  driver.kick();
-  await world.step();
-  driver.kick();
+  const loop = new ReconcileLoop(runtime);
+  loop.run([(pass) => driver.reconcile(pass)], new AbortController().signal);
+  loop.wake();
   await world.advance(1_000);
-  driver.stop();
-  // Each group did its step, and once more for the kick that found it at work.
+  // Each group did its step, and once more for the wake that came while it was busy.
   expect(changes).toBe(4);
 });
 
@@ -69,7 +69,6 @@ test.each([
   const world = new VirtualWorld({ seed: 1 });
   const changed: number[] = [];
   const driver = new PlacementDriver({
-    runtime: world.createRuntime(),
     metadata: {
       state: unchangedState(),
       acting: true,
@@ -86,9 +85,8 @@ test.each([
       },
     },
   });
-  driver.kick();
+  new ReconcileLoop(world.createRuntime()).run([(pass) => driver.reconcile(pass)], new AbortController().signal);
   await world.advance(1_000);
-  driver.stop();
   expect(changed).toContain(2);
   expect(changed).not.toContain(1);
 });

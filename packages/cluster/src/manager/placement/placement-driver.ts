@@ -1,24 +1,22 @@
 import { isFlotillaError } from '@flotilla/errors';
 import { nodesInState } from '@flotilla/routing';
-import type { Runtime, Timer } from '@flotilla/runtime';
-import type { KnownLeaders } from '../leaders/known-leaders.js';
+import type { Pass } from '../control/reconcile-loop.js';
+import { type LeaderFinder, leaderUnknown } from '../leaders/through-leader.js';
 import type { MetadataAuthority } from '../metadata/metadata-group.js';
-import { isEmptied, type PlacementStep, placementSteps } from './placement-step.js';
 import type { Peers } from '../peers.js';
 import { MovePace } from './move-pace.js';
+import { isEmptied, type PlacementStep, placementSteps } from './placement-step.js';
 import type { ReplicaCommands } from './replica-commands.js';
 
 /** Options for a `PlacementDriver`. */
 export interface PlacementDriverOptions {
-  readonly runtime: Runtime;
   readonly metadata: MetadataAuthority;
-  readonly leaders: Pick<KnownLeaders, 'leaderOf' | 'learnLeader'>;
-  /** A step that needs a node waits until it is reachable; `kick` says so. */
+  readonly leaders: Pick<LeaderFinder, 'leaderOf' | 'learnLeader'>;
   readonly peers: Pick<Peers, 'isReachable'>;
   readonly commands: Pick<ReplicaCommands, 'openReplica' | 'changeMembership'>;
 }
 
-/** Wait before what failed is tried again, unless something changes sooner (ms). */
+/** Delay before a failed or paced move is tried again (ms). */
 const RETRY_MS = 300;
 
 /**
@@ -28,87 +26,50 @@ const RETRY_MS = 300;
 export class PlacementDriver {
   readonly pace: MovePace = new MovePace();
   readonly #options: PlacementDriverOptions;
-  readonly #busy = new Set<number>();
-  /** Replicas that were opened at this node's word, as `group/incarnation/node`: once is enough. */
+  /** Replicas that this node has had opened, as `group/incarnation/node`. */
   readonly #opened = new Set<string>();
-  /** Groups that were kicked while busy. */
-  readonly #again = new Set<number>();
-  #retry: Timer | undefined;
-  #scheduled = false;
-  #stopped = false;
 
   constructor(options: PlacementDriverOptions) {
     this.#options = options;
   }
 
-  /** Call after a change of the metadata, a leader or a connection. */
-  kick(): void {
-    if (this.#scheduled || this.#stopped) return;
-    this.#scheduled = true;
-    this.#options.runtime.nextTurn(() => {
-      this.#scheduled = false;
-      this.#look();
-    });
-  }
-
-  /** A node is back. It may have restarted, and dropped a replica that its old view did not explain. */
-  nodeReturned(node: number): void {
-    for (const key of this.#opened) if (key.endsWith(`/${node}`)) this.#opened.delete(key);
-    this.kick();
-  }
-
-  stop(): void {
-    this.#stopped = true;
-    this.#retry?.cancel();
-  }
-
-  #look(): void {
+  reconcile(pass: Pass): void {
+    for (const change of pass.changes) if (change.kind === 'peer-alive') this.#forgetReplicasOn(change.node);
     const { metadata } = this.#options;
-    if (this.#stopped || !metadata.acting) return;
+    if (!metadata.acting) return;
     const { state } = metadata;
-    if (state.splits.length > 0) this.pace.splitRuns(this.#options.runtime.now());
-    for (const group of state.targets.keys()) this.#lookAt(group);
-    for (const node of nodesInState(state.topology, 'draining')) {
-      if (isEmptied(state, node.id)) void this.#try(() => this.#decommission(node.id));
+    if (state.splits.length > 0) this.pace.splitRuns(pass.nowMs);
+    for (const group of state.targets.keys()) {
+      const key = `move ${group}`;
+      if (pass.isRunning(key)) continue;
+      const steps = this.#possibleSteps(group);
+      if (!this.#mayStart(group, steps, pass.nowMs)) pass.runAt(pass.nowMs + RETRY_MS);
+      else if (steps.length > 0) pass.attempt(key, RETRY_MS, () => this.#runAll(steps));
+    }
+    for (const { id: node } of nodesInState(state.topology, 'draining')) {
+      if (!isEmptied(state, node)) continue;
+      pass.attempt(`decommission ${node}`, RETRY_MS, () =>
+        metadata.propose({ kind: 'topology', change: { kind: 'decommission', node } }),
+      );
     }
   }
 
-  #decommission(node: number): Promise<unknown> {
-    return this.#options.metadata.propose({ kind: 'topology', change: { kind: 'decommission', node } });
-  }
-
-  #lookAt(group: number): void {
-    if (this.#busy.has(group)) {
-      this.#again.add(group);
-      return;
-    }
-    const steps = this.#steps(group);
-    if (!this.#isDue(group, steps)) this.#retryLater();
-    else if (steps.length > 0) void this.#work(group, steps);
+  /** A node that is back may have restarted, and dropped a replica that its stale metadata did not list. */
+  #forgetReplicasOn(node: number): void {
+    for (const key of this.#opened) if (key.endsWith(`/${node}`)) this.#opened.delete(key);
   }
 
   /** Only new replicas on existing members are paced: a joining node waits for its answer. */
-  #isDue(group: number, steps: readonly PlacementStep[]): boolean {
-    const { metadata, runtime } = this.#options;
+  #mayStart(group: number, steps: readonly PlacementStep[], nowMs: number): boolean {
     if (steps.some((step) => step.kind === 'add-learner' && step.open)) {
-      return this.pace.isDue(group, metadata.state.targets.size, runtime.now());
+      return this.pace.isDue(group, this.#options.metadata.state.targets.size, nowMs);
     }
     this.pace.forget(group);
     return true;
   }
 
-  async #work(group: number, steps: readonly PlacementStep[]): Promise<void> {
-    this.#busy.add(group);
-    for (const step of steps) {
-      if (!this.#stopped && this.#options.metadata.acting) await this.#try(() => this.#step(step));
-    }
-    this.#busy.delete(group);
-    // Recheck only this group. Two groups that triggered each other would repeat their steps until group 0 learns of
-    // them.
-    if (this.#again.delete(group) && !this.#stopped && this.#options.metadata.acting) this.#lookAt(group);
-  }
-
-  #steps(group: number): readonly PlacementStep[] {
+  /** A step that opens a replica waits until its node is reachable. */
+  #possibleSteps(group: number): readonly PlacementStep[] {
     const { metadata, peers } = this.#options;
     const { state } = metadata;
     const incarnation = state.routing.groups.get(group)?.incarnation ?? 0;
@@ -119,48 +80,36 @@ export class PlacementDriver {
     });
   }
 
-  /** Does a step; failure of any kind is tried again later, from what is then known. */
-  async #try(step: () => Promise<unknown>): Promise<void> {
-    try {
-      await step();
-    } catch {
-      this.#retryLater();
+  /** Tries every step, and then throws the first error. */
+  async #runAll(steps: readonly PlacementStep[]): Promise<void> {
+    const errors: unknown[] = [];
+    for (const step of steps) {
+      if (this.#options.metadata.acting) await this.#run(step).catch((error: unknown) => errors.push(error));
     }
+    if (errors.length > 0) throw errors[0];
   }
 
-  async #step(step: PlacementStep): Promise<void> {
+  async #run(step: PlacementStep): Promise<void> {
     const { group, node } = step;
     const { metadata, leaders, commands } = this.#options;
     const { state } = metadata;
     const actual = state.routing.groups.get(group);
     const leader = leaders.leaderOf(group);
-    if (actual === undefined || leader === undefined) {
-      this.#retryLater();
-      return;
-    }
+    if (actual === undefined || leader === undefined) throw leaderUnknown(group);
     const { incarnation, voters, learners } = actual;
     if (step.kind === 'open' || (step.kind === 'add-learner' && step.open)) {
       await commands.openReplica(node, { group, incarnation, voters, learners, metadataIndex: state.index });
       this.#opened.add(replicaKey(group, incarnation, node));
     }
     if (step.kind === 'open') return;
-    const change = step.kind === 'add-learner' ? 'add-learner' : 'remove';
     try {
-      await commands.changeMembership(leader, { group, incarnation, change, node });
+      await commands.changeMembership(leader, { group, incarnation, change: step.kind, node });
     } catch (error) {
       // A late refusal must not erase what a new leader has announced meanwhile.
-      const isNews = isFlotillaError(error, 'NotLeader') && leaders.leaderOf(group) === leader;
-      if (isNews) leaders.learnLeader(group, error.details.leader);
+      const isCurrent = isFlotillaError(error, 'NotLeader') && leaders.leaderOf(group) === leader;
+      if (isCurrent) leaders.learnLeader(group, error.details.leader);
       throw error;
     }
-  }
-
-  #retryLater(): void {
-    if (this.#stopped) return;
-    this.#retry ??= this.#options.runtime.setTimer(RETRY_MS, () => {
-      this.#retry = undefined;
-      this.kick();
-    });
   }
 }
 

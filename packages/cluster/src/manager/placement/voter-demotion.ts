@@ -1,9 +1,9 @@
 import { ConfChangeType } from '@flotilla/raft-core';
 import { isSteadyVoterCount } from '@flotilla/routing';
-import type { Peers } from '../peers.js';
+import type { ControlContext } from '../control/control-context.js';
+import type { Step } from '../control/reconcile-loop.js';
 import type { MetadataState } from '../metadata/metadata-state.js';
 import { isSplitting } from '../metadata/split-changes.js';
-import type { GroupHost } from './group-host.js';
 import type { LedGroup } from './promotion-policy.js';
 import { isQuorumHeard } from './quorum-kept.js';
 
@@ -31,14 +31,17 @@ export function demotionOf(state: MetadataState, led: Omit<LedGroup, 'caughtUp' 
   return isQuorumHeard(kept, isHeard) ? demoted : undefined;
 }
 
-/**
- * Has a group that this node leads demote a voter, if there is one to be demoted. What fails is tried again when the
- * cluster changes next.
- */
-export async function demoteVoter(host: GroupHost, group: number, state: MetadataState, peers: Peers): Promise<void> {
-  const isHeard = (node: number): boolean => node === host.nodeId || peers.isAlive(node);
-  const nodeId = demotionOf(state, { group, leader: host.nodeId, conf: host.status(group).confState, isHeard });
-  if (nodeId === undefined) return;
-  const change = { kind: 'v1' as const, type: ConfChangeType.AddLearnerNode, nodeId, context: NO_CONTEXT };
-  await host.proposeConfChange(group, change).catch(() => undefined);
+/** Demotes the surplus voters of the groups that this node leads. A failure is retried when the cluster next changes. */
+export function demoteVoters({ metadata, groups, peers }: ControlContext): Step {
+  const leader = peers.nodeId;
+  const isHeard = (node: number): boolean => node === leader || peers.isAlive(node);
+  return (pass) => {
+    if (!pass.changes.some(({ kind }) => kind === 'metadata' || kind === 'peer-dead')) return;
+    for (const { group, confState } of groups.led()) {
+      const nodeId = demotionOf(metadata.state, { group, leader, conf: confState, isHeard });
+      if (nodeId === undefined) continue;
+      const change = { kind: 'v1' as const, type: ConfChangeType.AddLearnerNode, nodeId, context: NO_CONTEXT };
+      pass.start(`demote ${group}`, () => groups.proposeConfChange(group, change));
+    }
+  };
 }

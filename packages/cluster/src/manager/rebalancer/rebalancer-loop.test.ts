@@ -12,7 +12,8 @@ import { targetsOf } from '../metadata/apply-metadata.js';
 import { placed } from '../metadata/metadata-changes.js';
 import { EMPTY_METADATA, type MetadataState } from '../metadata/metadata-state.js';
 import type { NodeLoad } from './node-load.js';
-import { RebalancerLoop, type RebalancerLoopOptions } from './rebalancer-loop.js';
+import { RebalancerLoop } from './rebalancer-loop.js';
+import type { RebalancerLoopOptions } from './sweeper.js';
 import type { SweepReport } from './sweep-report.js';
 
 const INTERVAL_MS = 30_000;

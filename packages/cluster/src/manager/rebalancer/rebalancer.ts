@@ -1,14 +1,12 @@
 import { isShortOfMemory, METADATA_GROUP, type NodeMemory, votersMax } from '@flotilla/routing';
-import type { Runtime } from '@flotilla/runtime';
-import type { CheckedClusterConfig } from '../cluster-config.js';
-import type { PeerRequests } from '../../host/peers/peer-requests.js';
-import type { Peers } from '../peers.js';
+import { onAbort } from '@flotilla/runtime';
+import type { WaitOptions } from '../../host/group-set/hosted-groups.js';
+import type { ControlContext } from '../control/control-context.js';
+import type { Pass } from '../control/reconcile-loop.js';
 import type { LeaderBalancer } from '../leaders/leader-balancer.js';
-import type { MetadataAuthority } from '../metadata/metadata-group.js';
+import { type LeaderCall, redirect, serveOnLeader } from '../leaders/through-leader.js';
 import type { StrayRemoval } from '../members/stray-removal.js';
 import type { MetadataState } from '../metadata/metadata-state.js';
-import { type LeaderCall, type LeaderFinder, redirect, serveOnLeader } from '../leaders/through-leader.js';
-import type { HostedGroups, WaitOptions } from '../../host/group-set/hosted-groups.js';
 import type { ClientTraffic } from './client-traffic.js';
 import { type ElectionGate, LeaderlessGate } from './election-gate.js';
 import { AskedLoads, type LoadProvider } from './load-provider.js';
@@ -16,10 +14,9 @@ import { type MoveDispatcher, TargetDispatcher } from './move-dispatcher.js';
 import { MEMORY_REPORT_LEVEL, NODE_LOAD, NODE_LOAD_WITH_MEMORY } from './node-load.js';
 import { OwnLoad } from './own-load.js';
 import { REBALANCE, type RebalanceQuestion } from './rebalance-request.js';
-import type { RebalancerEvent } from './rebalancer-event.js';
-import { checkRebalanceLevel, RebalancerLoop, type RebalancerMetrics } from './rebalancer-loop.js';
-import type { SplitThresholds } from './split-plan.js';
+import { SweepSchedule } from './rebalancer-loop.js';
 import { SweepLog, type SweepReport } from './sweep-report.js';
+import { checkRebalanceLevel, type RebalancerLoopOptions, type RebalancerMetrics, Sweeper } from './sweeper.js';
 import { VshardSizes } from './vshard-sizes.js';
 
 /** So little data fits any server, so a joining one need not be asked for its memory first (bytes). */
@@ -38,22 +35,12 @@ export interface RebalancerParts {
 export type ReplaceRebalancerParts = (parts: RebalancerParts) => RebalancerParts;
 
 /** Options for a `Rebalancer`. */
-export interface RebalancerOptions {
-  readonly runtime: Runtime;
-  readonly config: Pick<
-    CheckedClusterConfig,
-    'label' | 'rebalanceIntervalMs' | 'replaceDeadAfterMs' | 'electionTimeoutMs' | keyof SplitThresholds
-  >;
-  readonly metadata: MetadataAuthority;
-  readonly leaders: LeaderFinder;
-  readonly peers: Peers;
-  readonly groups: HostedGroups;
+export interface RebalancerOptions extends ControlContext {
   readonly traffic: ClientTraffic;
   readonly memory: () => NodeMemory | undefined;
   readonly strays: () => Pick<StrayRemoval, 'due' | 'provisional'>;
   readonly balancer: Pick<LeaderBalancer, 'weigh'>;
-  readonly replaceParts: ReplaceRebalancerParts | undefined;
-  readonly onEvent: (event: RebalancerEvent) => void;
+  readonly rebalancerParts?: ReplaceRebalancerParts | undefined;
 }
 
 /** Moves replicas while this node leads group 0, and tells other leaders how busy this node is. */
@@ -63,16 +50,15 @@ export class Rebalancer {
   readonly sizes: VshardSizes;
   readonly #options: RebalancerOptions;
   readonly #own: OwnLoad;
-  readonly #loop: RebalancerLoop;
+  readonly #sweeper: Sweeper;
+  readonly #schedule: SweepSchedule;
   readonly #log = new SweepLog();
   readonly #askLeader: LeaderCall<RebalanceQuestion, readonly SweepReport[]>;
   /** The share of its fullest quota at which this node last asked for a sweep; 0: it has enough memory. */
   #askedAtShare = 0;
-  #stopping: AbortSignal | undefined;
 
   constructor(options: RebalancerOptions) {
-    const { runtime, config, metadata, leaders, peers, groups, balancer, traffic, memory, strays, replaceParts } =
-      options;
+    const { runtime, config, metadata, leaders, peers, groups, balancer, traffic, memory, strays } = options;
     this.#options = options;
     const own = new OwnLoad({ runtime, labels: config.label, peers, groups, traffic, memory });
     this.#own = own;
@@ -83,12 +69,12 @@ export class Rebalancer {
       gate: new LeaderlessGate(metadata, leaders, peers),
       dispatcher: new TargetDispatcher(metadata),
     };
-    this.#loop = new RebalancerLoop({
+    const sweeping: RebalancerLoopOptions = {
       runtime,
       metadata,
       leaders,
       balancer,
-      ...(replaceParts === undefined ? parts : replaceParts(parts)),
+      ...(options.rebalancerParts?.(parts) ?? parts),
       sizes: this.sizes,
       strays,
       intervalMs: config.rebalanceIntervalMs,
@@ -98,32 +84,39 @@ export class Rebalancer {
       splitBytes: config.splitBytes,
       splitRequestsPerSecond: config.splitRequestsPerSecond,
       swept: (report) => this.#swept(report),
-    });
+    };
+    this.#sweeper = new Sweeper(sweeping);
+    this.#schedule = new SweepSchedule(sweeping, this.#sweeper);
+    onAbort(options.stopping, () => (this.#sweeper.metrics.up = 0));
+    for (const kind of [NODE_LOAD, NODE_LOAD_WITH_MEMORY]) peers.handle(kind, () => Promise.resolve(own.read()));
     this.#askLeader = serveOnLeader(options, REBALANCE, (question) => this.#answerHere(question));
   }
 
   get metrics(): Readonly<RebalancerMetrics> {
-    return this.#loop.metrics;
+    return this.#sweeper.metrics;
   }
 
-  /**
-   * Sweeps from time to time until the signal is aborted, unless the configuration says that nothing moves by itself.
-   */
-  start(stopping: AbortSignal): void {
-    this.#stopping = stopping;
-    if (this.#options.config.rebalanceIntervalMs > 0) void this.#loop.run(stopping);
-  }
-
-  /** Group 0 decided something. */
-  decided({ topology }: MetadataState, previous: MetadataState): void {
+  /** Sweeps periodically and after changes, unless the configuration turns automatic moves off. */
+  reconcile(pass: Pass): void {
     const { metadata, config } = this.#options;
+    for (const change of pass.changes) {
+      if (change.kind === 'metadata') this.#handleJoins(pass, change.state, change.previous);
+      if (metadata.acting && (change.kind === 'metadata' || change.kind === 'peer-alive')) this.#schedule.request();
+    }
+    if (config.rebalanceIntervalMs === 0) return;
+    this.#sweeper.metrics.up = 1;
+    this.#schedule.reconcile(pass);
+  }
+
+  #handleJoins(pass: Pass, { topology }: MetadataState, previous: MetadataState): void {
+    const { metadata, config, stopping } = this.#options;
     for (const { id, voter, state } of topology.nodes.values()) {
       const before = previous.topology.nodes.get(id)?.state;
       if (!voter || state !== 'active' || (before !== undefined && before !== 'joining')) continue;
       if (before === undefined && !metadata.acting) continue;
-      this.#loop.joined();
-      if (before === undefined && config.rebalanceIntervalMs === 0 && this.#stopping !== undefined) {
-        void this.#loop.fillVacancies(this.#stopping);
+      this.#schedule.joined();
+      if (before === undefined && config.rebalanceIntervalMs === 0) {
+        pass.start(`join ${id}`, () => this.#sweeper.fillVacancies(stopping));
       }
     }
   }
@@ -160,11 +153,6 @@ export class Rebalancer {
       });
   }
 
-  /** The cluster changed: there may be something to move. */
-  changed(): void {
-    if (this.#options.metadata.acting) this.#loop.kick();
-  }
-
   /**
    * Has group 0's leader sweep, or tell of its sweeps. Rejects with IncompatibleVersion below cluster level 2, or as
    * `throughLeader` does.
@@ -175,17 +163,10 @@ export class Rebalancer {
     return this.#askLeader(question, wait);
   }
 
-  /** Answers other members from now on. */
-  answer(requests: PeerRequests): void {
-    this.sizes.answer(requests);
-    for (const kind of [NODE_LOAD, NODE_LOAD_WITH_MEMORY])
-      requests.handle(kind, () => Promise.resolve(this.#own.read()));
-  }
-
   async #answerHere(question: RebalanceQuestion): Promise<readonly SweepReport[]> {
     if (!this.#options.metadata.acting) throw redirect(this.#options.leaders);
     if (question === 'log') return this.#log.reports;
-    return [await this.#loop.sweepOnce({ dryRun: question === 'dry-run' })];
+    return [await this.#sweeper.sweepOnce({ dryRun: question === 'dry-run' })];
   }
 
   #swept(report: SweepReport): void {

@@ -1,9 +1,9 @@
 import { VSHARD_COUNT } from '@flotilla/routing';
 import type { Runtime } from '@flotilla/runtime';
-import { type PeerRequests, RequestId, type RequestKind } from '../../host/peers/peer-requests.js';
-import type { Peers } from '../peers.js';
-import { readIds, writeIds } from '../metadata/id-list.js';
 import type { HostedGroups } from '../../host/group-set/hosted-groups.js';
+import { RequestId, type RequestKind } from '../../host/peers/peer-requests.js';
+import { readIds, writeIds } from '../metadata/id-list.js';
+import type { Peers } from '../peers.js';
 import { MEMORY_REPORT_LEVEL, type NodeLoad, totalsOn } from './node-load.js';
 
 /** The bytes of a group by vShard; empty if its state machine cannot tell. Needs cluster level 3. */
@@ -19,7 +19,7 @@ export const VSHARD_SIZES: RequestKind<number, readonly number[]> = {
 /** Options for `VshardSizes`. */
 export interface VshardSizesOptions {
   readonly runtime: Runtime;
-  readonly peers: Pick<Peers, 'nodeId' | 'call' | 'understoodLevelOf'>;
+  readonly peers: Pick<Peers, 'nodeId' | 'call' | 'handle' | 'understoodLevelOf'>;
   readonly groups: Pick<HostedGroups, 'stateMachine'>;
 }
 
@@ -29,6 +29,7 @@ export class VshardSizes {
 
   constructor(options: VshardSizesOptions) {
     this.#options = options;
+    options.peers.handle(VSHARD_SIZES, (group, _from, signal) => this.#measure(group, signal));
   }
 
   /** Asks the node with the largest replica. Undefined: no node can tell. */
@@ -43,11 +44,6 @@ export class VshardSizes {
     const asked = node === peers.nodeId ? this.#measure(group) : peers.call(node, VSHARD_SIZES, group);
     const sizes = await asked.catch(() => []);
     return sizes.length === 0 ? undefined : sizes;
-  }
-
-  /** Answers other members from now on. */
-  answer(requests: PeerRequests): void {
-    requests.handle(VSHARD_SIZES, (group, _from, signal) => this.#measure(group, signal));
   }
 
   async #measure(group: number, signal?: AbortSignal): Promise<readonly number[]> {

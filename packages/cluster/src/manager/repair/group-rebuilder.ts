@@ -1,15 +1,15 @@
 import { toFlotillaError } from '@flotilla/errors';
 import { notReady } from '@flotilla/errors/internal';
-import { delay, type Runtime } from '@flotilla/runtime';
-import type { MetadataAuthority } from '../metadata/metadata-group.js';
-import type { ReplicaKeeper } from '../placement/replica-keeper.js';
-import type { MetadataState } from '../metadata/metadata-state.js';
-import { type GroupRepair, repairOf } from '../metadata/repair-changes.js';
-import type { HostedGroups } from '../../host/group-set/hosted-groups.js';
+import { delay } from '@flotilla/runtime';
 import type { FirstSnapshots } from '../../host/snapshot/first-snapshots.js';
-import { RecoveredSplits } from '../recovery/recovered-splits.js';
 import { onlyVoters } from '../../host/snapshot/staged-snapshot.js';
 import type { StateMachine } from '../../host/state-machine.js';
+import type { ControlContext } from '../control/control-context.js';
+import type { Pass } from '../control/reconcile-loop.js';
+import type { MetadataState } from '../metadata/metadata-state.js';
+import { type GroupRepair, repairOf } from '../metadata/repair-changes.js';
+import type { ReplicaKeeper } from '../placement/replica-keeper.js';
+import { RecoveredSplits } from '../recovery/recovered-splits.js';
 import { unappliedCommands } from './replica-survey.js';
 
 /** The steps of a repair on the node that carries it out. */
@@ -19,21 +19,15 @@ export type RepairEvent =
   | { readonly name: 'repair.deferred'; readonly group: number; readonly error: string };
 
 /** Options for a `GroupRebuilder`. */
-export interface GroupRebuilderOptions {
-  readonly runtime: Runtime;
-  readonly metadata: MetadataAuthority;
-  readonly groups: HostedGroups;
+export interface GroupRebuilderOptions extends ControlContext {
   readonly replicas: ReplicaKeeper;
   readonly firstSnapshots: FirstSnapshots;
-  readonly onEvent: (event: RepairEvent) => void;
-  /** Aborts when this node stops. */
-  readonly stopping: AbortSignal;
 }
 
 /** Wait before a step is retried (ms). */
 const RETRY_MS = 1_000;
-/** Interval between looks at an election, or at group 0 (ms). */
-const LOOK_MS = 20;
+/** Polling interval while waiting for an election or for group 0 (ms). */
+const POLL_MS = 20;
 
 /**
  * Carries out the repairs for which group 0 chose this node:
@@ -47,42 +41,23 @@ const LOOK_MS = 20;
  */
 export class GroupRebuilder {
   readonly #options: GroupRebuilderOptions;
-  #isStarted = false;
-  #isBusy = false;
 
   constructor(options: GroupRebuilderOptions) {
     this.#options = options;
   }
 
-  /** Call it when the groups of this node are open. */
-  start(): void {
-    this.#isStarted = true;
-    this.changed();
-  }
-
-  /** What this node knows of the cluster changed. */
-  changed(): void {
-    if (!this.#isStarted || this.#isBusy || this.#own().length === 0) return;
-    this.#isBusy = true;
-    this.#run().then(
-      () => {
-        this.#isBusy = false;
-        this.changed();
-      },
-      // Steps are retried until the node stops.
-      () => undefined,
-    );
-  }
-
-  /** Ascending, so parents come before their children. */
-  #own(): GroupRepair[] {
+  reconcile(pass: Pass): void {
     const { metadata, groups } = this.#options;
-    return metadata.state.repairs.filter(({ node }) => node === groups.nodeId).toSorted((a, b) => a.group - b.group);
+    // Ascending, so parents come before their children.
+    const own = metadata.state.repairs
+      .filter(({ node }) => node === groups.nodeId)
+      .toSorted((a, b) => a.group - b.group);
+    if (own.length > 0) pass.start('repair', () => this.#repair(own));
   }
 
-  async #run(): Promise<void> {
+  /** Retries each step by itself, because the rebuilt states exist only in memory. Rejects only when the node stops. */
+  async #repair(repairs: readonly GroupRepair[]): Promise<void> {
     const { metadata, groups, runtime, stopping, onEvent } = this.#options;
-    const repairs = this.#own();
     const due = repairs.filter(({ group, index }) => (groups.set.get(group)?.log.lastIndex() ?? 0) < index);
     const rebuilt = await this.#rebuild(due, metadata.state);
     // Children first: until a child is on the disk, the old replica of its parent may have the only copy of it.
@@ -95,7 +70,7 @@ export class GroupRebuilder {
       });
       onEvent({ name: 'repair.ended', group });
     }
-    while (metadata.state.index < reported) await delay(runtime, LOOK_MS, stopping);
+    while (metadata.state.index < reported) await delay(runtime, POLL_MS, stopping);
   }
 
   /** Builds the first states of the new histories in memory. Each agrees with the splits in the routing. */
@@ -158,7 +133,7 @@ export class GroupRebuilder {
   async #untilLed(group: number, index: number): Promise<void> {
     const { metadata, groups, runtime, stopping } = this.#options;
     while (groups.status(group).leader === undefined && repairOf(metadata.state, group)?.index === index) {
-      await delay(runtime, LOOK_MS, stopping);
+      await delay(runtime, POLL_MS, stopping);
     }
   }
 

@@ -1,22 +1,18 @@
 import { type GroupPlacement, parentOf } from '@flotilla/routing';
-import { delay, type Runtime } from '@flotilla/runtime';
-import type { ReplicaKeeper } from '../placement/replica-keeper.js';
+import { delay } from '@flotilla/runtime';
+import { canFork } from '../../host/session/session-state-machine.js';
+import type { FirstSnapshots } from '../../host/snapshot/first-snapshots.js';
+import type { ForkedState } from '../../host/state-machine.js';
+import type { ControlContext } from '../control/control-context.js';
 import type { MetadataState } from '../metadata/metadata-state.js';
 import { repairOf } from '../metadata/repair-changes.js';
 import { isRouted } from '../metadata/split-changes.js';
-import type { HostedGroups } from '../../host/group-set/hosted-groups.js';
-import type { FirstSnapshots } from '../../host/snapshot/first-snapshots.js';
-import { canFork } from '../../host/session/session-state-machine.js';
-import type { ForkedState } from '../../host/state-machine.js';
+import type { ReplicaKeeper } from '../placement/replica-keeper.js';
 
 /** Options for `ChildReplicas`. */
-export interface ChildReplicasOptions {
-  readonly runtime: Runtime;
-  readonly groups: HostedGroups;
+export interface ChildReplicasOptions extends ControlContext {
   readonly replicas: ReplicaKeeper;
   readonly firstSnapshots: FirstSnapshots;
-  /** Aborts when this node stops. */
-  readonly stopping: AbortSignal;
 }
 
 /** One step of a split on this node. Repeating it does no harm. */

@@ -1,22 +1,16 @@
 import { toFlotillaError } from '@flotilla/errors';
-import { parentOf } from '@flotilla/routing';
-import { delay } from '@flotilla/runtime';
-import type { MetadataAuthority } from '../metadata/metadata-group.js';
+import type { Pass } from '../control/reconcile-loop.js';
 import type { ReplicaCommands } from '../placement/replica-commands.js';
-import type { ClusterView } from '../metadata/cluster-view.js';
 import type { MetadataState, PendingSplit } from '../metadata/metadata-state.js';
-import { isRouted, isSplitting, type SplitEntry } from '../metadata/split-changes.js';
+import { isRouted, type SplitEntry } from '../metadata/split-changes.js';
 import { canFork } from '../../host/session/session-state-machine.js';
 import { encodeSplitCommand } from '../../host/split/split-command.js';
 import { ChildReplicas, type ChildReplicasOptions, type SplitStep } from './child-replicas.js';
-import { type SplitEvent, splitEvents } from './split-event.js';
+import { splitEvents } from './split-event.js';
 
 /** Options for a `SplitDriver`. */
 export interface SplitDriverOptions extends ChildReplicasOptions {
-  readonly view: ClusterView;
-  readonly metadata: MetadataAuthority;
   readonly commands: Pick<ReplicaCommands, 'catchUp'>;
-  readonly onEvent: (event: SplitEvent) => void;
 }
 
 /** Wait before a step is retried (ms). */
@@ -35,51 +29,29 @@ const RETRY_MS = 200;
 export class SplitDriver {
   readonly #options: SplitDriverOptions;
   readonly #children: ChildReplicas;
-  /** Groups with a step in flight. */
-  readonly #busy = new Set<number>();
   /** Children whose state this node has prepared. */
   readonly #prepared = new Set<number>();
-  #isScheduled = false;
 
   constructor(options: SplitDriverOptions) {
     this.#options = options;
     this.#children = new ChildReplicas(options);
   }
 
-  /** Call it when the groups of this node are open. */
-  start(): void {
-    const { view, groups, onEvent } = this.#options;
-    const moved = (group: number): void => {
-      if (isSplitting(view.state, group)) this.#kick();
-    };
-    groups.observe({ appliedTo: moved, groupStopped: moved, leaderChanged: ({ group }) => moved(group) });
-    view.watch((state, previous) => {
-      for (const event of splitEvents(state, previous)) onEvent(event);
-      const { routing } = state;
-      if ([...routing.groups.keys()].some((group) => parentOf(routing, group) !== undefined)) this.#kick();
-    });
-    this.#look();
-  }
-
-  #kick(): void {
-    if (this.#isScheduled) return;
-    this.#isScheduled = true;
-    this.#options.runtime.nextTurn(() => {
-      this.#isScheduled = false;
-      this.#look();
-    });
-  }
-
-  #look(): void {
-    const { view, stopping } = this.#options;
-    if (stopping.aborted) return;
-    const { state } = view;
+  reconcile(pass: Pass): void {
+    const { metadata, onEvent } = this.#options;
+    for (const change of pass.changes) {
+      if (change.kind === 'metadata') for (const event of splitEvents(change.state, change.previous)) onEvent(event);
+    }
+    const { state } = metadata;
     for (const placement of state.routing.groups.values()) {
-      this.#begin(placement.group, this.#children.opening(state, placement));
+      this.#attempt(pass, 'open', placement.group, this.#children.opening(state, placement));
     }
     for (const split of state.splits) {
-      this.#begin(split.parent, this.#preparation(state, split) ?? this.#parentStep(state, split));
-      this.#begin(split.child, this.#childStep(state, split));
+      const { parent, child } = split;
+      pass.runOnApply(parent);
+      this.#attempt(pass, 'prepare', parent, this.#preparation(state, split));
+      if (!pass.isRunning(`prepare ${parent}`)) this.#advanceParent(pass, state, split);
+      this.#attempt(pass, 'route', child, this.#childStep(state, split));
     }
   }
 
@@ -99,19 +71,21 @@ export class SplitDriver {
     };
   }
 
-  #parentStep(state: MetadataState, split: PendingSplit): SplitStep | undefined {
+  #advanceParent(pass: Pass, state: MetadataState, split: PendingSplit): void {
     const { groups } = this.#options;
     const { parent, child } = split;
     const group = groups.set.get(parent);
-    if (group?.isLeader !== true || !canFork(group.machine)) return undefined;
+    if (group?.isLeader !== true || !canFork(group.machine)) return;
     if (!group.machine.splits.hasChild(child)) {
-      return () => groups.proposeToGroup(parent, encodeSplitCommand({ kind: 'fork', split }));
+      this.#attempt(pass, 'fork', parent, () =>
+        groups.proposeToGroup(parent, encodeSplitCommand({ kind: 'fork', split })),
+      );
+    } else if (isRouted(state, split)) {
+      this.#attempt(pass, 'release', parent, async () => {
+        await groups.proposeToGroup(parent, encodeSplitCommand({ kind: 'release', child }));
+        await this.#report({ kind: 'split-end', child });
+      });
     }
-    if (!isRouted(state, split)) return undefined;
-    return async () => {
-      await groups.proposeToGroup(parent, encodeSplitCommand({ kind: 'release', child }));
-      await this.#report({ kind: 'split-end', child });
-    };
   }
 
   #childStep(state: MetadataState, { child }: PendingSplit): SplitStep | undefined {
@@ -124,27 +98,18 @@ export class SplitDriver {
     };
   }
 
-  /**
-   * Commits a step in group 0. If this node lags behind group 0, it pauses so that it does not repeat the step at once.
-   */
-  async #report(entry: SplitEntry): Promise<void> {
-    const { metadata, runtime, stopping } = this.#options;
-    const { index } = await metadata.propose(entry, { signal: stopping });
-    if (metadata.state.index < index) await delay(runtime, RETRY_MS, stopping);
+  #report(entry: SplitEntry): Promise<unknown> {
+    return this.#options.metadata.propose(entry, { signal: this.#options.stopping });
   }
 
-  #begin(group: number, step: SplitStep | undefined): void {
-    if (step === undefined || this.#busy.has(group)) return;
-    const { runtime, stopping, onEvent } = this.#options;
-    const lookAgain = (): void => {
-      this.#busy.delete(group);
-      this.#kick();
-    };
-    this.#busy.add(group);
-    step().then(lookAgain, (error: unknown) => {
-      if (stopping.aborted) return;
-      onEvent({ name: 'split.deferred', group, error: toFlotillaError(error).message });
-      runtime.setTimer(RETRY_MS, lookAgain);
-    });
+  #attempt(pass: Pass, name: string, group: number, step: SplitStep | undefined): void {
+    if (step === undefined) return;
+    const { stopping, onEvent } = this.#options;
+    pass.attempt(`${name} ${group}`, RETRY_MS, () =>
+      step().catch((error: unknown) => {
+        if (!stopping.aborted) onEvent({ name: 'split.deferred', group, error: toFlotillaError(error).message });
+        throw error;
+      }),
+    );
   }
 }

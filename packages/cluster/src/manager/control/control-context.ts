@@ -1,0 +1,25 @@
+import type { Runtime } from '@flotilla/runtime';
+import type { HostedGroups } from '../../host/group-set/hosted-groups.js';
+import type { CheckedClusterConfig } from '../cluster-config.js';
+import type { LeaderFinder } from '../leaders/through-leader.js';
+import type { ClusterView } from '../metadata/cluster-view.js';
+import type { MetadataAuthority } from '../metadata/metadata-group.js';
+import type { ClusterEventListener } from '../observability/cluster-event.js';
+import type { Peers } from '../peers.js';
+
+/** What the steps of the reconcile loop work with. */
+export interface ControlContext {
+  readonly runtime: Runtime;
+  readonly config: CheckedClusterConfig;
+  readonly view: ClusterView;
+  /** The wanted state, and proposals that change it. */
+  readonly metadata: MetadataAuthority;
+  /** The other members and their liveness. */
+  readonly peers: Peers;
+  /** The local replicas. */
+  readonly groups: HostedGroups;
+  readonly leaders: LeaderFinder;
+  readonly onEvent: ClusterEventListener;
+  /** Aborts when this node stops. */
+  readonly stopping: AbortSignal;
+}

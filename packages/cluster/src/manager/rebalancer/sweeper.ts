@@ -1,0 +1,274 @@
+import { FlotillaError, toFlotillaError } from '@flotilla/errors';
+import { delay, type Runtime } from '@flotilla/runtime';
+import type { LeaderBalancer } from '../leaders/leader-balancer.js';
+import type { MetadataAuthority } from '../metadata/metadata-group.js';
+import type { StrayRemoval } from '../members/stray-removal.js';
+import { isStalePlan } from '../metadata/metadata-changes.js';
+import type { MetadataState } from '../metadata/metadata-state.js';
+import type { LeaderFinder } from '../leaders/through-leader.js';
+import { Absences } from './absences.js';
+import type { ElectionGate } from './election-gate.js';
+import type { LoadProvider } from './load-provider.js';
+import { LoadRates, VshardRates } from './load-rates.js';
+import type { MoveDispatcher } from './move-dispatcher.js';
+import { planSplit, type SplitThresholds } from './split-plan.js';
+import { leaderLoads, planSweep, planVacancies, type SweepFindings } from './sweep-plan.js';
+import type { SweepReport } from './sweep-report.js';
+import type { VshardSizes } from './vshard-sizes.js';
+
+/** The cluster level from which on group 0 takes placements. */
+const REBALANCE_LEVEL = 2;
+
+/** What the loop is made of; each part can be replaced. */
+export interface RebalancerLoopOptions extends Partial<SplitThresholds> {
+  readonly runtime: Runtime;
+  readonly metadata: Pick<MetadataAuthority, 'state' | 'acting'>;
+  readonly leaders: Pick<LeaderFinder, 'leaderOf'>;
+  /** Moves leaders by what each group asks of its own. */
+  readonly balancer: Pick<LeaderBalancer, 'weigh'>;
+  readonly loads: LoadProvider;
+  readonly gate: ElectionGate;
+  readonly dispatcher: MoveDispatcher;
+  readonly sizes: Pick<VshardSizes, 'of'>;
+  readonly strays: () => Pick<StrayRemoval, 'due' | 'provisional'>;
+  /** From the end of a sweep to the next one (ms). */
+  readonly intervalMs: number;
+  /** A kick waits for this long, and all kicks of that time are one (ms). */
+  readonly kickDelayMs: number;
+  /** After `joined`, the loop waits this long for further nodes (ms, default 0). */
+  readonly joinDelayMs?: number;
+  /** A node that nobody hears for this long loses its replicas to others (ms); 0: never. */
+  readonly replaceDeadAfterMs: number;
+  /** Called after every sweep except dry runs. */
+  readonly swept: (report: SweepReport) => void;
+}
+
+/** Options for `sweepOnce`. */
+export interface SweepOptions {
+  /** Only say what would move (default false). */
+  readonly dryRun?: boolean;
+}
+
+/** Counters of the loop. */
+export interface RebalancerMetrics {
+  sweeps: number;
+  moves: number;
+  splits: number;
+  failures: number;
+  /** 1 while the loop runs, else 0. */
+  up: 0 | 1;
+  lastSweepDurationSeconds: number;
+}
+
+/** A group that moved by load stays where it is for this many intervals. */
+const COOLING_INTERVALS = 10;
+/** An unreachable node is not an obstacle if it loses its replicas within this time anyway (ms). */
+const SOON_MS = 60_000;
+/** The vShards of a large group are measured again when its size has changed by this share. */
+const REMEASURE_CHANGE = 0.1;
+
+/** What a sweep may do: everything, nothing, or only add the replicas that groups lack. */
+type SweepMode = 'all' | 'dry-run' | 'vacancies';
+
+/** Runs sweeps, one at a time. A sweep collects the load of all nodes, and starts the moves or the split that are due. */
+export class Sweeper {
+  readonly metrics: RebalancerMetrics = {
+    sweeps: 0,
+    moves: 0,
+    splits: 0,
+    failures: 0,
+    up: 0,
+    lastSweepDurationSeconds: 0,
+  };
+  readonly #options: RebalancerLoopOptions;
+  readonly #rates = new LoadRates();
+  readonly #requests: VshardRates;
+  readonly #absences = new Absences();
+  /** Until when groups that moved by load are left alone. */
+  readonly #coolingUntilMs = new Map<number, number>();
+  /** The last measurement of each large group, with its size then. */
+  readonly #sizes = new Map<number, { readonly bytes: number; readonly sizes: readonly number[] }>();
+  #epoch = 0;
+  #tail: Promise<unknown> = Promise.resolve();
+
+  constructor(options: RebalancerLoopOptions) {
+    this.#options = options;
+    this.#requests = new VshardRates(options.intervalMs);
+  }
+
+  /** Sweeps as soon as no other sweep runs. Never rejects: failures are in the report. */
+  sweepOnce({ dryRun = false }: SweepOptions = {}): Promise<SweepReport> {
+    return this.#queued(dryRun ? 'dry-run' : 'all');
+  }
+
+  /** Completes a join while the loop does not run: groups get the replicas that they lack, and nothing else moves. */
+  async fillVacancies(signal: AbortSignal): Promise<void> {
+    const { runtime, metadata, kickDelayMs, joinDelayMs = 0 } = this.#options;
+    for (let waitMs = joinDelayMs; metadata.acting; waitMs = kickDelayMs) {
+      await delay(runtime, waitMs, signal).catch(() => undefined);
+      if (signal.aborted || (await this.#queued('vacancies')).outcome === 'nothing') return;
+    }
+  }
+
+  #queued(mode: SweepMode): Promise<SweepReport> {
+    const done = this.#tail.then(() => this.#measured(mode));
+    this.#tail = done;
+    return done;
+  }
+
+  async #measured(mode: SweepMode): Promise<SweepReport> {
+    const { runtime, swept } = this.#options;
+    const startMs = runtime.now();
+    const report = await this.#sweep(mode).catch((error: unknown) => this.#failed(toFlotillaError(error)));
+    const { metrics } = this;
+    metrics.lastSweepDurationSeconds = (runtime.now() - startMs) / 1000;
+    metrics.sweeps += 1;
+    if (report.outcome === 'failed') metrics.failures += 1;
+    if (report.outcome === 'moved') metrics.moves += report.moves.length;
+    if (report.outcome === 'moved' && report.split !== undefined) metrics.splits += 1;
+    if (mode !== 'dry-run') swept(report);
+    return report;
+  }
+
+  async #sweep(mode: SweepMode): Promise<SweepReport> {
+    const dryRun = mode === 'dry-run';
+    const { runtime, metadata, leaders, balancer, loads, dispatcher } = this.#options;
+    const early = this.#refusal();
+    if (early !== undefined) return this.#report('skipped', early);
+    const answers = await loads.read();
+    // Asking took a while.
+    const late = this.#refusal();
+    if (late !== undefined) return this.#report('skipped', late);
+    const { state } = metadata;
+    const nowMs = runtime.now();
+    this.#forgetEarlierEpochs(state);
+    this.#rates.add(answers, nowMs);
+    this.#requests.add(answers, nowMs);
+    const heard = heardOf(answers);
+    this.#absences.look(state.topology.nodes.keys(), heard, nowMs);
+    const dead = this.#deadAt(nowMs);
+    const dying = [...this.#deadAt(nowMs + SOON_MS)].filter((node) => !dead.has(node) && !heard.has(node));
+    const strays = this.#options.strays();
+    const findings = {
+      state,
+      loads: answers,
+      rates: this.#rates.rates,
+      leaders: leadersOf(state, leaders),
+      dead,
+      leaving: new Set([...strays.due, ...dying]),
+      provisional: new Set(strays.provisional),
+      cooling: new Set([...this.#coolingUntilMs].filter(([, untilMs]) => untilMs > nowMs).map(([group]) => group)),
+    };
+    const { moves, remark, placement } = mode === 'vacancies' ? planVacancies(findings) : planSweep(findings);
+    if (!dryRun) balancer.weigh(leaderLoads(this.#rates.rates));
+    if (moves.length === 0) {
+      const idle = { ...this.#report('nothing', remark), placement };
+      return mode === 'vacancies' ? idle : this.#split(findings, idle, dryRun);
+    }
+    if (dryRun) return { ...this.#report('planned', remark, moves), placement };
+    await dispatcher.dispatch(moves, state);
+    for (const { group, reason } of moves) if (reason === 'load') this.#cool(group, nowMs);
+    return { ...this.#report('moved', remark, moves), placement };
+  }
+
+  /** The last resort, if no replica has to move. Returns `idle` if no split is due. */
+  async #split(findings: SweepFindings, idle: SweepReport, dryRun: boolean): Promise<SweepReport> {
+    const { dispatcher, runtime, splitBytes = 0, splitRequestsPerSecond = 0 } = this.#options;
+    const { loads } = findings;
+    const split = await planSplit({
+      ...findings,
+      requests: this.#requests.rates,
+      splitBytes,
+      splitRequestsPerSecond,
+      sizesOf: (group, bytes) => this.#sizesOf(group, bytes, loads),
+    });
+    if (split === undefined || dispatcher.split === undefined) return idle;
+    if (loads.some(({ hasOldClients }) => hasOldClients === true)) {
+      const remark = `${idle.remark}; group ${split.group} is not split while clients of release 0.1 are in use`;
+      return { ...idle, remark };
+    }
+    if (dryRun) return { ...this.#report('planned', ''), placement: 'moving', split };
+    await dispatcher.split(split);
+    this.#sizes.delete(split.group);
+    this.#cool(split.group, runtime.now());
+    return { ...this.#report('moved', ''), placement: 'moving', split };
+  }
+
+  async #sizesOf(group: number, bytes: number, loads: Loads): Promise<readonly number[] | undefined> {
+    const last = this.#sizes.get(group);
+    if (last !== undefined && Math.abs(bytes - last.bytes) < REMEASURE_CHANGE * last.bytes) return last.sizes;
+    const sizes = await this.#options.sizes.of(group, loads);
+    if (sizes !== undefined) this.#sizes.set(group, { bytes, sizes });
+    return sizes;
+  }
+
+  /** Why there is no sweep now; undefined: there may be one. */
+  #refusal(): string | undefined {
+    const { metadata, gate } = this.#options;
+    if (!metadata.acting) return 'this node does not lead group 0';
+    const { level } = metadata.state;
+    if (level < REBALANCE_LEVEL) return belowLevel(level);
+    const electing = gate.electing();
+    return electing.length === 0 ? undefined : `group ${electing.join(', ')} is electing a leader`;
+  }
+
+  /** Discards measurements from before another node led group 0. */
+  #forgetEarlierEpochs({ epoch }: MetadataState): void {
+    if (epoch === this.#epoch) return;
+    this.#epoch = epoch;
+    this.#rates.clear();
+    this.#requests.clear();
+    this.#absences.clear();
+    this.#coolingUntilMs.clear();
+    this.#sizes.clear();
+  }
+
+  #deadAt(nowMs: number): ReadonlySet<number> {
+    const { replaceDeadAfterMs } = this.#options;
+    return replaceDeadAfterMs === 0 ? new Set() : this.#absences.longerThan(replaceDeadAfterMs, nowMs);
+  }
+
+  #cool(group: number, nowMs: number): void {
+    this.#coolingUntilMs.set(group, nowMs + COOLING_INTERVALS * this.#options.intervalMs);
+  }
+
+  #failed(error: FlotillaError): SweepReport {
+    // Every step of an earlier move makes a plan stale, and kicks the next sweep. That is not a failure.
+    return isStalePlan(error)
+      ? this.#report('skipped', 'the cluster changed during the sweep')
+      : this.#report('failed', error.message);
+  }
+
+  #report(outcome: SweepReport['outcome'], remark: string, moves: SweepReport['moves'] = []): SweepReport {
+    return { at: this.#options.runtime.wallClock(), outcome, remark, moves, times: 1 };
+  }
+}
+
+type Loads = Awaited<ReturnType<LoadProvider['read']>>;
+
+/** Nodes that answered, and those that they hear. */
+function heardOf(loads: Loads): Set<number> {
+  return new Set(loads.flatMap(({ node, hears }) => [node, ...hears]));
+}
+
+function leadersOf({ routing }: MetadataState, leaders: Pick<LeaderFinder, 'leaderOf'>): Map<number, number> {
+  return new Map(
+    [...routing.groups.keys()].flatMap((group) => {
+      const leader = leaders.leaderOf(group);
+      return leader === undefined ? [] : [[group, leader]];
+    }),
+  );
+}
+
+function belowLevel(level: number): string {
+  return `the cluster is at level ${level}, and ${REBALANCE_LEVEL} is needed: upgrade all nodes first`;
+}
+
+/** @throws {FlotillaError} IncompatibleVersion */
+export function checkRebalanceLevel({ level }: MetadataState): void {
+  if (level >= REBALANCE_LEVEL) return;
+  throw new FlotillaError('IncompatibleVersion', {
+    message: belowLevel(level),
+    details: { ours: `cluster level ${REBALANCE_LEVEL}`, theirs: `cluster level ${level}` },
+  });
+}

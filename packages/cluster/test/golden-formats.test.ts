@@ -4,7 +4,7 @@ import { type Codec, decode, encode } from '@flotilla/bytes/internal';
 import { EMPTY_ROUTING_TABLE, EMPTY_TOPOLOGY, initialRoutingTable } from '@flotilla/routing';
 import type { Catalog } from '@flotilla/storage';
 import { expect, test } from 'vitest';
-import { decodeSplitCommand, encodeSplitCommand } from '../src/host/session/split-command.js';
+import { decodeSplitCommand, encodeSplitCommand } from '../src/host/split/split-command.js';
 import { PROPOSE_TO_GROUP } from '../src/host/standalone/proposal-request.js';
 import { FORWARDED_JOIN, JOIN } from '../src/manager/bootstrap/join-request.js';
 import { NodeCatalog } from '../src/manager/bootstrap/node-catalog.js';

@@ -61,6 +61,7 @@ describe('a server that starts once without its disk', () => {
     const [a, b, c] = (await world.startCluster('a', 'b', 'c')) as Three;
     await world.until(() => world.settled(3));
     await startedWithoutDisk(b, [a.address, c.address]);
+    await world.until(() => infoOf(a, 4)?.state === 'active');
     b.crash();
     await world.virtual.advance(60_000);
     expect(infoOf(a, 2)?.state).toBe('active');

@@ -6,8 +6,8 @@ import type { SimulationPlan } from './plan/simulation-plan.js';
 import { Simulation, type SimulationResult } from './simulation.js';
 import { type SimulateResult, SimulationTally } from './simulation-tally.js';
 import { minimised } from './story/minimise.js';
-import { kvSubject } from './workload/kv-subject.js';
-import type { Subject } from './workload/workload.js';
+import { kvSubject } from './subjects/kv-subject.js';
+import type { Subject } from './subjects/subject.js';
 
 /** Seeds of runs, both ends included. */
 export interface SeedRange {

@@ -17,8 +17,7 @@ import { RunJudge } from './run/run-judge.js';
 import { digestStates } from './run/digest-states.js';
 import { Story, type StoryLine } from './story/story.js';
 import type { Violation } from './violation.js';
-import { requireVerdicts } from './workload/require-verdicts.js';
-import type { Subject, Workload } from './workload/workload.js';
+import { requireVerdicts, type Subject, type Workload } from './subjects/subject.js';
 import { SimulatedCluster } from './world/simulated-cluster.js';
 
 /** What one run needs beside its plan. */

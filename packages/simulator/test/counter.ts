@@ -1,7 +1,7 @@
 import type { Command, PinnedSnapshot, StateMachine } from '@flotilla/cluster';
 import type { Model } from '@flotilla/linearizability';
-import { stateMachineSubject } from '../src/workload/state-machine-subject.js';
-import type { Subject } from '../src/workload/workload.js';
+import { stateMachineSubject } from '../src/subjects/state-machine-subject.js';
+import type { Subject } from '../src/subjects/subject.js';
 
 /** A counter: a command adds its one byte and returns the sum; a snapshot is the sum. */
 export class Counter implements StateMachine {

@@ -5,9 +5,8 @@ import { RunDriver, type Wait } from '../run/run-driver.js';
 import { RunJudge } from '../run/run-judge.js';
 import { Story, type StoryLine } from '../story/story.js';
 import type { Violation } from '../violation.js';
-import { kvSubject } from '../workload/kv-subject.js';
-import { requireVerdicts } from '../workload/require-verdicts.js';
-import type { Workload } from '../workload/workload.js';
+import { kvSubject } from '../subjects/kv-subject.js';
+import { requireVerdicts, type Workload } from '../subjects/subject.js';
 import { SimulatedCluster } from '../world/simulated-cluster.js';
 import { dutyOf, type GraphDuty, type LinkGraph } from './link-graph.js';
 

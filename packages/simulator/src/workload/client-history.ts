@@ -1,11 +1,10 @@
+import type { KeyValuePair } from '@flotilla/client';
 import type { FlotillaError } from '@flotilla/errors';
 import type { History, KeyValueInput, KeyValueOutput, Operation } from '@flotilla/linearizability';
-import { violated } from '../invariants/invariant.js';
-import type { AppliedCommands, AppliedOperation } from './applied-commands.js';
+import { unpadded } from './operation-mark.js';
 
-/** What clients ask, in the words of the checker's model. */
+/** A request, in the terms of the checker's key-value model. */
 export type ClientInput = KeyValueInput<string>;
-/** What they are answered. */
 export type ClientOutput = KeyValueOutput<string>;
 
 /** An operation that a client began. */
@@ -20,33 +19,41 @@ export interface ClientOperation {
   outcome: ClientOutcome;
 }
 
-/** `definite`: the operation was not applied and never will be. `unknown`: it may have been applied. */
-export type ClientOutcome =
-  | { readonly kind: 'open' | 'definite' | 'unknown' }
-  | { readonly kind: 'ok'; readonly output: ClientOutput; readonly returnAt: number };
-
-/** How many operations had which outcome. */
-export interface OutcomeCounts {
-  readonly ok: number;
-  readonly definite: number;
-  readonly unknown: number;
+/** An operation took effect with this output, no later than `returnAt`. */
+export interface Completion {
+  readonly output: ClientOutput;
+  readonly returnAt: number;
 }
 
-/**
- * The calls and results of all clients. Each event has a unique instant, so events at the same virtual time stay
- * ordered.
- */
+/** `definite`: the operation was not applied and never will be. `unknown`: it may have been applied. */
+export type ClientOutcome =
+  | { readonly kind: 'open' }
+  | { readonly kind: 'definite' | 'unknown'; readonly error: FlotillaError }
+  | ({ readonly kind: 'ok' } & Completion);
+
+/** Decides what became of a write that was not acknowledged. */
+export type ResolveWrite = (operation: ClientOperation) => Completion | 'not-applied' | 'indeterminate';
+
+/** Relies on what the client reported. */
+export const asReported: ResolveWrite = ({ outcome }) =>
+  outcome.kind === 'definite' ? 'not-applied' : 'indeterminate';
+
+/** The calls and results of all clients. */
 export class ClientHistory {
+  /** Returns the current instant. */
+  readonly now: () => number;
+  /** For each key, the group that last acknowledged a write of it. */
+  readonly groups: Map<string, number> = new Map();
   readonly #operations: ClientOperation[] = [];
-  #instant = 0;
   #number = 0;
 
-  /** Returns a new instant, later than all previous ones. */
-  now(): number {
-    return ++this.#instant;
+  /** Without a clock, each event gets the next integer, so events at the same virtual time stay ordered. */
+  constructor(now?: () => number) {
+    let instant = 0;
+    this.now = now ?? (() => ++instant);
   }
 
-  /** A number that no operation has. */
+  /** Returns an unused operation number. */
   nextNumber(): number {
     return ++this.#number;
   }
@@ -55,7 +62,14 @@ export class ClientHistory {
     return this.#operations;
   }
 
-  /** A client calls. Before the request leaves. */
+  /** The number of operations with each outcome. */
+  get counts(): Readonly<Record<ClientOutcome['kind'], number>> {
+    const counts = { ok: 0, definite: 0, unknown: 0, open: 0 };
+    for (const { outcome } of this.#operations) counts[outcome.kind]++;
+    return counts;
+  }
+
+  /** Records a call. Call it before the request is sent. */
   begin(process: string, number: number, input: ClientInput, kind: ClientOperation['kind']): ClientOperation {
     const outcome: ClientOutcome = { kind: 'open' };
     const operation: ClientOperation = { number, process, input, callAt: this.now(), kind, outcome };
@@ -63,65 +77,43 @@ export class ClientHistory {
     return operation;
   }
 
-  /** Its answer came. */
-  answered(operation: ClientOperation, output: ClientOutput): void {
+  succeed(operation: ClientOperation, output: ClientOutput): void {
     operation.outcome = { kind: 'ok', output, returnAt: this.now() };
   }
 
-  /** A read that came along with another operation, which began at `callAt`. */
-  sawAside(process: string, input: ClientInput, output: ClientOutput, callAt: number): void {
-    const outcome: ClientOutcome = { kind: 'ok', output, returnAt: this.now() };
+  fail(operation: ClientOperation, error: FlotillaError): void {
+    operation.outcome = { kind: error.outcome, error };
+  }
+
+  /** Records a read that began at `callAt` and has just returned, such as one key of a range. */
+  addRead(process: string, key: string, pair: KeyValuePair | undefined, callAt: number): void {
+    const outcome: ClientOutcome = { kind: 'ok', output: valueOf(pair), returnAt: this.now() };
+    const input = { type: 'get', key } as const;
     this.#operations.push({ number: this.nextNumber(), process, input, callAt, kind: 'read', outcome });
   }
 
-  /** It failed. */
-  failed(operation: ClientOperation, { outcome }: FlotillaError): void {
-    operation.outcome = { kind: outcome };
-  }
-
-  get counts(): OutcomeCounts {
-    const counts = { ok: 0, definite: 0, unknown: 0, open: 0 };
-    for (const { outcome } of this.#operations) counts[outcome.kind]++;
-    return counts;
-  }
-
-  /**
-   * The history for the checker. Once the cluster is at rest, the logs resolve unknown outcomes: such a write either
-   * took effect before it was first seen applied, or never will. Only unmarked writes stay indeterminate.
-   *
-   * @throws {InvariantViolation} if a write with a definite failure was applied
-   */
-  settled(applied: AppliedCommands): History<ClientInput, ClientOutput> {
+  /** The history for the linearizability checker. Failed reads are left out. */
+  toHistory(resolve: ResolveWrite = asReported): History<ClientInput, ClientOutput> {
     const history: Operation<ClientInput, ClientOutput>[] = [];
+    // An indeterminate operation never returns, so its client continues as a new process.
+    const renamed = new Map<string, string>();
     for (const operation of this.#operations) {
-      const { process, input, callAt, outcome, number, kind } = operation;
-      if (outcome.kind === 'ok') {
-        history.push({ process, input, callAt, output: outcome.output, returnAt: outcome.returnAt });
-        continue;
+      const { input, callAt, outcome, number, kind } = operation;
+      if (kind === 'read' && outcome.kind !== 'ok') continue;
+      const end = outcome.kind === 'ok' ? outcome : resolve(operation);
+      const process = renamed.get(operation.process) ?? operation.process;
+      if (end === 'indeterminate') {
+        history.push({ process, input, callAt, indeterminate: true });
+        renamed.set(operation.process, `${operation.process}#${number}`);
+      } else if (end !== 'not-applied') {
+        history.push({ process, input, callAt, output: end.output, returnAt: end.returnAt });
       }
-      if (kind === 'read') continue;
-      if (kind === 'unmarked') {
-        if (outcome.kind !== 'definite') history.push({ process, input, callAt, indeterminate: true });
-        continue;
-      }
-      const done = applied.find(number);
-      if (done === undefined) continue;
-      if (outcome.kind === 'definite') {
-        violated(
-          'definite-failure',
-          `operation ${number} of ${process} was said to have failed for certain, and is command ${done.index} of group ${done.group}`,
-        );
-      }
-      history.push({ process, input, callAt, output: outputOf(input, done), returnAt: done.at });
     }
     return history;
   }
 }
 
-/** What a client would have been answered. */
-function outputOf(input: ClientInput, { answer }: AppliedOperation): ClientOutput {
-  if (input.type === 'cas') return answer.kind === 'txn' && answer.succeeded;
-  if (input.type !== 'delete') return null;
-  const [first] = answer.kind === 'txn' ? answer.answers : [answer];
-  return first?.kind === 'deleteRange' && first.deleted > 0;
+/** The value of a pair in a history: without its padding, or null if the key does not exist. */
+export function valueOf(pair: KeyValuePair | undefined): string | null {
+  return pair === undefined ? null : unpadded(pair.text());
 }

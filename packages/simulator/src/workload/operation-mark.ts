@@ -2,7 +2,7 @@ import { type CompareSpec, compare } from '@flotilla/client';
 import { utf8Decode } from '@flotilla/bytes';
 import type { Command } from '@flotilla/kv/protocol';
 
-/** Above every revision, so that a comparison with it tells nothing. */
+/** Higher than every revision, so that a comparison with it is always true. */
 const MARK_BASE = 2 ** 40;
 /** Separates the content of a value from its padding. */
 const PADDING = '~';
@@ -19,19 +19,15 @@ export function markedValue(operation: number, bytes: number, before = ''): stri
 }
 
 /** A value without its padding. */
-export function meaning(value: string): string {
+export function unpadded(value: string): string {
   const end = value.indexOf(PADDING);
   return end < 0 ? value : value.slice(0, end);
 }
 
-/** The operation that a command of the log carries out; undefined where it bears no mark. */
+/** The number of the client operation that a command executes. Undefined if the command has no mark. */
 export function operationOf({ operation }: Command): number | undefined {
-  return markOf(operation);
-}
-
-function markOf(operation: Command['operation']): number | undefined {
   if (operation.kind === 'put') {
-    const last = meaning(utf8Decode(operation.value)).split(',').at(-1);
+    const last = unpadded(utf8Decode(operation.value)).split(',').at(-1);
     return last !== undefined && /^\d+$/.test(last) ? Number(last) : undefined;
   }
   if (operation.kind !== 'txn') return undefined;

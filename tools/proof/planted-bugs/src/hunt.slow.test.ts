@@ -86,7 +86,7 @@ describe('the suite', { timeout: 600_000 }, () => {
 describe('a history that the checker cannot decide', () => {
   /** The clients of seed 1 are too slow to start an operation in a short run. */
   const seed = 2;
-  const file = 'packages/simulator/src/workload/linearizable-keys.ts';
+  const file = 'packages/simulator/src/subjects/kv-subject.ts';
   const bug = bugOf('no-steps', { file, find: '{ budget: BUDGET }', replace: '{ budget: { steps: 1 } }' });
 
   test('does not count as finding a bug', async () => {

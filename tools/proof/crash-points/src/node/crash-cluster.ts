@@ -14,7 +14,7 @@ import {
   unrest,
 } from '@flotilla/simulator';
 import { VirtualWorld } from '@flotilla/runtime/virtual';
-import { WriteRegister } from './write-register.js';
+import { Counters } from '@flotilla/simulator/internal';
 
 /** Small, so that a scenario fills and reuses several segments. */
 export const SEGMENT_BYTES = 8192;
@@ -64,7 +64,7 @@ const NEEDS_PAST: ReadonlySet<string> = new Set([
 export class CrashCluster {
   readonly world: VirtualWorld;
   readonly cluster: SimulatedCluster;
-  writes: WriteRegister;
+  writes: Counters;
   /** Called for each event of a machine. */
   onEvent: ((machine: string, text: string) => void) | undefined;
   readonly #rules: InvariantSet;
@@ -83,7 +83,7 @@ export class CrashCluster {
     this.world = new VirtualWorld({ seed });
     const invariants = INVARIANTS().filter(({ name }) => !isContinued || !NEEDS_PAST.has(name));
     this.#rules = new InvariantSet(invariants, new ObservedCluster());
-    this.writes = new WriteRegister(valueBytes);
+    this.writes = new Counters('key ', valueBytes);
     this.#story = new Story({ now: () => this.world.now(), kept: true });
     this.cluster = new SimulatedCluster({
       world: this.world,
@@ -255,9 +255,9 @@ export class CrashCluster {
    */
   async check(voters: number, members: number | undefined): Promise<void> {
     await this.rest(voters);
-    await this.settle(this.writes.check(await this.client()));
+    await this.#checkWrites();
     await this.write(2);
-    await this.settle(this.writes.check(await this.client()));
+    await this.#checkWrites();
     await this.rest(voters);
     for (const { running } of this.machines) this.#clusterIds.add(running?.clusterId ?? 'none');
     if (this.#clusterIds.size !== 1)
@@ -270,6 +270,11 @@ export class CrashCluster {
     this.#judge(() => this.#rules.settled(this.machines.map(({ name }) => name)));
     const text = this.#problemText();
     if (text !== '') throw new Error(text);
+  }
+
+  async #checkWrites(): Promise<void> {
+    const problems = await this.settle(this.writes.problems(await this.client()));
+    if (problems.length > 0) throw new Error(problems.join('; '));
   }
 
   /** Kills all machines, so that nothing of this run continues. */

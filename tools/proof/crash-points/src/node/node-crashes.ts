@@ -1,10 +1,10 @@
 import { Prng } from '@flotilla/runtime/virtual';
 import type { MemoryFiles } from '@flotilla/storage/memory';
+import type { Counters } from '@flotilla/simulator/internal';
 import type { Tally } from '../report/tally.js';
 import { survivalNamed, type SurvivalName } from '../survival/survivals.js';
 import { armCrash, type CrashPoint, type Moment, type Step, watchSteps } from './crash-point.js';
 import { clusterOf, type Scenario } from './scenario.js';
-import type { WriteRegister } from './write-register.js';
 
 /** Added to the seed of a run for the run that continues with its disks. */
 const RECOVERY_SEED = 1_000_003;
@@ -59,7 +59,7 @@ interface PowerCut {
   readonly step: Step;
   readonly when: 'before' | 'during';
   readonly disks: ReadonlyMap<string, MemoryFiles>;
-  readonly writes: WriteRegister;
+  readonly writes: Counters;
 }
 
 /** Cuts the power of all machines at once at the steps of a scenario. */

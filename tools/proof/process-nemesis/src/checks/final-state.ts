@@ -5,8 +5,6 @@ import type { Fleet } from '../processes/fleet.js';
 import { compareReplicas, readAll } from './replicas.js';
 
 const REQUEST_MS = 120_000;
-/** Time limit in ms for a watch to report all events after the last write. */
-const WATCH_MS = 60_000;
 
 /** Checks a settled cluster without any other load. */
 export async function checkFinalState(
@@ -23,17 +21,13 @@ export async function checkFinalState(
   });
   if (fresh === undefined) return { problems: ['a new client cannot connect'], compared: 0 };
   const { client } = fresh;
-  const { ledger, keys, counters, watchers } = load;
-  const registers = new Map<string, number | undefined>(keys.all.map((key) => [key, ledger.groups.get(key)]));
-  const final = await readAll(client, keys.all, ledger);
-  for (const watcher of watchers) {
-    await watcher.reaches(final, WATCH_MS);
-    watcher.compare(ledger.acknowledged, ledger.refused);
-  }
+  const { history, keys, counters } = load;
+  const final = await readAll(client, keys.all, history);
+  await load.finishWatches(final);
   const problems = await counters.problems(client);
-  const everything = new Map([...registers, ...counters.keys()]);
-  const all = new Map([...final, ...(await readAll(client, [...counters.keys().keys()]))]);
-  const replicas = await compareReplicas(fleet, reports, everything, all);
+  const groups = new Map([...history.groups, ...counters.groups]);
+  const all = new Map([...final, ...(await readAll(client, [...counters.groups.keys()]))]);
+  const replicas = await compareReplicas(fleet, reports, groups, all);
   // The next rounds use the same cluster, so the checked data is deleted.
   await client.delete({ prefix });
   return { problems: [...problems, ...replicas.problems], compared: replicas.compared };

@@ -2,12 +2,12 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { History } from '@flotilla/linearizability';
+import type { ClientInput, ClientOutput } from '@flotilla/simulator/internal';
 import { expect, onTestFinished, test } from 'vitest';
-import type { Answer, Request } from '../load/operation.js';
 import { checkHistory } from './linearizable.js';
 
 /** Correct, and long enough for the checker to look at its clock. A delete makes it search. */
-const history: History<Request, Answer> = Array.from({ length: 5_000 }, (_, at) => ({
+const history: History<ClientInput, ClientOutput> = Array.from({ length: 5_000 }, (_, at) => ({
   process: 'client',
   input: at % 2 === 0 ? { type: 'put', key: 'a', value: String(at) } : { type: 'delete', key: 'a' },
   output: null,

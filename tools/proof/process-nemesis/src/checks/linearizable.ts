@@ -1,15 +1,15 @@
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { checkLinearizability, drawHtml, type History, keyValue } from '@flotilla/linearizability';
+import { drawHtml, type History, keyValue } from '@flotilla/linearizability';
 import { formatJsonLines } from '@flotilla/linearizability/formats';
-import type { Answer, Request } from '../load/operation.js';
+import { checkLinearizable, type ClientInput, type ClientOutput } from '@flotilla/simulator/internal';
 
 /** Time limit for checking a history, in ms. A history that cannot be decided in this time counts as a failure. */
 const CHECK_MS = 120_000;
 
 /** Writes the history to a file, checks it key by key, and returns the problems. A history that fails is also drawn. */
 export async function checkHistory(
-  history: History<Request, Answer>,
+  history: History<ClientInput, ClientOutput>,
   folder: string,
   name: string,
   checkMs: number = CHECK_MS,
@@ -18,10 +18,14 @@ export async function checkHistory(
   await writeFile(path, formatJsonLines(history, 'key-value'));
   const model = keyValue<string>();
   const now = (): number => performance.now();
-  const verdict = checkLinearizability(model, history, { budget: { milliseconds: checkMs }, now });
+  const { verdict, undecided, violation } = checkLinearizable(model, history, {
+    budget: { milliseconds: checkMs },
+    now,
+  });
   if (verdict.verdict === 'linearizable') return [];
   const picture = join(folder, `${name}.html`);
   await writeFile(picture, drawHtml(model, verdict, { title: name }));
-  const keys = verdict.partitions.filter((one) => one.verdict === verdict.verdict).map((one) => one.key ?? '');
-  return [`the history is ${verdict.verdict} for ${keys.join(', ')}: ${path}, drawn in ${picture}`];
+  const files = `${path}, drawn in ${picture}`;
+  if (violation === undefined) return [`the history is unknown for ${undecided.join(', ')}: ${files}`];
+  return [`the history is not linearizable: ${files}\n${violation.message}`];
 }

@@ -1,6 +1,6 @@
 import type { FlotillaClient, KeyValuePair, NodeReport } from '@flotilla/client';
 import { FlotillaError } from '@flotilla/errors';
-import type { Ledger } from '../load/ledger.js';
+import type { ClientHistory } from '@flotilla/simulator/internal';
 import { connect } from '../load/test-client.js';
 import type { Fleet } from '../processes/fleet.js';
 
@@ -9,17 +9,17 @@ const AT_ONCE = 64;
 const CONNECT_MS = 20_000;
 const READ_MS = 30_000;
 
-/** Reads each key from its leader, and records the reads if a ledger is given. */
+/** Reads each key from its leader, and records the reads if a history is given. */
 export async function readAll(
   client: FlotillaClient,
   keys: readonly string[],
-  ledger?: Ledger,
+  history?: ClientHistory,
 ): Promise<Map<string, KeyValuePair | undefined>> {
   const read = new Map<string, KeyValuePair | undefined>();
   await each(keys, async (key) => {
-    const call = ledger?.recorder.invoke(`final.${key}`, { type: 'get', key });
+    const callAt = history?.now() ?? 0;
     const pair = await client.get(key, { timeoutMs: READ_MS });
-    if (call !== undefined) ledger?.recorder.ok(call, pair?.text() ?? null);
+    history?.addRead(`final.${key}`, key, pair, callAt);
     read.set(key, pair);
   });
   return read;
@@ -32,7 +32,7 @@ export async function readAll(
 export async function compareReplicas(
   fleet: Fleet,
   reports: ReadonlyMap<number, NodeReport>,
-  keys: ReadonlyMap<string, number | undefined>,
+  groups: ReadonlyMap<string, number>,
   final: ReadonlyMap<string, KeyValuePair | undefined>,
 ): Promise<{ readonly problems: string[]; readonly compared: number }> {
   const problems: string[] = [];
@@ -50,7 +50,7 @@ export async function compareReplicas(
       problems.push(`${server.name} accepts no more clients`);
       continue;
     }
-    const own = [...keys].filter(([, group]) => group !== undefined && held.has(group)).map(([key]) => key);
+    const own = [...groups].filter(([, group]) => held.has(group)).map(([key]) => key);
     await each(own, async (key) => {
       compared++;
       try {

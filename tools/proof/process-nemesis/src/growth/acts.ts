@@ -59,7 +59,7 @@ async function migrate(scene: Scene): Promise<string> {
   }
   fleet.groups++;
   const even = await untilEven(scene);
-  for (const key of load.keys.all) if (key.includes(HOT_TAG)) load.ledger.groups.set(key, group);
+  for (const key of load.keys.all) if (key.includes(HOT_TAG)) load.history.groups.set(key, group);
   const move = `vShard ${vshard} left group ${parent} for the new group ${group} on ${home.name}`;
   return `${move}; its slowest put took ${waitMs.toFixed(0)} ms; ${even}`;
 }

@@ -72,8 +72,8 @@ export async function playGrowth(options: GrowthOptions): Promise<GrowthReport> 
     return {
       ...latencies,
       problems: [...probe.failures, ...(await problemsOf(fleet, load, folder))],
-      operations: load.ledger.outcomes.ok + load.counters.acknowledged,
-      events: load.watchers.reduce((sum, { events }) => sum + events, 0),
+      operations: load.totals.operations,
+      events: load.totals.events,
     };
   } finally {
     working.abort();
@@ -109,9 +109,8 @@ async function untilStill({ admin }: FlotillaClient): Promise<void> {
 async function problemsOf(fleet: Fleet, load: Load, folder: string): Promise<string[]> {
   return [
     ...(await checkFinalState(fleet, load, await fleet.settled(PATIENCE_MS), PREFIX)).problems,
-    ...load.ledger.complaints,
-    ...load.watchers.flatMap(({ problems }) => problems),
-    ...(await checkHistory(load.ledger.history(), folder, 'history')),
+    ...load.problems,
+    ...(await checkHistory(load.history.toHistory(), folder, 'history')),
     ...fleet.places.flatMap(({ unexpectedEnds }) => unexpectedEnds),
     ...(await new ServerLogs().problems(fleet.places)),
   ];

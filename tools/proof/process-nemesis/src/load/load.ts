@@ -1,18 +1,39 @@
+import type { ClientOptions, KeyValuePair } from '@flotilla/client';
 import { FlotillaError } from '@flotilla/errors';
+import { systemRuntime as runtime } from '@flotilla/runtime/system';
 import type { Prng } from '@flotilla/runtime/virtual';
+import {
+  ClientHistory,
+  ClientLoop,
+  Counters,
+  EventOrderCheck,
+  KeyRing,
+  type Mix,
+  Watcher,
+} from '@flotilla/simulator/internal';
 import type { Fleet } from '../processes/fleet.js';
 import { sleep } from '../processes/until.js';
-import { Counters } from './counters.js';
-import { KeyRing } from './key-ring.js';
-import { Ledger } from './ledger.js';
-import { connect } from './test-client.js';
-import { Watcher } from './watcher.js';
-import { type Habit, Worker } from './worker.js';
+import { connect, type TestClient } from './test-client.js';
 
+/** The operations of a client, and its mean pause between them. */
+interface Profile {
+  readonly mix: Mix;
+  readonly pauseMs: number;
+}
+
+interface Watch {
+  readonly watcher: Watcher;
+  readonly check: EventOrderCheck;
+  readonly report: (error: unknown) => void;
+}
+
+const MIXED: Profile = { mix: { get: 30, put: 32, replace: 34, delete: 4 }, pauseMs: 6 };
+/** Reads as often as possible, to find a deposed leader that still serves reads. */
+const READER: Profile = { mix: { get: 100 }, pauseMs: 2 };
 /** Number of clients that can use all members. */
 const FLOATING = 3;
-/** Number of counters. */
 const COUNTERS = 24;
+const COUNTER_PAUSE_MS = 5;
 /** Size of a value that fills the logs, in bytes. */
 const BULK_BYTES = 256 * 1_024;
 /** Number of keys for such values. */
@@ -22,7 +43,10 @@ const BULK_AT_ONCE = 12;
 /**
  * Request timeouts in ms: short, so that many operations overlap with a fault, but long enough to outlast some faults.
  */
-const REQUEST_MS = { floating: 6_000, pinned: 2_500, patient: 60_000 };
+const REQUEST_MS = { floating: 6_000, pinned: 2_500 };
+
+/** Error codes that none of the faults explains. */
+const UNEXPECTED = new Set(['Internal', 'MalformedFrame', 'UnexpectedResponse', 'WrongCluster', 'StorageCorrupt']);
 
 /** Options for `Load`. */
 export interface LoadOptions {
@@ -40,110 +64,127 @@ export interface LoadOptions {
   readonly hotTag?: string;
 }
 
-/** All clients of one round, with their results. */
+/** Runs the simulator's workload on real servers for one round. */
 export class Load {
-  readonly ledger: Ledger = new Ledger();
+  readonly history: ClientHistory = new ClientHistory(() => runtime.now());
   readonly keys: KeyRing;
   readonly counters: Counters;
-  readonly watchers: readonly Watcher[];
   readonly #options: LoadOptions;
+  readonly #watches: Watch[] = [];
+  readonly #problems: string[] = [];
 
   constructor(options: LoadOptions) {
     this.#options = options;
-    const { prefix, signal, slowdown = 1, hotTag = '' } = options;
+    const { prefix, hotTag = '' } = options;
     this.keys = new KeyRing(`${prefix}register/`, hotTag);
-    this.counters = new Counters(`${prefix}counter/${hotTag}`, COUNTERS, signal, slowdown);
-    this.watchers = ['floating', 'pinned'].map((name) => new Watcher(name, `${prefix}register/`));
+    this.counters = new Counters(`${prefix}counter/${hotTag}`);
   }
 
-  /**
-   * Starts the watches and then the other clients. The first promise resolves when the watches are running, `ended`
-   * when all clients have finished.
-   */
-  async start(): Promise<{ readonly ended: Promise<unknown>; readonly watched: Promise<unknown> }> {
-    const { fleet, random } = this.#options;
-    const places = fleet.places.filter((server) => server.isTaken);
-    const begun: Promise<void>[] = [];
-    const watched = Promise.all(
-      this.watchers.map(async (watcher, place) => {
-        const { promise, resolve } = Promise.withResolvers<void>();
-        begun.push(promise);
-        await this.#watch(watcher, place === 0 ? undefined : places[0]?.listen, resolve);
-      }),
+  /** The number of operations by outcome, and of the events that the watches received. */
+  get totals(): Readonly<Record<'operations' | 'failed' | 'indeterminate' | 'events', number>> {
+    const { ok, definite, unknown } = this.history.counts;
+    return {
+      operations: ok + this.counters.counts.ok,
+      failed: definite,
+      indeterminate: unknown + this.counters.counts.unknown,
+      events: this.#watches.reduce((sum, { watcher }) => sum + watcher.events, 0),
+    };
+  }
+
+  /** Violations that the clients and watches found, and errors that no client should get. */
+  get problems(): readonly string[] {
+    const unexpected = this.history.operations.flatMap(({ process, input, outcome }) =>
+      'error' in outcome && UNEXPECTED.has(outcome.error.code)
+        ? [`${process}: ${input.type} of ${input.key}: ${outcome.error.message}`]
+        : [],
     );
-    await Promise.all(begun);
-    const workers: Promise<void>[] = [this.#count()];
-    for (let place = 0; place < FLOATING; place++)
-      workers.push(this.#work(`f${place}`, 'mixed', undefined, random.fork(`f${place}`)));
-    for (const { listen, place } of places) {
-      workers.push(this.#work(`p${place}`, 'mixed', listen, random.fork(`p${place}`)));
-      // Reads as often as possible, to find a deposed leader that does not know it.
-      workers.push(this.#work(`r${place}`, 'reads', listen, random.fork(`r${place}`)));
-    }
-    return { ended: Promise.all(workers), watched };
+    return [...unexpected, ...this.#problems];
   }
 
-  async #work(name: string, habit: Habit, pinnedTo: string | undefined, random: Prng): Promise<void> {
-    const { fleet, signal } = this.#options;
-    const isPinned = pinnedTo !== undefined;
-    const worker = new Worker({
-      name,
-      habit,
-      slowdown: this.#options.slowdown ?? 1,
+  /** Starts the watches and then the other clients. `ended` resolves after the clients, `watched` after the watches. */
+  async start(): Promise<{ readonly ended: Promise<unknown>; readonly watched: Promise<unknown> }> {
+    const servers = this.#options.fleet.places.filter((server) => server.isTaken);
+    const watches = await Promise.all([this.#watch('floating'), this.#watch('pinned', servers[0]?.listen)]);
+    const clients = [
+      this.#count(),
+      ...Array.from({ length: FLOATING }, (_, at) => this.#loop(`f${at}`, MIXED)),
+      ...servers.map(({ listen, place }) => this.#loop(`p${place}`, MIXED, listen)),
+      ...servers.map(({ listen, place }) => this.#loop(`r${place}`, READER, listen)),
+    ];
+    return { ended: Promise.all(clients), watched: Promise.all(watches.map(({ ended }) => ended)) };
+  }
+
+  /** Waits until the watches have caught up with the final state, and compares their events with the history. */
+  async finishWatches(final: ReadonlyMap<string, KeyValuePair | undefined>): Promise<void> {
+    for (const { watcher, check, report } of this.#watches) {
+      check.final = final;
+      await watcher
+        .finish()
+        .then(() => check.checkWrites(this.history))
+        .catch(report);
+    }
+  }
+
+  async #loop(process: string, { mix, pauseMs }: Profile, pinnedTo?: string): Promise<void> {
+    const { random, signal, slowdown = 1 } = this.#options;
+    const prng = random.fork(process);
+    // With sessions, a write is repeated until its outcome is known. Without them it can end as indeterminate.
+    const sessions = pinnedTo !== undefined && prng.chance(0.5) ? 'off' : 'on';
+    await using connected = await this.#connect(signal, { sessions, attemptTimeoutMs: 500 }, pinnedTo);
+    if (connected === undefined) return;
+    const loop = new ClientLoop({
+      client: connected.client,
+      runtime,
+      prng,
+      history: this.history,
+      process,
       keys: this.keys,
-      ledger: this.ledger,
-      random,
+      mix,
+      pauseMs: Math.ceil(pauseMs * slowdown),
+      valueBytes: 0,
+      timeoutsMs: [pinnedTo === undefined ? REQUEST_MS.floating : REQUEST_MS.pinned],
       signal,
-      connection: {
-        endpoints: () => fleet.endpoints,
-        pinnedTo,
-        options: {
-          // With sessions, a write is repeated until its outcome is known. Without them it can end as indeterminate.
-          sessions: isPinned && random.chance(0.5) ? 'off' : 'on',
-          requestTimeoutMs: isPinned ? REQUEST_MS.pinned : REQUEST_MS.floating,
-          attemptTimeoutMs: 500,
-        },
-        signal,
-      },
+      report: this.#reporter(process),
     });
-    await worker.run();
+    await loop.run();
   }
 
   async #count(): Promise<void> {
-    const { fleet, signal } = this.#options;
-    await using connected = await connect({
-      endpoints: () => fleet.endpoints,
-      pinnedTo: undefined,
-      options: { requestTimeoutMs: REQUEST_MS.patient, attemptTimeoutMs: 1_000 },
-      signal,
-    });
-    if (connected !== undefined) await this.counters.run(connected.client);
+    const { signal, slowdown = 1 } = this.#options;
+    await using connected = await this.#connect(signal, { attemptTimeoutMs: 1_000 });
+    if (connected === undefined) return;
+    await this.counters.run(connected.client, COUNTERS, { runtime, pauseMs: COUNTER_PAUSE_MS * slowdown, signal });
   }
 
-  /**
-   * A watch connects once and must survive everything that happens afterwards. With `stays`, it starts at that address.
-   */
-  async #watch(watcher: Watcher, stays: string | undefined, begun: () => void): Promise<void> {
-    const { fleet, watching } = this.#options;
-    await using connected = await connect({
-      endpoints: () => (stays === undefined ? fleet.endpoints : [stays]),
-      pinnedTo: undefined,
-      options: {},
-      signal: watching,
-    });
-    if (connected === undefined) begun();
-    else await watcher.run(connected.client, begun, watching);
+  /** Starts a watch, which must survive all faults. With `endpoint`, it first connects to that address. */
+  async #watch(name: string, endpoint?: string): Promise<{ readonly ended: Promise<void> }> {
+    const { watching } = this.#options;
+    const connected = await this.#connect(watching, endpoint === undefined ? {} : { endpoints: [endpoint] });
+    if (connected === undefined) return { ended: Promise.resolve() };
+    const check = new EventOrderCheck();
+    const selector = { prefix: this.keys.prefix };
+    const report = this.#reporter(`watch ${name}`);
+    const watcher = new Watcher({ client: connected.client, runtime, selector, start: 'now', check, report });
+    this.#watches.push({ watcher, check, report });
+    if (watching.aborted) watcher.close();
+    watching.addEventListener('abort', () => watcher.close());
+    const ended = watcher.run().then(() => connected[Symbol.asyncDispose]());
+    await Promise.race([watcher.started, ended]);
+    return { ended };
+  }
+
+  #reporter(source: string): (error: unknown) => void {
+    return (error) => this.#problems.push(`${source}: ${error instanceof Error ? error.message : String(error)}`);
+  }
+
+  #connect(signal: AbortSignal, options: Partial<ClientOptions>, pinnedTo?: string): Promise<TestClient | undefined> {
+    return connect({ endpoints: () => this.#options.fleet.endpoints, pinnedTo, options, signal });
   }
 
   /** Writes large values until the signal aborts. */
   async fillLogs(signal: AbortSignal): Promise<void> {
-    const { fleet, prefix } = this.#options;
-    await using connected = await connect({
-      endpoints: () => fleet.endpoints,
-      pinnedTo: undefined,
-      options: {},
-      signal,
-    });
+    const { prefix } = this.#options;
+    await using connected = await this.#connect(signal, {});
     if (connected === undefined) return;
     const value = new Uint8Array(BULK_BYTES).fill(7);
     const write = async (place: number): Promise<void> => {

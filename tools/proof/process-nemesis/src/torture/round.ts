@@ -62,10 +62,9 @@ export async function runRound(options: RoundOptions): Promise<RoundResult> {
     await Promise.race([strike(options, load), ended]);
     say('the faults are over');
     await settle(fleet, options.operator, SETTLE_MS);
-    const before = load.ledger.outcomes.ok;
+    const before = load.history.counts.ok;
     await sleep(SERVE_MS);
-    if (load.ledger.outcomes.ok === before)
-      problems.push(`no client was served within ${SERVE_MS} ms after the faults`);
+    if (load.history.counts.ok === before) problems.push(`no client was served within ${SERVE_MS} ms after the faults`);
     working.abort();
     await within('finishing the requests in progress', ended, SETTLE_MS);
     say('the clients have finished');
@@ -80,17 +79,8 @@ export async function runRound(options: RoundOptions): Promise<RoundResult> {
     working.abort();
     watching.abort();
   }
-  problems.push(...load.ledger.complaints, ...load.watchers.flatMap((watcher) => watcher.problems));
-  problems.push(...(await checkHistory(load.ledger.history(), folder, `history-${number}`)));
-  const { ok, failed, indeterminate } = load.ledger.outcomes;
-  return {
-    operations: ok + load.counters.acknowledged,
-    failed,
-    indeterminate: indeterminate + load.counters.indeterminate,
-    events: load.watchers.reduce((sum, watcher) => sum + watcher.events, 0),
-    compared,
-    problems,
-  };
+  problems.push(...load.problems, ...(await checkHistory(load.history.toHistory(), folder, `history-${number}`)));
+  return { ...load.totals, compared, problems };
 }
 
 async function strike(options: RoundOptions, load: Load): Promise<void> {

@@ -14,7 +14,7 @@ import { encodeSessionEnvelope } from '@flotilla/wire';
 import { describe, expect, test } from 'vitest';
 import type { Observation } from '../observation/observation.js';
 import { AppliedCommands } from './applied-commands.js';
-import { markedValue } from './operation-mark.js';
+import { markedValue } from '../workload/operation-mark.js';
 
 const REPLICA = { node: 'n1', life: 1, nodeId: 1, group: 1 };
 const bytes = (text: string) => utf8Encode(text);

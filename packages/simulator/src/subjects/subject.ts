@@ -1,6 +1,6 @@
 import type { Prng } from '@flotilla/runtime/virtual';
 import type { Observation } from '../observation/observation.js';
-import type { Invariant } from '../invariants/invariant.js';
+import { type Invariant, violated } from '../invariants/invariant.js';
 import type { WorkloadPlan } from '../plan/simulation-plan.js';
 import type { Application } from '../world/application.js';
 import type { SimulatedCluster } from '../world/simulated-cluster.js';
@@ -10,11 +10,11 @@ export interface Subject {
   readonly application: Application;
   /** Creates the application's own invariants for a run. */
   readonly invariants?: () => readonly Invariant[];
-  /** Clients of one run. */
+  /** Creates the clients of one run. */
   workload(context: WorkloadContext): Workload;
 }
 
-/** What clients of one run know. */
+/** The cluster and the plan for the clients of one run. */
 export interface WorkloadContext {
   readonly cluster: SimulatedCluster;
   readonly plan: WorkloadPlan;
@@ -23,17 +23,17 @@ export interface WorkloadContext {
 }
 
 /**
- * Clients of one run. They live in the virtual world, on runtimes of their own (`cluster.world.createRuntime()`), and
- * are never struck by faults.
+ * The clients of one run. Each has its own runtime in the virtual world (`cluster.world.createRuntime()`), which faults
+ * do not affect.
  */
 export interface Workload {
-  /** Operations that were begun. */
+  /** The number of operations that were started. */
   readonly operations: number;
-  /** Histories for which the checker came to no verdict within its budget; known after `check`. */
+  /** The number of histories that the checker could not decide within its budget. Valid after `check`. */
   readonly undecided: number;
   /** Receives each observation synchronously. It must only compare and record. @throws {InvariantViolation} */
   observe?(observation: Observation): void;
-  /** Clients begin; resolves once they are connected. */
+  /** Starts the clients, and resolves once they are connected. */
   start(): Promise<void>;
   /** Stops starting operations, and resolves once all have ended. */
   stop(): Promise<void>;
@@ -45,4 +45,19 @@ export interface Workload {
   /** Checks the clients' history once the cluster is at rest. @throws {InvariantViolation} */
   check(): void | Promise<void>;
   close(): Promise<void>;
+}
+
+/**
+ * Fails a run in which the checker could not decide a history, since that history may hide any bug. Call it last, so
+ * that it does not mask another violation.
+ *
+ * @throws {InvariantViolation} `undecided`
+ */
+export function requireVerdicts({ undecided }: Pick<Workload, 'undecided'>): void {
+  if (undecided === 0) return;
+  violated(
+    'undecided',
+    `the checker used up its steps before it could decide ${undecided} of the histories; ` +
+      'use fewer clients, longer pauses or a shorter run',
+  );
 }

@@ -1,25 +1,56 @@
 import { FlotillaClient } from '@flotilla/client';
 import { utf8Encode } from '@flotilla/bytes';
+import { keyValue } from '@flotilla/linearizability';
 import { groupOfVshard, vshardOfKey } from '@flotilla/routing';
 import type { Prng, VirtualRuntime } from '@flotilla/runtime/virtual';
+import { ExactlyOnce } from '../invariants/exactly-once.js';
+import { OneOwnerPerVshard } from '../invariants/one-owner-per-vshard.js';
 import type { Observation } from '../observation/observation.js';
-import { KvClientLoop } from './kv-client-loop.js';
+import { ClientHistory } from '../workload/client-history.js';
+import { ClientLoop, type Mix } from '../workload/client-loop.js';
+import { fixedKeys, type Keys } from '../workload/keys.js';
+import { checkLinearizable } from '../workload/linearizable.js';
+import { Watcher } from '../workload/watcher.js';
+import { kvApplication } from '../world/kv-application.js';
 import { KvIdleClient } from './kv-idle-client.js';
 import { KvLockClients, type LockClient } from './kv-lock-clients.js';
-import { KvRun } from './kv-run.js';
-import { KvWatcher } from './kv-watcher.js';
-import { type CheckedKeys, checkKeys } from './linearizable-keys.js';
-import type { Workload, WorkloadContext } from './workload.js';
+import { KvOracle } from './kv-oracle.js';
+import { ReferenceWatchCheck } from './reference-watch-check.js';
+import type { Subject, Workload, WorkloadContext } from './subject.js';
 
+/** The key-value store with sessions, and clients that use all of it. */
+export const kvSubject: Subject = {
+  application: kvApplication,
+  invariants: () => [new ExactlyOnce(), new OneOwnerPerVshard()],
+  workload: (context) => new KvWorkload(context),
+};
+
+const MIX: Mix = {
+  put: 20,
+  get: 18,
+  append: 12,
+  replace: 12,
+  markedDelete: 5,
+  delete: 2,
+  putShared: 2,
+  putPair: 5,
+  range: 8,
+  staleRange: 10,
+  pastRead: 4,
+  compact: 2,
+};
+const TIMEOUTS_MS = [300, 2_000, 10_000];
+/** The checker's budget is counted in steps, so that a run has the same result on every machine. */
+const BUDGET = { steps: 2_000_000, configurations: 500_000 };
 /** Probes must eventually succeed, so their timeout is long. */
 const PROBE_TIMEOUT_MS = 60_000;
-/** Operations that a client does at once: clients that contend find more than clients that take turns. */
+/** Sizes of bursts. Clients that contend find more bugs than clients that take turns. */
 const BURSTS = [1, 1, 4, 12];
-/** Keys that are tried until each group has one. */
+/** Number of keys that are tried to find one in each group. */
 const PROBE_KEYS_MAX = 1_000;
 /** Clients that take a lock in turn, in runs that have some. */
 const LOCK_CLIENTS = 3;
-/** Their calls end early, so that they try again while the cluster is in trouble (virtual ms). */
+/** Short, so that the lock clients retry during faults (virtual ms). */
 const LOCK_TIMEOUT_MS = 2_000;
 
 /**
@@ -27,44 +58,45 @@ const LOCK_TIMEOUT_MS = 2_000;
  * operations plus watches. Results are compared with the applied commands during the run, and checked for
  * linearizability at its end.
  */
-export class KvWorkload implements Workload {
+class KvWorkload implements Workload {
+  undecided = 0;
   readonly #context: WorkloadContext;
-  readonly #run: KvRun;
+  readonly #history = new ClientHistory();
+  readonly #oracle: KvOracle;
+  readonly #keys: Keys;
+  readonly #stop = new AbortController();
   readonly #prng: Prng;
   readonly #burst: number;
   readonly #clients: FlotillaClient[] = [];
-  readonly #watchers: KvWatcher[] = [];
+  readonly #watchers: Watcher[] = [];
   readonly #loops: Promise<void>[] = [];
   readonly #watching: Promise<void>[] = [];
-  #prober: FlotillaClient | undefined;
+  #probeClient: FlotillaClient | undefined;
   #idle: KvIdleClient | undefined;
   #locks: KvLockClients | undefined;
-  #checked: CheckedKeys | undefined;
+  #violation: Error | undefined;
 
   constructor(context: WorkloadContext) {
     this.#context = context;
     this.#prng = context.prng;
-    this.#run = new KvRun(context.cluster, context.plan);
+    this.#oracle = new KvOracle(this.#history, context.cluster.observer);
+    this.#keys = fixedKeys('key ', context.plan.keys);
     this.#burst = this.#prng.fork('pace').pick(BURSTS);
   }
 
   get operations(): number {
-    return this.#run.history.operations.length;
-  }
-
-  get undecided(): number {
-    return this.#checked?.undecided ?? 0;
+    return this.#history.operations.length;
   }
 
   observe(observation: Observation): void {
-    this.#run.endIfBroken();
-    this.#run.applied.observe(observation);
+    this.#throwIfViolated();
+    this.#oracle.applied.observe(observation);
     this.#locks?.observe(observation);
   }
 
   async start(): Promise<void> {
     const { cluster, plan } = this.#context;
-    this.#prober = await this.#connect('prober', cluster.world.createRuntime(), { sessions: 'on' });
+    this.#probeClient = await this.#connect('prober', cluster.world.createRuntime(), { sessions: 'on' });
     for (let number = 1; number <= plan.clients; number++) await this.#startClient(number);
     await this.#startWatchers();
     await this.#startIdle();
@@ -83,24 +115,41 @@ export class KvWorkload implements Workload {
       ...(prng.chance(0.5) ? { endpoints: [prng.pick(cluster.endpoints)] } : {}),
     });
     const loops = prng.integer(1, 3);
-    // The plan's rate is per client, so its loops share it.
-    const pace = { burst: this.#burst, pauseMs: loops * plan.pauseMs };
     for (let loop = 1; loop <= loops; loop++) {
-      const process = `client${number}.${loop}`;
-      this.#loops.push(
-        new KvClientLoop(this.#run, { client, process, runtime, pace, prng: prng.fork(`loop ${loop}`) }).run(),
-      );
+      const clientLoop = new ClientLoop({
+        client,
+        runtime,
+        prng: prng.fork(`loop ${loop}`),
+        history: this.#history,
+        process: `client${number}.${loop}`,
+        keys: this.#keys,
+        mix: MIX,
+        // The plan's rate is per client, so its loops share it.
+        pauseMs: loops * plan.pauseMs,
+        burst: this.#burst,
+        valueBytes: plan.valueBytes,
+        timeoutsMs: TIMEOUTS_MS,
+        oracle: this.#oracle,
+        signal: this.#stop.signal,
+        report: this.#report,
+      });
+      this.#loops.push(clientLoop.run());
     }
   }
 
+  /** Watches all keys from now on, and one key from the first revision. */
   async #startWatchers(): Promise<void> {
-    const { cluster } = this.#context;
-    const runtime = cluster.world.createRuntime();
+    const runtime = this.#context.cluster.world.createRuntime();
     const client = await this.#connect('watcher', runtime, { sessions: 'off' });
-    const [key] = this.#run.keys;
-    const watched = [{ kind: 'all' } as const, ...(key === undefined ? [] : [{ kind: 'one', key } as const])];
-    for (const keys of watched) {
-      const watcher = new KvWatcher(this.#run, { client, runtime, prng: this.#prng.fork(`watch ${keys.kind}`), keys });
+    const { prefix, all } = this.#keys;
+    const watches = [
+      { name: 'all', selector: { prefix }, keys: all, start: 'now' } as const,
+      ...all.slice(0, 1).map((key) => ({ name: 'one', selector: key, keys: [key], start: 'first' }) as const),
+    ];
+    for (const { name, selector, keys, start } of watches) {
+      const check = new ReferenceWatchCheck(this.#oracle.applied, keys);
+      const chain = { prng: this.#prng.fork(`watch ${name}`), signal: this.#stop.signal };
+      const watcher = new Watcher({ client, runtime, selector, start, check, chain, report: this.#report });
       this.#watchers.push(watcher);
       this.#watching.push(watcher.run());
     }
@@ -119,7 +168,7 @@ export class KvWorkload implements Workload {
   async #startLocks(): Promise<void> {
     const prng = this.#prng.fork('locks');
     if (prng.chance(0.5)) return;
-    this.#locks = new KvLockClients(this.#context.cluster, prng, (error) => this.#run.found(error));
+    this.#locks = new KvLockClients(this.#context.cluster, prng, this.#report);
     for (let number = 1; number <= LOCK_CLIENTS; number++) {
       const runtime = this.#context.cluster.world.createRuntime();
       this.#locks.add({
@@ -129,8 +178,8 @@ export class KvWorkload implements Workload {
     }
   }
 
-  /** A client whose process ends without a word. */
-  async #deserter(): Promise<LockClient> {
+  /** Connects a client whose process will be killed, so it is never closed. */
+  async #connectDoomedClient(): Promise<LockClient> {
     const { cluster } = this.#context;
     const runtime = cluster.world.createRuntime();
     const transports = [cluster.network.transport(`deserter${runtime.source}`, { runtime })];
@@ -157,21 +206,21 @@ export class KvWorkload implements Workload {
   }
 
   async stop(): Promise<void> {
-    this.#run.isOver = true;
+    this.#stop.abort();
     await Promise.all([...this.#loops, this.#locks?.stop()]);
   }
 
   async probe(): Promise<void> {
-    const prober = this.#prober;
-    if (prober === undefined) return;
+    const client = this.#probeClient;
+    if (client === undefined) return;
     for (const key of this.#keysOfGroups()) {
-      const read = await prober.get(key, { timeoutMs: PROBE_TIMEOUT_MS });
-      this.#run.seen(read);
-      await prober.put(key, 'probe', { timeoutMs: PROBE_TIMEOUT_MS });
-      this.#run.seen(await prober.get(key, { timeoutMs: PROBE_TIMEOUT_MS }));
+      const read = await client.get(key, { timeoutMs: PROBE_TIMEOUT_MS });
+      this.#oracle.checkPair(read);
+      await client.put(key, 'probe', { timeoutMs: PROBE_TIMEOUT_MS });
+      this.#oracle.checkPair(await client.get(key, { timeoutMs: PROBE_TIMEOUT_MS }));
     }
     const mayUseLeases = this.#context.cluster.readyNode()?.mayUse(2) === true;
-    if (mayUseLeases) await this.#locks?.probe(await this.#deserter(), prober);
+    if (mayUseLeases) await this.#locks?.probe(await this.#connectDoomedClient(), client);
   }
 
   /** A key of each data group. */
@@ -187,17 +236,30 @@ export class KvWorkload implements Workload {
   }
 
   async check(): Promise<void> {
-    this.#run.endIfBroken();
+    this.#throwIfViolated();
     await Promise.all([this.#idle?.finish(), ...this.#watchers.map((watcher) => watcher.finish())]);
     await Promise.all(this.#watching);
-    this.#run.endIfBroken();
-    const { history, applied } = this.#run;
-    const { ok, definite, unknown } = history.counts;
-    this.#checked = checkKeys(history.settled(applied));
-    const { keys, operations, undecided } = this.#checked;
+    this.#throwIfViolated();
+    const history = this.#history.toHistory(this.#oracle.resolve);
+    const { verdict, undecided, violation } = checkLinearizable(keyValue(), history, { budget: BUDGET });
+    if (violation !== undefined) throw violation;
+    this.undecided = undecided.length;
+    const { ok, definite, unknown } = this.#history.counts;
     this.#context.cluster.story.note(
-      `clients: ${ok} answered, ${definite} refused, ${unknown} unknown; ${keys} keys with ${operations} operations checked, ${undecided} undecided`,
+      `clients: ${ok} answered, ${definite} refused, ${unknown} unknown; ` +
+        `${verdict.partitions.length} keys with ${history.length} operations checked, ${undecided.length} undecided`,
     );
+  }
+
+  /** Records a violation that a client found. It ends the run at the next observation or check. */
+  readonly #report = (error: unknown): void => {
+    const violation = error instanceof Error ? error : new Error(String(error));
+    this.#violation ??= violation;
+    this.#context.cluster.story.note(`clients: ${violation.message}`);
+  };
+
+  #throwIfViolated(): void {
+    if (this.#violation !== undefined) throw this.#violation;
   }
 
   async close(): Promise<void> {

@@ -11,7 +11,7 @@ import { METADATA_GROUP } from '@flotilla/routing';
 import { violated } from '../invariants/invariant.js';
 import type { Observation, ObservationOf } from '../observation/observation.js';
 import { envelopeOf, sessionCommandKey, splitOf } from '../observation/session-entry.js';
-import { operationOf } from './operation-mark.js';
+import { operationOf } from '../workload/operation-mark.js';
 import { isSamePair, ReferenceStore } from './reference-store.js';
 
 /** An operation of a client as the log has it. */

@@ -1,8 +1,8 @@
 import { Prng } from '@flotilla/runtime/virtual';
 import { expect, test } from 'vitest';
-import { KeyRing } from './key-ring.js';
+import { KeyRing } from './keys.js';
 
-test('a few keys are in use, and each gives way to a fresh one after so many operations', () => {
+test('a key is replaced after 1,000 operations', () => {
   const ring = new KeyRing('k/');
   const random = new Prng(1);
   const counts = new Map<string, number>();
@@ -15,13 +15,13 @@ test('a few keys are in use, and each gives way to a fresh one after so many ope
   expect(ring.all.length).toBeGreaterThan(20);
 });
 
-test('a key with many operations of unknown outcome gives way sooner, since each of them multiplies what may have happened', () => {
+test('a key is replaced after 16 operations with an unknown outcome', () => {
   const ring = new KeyRing('k/');
   for (let time = 0; time < 15; time++) ring.indeterminate('k/3');
   expect(ring.all).toHaveLength(6);
   ring.indeterminate('k/3');
   expect(ring.all).toHaveLength(7);
-  // It is out of use: more of them change nothing.
+  // The key was already replaced, so this changes nothing.
   ring.indeterminate('k/3');
   expect(ring.all).toHaveLength(7);
   const random = new Prng(2);

@@ -1,23 +1,52 @@
 import type { ClusterNode, StateMachine } from '@flotilla/cluster';
 import { FlotillaError, isFlotillaError } from '@flotilla/errors';
-import { checkLinearizability, drawText, HistoryRecorder } from '@flotilla/linearizability';
+import { HistoryRecorder, type Model } from '@flotilla/linearizability';
 import { delay, withDeadline } from '@flotilla/runtime';
 import type { Prng, VirtualRuntime } from '@flotilla/runtime/virtual';
-import { InvariantViolation } from '../invariants/invariant.js';
-import type { StateMachineSubjectOptions } from './state-machine-subject.js';
-import type { Workload, WorkloadContext } from './workload.js';
+import { checkLinearizable } from '../workload/linearizable.js';
+import type { Subject, Workload, WorkloadContext } from './subject.js';
+
+/** Your state machine and its specification. */
+export interface StateMachineSubjectOptions<Machine extends StateMachine, State, Input, Output> {
+  /** A fresh state machine for a data group. */
+  readonly create: (group: number) => Machine;
+  /** The sequential model that each group's answers are checked against. */
+  readonly model: Model<State, Input, Output>;
+  /** Draws a client's next input. */
+  readonly draw: (prng: Prng) => Input;
+  /** Encodes an input as a command. Returns undefined for a read, which `read` answers. */
+  readonly encode: (input: Input) => Uint8Array | undefined;
+  /** Decodes the result of a command. */
+  readonly decode: (result: Uint8Array, input: Input) => Output;
+  /** Answers an input without a command, from the state machine of any node that has caught up. */
+  readonly read?: (machine: Machine, input: Input) => Output;
+}
+
+/**
+ * Tests your own state machine. Clients propose and read on any node. Their history must be linearizable (Herlihy and
+ * Wing), acknowledged commands must stay in the log, and all replicas must converge.
+ */
+export function stateMachineSubject<Machine extends StateMachine, State, Input, Output>(
+  options: StateMachineSubjectOptions<Machine, State, Input, Output>,
+): Subject {
+  return {
+    application: { open: () => ({ stateMachine: options.create }) },
+    workload: (context) => new StateMachineWorkload(context, options),
+  };
+}
 
 /** After this time without an answer, the outcome is unknown (virtual ms). */
 const ANSWER_MS = 3_000;
-/** A client that is refused tries elsewhere, this often. */
+/** How often a client tries another node after a refusal. */
 const ATTEMPTS_MAX = 40;
 /** Pause between two attempts (virtual ms). */
 const RETRY_MS = 100;
-/** Steps of the model that a check may take: a bound that is the same on every machine. */
+/** The checker's budget is counted in steps, so that a run has the same result on every machine. */
 const CHECK_STEPS = 5_000_000;
 
 /** Clients of a custom state machine. Each proposes to any node of the group, and tries another after a refusal. */
-export class StateMachineWorkload<Machine extends StateMachine, State, Input, Output> implements Workload {
+class StateMachineWorkload<Machine extends StateMachine, State, Input, Output> implements Workload {
+  undecided = 0;
   readonly #context: WorkloadContext;
   readonly #options: StateMachineSubjectOptions<Machine, State, Input, Output>;
   readonly #runtime: VirtualRuntime;
@@ -26,7 +55,6 @@ export class StateMachineWorkload<Machine extends StateMachine, State, Input, Ou
   #isStopped = false;
   #processes = 0;
   #acknowledged = 0;
-  #undecided = 0;
 
   constructor(context: WorkloadContext, options: StateMachineSubjectOptions<Machine, State, Input, Output>) {
     this.#context = context;
@@ -36,10 +64,6 @@ export class StateMachineWorkload<Machine extends StateMachine, State, Input, Ou
 
   get operations(): number {
     return this.#recorder.count;
-  }
-
-  get undecided(): number {
-    return this.#undecided;
   }
 
   start(): Promise<void> {
@@ -88,17 +112,19 @@ export class StateMachineWorkload<Machine extends StateMachine, State, Input, Ou
   async #answer(node: ClusterNode, group: number, input: Input, command: Uint8Array | undefined): Promise<Output> {
     const { decode, read } = this.#options;
     if (command !== undefined) {
-      const { result, index, term } = await this.#bounded((signal) => node.proposeToGroup(group, command, { signal }));
+      const { result, index, term } = await this.#withTimeout((signal) =>
+        node.proposeToGroup(group, command, { signal }),
+      );
       this.#acknowledged += 1;
       this.#context.cluster.observer.observe({ kind: 'acknowledged', group, index, term, command });
       return decode(result, input);
     }
     if (read === undefined) throw new TypeError('an input without a command needs `read`');
-    await this.#bounded((signal) => node.readIndex(group, { signal }));
+    await this.#withTimeout((signal) => node.readIndex(group, { signal }));
     return read(node.stateMachine(group) as Machine, input);
   }
 
-  #bounded<T>(work: (signal: AbortSignal) => Promise<T>): Promise<T> {
+  #withTimeout<T>(work: (signal: AbortSignal) => Promise<T>): Promise<T> {
     const expired = (): Error =>
       new FlotillaError('Timeout', { message: 'no answer', details: { operation: 'request', ms: ANSWER_MS } });
     return withDeadline(this.#runtime, { ms: ANSWER_MS, expired }, work);
@@ -138,13 +164,10 @@ export class StateMachineWorkload<Machine extends StateMachine, State, Input, Ou
 
   check(): void {
     const { model } = this.#options;
-    const verdict = checkLinearizability(model, this.#recorder.history(), { budget: { steps: CHECK_STEPS } });
-    if (verdict.verdict === 'linearizable') return;
-    if (verdict.verdict === 'unknown') {
-      this.#undecided = verdict.partitions.filter((partition) => partition.verdict === 'unknown').length;
-      return;
-    }
-    throw new InvariantViolation('linearizability', `what clients saw has no order\n${drawText(model, verdict)}`);
+    const budget = { steps: CHECK_STEPS };
+    const { undecided, violation } = checkLinearizable(model, this.#recorder.history(), { budget });
+    if (violation !== undefined) throw violation;
+    this.undecided = undecided.length;
   }
 
   close(): Promise<void> {

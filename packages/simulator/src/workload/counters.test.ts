@@ -1,14 +1,14 @@
+import { utf8Encode } from '@flotilla/bytes';
 import { type FlotillaClient, KeyValuePair } from '@flotilla/client';
 import { FlotillaError } from '@flotilla/errors';
+import { VirtualWorld } from '@flotilla/runtime/virtual';
 import { expect, test } from 'vitest';
 import { Counters } from './counters.js';
 
-const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
-
-/** Counts up to 3, with the third write ending as told, and then reads what is said to be there. */
+/** Counts up to 3, where the third write has the outcome `third`. Then checks against the pair `stored`. */
 async function problemsOf(
   third: 'ok' | 'definite' | 'unknown',
-  there: { readonly value: number; readonly version: number } | undefined,
+  stored: { readonly value: number; readonly version: number } | undefined,
 ): Promise<string[]> {
   const over = new AbortController();
   const client = {
@@ -19,11 +19,11 @@ async function problemsOf(
       throw new FlotillaError('Timeout', { message: 'late', details: { operation: 'put', ms: 1 }, outcome: third });
     },
     get: async (key: string) => {
-      if (there === undefined) return await Promise.resolve(undefined);
-      const { value, version } = there;
+      if (stored === undefined) return await Promise.resolve(undefined);
+      const { value, version } = stored;
       return new KeyValuePair({
-        key: bytes(key),
-        value: bytes(String(value)),
+        key: utf8Encode(key),
+        value: utf8Encode(String(value)),
         version,
         createRevision: 1,
         modRevision: 1,
@@ -32,8 +32,9 @@ async function problemsOf(
     },
     // Nothing else of a client is used.
   } as unknown as FlotillaClient;
-  const counters = new Counters('c/', 1, over.signal);
-  await counters.run(client);
+  const counters = new Counters('c/');
+  const world = new VirtualWorld({ seed: 1 });
+  await world.settle(counters.run(client, 1, { runtime: world.createRuntime(), pauseMs: 5, signal: over.signal }));
   return await counters.problems(client);
 }
 
@@ -42,7 +43,7 @@ test.each([
   ['definite', 2, 2],
   ['unknown', 2, 2],
   ['unknown', 3, 3],
-] as const)('a third write that ends %s, and a value of %i, are well', async (third, value, version) => {
+] as const)('after a third write with the outcome %s, the value %i is accepted', async (third, value, version) => {
   expect(await problemsOf(third, { value, version })).toEqual([]);
 });
 
@@ -50,8 +51,8 @@ test.each([
   ['ok', { value: 2, version: 2 }, /is 2, but 3 was acknowledged: a write was lost/],
   ['ok', undefined, /is 0, but 3 was acknowledged: a write was lost/],
   ['definite', { value: 3, version: 3 }, /is 3, but this write definitely failed/],
-  ['unknown', { value: 4, version: 4 }, /the value 4 was never written/],
+  ['unknown', { value: 4, version: 4 }, /is 4, but it was never written/],
   ['ok', { value: 3, version: 4 }, /version is 4: a write was applied twice/],
-] as const)('a third write that ends %s, and %j, are not', async (third, there, said) => {
-  expect((await problemsOf(third, there)).join('\n')).toMatch(said);
+] as const)('after a third write with the outcome %s, %j is reported', async (third, stored, message) => {
+  expect((await problemsOf(third, stored)).join('\n')).toMatch(message);
 });

@@ -10,23 +10,28 @@ import {
   flag,
   hex,
   list,
+  mapOf,
+  merge,
   nothing,
   oneOf,
   optional,
+  optionalFields,
   pairsToEnd,
+  prefixed,
   refine,
   rest,
   struct,
   trailing,
-  u8,
   u16,
   u32,
   u64,
+  u8,
   union,
   utf8,
   type ValueOf,
   varint,
   versioned,
+  withDefault,
 } from './codec.js';
 import { fromHex, toHex } from './hex.js';
 import { MalformedBytes } from './malformed-bytes.js';
@@ -79,6 +84,26 @@ describe('codecs', () => {
   test('pairs are read up to the end of the bytes', () => {
     expectBytes(pairsToEnd(varint, hex(1)), new Map([[1, 'aa']]).set(2, 'bb'), '01aa02bb');
     expectMalformed(pairsToEnd(varint, hex(1)), '01aa02', 'expected 1 more bytes');
+  });
+
+  test('a map is a count and its pairs', () => {
+    expectBytes(mapOf(varint, hex(1)), new Map([[1, 'aa']]).set(2, 'bb'), '0201aa02bb');
+  });
+
+  test('withDefault writes the default in place of undefined', () => {
+    expect(toHex(encode(withDefault(u8, 7), undefined))).toBe('07');
+  });
+
+  test('optional fields have one presence bit each, and unknown bits are refused', () => {
+    const codec = merge(struct({ id: u8 }), optionalFields({ a: u8, b: u8 }));
+    expectBytes(codec, { id: 9, a: undefined, b: 5 }, '090205');
+    expectBytes(codec, { id: 9, a: 0, b: 5 }, '09030005');
+    expectMalformed(codec, '0904', 'unknown parts 4');
+  });
+
+  test('a wrong magic number is refused', () => {
+    expectBytes(prefixed(u16, 0xabcd, 'wrong magic', u8), 7, 'cdab07');
+    expectMalformed(prefixed(u16, 0xabcd, 'wrong magic', u8), 'cdaa07', 'wrong magic');
   });
 
   test('a union selects its variant by tag, and refuses an unknown tag', () => {

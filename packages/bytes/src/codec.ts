@@ -27,6 +27,12 @@ export type ValueOf<C> = C extends AnyCodec ? ReturnType<C['read']> : { readonly
 type Variants = Readonly<Record<string, readonly [tag: number, body: AnyCodec | Readonly<Record<string, AnyCodec>>]>>;
 type UnionOf<V extends Variants> = { [K in keyof V]: { readonly kind: K } & ValueOf<V[K][1]> }[keyof V];
 
+/** A union. Its further members serve formats that have other fields between the tag and the variant. */
+export interface UnionCodec<T> extends Codec<T> {
+  readonly writeFields: (writer: ByteWriter, value: T) => void;
+  readonly readFields: (reader: ByteReader, tag: number) => T;
+}
+
 export function encode<T>(codec: Codec<T>, value: NoInfer<T>): Uint8Array {
   const writer = new ByteWriter(64);
   codec.write(writer, value);
@@ -119,6 +125,12 @@ export function absentAs<T extends number | string>(absent: NoInfer<T>, codec: C
   );
 }
 
+/** Writes `fallback` for undefined, so the reader always returns a value. */
+/* @__NO_SIDE_EFFECTS__ */
+export function withDefault<T>(codec: Codec<T>, fallback: NoInfer<T>): Codec<T | undefined> {
+  return { write: (writer, value) => codec.write(writer, value ?? fallback), read: codec.read };
+}
+
 /** A last field that a later version added. It reads as `absent` if the bytes end first; undefined is not written. */
 export function trailing<T>(codec: Codec<T>): Codec<T | undefined>;
 export function trailing<T>(codec: Codec<T>, absent: NoInfer<T>): Codec<T>;
@@ -148,6 +160,16 @@ export function list<T>(item: Codec<T>, countMax: number = Infinity): Codec<read
       return values;
     },
   };
+}
+
+/** A count, then pairs of key and value. The last value of a repeated key wins. */
+/* @__NO_SIDE_EFFECTS__ */
+export function mapOf<K, V>(keys: Codec<K>, values: Codec<V>): Codec<ReadonlyMap<K, V>> {
+  return convert(
+    list(struct({ key: keys, value: values })),
+    (pairs): ReadonlyMap<K, V> => new Map(pairs.map(({ key, value }) => [key, value])),
+    (map) => Array.from(map, ([key, value]) => ({ key, value })),
+  );
 }
 
 /** Pairs of key and value up to the end of the bytes, without a count. The last value of a repeated key wins. */
@@ -184,25 +206,63 @@ export function struct<T extends object>(fields: Fields<T>): Codec<T> {
   };
 }
 
+/** One byte with a bit for each field, lowest bit first, then the fields that are present. */
+/* @__NO_SIDE_EFFECTS__ */
+export function optionalFields<T extends object>(
+  fields: Fields<T>,
+): Codec<{ readonly [K in keyof T]: T[K] | undefined }> {
+  const entries = Object.entries(fields) as [keyof T, Codec<T[keyof T]>][];
+  return {
+    write: (writer, value) => {
+      writer.u8(entries.reduce((bits, [name], at) => (value[name] === undefined ? bits : bits | (1 << at)), 0));
+      for (const [name, field] of entries) if (value[name] !== undefined) field.write(writer, value[name]);
+    },
+    read: (reader) => {
+      const bits = reader.u8();
+      if (bits >> entries.length !== 0) reader.fail(`unknown parts ${bits}`);
+      const values = entries.map(([name, field], at) => [name, (bits >> at) & 1 ? field.read(reader) : undefined]);
+      return Object.fromEntries(values) as T;
+    },
+  };
+}
+
+/** The fields of `first`, then those of `second`, in one object. */
+/* @__NO_SIDE_EFFECTS__ */
+export function merge<A extends object, B extends object>(first: Codec<A>, second: Codec<B>): Codec<A & B> {
+  return {
+    write: (writer, value) => {
+      first.write(writer, value);
+      second.write(writer, value);
+    },
+    read: (reader) => ({ ...first.read(reader), ...second.read(reader) }),
+  };
+}
+
 /** A tag of one byte, then the fields of that `kind`: `union('shape', { circle: [1, { radius: varint }], … })`. */
 /* @__NO_SIDE_EFFECTS__ */
-export function union<const V extends Variants>(what: string, variants: V): Codec<UnionOf<V>> {
+export function union<const V extends Variants>(what: string, variants: V): UnionCodec<UnionOf<V>> {
   const all = Object.entries(variants).map(([kind, [tag, body]]) => {
     const codec = (typeof body.read === 'function' ? body : struct<object>(body)) as Codec<object>;
     return { kind, tag, codec };
   });
+  const variantOf = (value: UnionOf<V>): (typeof all)[number] => {
+    const variant = all.find(({ kind }) => kind === value.kind);
+    if (variant === undefined) throw new RangeError(`unknown ${what} ${String(value.kind)}`);
+    return variant;
+  };
+  const readFields = (reader: ByteReader, found: number): UnionOf<V> => {
+    const { kind, codec } = all.find(({ tag }) => tag === found) ?? reader.fail(`unknown ${what} ${found}`);
+    return { kind, ...codec.read(reader) } as UnionOf<V>;
+  };
   return {
     write: (writer, value) => {
-      const variant = all.find(({ kind }) => kind === value.kind);
-      if (variant === undefined) throw new RangeError(`unknown ${what} ${String(value.kind)}`);
-      writer.u8(variant.tag);
-      variant.codec.write(writer, value);
+      const { tag, codec } = variantOf(value);
+      writer.u8(tag);
+      codec.write(writer, value);
     },
-    read: (reader) => {
-      const found = reader.u8();
-      const { kind, codec } = all.find(({ tag }) => tag === found) ?? reader.fail(`unknown ${what} ${found}`);
-      return { kind, ...codec.read(reader) } as UnionOf<V>;
-    },
+    read: (reader) => readFields(reader, reader.u8()),
+    writeFields: (writer, value) => variantOf(value).codec.write(writer, value),
+    readFields,
   };
 }
 
@@ -236,6 +296,18 @@ export function refine<T>(codec: Codec<T>, faultOf: (value: T) => string | undef
 /* @__NO_SIDE_EFFECTS__ */
 export function embedded<T>(toBytes: (value: T) => Uint8Array, fromBytes: (bytes: Uint8Array) => T): Codec<T> {
   return { write: (writer, value) => writer.bytes(toBytes(value)), read: (reader) => fromBytes(reader.bytes()) };
+}
+
+/** A fixed number, such as a magic, then the value. Another number is refused with `reason`. */
+/* @__NO_SIDE_EFFECTS__ */
+export function prefixed<T>(number: Codec<number>, expected: number, reason: string, codec: Codec<T>): Codec<T> {
+  return {
+    write: (writer, value) => {
+      number.write(writer, expected);
+      codec.write(writer, value);
+    },
+    read: (reader) => (number.read(reader) === expected ? codec.read(reader) : reader.fail(reason)),
+  };
 }
 
 /** A version of one byte, then the value. Another version is malformed, unless `toError` makes a better error. */

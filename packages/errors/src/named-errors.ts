@@ -91,6 +91,18 @@ export function incompatibleVersion(
   return create('IncompatibleVersion', { ours, theirs }, message, overrides);
 }
 
+/** Makes the error for data in a format version that this build does not read. */
+export function unsupportedVersion(
+  what: string,
+  ours: number,
+  advice: string = 'Upgrade this node',
+): (theirs: number) => FlotillaError<'IncompatibleVersion'> {
+  return (theirs) => {
+    const message = `${what} has format version ${theirs}, this build reads ${ours}. ${advice}`;
+    return incompatibleVersion(String(ours), String(theirs), message);
+  };
+}
+
 export function limitExceeded(
   limit: string,
   maximum: number,

@@ -1,8 +1,9 @@
 // The bytes that earlier releases store and send. Never change them: a new version of a format gets a new row.
 import { fromHex, toHex, utf8Decode, utf8Encode } from '@flotilla/bytes';
+import { decode, encode } from '@flotilla/bytes/internal';
 import { EMPTY_ROUTING_TABLE, EMPTY_TOPOLOGY, VSHARD_COUNT } from '@flotilla/routing';
 import { expect, test } from 'vitest';
-import { decodeHead, encodeHead } from '../src/backup/backup-format.js';
+import { type BackupHead, HEAD } from '../src/backup/backup-format.js';
 import { BackupWriter } from '../src/backup/backup-writer.js';
 import * as protocol from '../src/protocol.js';
 import { decodeExportBody, encodeExportBody } from '../src/protocol/group-export.js';
@@ -17,7 +18,10 @@ const answer = (value: protocol.CommandAnswer['answer'], hex: string) =>
 const clusterMap = format(protocol.encodeClusterMap, protocol.decodeClusterMap);
 const exportRequest = format(encodeExportBody, decodeExportBody);
 const exportPage = format(protocol.encodeExportPage, protocol.decodeExportPage);
-const backupHead = format(encodeHead, decodeHead);
+const backupHead = format(
+  (value: BackupHead) => encode(HEAD, value),
+  (bytes) => decode(HEAD, bytes),
+);
 const cursor = format(
   (value: protocol.Cursor) => utf8Encode(protocol.encodeCursor(value)),
   (bytes) => protocol.decodeCursor(utf8Decode(bytes), 7),

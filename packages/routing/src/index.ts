@@ -7,6 +7,14 @@ export {
   smallestSeed,
   sortedAddresses,
 } from './address/address.js';
+export {
+  decodeNodeInfo,
+  decodeRoutingTable,
+  decodeTopology,
+  encodeNodeInfo,
+  encodeRoutingTable,
+  encodeTopology,
+} from './codec.js';
 export { type DeparturePlanInput, planDeparture } from './placement/departure-plan.js';
 export { type DomainRisk, domainRisks } from './placement/failure-domains.js';
 export { hasQuorum, isOnItsWay, isSettled } from './placement/group-progress.js';
@@ -57,7 +65,6 @@ export {
 } from './placement/replica-plan.js';
 export { planReturn, type ReturnPlanInput } from './placement/return-plan.js';
 export { type LeaderHint, LeaderHints } from './routing-table/leader-hints.js';
-export { decodeRoutingTable, encodeRoutingTable } from './routing-table/routing-table-codec.js';
 export {
   createRoutingTable,
   EMPTY_ROUTING_TABLE,
@@ -79,7 +86,6 @@ export { leavingHalf } from './split/halves.js';
 export { childrenOf, lineageOf, parentOf, type Split, withChild, withSplitRouted } from './split/lineage.js';
 export { NO_SPLITS, readSplit, SplitHistory, writeSplit } from './split/split-history.js';
 export { type Admission, type AdmissionRequest, decideAdmission } from './topology/admission.js';
-export { decodeNodeInfo, decodeTopology, encodeNodeInfo, encodeTopology } from './topology/topology-codec.js';
 export {
   type ClusterTopology,
   EMPTY_TOPOLOGY,

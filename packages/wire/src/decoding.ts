@@ -1,11 +1,9 @@
 import { ByteReader, MalformedBytes } from '@flotilla/bytes';
-import { FlotillaError } from '@flotilla/errors';
+import { type Codec, versioned } from '@flotilla/bytes/internal';
+import type { FlotillaError } from '@flotilla/errors';
+import { incompatibleVersion, malformedFrame } from '@flotilla/errors/internal';
 
-/**
- * Reads all of `bytes` with `read` and refuses trailing bytes.
- *
- * @throws {FlotillaError} MalformedFrame if the bytes are not a valid `what`.
- */
+/** Reads all of `bytes`. @throws {FlotillaError} MalformedFrame if the bytes are not a valid `what` */
 export function decodeAll<T>(what: string, bytes: Uint8Array, read: (reader: ByteReader) => T): T {
   try {
     const reader = new ByteReader(bytes);
@@ -13,25 +11,21 @@ export function decodeAll<T>(what: string, bytes: Uint8Array, read: (reader: Byt
     reader.end();
     return value;
   } catch (error) {
-    if (error instanceof MalformedBytes) throw malformed(`${what}: ${error.message}`, error);
-    throw error;
+    throw error instanceof MalformedBytes ? protocolViolation(`${what}: ${error.message}`, error) : error;
   }
 }
 
-/** The error for bytes that violate the protocol. */
-export function malformed(reason: string, cause?: unknown): FlotillaError<'MalformedFrame'> {
-  return new FlotillaError('MalformedFrame', {
-    message: `${reason}. The message was ignored; the other side has a bug or is not a Flotilla node`,
-    details: { reason },
-    cause,
-  });
+export function protocolViolation(reason: string, cause?: unknown): FlotillaError<'MalformedFrame'> {
+  const message = `${reason}. The message was ignored; the other side has a bug or is not a Flotilla node`;
+  return malformedFrame(reason, { message, cause });
 }
 
-/** Refuses every format version except the one that this build reads. */
-export function expectVersion(what: string, version: number, ours: number): void {
-  if (version === ours) return;
-  throw new FlotillaError('IncompatibleVersion', {
-    message: `${what} has format version ${version}, but this build reads ${ours}. Upgrade the older side`,
-    details: { ours: String(ours), theirs: String(version) },
-  });
+export function otherVersion(what: string, ours: number, theirs: number): FlotillaError<'IncompatibleVersion'> {
+  const message = `${what} has format version ${theirs}, but this build reads ${ours}. Upgrade the older side`;
+  return incompatibleVersion(String(ours), String(theirs), message);
+}
+
+/** The version byte 1, then the value. Another version is refused with IncompatibleVersion. */
+export function firstVersion<T>(what: string, codec: Codec<T>): Codec<T> {
+  return versioned(1, codec, (theirs) => otherVersion(what, 1, theirs));
 }

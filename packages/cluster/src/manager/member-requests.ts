@@ -1,11 +1,9 @@
-import type { ByteReader, ByteWriter } from '@flotilla/bytes';
-import { type Codec, nothing } from '@flotilla/bytes/internal';
+import { blob, convert, list, merge, nothing, oneOf, struct, union, varint } from '@flotilla/bytes/internal';
 import { RequestId, type RequestKind } from '../host/peers/peer-requests.js';
-import { readIds, writeIds } from './metadata/id-list.js';
-import { readPins, writePins } from './metadata/cluster-change.js';
+import { IDS, PINS } from './metadata/cluster-change.js';
 import type { LeaderRequest } from './leaders/through-leader.js';
 import type { MetadataProposed } from './metadata/metadata-result.js';
-import { decodeMetadataState, encodeMetadataState, type MetadataState } from './metadata/metadata-state.js';
+import { METADATA_STATE, type MetadataState } from './metadata/metadata-state.js';
 
 /** A command for group 0, sent to its leader. */
 export const METADATA_PROPOSE: LeaderRequest<Uint8Array, MetadataProposed> = {
@@ -14,15 +12,8 @@ export const METADATA_PROPOSE: LeaderRequest<Uint8Array, MetadataProposed> = {
   forward: { id: RequestId.ForwardMetadataPropose, name: 'forward to group 0' },
   fenced: false,
   open: false,
-  question: { write: (writer, command) => writer.bytes(command), read: (reader) => reader.bytes() },
-  answer: {
-    write: (writer, { index, term, result }) => {
-      writer.varint(index);
-      writer.varint(term);
-      writer.bytes(result);
-    },
-    read: (reader) => ({ index: reader.varint(), term: reader.varint(), result: reader.bytes() }),
-  },
+  question: blob(),
+  answer: struct({ index: varint, term: varint, result: blob() }),
 };
 
 /** Requests a peer's metadata. It is committed state of group 0, so it is final. */
@@ -32,10 +23,7 @@ export const METADATA_PULL: RequestKind<undefined, MetadataState> = {
   fenced: false,
   open: false,
   question: nothing,
-  answer: {
-    write: (writer, state) => writer.bytes(encodeMetadataState(state)),
-    read: (reader) => decodeMetadataState(reader.bytes()),
-  },
+  answer: METADATA_STATE,
 };
 
 /** A group and the term in which the sender leads it. */
@@ -44,28 +32,13 @@ export interface LeaderAnnouncement {
   readonly term: number;
 }
 
-const GROUP_AND_TERM_BYTES_MIN = 2;
-
 /** Groups that the sender leads: soft state, fed by elections. */
 export const LEADER_ANNOUNCEMENT: RequestKind<readonly LeaderAnnouncement[], undefined> = {
   id: RequestId.LeaderAnnouncement,
   name: 'announcement of leaders',
   fenced: false,
   open: false,
-  question: {
-    write: (writer, led) => {
-      writer.varint(led.length);
-      for (const { group, term } of led) {
-        writer.varint(group);
-        writer.varint(term);
-      }
-    },
-    read: (reader) =>
-      Array.from({ length: reader.count(GROUP_AND_TERM_BYTES_MIN) }, () => ({
-        group: reader.varint(),
-        term: reader.varint(),
-      })),
-  },
+  question: list(struct({ group: varint, term: varint })),
   answer: nothing,
 };
 
@@ -84,36 +57,19 @@ export interface MembershipAnswer {
   readonly learners: readonly number[];
 }
 
-const CHANGES = ['add-learner', 'remove'] as const;
-
 /** Changes a group's members through its own leader; answered once applied there. */
 export const CHANGE_MEMBERSHIP: RequestKind<MembershipCommand, MembershipAnswer> = {
   id: RequestId.ChangeMembership,
   name: 'change of members',
   fenced: true,
   open: false,
-  question: {
-    write: (writer, { group, incarnation, change, node }) => {
-      writer.varint(group);
-      writer.varint(incarnation);
-      writer.u8(CHANGES.indexOf(change));
-      writer.varint(node);
-    },
-    read: (reader) => ({
-      group: reader.varint(),
-      incarnation: reader.varint(),
-      change: CHANGES[reader.u8()] ?? reader.fail('unknown change of members'),
-      node: reader.varint(),
-    }),
-  },
-  answer: {
-    write: (writer, { confIndex, voters, learners }) => {
-      writer.varint(confIndex);
-      writeIds(writer, voters);
-      writeIds(writer, learners);
-    },
-    read: (reader) => ({ confIndex: reader.varint(), voters: readIds(reader), learners: readIds(reader) }),
-  },
+  question: struct({
+    group: varint,
+    incarnation: varint,
+    change: oneOf('change of members', ['add-learner', 'remove']),
+    node: varint,
+  }),
+  answer: struct({ confIndex: varint, voters: IDS, learners: IDS }),
 };
 
 /** A replica to be opened on a running node, empty, before the group's leader is asked to take it in. */
@@ -132,22 +88,7 @@ export const OPEN_REPLICA: RequestKind<OpenReplica, undefined> = {
   name: 'open a replica',
   fenced: true,
   open: false,
-  question: {
-    write: (writer, { group, incarnation, voters, learners, metadataIndex }) => {
-      writer.varint(group);
-      writer.varint(incarnation);
-      writeIds(writer, voters);
-      writeIds(writer, learners);
-      writer.varint(metadataIndex);
-    },
-    read: (reader) => ({
-      group: reader.varint(),
-      incarnation: reader.varint(),
-      voters: readIds(reader),
-      learners: readIds(reader),
-      metadataIndex: reader.varint(),
-    }),
-  },
+  question: struct({ group: varint, incarnation: varint, voters: IDS, learners: IDS, metadataIndex: varint }),
   answer: nothing,
 };
 
@@ -163,13 +104,7 @@ export const TRANSFER: RequestKind<TransferCommand, undefined> = {
   name: 'transfer of leadership',
   fenced: false,
   open: false,
-  question: {
-    write: (writer, { group, to }) => {
-      writer.varint(group);
-      writer.varint(to);
-    },
-    read: (reader) => ({ group: reader.varint(), to: reader.varint() }),
-  },
+  question: struct({ group: varint, to: varint }),
   answer: nothing,
 };
 
@@ -182,7 +117,7 @@ export const CATCH_UP: RequestKind<number, undefined> = {
   name: 'catch up with a group',
   fenced: false,
   open: false,
-  question: { write: (writer, group) => writer.varint(group), read: (reader) => reader.varint() },
+  question: varint,
   answer: nothing,
 };
 
@@ -206,31 +141,13 @@ export interface MemberDecision {
   readonly index: number;
 }
 
-const MEMBER_COMMANDS = ['add', 'remove', 'replace', 'pin', 'keep'] as const;
-
-const memberCommand: Codec<MemberCommand> = {
-  write: (writer: ByteWriter, command: MemberCommand) => {
-    writer.u8(MEMBER_COMMANDS.indexOf(command.kind));
-    writer.varint(command.node);
-    writer.varint(command.kind === 'replace' ? command.replacement : 0);
-    if (command.kind !== 'pin') return;
-    writePins(writer, command.add);
-    writePins(writer, command.remove);
-  },
-  read: (reader: ByteReader) => {
-    const kind = MEMBER_COMMANDS[reader.u8()] ?? reader.fail('unknown command for members');
-    const node = reader.varint();
-    const replacement = reader.varint();
-    switch (kind) {
-      case 'replace':
-        return { kind, node, replacement };
-      case 'pin':
-        return { kind, node, add: readPins(reader), remove: readPins(reader) };
-      default:
-        return { kind, node };
-    }
-  },
-};
+const NODE_AND_REPLACEMENT = struct({ node: varint, replacement: varint });
+/** Every command has the field `replacement`; only `replace` uses it. */
+const NODE = convert(
+  NODE_AND_REPLACEMENT,
+  ({ node }) => ({ node }),
+  ({ node }) => ({ node, replacement: 0 }),
+);
 
 /**
  * Adds, removes or replaces a node, or changes its keys on record; answered once group 0 has decided, not once it is
@@ -242,12 +159,12 @@ export const MEMBER_COMMAND: LeaderRequest<MemberCommand, MemberDecision> = {
   forward: { id: RequestId.ForwardMemberCommand, name: 'forward a change of the nodes' },
   fenced: false,
   open: false,
-  question: memberCommand,
-  answer: {
-    write: (writer, { node, index }) => {
-      writer.varint(node);
-      writer.varint(index);
-    },
-    read: (reader) => ({ node: reader.varint(), index: reader.varint() }),
-  },
+  question: union('command for members', {
+    add: [0, NODE],
+    remove: [1, NODE],
+    replace: [2, NODE_AND_REPLACEMENT],
+    pin: [3, merge(NODE, struct({ add: PINS, remove: PINS }))],
+    keep: [4, NODE],
+  }),
+  answer: struct({ node: varint, index: varint }),
 };

@@ -1,4 +1,5 @@
-import { ByteReader, ByteWriter, crc32c, fromHex, toHex } from '@flotilla/bytes';
+import { concat, crc32c, utf8Encode } from '@flotilla/bytes';
+import { type Codec, encode, hex, list, refine, struct, u32, utf8, varint } from '@flotilla/bytes/internal';
 import { VSHARD_COUNT } from '@flotilla/routing';
 
 /*
@@ -38,67 +39,34 @@ export interface BackupHead {
   readonly vshards: readonly number[];
 }
 
-/** The preamble of a backup. */
+/** The first bytes of a backup. */
 export function encodePreamble(): Uint8Array {
-  const writer = new ByteWriter(PREAMBLE_BYTES);
-  for (const character of BACKUP_MAGIC) writer.u8(character.charCodeAt(0));
-  writer.u32(BACKUP_VERSION);
-  writer.u32(crc32c(writer.view()));
-  return writer.take();
+  const start = concat([utf8Encode(BACKUP_MAGIC), encode(u32, BACKUP_VERSION)]);
+  return concat([start, encode(u32, crc32c(start))]);
 }
 
-/** The checksum that a preamble holds, if it is whole; the first block goes on from it. */
+/** The checksum that an intact preamble holds. The checksum of the first block continues from it. */
 export function preambleChecksum(preamble: Uint8Array): number {
   return crc32c(preamble, 0, 0, PREAMBLE_BYTES - 4);
 }
 
-/** The content of the block that begins a backup. */
-export function encodeHead(head: BackupHead): Uint8Array {
-  const writer = new ByteWriter(4 * VSHARD_COUNT);
-  writer.raw(fromHex(head.clusterId));
-  writer.varint(head.time);
-  writer.string(head.software);
-  writer.varint(head.replicationFactor);
-  for (const list of [head.groups, head.vshards]) {
-    writer.varint(list.length);
-    for (const group of list) writer.varint(group);
-  }
-  return writer.take();
-}
+/** The content of a block of kind `Cluster`. */
+export const HEAD: Codec<BackupHead> = refine(
+  struct({
+    clusterId: hex(CLUSTER_ID_BYTES),
+    time: varint,
+    software: utf8(TEXT_BYTES_MAX),
+    replicationFactor: varint,
+    groups: list(varint),
+    vshards: list(varint),
+  }),
+  ({ groups, vshards }) => {
+    const isAscending = groups.every((group, at) => group > (groups[at - 1] ?? 0));
+    if (groups.length === 0 || !isAscending) return 'groups do not ascend from 1';
+    const isComplete = vshards.length === VSHARD_COUNT && vshards.every((group) => groups.includes(group));
+    return isComplete ? undefined : `not every one of the ${VSHARD_COUNT} vShards has a group`;
+  },
+);
 
-/** Reads it. @throws MalformedBytes */
-export function decodeHead(bytes: Uint8Array): BackupHead {
-  const reader = new ByteReader(bytes);
-  const list = (): number[] => Array.from({ length: reader.count(1) }, () => reader.varint());
-  const head: BackupHead = {
-    clusterId: toHex(reader.raw(CLUSTER_ID_BYTES)),
-    time: reader.varint(),
-    software: reader.string(TEXT_BYTES_MAX),
-    replicationFactor: reader.varint(),
-    groups: list(),
-    vshards: list(),
-  };
-  reader.end();
-  if (head.groups.length === 0 || !head.groups.every((group, at) => group > (head.groups[at - 1] ?? 0))) {
-    reader.fail('groups do not ascend from 1');
-  }
-  if (head.vshards.length !== VSHARD_COUNT || !head.vshards.every((group) => head.groups.includes(group))) {
-    reader.fail(`not every one of the ${VSHARD_COUNT} vShards has a group`);
-  }
-  return head;
-}
-
-/** Numbers in a row, as the small blocks have them. */
-export function encodeNumbers(...numbers: readonly number[]): Uint8Array {
-  const writer = new ByteWriter(8 * numbers.length);
-  for (const number of numbers) writer.varint(number);
-  return writer.take();
-}
-
-/** Reads this many numbers, and nothing behind them. @throws MalformedBytes */
-export function decodeNumbers(bytes: Uint8Array, count: number): readonly number[] {
-  const reader = new ByteReader(bytes);
-  const numbers = Array.from({ length: count }, () => reader.varint());
-  reader.end();
-  return numbers;
-}
+/** The content of a block of kind `Group`. */
+export const GROUP_START: Codec<{ group: number; revision: number }> = struct({ group: varint, revision: varint });

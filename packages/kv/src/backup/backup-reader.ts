@@ -1,15 +1,17 @@
-import { ByteReader, compare, crc32c, MalformedBytes } from '@flotilla/bytes';
+import { ByteReader, compare, concat, crc32c, MalformedBytes } from '@flotilla/bytes';
+import { decode } from '@flotilla/bytes/internal';
 import { FlotillaError } from '@flotilla/errors';
+import { incompatibleVersion, invalidArgument } from '@flotilla/errors/internal';
 import { readStoredPairs, type StoredPair } from '../protocol/group-export.js';
 import {
   BACKUP_MAGIC,
   BACKUP_VERSION,
+  type BackupHead,
   BLOCK_BYTES_MAX,
   BLOCK_HEAD_BYTES,
-  type BackupHead,
   BlockKind,
-  decodeHead,
-  decodeNumbers,
+  GROUP_START,
+  HEAD,
   PREAMBLE_BYTES,
   preambleChecksum,
 } from './backup-format.js';
@@ -62,11 +64,11 @@ async function* parts(bytes: BackupBytes): AsyncGenerator<BackupPart, void, unde
   for (;;) {
     const { kind, content } = await bytes.next();
     if (kind === BlockKind.Cluster) {
-      const head = decodeHead(content);
+      const head = decode(HEAD, content);
       [due, open] = [head.groups.toReversed(), undefined];
       yield { kind: 'head', head };
     } else if (kind === BlockKind.Group && due !== undefined) {
-      const [group = 0, revision = 0] = decodeNumbers(content, 2);
+      const { group, revision } = decode(GROUP_START, content);
       if (group !== due.at(-1)) throw bytes.damaged(`unexpected group ${group}`);
       open = { revision, last: new Uint8Array(0) };
       yield { kind: 'group', group, revision };
@@ -107,13 +109,13 @@ class BackupBytes {
   async preamble(): Promise<void> {
     const bytes = await this.#peek(PREAMBLE_BYTES);
     const isOurs = [...BACKUP_MAGIC].every((character, at) => bytes[at] === character.charCodeAt(0));
-    if (!isOurs) throw foreign(this.#name, bytes.length === 0);
+    if (!isOurs) throw notABackup(this.#name, bytes.length === 0);
     if (bytes.length < PREAMBLE_BYTES) throw this.damaged('it ends in the middle');
     const reader = new ByteReader(bytes, BACKUP_MAGIC.length);
     const version = reader.u32();
     this.#checksum = preambleChecksum(bytes);
     if (reader.u32() !== this.#checksum) throw this.damaged('the checksum differs');
-    if (version > BACKUP_VERSION) throw later(this.#name, version);
+    if (version > BACKUP_VERSION) throw newerBackup(this.#name, version);
     if (version === 0) throw this.damaged('version 0');
     this.#take(PREAMBLE_BYTES);
   }
@@ -157,7 +159,7 @@ class BackupBytes {
         chunks.push(value);
         have += value.length;
       }
-      this.#rest = joined(chunks, have);
+      this.#rest = concat(chunks, have);
     }
     return this.#rest.subarray(0, length);
   }
@@ -175,24 +177,12 @@ class BackupBytes {
   }
 }
 
-function joined(chunks: readonly Uint8Array[], length: number): Uint8Array {
-  const bytes = new Uint8Array(length);
-  let at = 0;
-  for (const chunk of chunks) {
-    bytes.set(chunk, at);
-    at += chunk.length;
-  }
-  return bytes;
+function notABackup(name: string, isEmpty: boolean): FlotillaError {
+  const why = isEmpty ? 'it is empty' : `it does not begin with ${BACKUP_MAGIC}`;
+  return invalidArgument('file', `${name} is not a backup of Flotilla: ${why}`);
 }
 
-function foreign(name: string, isEmpty: boolean): FlotillaError<'InvalidArgument'> {
-  const reason = `${name} is not a backup of Flotilla: ${isEmpty ? 'it is empty' : `it does not begin with ${BACKUP_MAGIC}`}`;
-  return new FlotillaError('InvalidArgument', { message: reason, details: { argument: 'file', reason } });
-}
-
-function later(name: string, version: number): FlotillaError<'IncompatibleVersion'> {
-  return new FlotillaError('IncompatibleVersion', {
-    message: `the backup ${name} has format version ${version}, this program reads up to ${BACKUP_VERSION}. Use a newer one`,
-    details: { ours: String(BACKUP_VERSION), theirs: String(version) },
-  });
+function newerBackup(name: string, version: number): FlotillaError {
+  const message = `the backup ${name} has format version ${version}, this program reads up to ${BACKUP_VERSION}. Use a newer one`;
+  return incompatibleVersion(String(BACKUP_VERSION), String(version), message);
 }

@@ -1,11 +1,12 @@
-import { ByteWriter, crc32c } from '@flotilla/bytes';
+import { ByteWriter, concat, crc32c } from '@flotilla/bytes';
+import { encode } from '@flotilla/bytes/internal';
 import {
-  BLOCK_HEAD_BYTES,
   type BackupHead,
+  BLOCK_HEAD_BYTES,
   BlockKind,
-  encodeHead,
-  encodeNumbers,
   encodePreamble,
+  GROUP_START,
+  HEAD,
   preambleChecksum,
 } from './backup-format.js';
 
@@ -37,20 +38,16 @@ export class BackupWriter {
 
   /** A second head makes readers drop all that came before it. */
   head(head: BackupHead): Uint8Array {
-    if (this.#length > 0) return this.#block(BlockKind.Cluster, encodeHead(head));
+    if (this.#length > 0) return this.#block(BlockKind.Cluster, encode(HEAD, head));
     const preamble = encodePreamble();
     this.#checksum = preambleChecksum(preamble);
     this.#length = preamble.length;
-    const block = this.#block(BlockKind.Cluster, encodeHead(head));
-    const bytes = new Uint8Array(preamble.length + block.length);
-    bytes.set(preamble);
-    bytes.set(block, preamble.length);
-    return bytes;
+    return concat([preamble, this.#block(BlockKind.Cluster, encode(HEAD, head))]);
   }
 
   /** Before the end of the same group, this makes readers drop the pairs that the group had so far. */
   group(group: number, revision: number): Uint8Array {
-    return this.#block(BlockKind.Group, encodeNumbers(group, revision));
+    return this.#block(BlockKind.Group, encode(GROUP_START, { group, revision }));
   }
 
   /** @param pairs - As `writeStoredPair` writes them, in the order of stored keys */
@@ -59,14 +56,14 @@ export class BackupWriter {
   }
 
   groupEnd(): Uint8Array {
-    return this.#block(BlockKind.GroupEnd, encodeNumbers());
+    return this.#block(BlockKind.GroupEnd);
   }
 
   end(): Uint8Array {
-    return this.#block(BlockKind.End, encodeNumbers());
+    return this.#block(BlockKind.End);
   }
 
-  #block(kind: number, content: Uint8Array): Uint8Array {
+  #block(kind: number, content: Uint8Array = new Uint8Array(0)): Uint8Array {
     const writer = new ByteWriter(BLOCK_HEAD_BYTES + content.length + 4);
     writer.u8(kind);
     writer.u32(content.length);

@@ -1,7 +1,8 @@
 import { ByteReader, ByteWriter } from '@flotilla/bytes';
+import { blob, flag, list, struct, union, varint } from '@flotilla/bytes/internal';
 import { assertNever, decodeError, encodeError, type FlotillaError, ENCODED_ERROR_BYTES_MAX } from '@flotilla/errors';
 import { malformedAsFrame } from './command-codec.js';
-import type { LeaseListAnswer } from './lease-operation.js';
+import type { LeaseState } from './lease-operation.js';
 import { TXN_OPERATIONS_MAX } from './limits.js';
 import type {
   CommandAnswer,
@@ -28,6 +29,17 @@ export const AnswerKind = {
   leaseList: 10,
 } as const;
 
+const LEASE_STATE = struct<LeaseState>({ lease: varint, ttlMs: varint, remainingMs: varint, keyCount: varint });
+
+/** The answers to the operations that cannot be part of a transaction. */
+const GROUP_ANSWER = union('kind of answer', {
+  compact: [AnswerKind.compact, {}],
+  leaseRevoke: [AnswerKind.leaseRevoke, { deleted: varint }],
+  leaseExpire: [AnswerKind.leaseExpire, { deleted: varint }],
+  leaseKeepAlive: [AnswerKind.leaseKeepAlive, { ttlMs: list(varint) }],
+  leaseList: [AnswerKind.leaseList, { more: flag, leases: list(LEASE_STATE), keys: list(blob()) }],
+});
+
 /** Reused, because copying a small answer is cheaper than allocating a writer for it. */
 const scratch = new ByteWriter(1_024);
 const SCRATCH_BYTES_MAX = 65_536;
@@ -44,33 +56,15 @@ export function writeAnswer(writer: ByteWriter, { revision, answer }: CommandAns
   writer.u8(AnswerKind[answer.kind]);
   writer.varint(revision);
   switch (answer.kind) {
-    case 'compact':
-      return;
-    case 'leaseRevoke':
-    case 'leaseExpire':
-      return writer.varint(answer.deleted);
-    case 'leaseKeepAlive':
-      writer.varint(answer.ttlMs.length);
-      for (const ttlMs of answer.ttlMs) writer.varint(ttlMs);
-      return;
-    case 'leaseList':
-      return writeLeaseList(writer, answer);
-    default:
+    case 'put':
+    case 'range':
+    case 'deleteRange':
+    case 'txn':
+    case 'leaseGrant':
       return writeOperationAnswer(writer, answer);
+    default:
+      return GROUP_ANSWER.writeFields(writer, answer);
   }
-}
-
-function writeLeaseList(writer: ByteWriter, { leases, more, keys }: LeaseListAnswer): void {
-  writer.boolean(more);
-  writer.varint(leases.length);
-  for (const { lease, ttlMs, remainingMs, keyCount } of leases) {
-    writer.varint(lease);
-    writer.varint(ttlMs);
-    writer.varint(remainingMs);
-    writer.varint(keyCount);
-  }
-  writer.varint(keys.length);
-  for (const key of keys) writer.bytes(key);
 }
 
 /** The bytes of a refused command. */
@@ -160,46 +154,15 @@ export function decodeAnswer(bytes: Uint8Array): CommandAnswer {
   try {
     const kind = reader.u8();
     const revision = reader.varint();
-    const answer = readWholeAnswer(reader, kind);
+    const isGroupAnswer = kind === AnswerKind.compact || kind >= AnswerKind.leaseRevoke;
+    const answer = isGroupAnswer
+      ? GROUP_ANSWER.readFields(reader, kind)
+      : readOperationAnswer(reader, kind, TXN_OPERATIONS_MAX);
     reader.end();
     return { revision, answer };
   } catch (cause) {
     throw malformedAsFrame(cause, 'answer');
   }
-}
-
-function readWholeAnswer(reader: ByteReader, kind: number): CommandAnswer['answer'] {
-  switch (kind) {
-    case AnswerKind.compact:
-      return { kind: 'compact' };
-    case AnswerKind.leaseRevoke:
-      return { kind: 'leaseRevoke', deleted: reader.varint() };
-    case AnswerKind.leaseExpire:
-      return { kind: 'leaseExpire', deleted: reader.varint() };
-    case AnswerKind.leaseKeepAlive:
-      return { kind: 'leaseKeepAlive', ttlMs: readList(reader, 1, () => reader.varint()) };
-    case AnswerKind.leaseList:
-      return readLeaseList(reader);
-    default:
-      return readOperationAnswer(reader, kind, TXN_OPERATIONS_MAX);
-  }
-}
-
-function readLeaseList(reader: ByteReader): LeaseListAnswer {
-  const more = reader.boolean();
-  const leases = readList(reader, 4, () => ({
-    lease: reader.varint(),
-    ttlMs: reader.varint(),
-    remainingMs: reader.varint(),
-    keyCount: reader.varint(),
-  }));
-  return { kind: 'leaseList', more, leases, keys: readList(reader, 1, () => reader.bytes()) };
-}
-
-function readList<T>(reader: ByteReader, itemBytesMin: number, read: () => T): T[] {
-  const items: T[] = [];
-  for (let left = reader.count(itemBytesMin); left > 0; left--) items.push(read());
-  return items;
 }
 
 function readOperationAnswer(reader: ByteReader, kind: number, depthLeft: number): OperationAnswer {
@@ -244,5 +207,7 @@ function readTxnAnswer(reader: ByteReader, depthLeft: number): TxnAnswer {
 }
 
 function readKeyValues(reader: ByteReader): KeyValue[] {
-  return readList(reader, KEY_VALUE_BYTES_MIN, () => readKeyValue(reader));
+  const kvs: KeyValue[] = [];
+  for (let left = reader.count(KEY_VALUE_BYTES_MIN); left > 0; left--) kvs.push(readKeyValue(reader));
+  return kvs;
 }

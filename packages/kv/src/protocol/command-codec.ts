@@ -1,10 +1,10 @@
 import { ByteReader, ByteWriter, MalformedBytes } from '@flotilla/bytes';
-import { assertNever, FlotillaError } from '@flotilla/errors';
-import type { LeaseCheckpointOperation, LeaseName } from './lease-operation.js';
+import { list, struct, union, varint } from '@flotilla/bytes/internal';
+import { assertNever, type FlotillaError } from '@flotilla/errors';
+import { incompatibleVersion, malformedFrame } from '@flotilla/errors/internal';
 import { REQUEST_BYTES_MAX, TXN_OPERATIONS_MAX } from './limits.js';
 import type {
   Command,
-  CompactOperation,
   Compare,
   CompareRelation,
   CompareTarget,
@@ -17,13 +17,11 @@ import type {
   TxnOperation,
 } from './operation.js';
 
-/**
- * Version of the form of commands; the first byte of each. Commands are in the log, so every version stays readable.
- */
+/** The format version, the first byte of each command. Commands are in the log, so every version stays readable. */
 export const COMMAND_VERSION = 1;
 /**
- * Version of commands that need leases. The form is the same, but a replica of the first release would refuse what
- * others do: so it must not get such a command, and stops if it does.
+ * Version of commands that need leases. The format is the same, but a replica of the first release would reject what
+ * the others apply. It must not receive such a command, and stops if it does.
  */
 export const LEASE_COMMAND_VERSION = 2;
 /** Version of checkpoints and exact grants, which need cluster level 3. The form is the same again. */
@@ -67,10 +65,20 @@ const RANGE_AT_REVISION = 64;
 const RANGE_FILTERED = 128;
 const COMPARE_HAS_END = 1;
 
-/**
- * A key that is too long is still read, up to this, so that it can be refused by its own error rather than as
- * malformed.
- */
+/** The operations that cannot be part of a transaction. */
+const GROUP_OPERATION = union('kind of operation', {
+  compact: [OperationKind.compact, { revision: varint }],
+  leaseRevoke: [OperationKind.leaseRevoke, { lease: varint }],
+  leaseExpire: [OperationKind.leaseExpire, { leases: list(struct({ keyspace: varint, lease: varint })) }],
+  leaseKeepAlive: [OperationKind.leaseKeepAlive, { leases: list(varint) }],
+  leaseList: [OperationKind.leaseList, { lease: varint }],
+  leaseCheckpoint: [
+    OperationKind.leaseCheckpoint,
+    { term: varint, timeMs: varint, leases: list(struct({ keyspace: varint, lease: varint, deadline: varint })) },
+  ],
+});
+
+/** Oversized keys are read up to this length, so that they are refused as too long and not as malformed. */
 const KEY_BYTES_READ_MAX = REQUEST_BYTES_MAX;
 
 /** Reused, so that encoding a command allocates only the result. */
@@ -90,27 +98,20 @@ export function writeCommand(writer: ByteWriter, command: Command): void {
   writer.u8(Math.max(versionOf(operation), splits > 0 ? LEASE_COMMAND_VERSION : COMMAND_VERSION));
   writer.u8(kindOf(operation));
   writer.varint(command.keyspace);
-  writeWhole(writer, operation);
+  writeTopLevel(writer, operation);
   if (splits > 0) writer.varint(splits);
 }
 
-function writeWhole(writer: ByteWriter, operation: Command['operation']): void {
+function writeTopLevel(writer: ByteWriter, operation: Command['operation']): void {
   switch (operation.kind) {
-    case 'compact':
-      return writer.varint(operation.revision);
-    case 'leaseRevoke':
-    case 'leaseList':
-      return writer.varint(operation.lease);
-    case 'leaseExpire':
-      return writeLeaseNames(writer, operation.leases);
-    case 'leaseCheckpoint':
-      return writeCheckpoint(writer, operation);
-    case 'leaseKeepAlive':
-      writer.varint(operation.leases.length);
-      for (const lease of operation.leases) writer.varint(lease);
-      return;
-    default:
+    case 'put':
+    case 'range':
+    case 'deleteRange':
+    case 'txn':
+    case 'leaseGrant':
       return writeOperation(writer, operation);
+    default:
+      return GROUP_OPERATION.writeFields(writer, operation);
   }
 }
 
@@ -142,25 +143,6 @@ function higherVersion(version: number, operation: Operation): number {
 function kindOf(operation: Command['operation']): number {
   const isExactGrant = operation.kind === 'leaseGrant' && operation.isExact === true;
   return OperationKind[isExactGrant ? 'exactLeaseGrant' : operation.kind];
-}
-
-function writeCheckpoint(writer: ByteWriter, { term, timeMs, leases }: LeaseCheckpointOperation): void {
-  writer.varint(term);
-  writer.varint(timeMs);
-  writer.varint(leases.length);
-  for (const { keyspace, lease, deadline } of leases) {
-    writer.varint(keyspace);
-    writer.varint(lease);
-    writer.varint(deadline);
-  }
-}
-
-function writeLeaseNames(writer: ByteWriter, leases: readonly LeaseName[]): void {
-  writer.varint(leases.length);
-  for (const { keyspace, lease } of leases) {
-    writer.varint(keyspace);
-    writer.varint(lease);
-  }
 }
 
 function writeOperation(writer: ByteWriter, operation: Operation): void {
@@ -251,11 +233,9 @@ function writeCompare(writer: ByteWriter, compare: Compare): void {
 }
 
 /**
- * Reads a command; keys and values are views of `bytes`. Says whether the bytes are a command, not whether it may be
- * done: that is `checkCommand`'s.
+ * Decodes a command; keys and values are views of `bytes`. `checkCommand` validates the result.
  *
- * @throws {FlotillaError} IncompatibleVersion for a newer version, MalformedFrame for
- * anything else.
+ * @throws {FlotillaError} IncompatibleVersion for a newer version, otherwise MalformedFrame
  */
 export function decodeCommand(bytes: Uint8Array): Command {
   const reader = new ByteReader(bytes);
@@ -264,7 +244,7 @@ export function decodeCommand(bytes: Uint8Array): Command {
     if (!isKnownVersion(version)) throw unknownCommandVersion(version);
     const kind = reader.u8();
     const keyspace = reader.varint();
-    const operation = readWhole(reader, kind, version);
+    const operation = readTopLevel(reader, kind, version);
     const splits = version >= LEASE_COMMAND_VERSION && reader.remaining > 0 ? reader.varint() : undefined;
     if (splits === 0) reader.fail('a count of 0 splits must be left out');
     reader.end();
@@ -281,66 +261,27 @@ export function isKnownVersion(version: number): boolean {
 
 /** The refusal of a command whose version this software does not know. */
 export function unknownCommandVersion(version: number): FlotillaError<'IncompatibleVersion'> {
-  return new FlotillaError('IncompatibleVersion', {
-    message: `a command has format ${version}, this software reads up to ${LEASE_TIME_COMMAND_VERSION}; upgrade this node`,
-    details: { ours: String(LEASE_TIME_COMMAND_VERSION), theirs: String(version) },
-  });
+  const message = `a command has format ${version}, this software reads up to ${LEASE_TIME_COMMAND_VERSION}; upgrade this node`;
+  return incompatibleVersion(String(LEASE_TIME_COMMAND_VERSION), String(version), message);
 }
 
-/** `error` as MalformedFrame when a reader threw it, else as it is. */
+/** The error for bytes that are not a valid `what`. */
+export function unreadable(what: string, cause: MalformedBytes): FlotillaError<'MalformedFrame'> {
+  return malformedFrame(cause.message, { message: `not a ${what}: ${cause.message}`, cause });
+}
+
+/** Converts MalformedBytes to MalformedFrame, and returns any other error as it is. */
 export function malformedAsFrame(error: unknown, what: string): unknown {
-  if (!(error instanceof MalformedBytes)) return error;
-  return new FlotillaError('MalformedFrame', {
-    message: `not a ${what}: ${error.message}`,
-    details: { reason: error.message },
-    cause: error,
-  });
+  return error instanceof MalformedBytes ? unreadable(what, error) : error;
 }
 
-/** What is a whole command, or may also stand in a transaction. */
-function readWhole(reader: ByteReader, kind: number, version: number): Command['operation'] {
-  if (kind === OperationKind.compact) return readCompact(reader);
-  if (kind === OperationKind.leaseCheckpoint && version >= LEASE_TIME_COMMAND_VERSION) return readCheckpoint(reader);
-  if (version >= LEASE_COMMAND_VERSION) {
-    switch (kind) {
-      case OperationKind.leaseRevoke:
-        return { kind: 'leaseRevoke', lease: reader.varint() };
-      case OperationKind.leaseExpire:
-        return { kind: 'leaseExpire', leases: readLeaseNames(reader) };
-      case OperationKind.leaseKeepAlive:
-        return { kind: 'leaseKeepAlive', leases: readLeases(reader) };
-      case OperationKind.leaseList:
-        return { kind: 'leaseList', lease: reader.varint() };
-    }
-  }
+function readTopLevel(reader: ByteReader, kind: number, version: number): Command['operation'] {
+  const isGroupOperation =
+    kind === OperationKind.compact ||
+    (kind >= OperationKind.leaseRevoke && kind <= OperationKind.leaseList && version >= LEASE_COMMAND_VERSION) ||
+    (kind === OperationKind.leaseCheckpoint && version >= LEASE_TIME_COMMAND_VERSION);
+  if (isGroupOperation) return GROUP_OPERATION.readFields(reader, kind);
   return readOperation(reader, kind, TXN_OPERATIONS_MAX, version);
-}
-
-function readCompact(reader: ByteReader): CompactOperation {
-  return { kind: 'compact', revision: reader.varint() };
-}
-
-function readCheckpoint(reader: ByteReader): LeaseCheckpointOperation {
-  const term = reader.varint();
-  const timeMs = reader.varint();
-  const leases = Array.from({ length: reader.count(3) }, () => ({
-    keyspace: reader.varint(),
-    lease: reader.varint(),
-    deadline: reader.varint(),
-  }));
-  return { kind: 'leaseCheckpoint', term, timeMs, leases };
-}
-
-function readLeases(reader: ByteReader): number[] {
-  const leases: number[] = [];
-  for (let left = reader.count(1); left > 0; left--) leases.push(reader.varint());
-  return leases;
-}
-
-function readLeaseNames(reader: ByteReader): LeaseName[] {
-  const leases: LeaseName[] = [];
-  for (let left = reader.count(2); left > 0; left--) leases.push({ keyspace: reader.varint(), lease: reader.varint() });
-  return leases;
 }
 
 /** `depthLeft`: the remaining depth of nested transactions. */

@@ -1,4 +1,5 @@
-import { ByteReader, ByteWriter, crc32c, MalformedBytes } from '@flotilla/bytes';
+import { concat, crc32c } from '@flotilla/bytes';
+import { blob, decode, encode, list, optional, struct, u32, varint, versioned } from '@flotilla/bytes/internal';
 import { FlotillaError } from '@flotilla/errors';
 import { KEY_BYTES_MAX } from './limits.js';
 
@@ -25,60 +26,36 @@ export interface Cursor {
   readonly after: Uint8Array | undefined;
 }
 
+const SCOPE = struct({ keyspace: varint, key: blob(), end: optional(blob()) });
+const CURSOR = versioned(
+  CURSOR_VERSION,
+  struct<Cursor>({
+    scope: u32,
+    positions: list(struct({ group: varint, revision: varint })),
+    after: optional(blob(KEY_BYTES_MAX)),
+  }),
+);
+
 /** The scope of a cursor over [key, end) of a keyspace. */
 export function cursorScope(keyspace: number, key: Uint8Array, end: Uint8Array | undefined): number {
-  const writer = new ByteWriter(64);
-  writer.varint(keyspace);
-  writer.bytes(key);
-  writer.boolean(end !== undefined);
-  if (end !== undefined) writer.bytes(end);
-  return crc32c(writer.view());
+  return crc32c(encode(SCOPE, { keyspace, key, end }));
 }
 
 /** A cursor as users see it: letters, digits, `-` and `_`. */
 export function encodeCursor(cursor: Cursor): string {
-  const writer = new ByteWriter(64);
-  writer.u8(CURSOR_VERSION);
-  writer.u32(cursor.scope);
-  writer.varint(cursor.positions.length);
-  for (const { group, revision } of cursor.positions) {
-    writer.varint(group);
-    writer.varint(revision);
-  }
-  writer.boolean(cursor.after !== undefined);
-  if (cursor.after !== undefined) writer.bytes(cursor.after);
-  writer.u32(crc32c(writer.view()));
-  return toBase64Url(writer.view());
+  const body = encode(CURSOR, cursor);
+  return toBase64Url(concat([body, encode(u32, crc32c(body))]));
 }
 
 /** Decodes a cursor. @throws {FlotillaError} CursorInvalid if it is malformed or belongs to another scope */
 export function decodeCursor(text: string, scope: number): Cursor {
   const bytes = fromBase64Url(text);
-  if (bytes.length < 4) throw invalid('it is too short');
+  if (bytes.length < 4) throw invalidCursor('it is too short');
   const body = bytes.subarray(0, bytes.length - 4);
-  if (new ByteReader(bytes, body.length).u32() !== crc32c(body)) throw invalid('its checksum does not match');
-  const cursor = readCursor(body);
-  if (cursor.scope !== scope) throw invalid('it belongs to another range');
+  if (decode(u32, bytes.subarray(-4)) !== crc32c(body)) throw invalidCursor('its checksum does not match');
+  const cursor = decode(CURSOR, body, ({ message }) => invalidCursor(message));
+  if (cursor.scope !== scope) throw invalidCursor('it belongs to another range');
   return cursor;
-}
-
-function readCursor(bytes: Uint8Array): Cursor {
-  const reader = new ByteReader(bytes);
-  try {
-    const version = reader.u8();
-    if (version !== CURSOR_VERSION) reader.fail(`version ${version}`);
-    const scope = reader.u32();
-    const positions: GroupPosition[] = [];
-    for (let left = reader.count(2); left > 0; left--) {
-      positions.push({ group: reader.varint(), revision: reader.varint() });
-    }
-    const after = reader.boolean() ? reader.bytes(KEY_BYTES_MAX) : undefined;
-    reader.end();
-    return { scope, positions, after };
-  } catch (error) {
-    if (error instanceof MalformedBytes) throw invalid(error.message);
-    throw error;
-  }
 }
 
 function toBase64Url(bytes: Uint8Array): string {
@@ -93,25 +70,25 @@ function toBase64Url(bytes: Uint8Array): string {
 }
 
 function fromBase64Url(text: string): Uint8Array {
-  if (text.length % 4 === 1) throw invalid('invalid length');
+  if (text.length % 4 === 1) throw invalidCursor('invalid length');
   const bytes = new Uint8Array(Math.floor((text.length * 3) / 4));
   let bits = 0;
   let held = 0;
   let at = 0;
   for (const character of text) {
     const digit = DIGITS.indexOf(character);
-    if (digit < 0) throw invalid('invalid character');
+    if (digit < 0) throw invalidCursor('invalid character');
     bits = ((bits << 6) | digit) & 0xffff;
     held += 6;
     if (held < 8) continue;
     held -= 8;
     bytes[at++] = (bits >> held) & 0xff;
   }
-  if (toBase64Url(bytes) !== text) throw invalid('invalid trailing bits');
+  if (toBase64Url(bytes) !== text) throw invalidCursor('invalid trailing bits');
   return bytes;
 }
 
-function invalid(reason: string): FlotillaError<'CursorInvalid'> {
+function invalidCursor(reason: string): FlotillaError<'CursorInvalid'> {
   return new FlotillaError('CursorInvalid', {
     message: `not a cursor of this scan or watch: ${reason}; pass it unchanged, or start without one`,
     details: { reason },

@@ -1,5 +1,6 @@
 import { ByteReader, ByteWriter } from '@flotilla/bytes';
-import { malformedAsFrame } from './command-codec.js';
+import { blob, decode, encode, flag, rest, struct, varint } from '@flotilla/bytes/internal';
+import { unreadable } from './command-codec.js';
 import { KEY_BYTES_MAX, VALUE_BYTES_MAX } from './limits.js';
 
 /*
@@ -43,54 +44,34 @@ export interface StoredPair {
   readonly lease: number;
 }
 
-/** The bytes of a request, without the one that names its kind. */
-export function encodeExportBody({ group, revision, from, stale, splits }: ExportRequest): Uint8Array {
-  const writer = new ByteWriter(32 + from.length);
-  writer.varint(group);
-  writer.varint(revision);
-  writer.bytes(from);
-  writer.boolean(stale);
-  writer.varint(splits);
-  return writer.take();
+const STORED_KEY = blob(STORED_KEY_BYTES_MAX);
+const REQUEST = struct<ExportRequest>({
+  group: varint,
+  revision: varint,
+  from: STORED_KEY,
+  stale: flag,
+  splits: varint,
+});
+const PAGE = struct<ExportPage>({ revision: varint, next: STORED_KEY, pairs: rest });
+
+/** Encodes a request, without the byte that names its kind. */
+export function encodeExportBody(request: ExportRequest): Uint8Array {
+  return encode(REQUEST, request);
 }
 
-/** Reads a request. @throws {FlotillaError} MalformedFrame */
+/** @throws {FlotillaError} MalformedFrame */
 export function decodeExportBody(bytes: Uint8Array): ExportRequest {
-  const reader = new ByteReader(bytes);
-  try {
-    const request = {
-      group: reader.varint(),
-      revision: reader.varint(),
-      from: reader.bytes(STORED_KEY_BYTES_MAX),
-      stale: reader.boolean(),
-      splits: reader.varint(),
-    };
-    reader.end();
-    return request;
-  } catch (error) {
-    throw malformedAsFrame(error, 'request for a page of a group');
-  }
+  return decode(REQUEST, bytes, (cause) => unreadable('request for a page of a group', cause));
 }
 
-/** The bytes of a page. */
-export function encodeExportPage({ revision, next, pairs }: ExportPage): Uint8Array {
-  const writer = new ByteWriter(pairs.length + next.length + 32);
-  writer.varint(revision);
-  writer.bytes(next);
-  writer.raw(pairs);
-  return writer.take();
+export function encodeExportPage(page: ExportPage): Uint8Array {
+  return encode(PAGE, page);
 }
 
-/** Reads a page; `readStoredPairs` decodes its pairs. @throws {FlotillaError} MalformedFrame */
+/** Decodes a page; `readStoredPairs` decodes its pairs. @throws {FlotillaError} MalformedFrame */
 export function decodeExportPage(bytes: Uint8Array): ExportPage {
-  const reader = new ByteReader(bytes);
-  try {
-    const revision = reader.varint();
-    const next = reader.bytes(STORED_KEY_BYTES_MAX).slice();
-    return { revision, next, pairs: bytes.subarray(reader.offset) };
-  } catch (error) {
-    throw malformedAsFrame(error, 'page of a group');
-  }
+  const page = decode(PAGE, bytes, (cause) => unreadable('page of a group', cause));
+  return { ...page, next: page.next.slice() };
 }
 
 /** Appends a pair. */

@@ -1,9 +1,14 @@
 import type { ByteReader, ByteWriter } from '@flotilla/bytes';
+import { type Codec, list, refine, struct, varint } from '@flotilla/bytes/internal';
 import { FlotillaError } from '@flotilla/errors';
 import { VSHARD_COUNT } from '../vshard/vshard.js';
 import type { Split } from './lineage.js';
 
-const SPLIT_BYTES_MIN = 3;
+/** The byte format of a split. */
+export const SPLIT: Codec<Split> = refine(struct({ child: varint, vshards: list(varint) }), ({ vshards }) => {
+  const isValid = vshards.every((vshard, at) => vshard < VSHARD_COUNT && vshard > (vshards[at - 1] ?? -1));
+  return isValid && vshards.length > 0 ? undefined : 'a split must name valid vShards in ascending order';
+});
 
 /** The splits that a replica has applied. It decides which vShards the replica refuses, whatever the routing says. */
 export class SplitHistory {
@@ -18,12 +23,11 @@ export class SplitHistory {
 
   /** Reads what `write` wrote. @throws MalformedBytes */
   static read(reader: ByteReader): SplitHistory {
-    return new SplitHistory(Array.from({ length: reader.count(SPLIT_BYTES_MIN) }, () => readSplit(reader)));
+    return new SplitHistory(list(SPLIT).read(reader));
   }
 
   write(writer: ByteWriter): void {
-    writer.varint(this.splits.length);
-    for (const split of this.splits) writeSplit(writer, split);
+    list(SPLIT).write(writer, this.splits);
   }
 
   get isEmpty(): boolean {
@@ -58,17 +62,7 @@ export class SplitHistory {
 export const NO_SPLITS: SplitHistory = /* @__PURE__ */ new SplitHistory();
 
 /** Writes the child, the number of vShards and each vShard, as varints. */
-export function writeSplit(writer: ByteWriter, { child, vshards }: Split): void {
-  writer.varint(child);
-  writer.varint(vshards.length);
-  for (const vshard of vshards) writer.varint(vshard);
-}
+export const writeSplit: (writer: ByteWriter, split: Split) => void = SPLIT.write;
 
 /** Reads what `writeSplit` wrote. @throws MalformedBytes */
-export function readSplit(reader: ByteReader): Split {
-  const child = reader.varint();
-  const vshards = Array.from({ length: reader.count(1) }, () => reader.varint());
-  const isValid = vshards.every((vshard, at) => vshard < VSHARD_COUNT && vshard > (vshards[at - 1] ?? -1));
-  if (!isValid || vshards.length === 0) reader.fail('a split must name valid vShards in ascending order');
-  return { child, vshards };
-}
+export const readSplit: (reader: ByteReader) => Split = SPLIT.read;

@@ -1,4 +1,5 @@
 import { type ByteReader, type ByteWriter } from '@flotilla/bytes';
+import { type Codec, flag, list, struct, varint } from '@flotilla/bytes/internal';
 import type { ConfState, Entry, EntryType, HardState } from '@flotilla/raft-core';
 import type { GroupWrite, SnapshotMark } from '../log-engine.js';
 import type { Run } from '../log/packed-entries.js';
@@ -14,6 +15,14 @@ const HARD_STATE = 8;
 const ENTRIES = 16;
 const COMPACT_TO = 32;
 const KNOWN_FLAGS = 63;
+
+const IDS = list(varint);
+
+export const SNAPSHOT_MARK_FIELDS: Codec<SnapshotMark> = struct({
+  index: varint,
+  term: varint,
+  confState: struct<ConfState>({ voters: IDS, learners: IDS, votersOutgoing: IDS, learnersNext: IDS, autoLeave: flag }),
+});
 
 const VARINT_MAX = 8;
 const ENTRY_TYPE_MAX: typeof EntryType.ConfChangeV2 = 2;
@@ -47,9 +56,7 @@ export function encodeGroupWrite(writer: ByteWriter, write: GroupWrite): void {
   writer.varint(write.group);
   writer.u8(flags);
   if (snapshotMark !== undefined) {
-    writer.varint(snapshotMark.index);
-    writer.varint(snapshotMark.term);
-    encodeConfState(writer, snapshotMark.confState);
+    SNAPSHOT_MARK_FIELDS.write(writer, snapshotMark);
   }
   if (hardState !== undefined) {
     writer.varint(hardState.term);
@@ -94,7 +101,7 @@ function decodeRecord<Entries>(reader: ByteReader, decode: EntriesDecoder<Entrie
   const group = reader.varint();
   const flags = reader.u8();
   if ((flags & ~KNOWN_FLAGS) !== 0) reader.fail(`unknown flags ${flags}`);
-  const snapshotMark = (flags & SNAPSHOT_MARK) === 0 ? undefined : decodeSnapshotMark(reader);
+  const snapshotMark = (flags & SNAPSHOT_MARK) === 0 ? undefined : SNAPSHOT_MARK_FIELDS.read(reader);
   const hardState = (flags & HARD_STATE) === 0 ? undefined : decodeHardState(reader);
   const entries = (flags & ENTRIES) === 0 ? undefined : decodeRange(reader, decode);
   const compactTo = (flags & COMPACT_TO) === 0 ? undefined : reader.varint();
@@ -106,26 +113,6 @@ function decodeRecord<Entries>(reader: ByteReader, decode: EntriesDecoder<Entrie
     ...(hardState === undefined ? {} : { hardState }),
     ...(entries === undefined ? {} : { entries }),
     ...(compactTo === undefined ? {} : { compactTo }),
-  };
-}
-
-/** Writes a configuration: four lists of ids, each with its length, and a boolean. */
-export function encodeConfState(writer: ByteWriter, confState: ConfState): void {
-  encodeIds(writer, confState.voters);
-  encodeIds(writer, confState.learners);
-  encodeIds(writer, confState.votersOutgoing);
-  encodeIds(writer, confState.learnersNext);
-  writer.boolean(confState.autoLeave);
-}
-
-/** @throws MalformedBytes */
-export function decodeConfState(reader: ByteReader): ConfState {
-  return {
-    voters: decodeIds(reader),
-    learners: decodeIds(reader),
-    votersOutgoing: decodeIds(reader),
-    learnersNext: decodeIds(reader),
-    autoLeave: reader.boolean(),
   };
 }
 
@@ -178,22 +165,6 @@ function decodeEntryType(reader: ByteReader): EntryType {
   return type <= ENTRY_TYPE_MAX ? (type as EntryType) : reader.fail(`unknown entry type ${type}`);
 }
 
-function decodeSnapshotMark(reader: ByteReader): SnapshotMark {
-  return { index: reader.varint(), term: reader.varint(), confState: decodeConfState(reader) };
-}
-
 function decodeHardState(reader: ByteReader): HardState {
   return { term: reader.varint(), vote: reader.varint(), commit: reader.varint() };
-}
-
-function encodeIds(writer: ByteWriter, ids: readonly number[]): void {
-  writer.varint(ids.length);
-  for (const id of ids) writer.varint(id);
-}
-
-function decodeIds(reader: ByteReader): number[] {
-  const count = reader.count(1);
-  const ids: number[] = [];
-  for (let i = 0; i < count; i++) ids.push(reader.varint());
-  return ids;
 }

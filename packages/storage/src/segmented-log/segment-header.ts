@@ -1,7 +1,9 @@
-import { ByteReader, ByteWriter, crc32c, toHex } from '@flotilla/bytes';
+import { ByteReader, ByteWriter, toHex } from '@flotilla/bytes';
+import { hex, struct, u32, u64 } from '@flotilla/bytes/internal';
 import { SECTOR_BYTES } from '../files.js';
 import { PREAMBLE_BYTES, readPreamble, writePreamble } from '../format-preamble.js';
 import { corrupt, readOrCorrupt } from '../storage-errors.js';
+import { isSealed, seal } from './sectors.js';
 
 /** The first eight bytes of a segment file. */
 const SEGMENT_MAGIC = 'FLOTSEGM';
@@ -40,24 +42,28 @@ export type SegmentHeader =
 
 const STATES = ['free', 'log', 'compacted'] as const;
 
+/** Every state stores all fields; those that it does not have are 0. */
+const FIELDS = struct({
+  logId: hex(LOG_ID_BYTES),
+  state: u32,
+  capacityBytes: u64,
+  first: u64,
+  last: u64,
+  generation: u64,
+  lastSequence: u64,
+  contentBytes: u64,
+  batches: u64,
+  headersChecksum: u32,
+});
+const ZEROS = { first: 0, last: 0, generation: 0, lastSequence: 0, contentBytes: 0, batches: 0, headersChecksum: 0 };
+
 /** Encodes the header sector. `capacityBytes` is the size of the file, including the header. */
 export function encodeSegmentHeader(logId: Uint8Array, capacityBytes: number, header: SegmentHeader): Uint8Array {
   const writer = new ByteWriter(SECTOR_BYTES);
   writePreamble(writer, SEGMENT_MAGIC, SEGMENT_VERSION);
-  writer.raw(logId);
-  writer.u32(STATES.indexOf(header.state));
-  writer.u64(capacityBytes);
-  writer.u64(header.state === 'free' ? 0 : header.first);
-  writer.u64(header.state === 'free' ? 0 : header.last);
-  const compacted = header.state === 'compacted' ? header : undefined;
-  writer.u64(compacted?.generation ?? 0);
-  writer.u64(compacted?.lastSequence ?? 0);
-  writer.u64(compacted?.contentBytes ?? 0);
-  writer.u64(compacted?.batches ?? 0);
-  writer.u32(compacted?.headersChecksum ?? 0);
-  writer.raw(new Uint8Array(SECTOR_BYTES - 4 - writer.length));
-  writer.u32(crc32c(writer.view()));
-  return writer.take();
+  const state = STATES.indexOf(header.state);
+  FIELDS.write(writer, { ...ZEROS, ...header, logId: toHex(logId), state, capacityBytes });
+  return seal(writer.view(), SECTOR_BYTES);
 }
 
 /** @throws StorageCorrupt, IncompatibleVersion */
@@ -66,30 +72,15 @@ export function decodeSegmentHeader(
   path: string,
 ): { readonly logId: string; readonly capacityBytes: number; readonly header: SegmentHeader } {
   readPreamble(sector, SEGMENT_MAGIC, SEGMENT_VERSION, path);
-  const checksum = new ByteReader(sector, SECTOR_BYTES - 4).u32();
-  if (checksum !== crc32c(sector, 0, 0, SECTOR_BYTES - 4)) throw corrupt(path, 0, 'header checksum mismatch');
-  return readOrCorrupt(path, () => readFields(new ByteReader(sector, PREAMBLE_BYTES), path));
-}
-
-function readFields(reader: ByteReader, path: string): ReturnType<typeof decodeSegmentHeader> {
-  const logId = toHex(reader.raw(LOG_ID_BYTES));
-  const state = STATES[reader.u32()];
-  const capacityBytes = reader.u64();
-  const first = reader.u64();
-  const last = reader.u64();
-  const generation = reader.u64();
-  const lastSequence = reader.u64();
-  const contentBytes = reader.u64();
-  const batches = reader.u64();
-  const headersChecksum = reader.u32();
+  if (!isSealed(sector, SECTOR_BYTES)) throw corrupt(path, 0, 'header checksum mismatch');
+  const { logId, capacityBytes, ...fields } = readOrCorrupt(path, () =>
+    FIELDS.read(new ByteReader(sector, PREAMBLE_BYTES)),
+  );
+  const { first, last } = fields;
+  const state = STATES[fields.state];
   if (state === undefined || capacityBytes < 2 * SECTOR_BYTES || first > last) {
     throw corrupt(path, PREAMBLE_BYTES, 'inconsistent header');
   }
   if (state === 'free') return { logId, capacityBytes, header: { state } };
-  if (state === 'log') return { logId, capacityBytes, header: { state, first, last } };
-  return {
-    logId,
-    capacityBytes,
-    header: { state, first, last, generation, lastSequence, contentBytes, batches, headersChecksum },
-  };
+  return { logId, capacityBytes, header: state === 'log' ? { state, first, last } : { ...fields, state } };
 }

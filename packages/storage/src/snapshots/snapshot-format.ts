@@ -1,10 +1,11 @@
-import { ByteReader, ByteWriter, crc32c, MalformedBytes } from '@flotilla/bytes';
+import { ByteReader, ByteWriter, MalformedBytes } from '@flotilla/bytes';
+import { type Codec, convert, encode, merge, prefixed, struct, u32, u64, varint } from '@flotilla/bytes/internal';
 import { SECTOR_BYTES } from '../files.js';
 import { PREAMBLE_BYTES, readPreamble, writePreamble } from '../format-preamble.js';
 import type { SnapshotMark } from '../log-engine.js';
-import { decodeConfState, encodeConfState } from '../segmented-log/group-record.js';
-import { isZero, wholeSectors } from '../segmented-log/sectors.js';
-import { corrupt } from '../storage-errors.js';
+import { SNAPSHOT_MARK_FIELDS } from '../segmented-log/group-record.js';
+import { isSealed, isZero, seal, wholeSectors } from '../segmented-log/sectors.js';
+import { corrupt, readOrCorrupt } from '../storage-errors.js';
 
 /*
  * A snapshot file has a header (whole sectors), two progress sectors, and the content. A progress sector records how
@@ -35,22 +36,30 @@ export interface SnapshotProgress {
   readonly isComplete: boolean;
 }
 
+const TITLE: Codec<SnapshotTitle> = merge(struct({ group: varint }), SNAPSHOT_MARK_FIELDS);
+
+const PROGRESS = prefixed(
+  u32,
+  PROGRESS_MAGIC,
+  'not a progress sector',
+  struct<SnapshotProgress>({
+    isComplete: convert(u32, (word) => word === 1, Number),
+    turn: u64,
+    size: u64,
+    checksum: u32,
+  }),
+);
+
 /** Encodes the sectors of the header. */
 export function encodeSnapshotHeader(title: SnapshotTitle): Uint8Array {
-  const body = new ByteWriter(SECTOR_BYTES);
-  body.varint(title.group);
-  body.varint(title.index);
-  body.varint(title.term);
-  encodeConfState(body, title.confState);
+  const body = encode(TITLE, title);
   const bytes = wholeSectors(PREAMBLE_BYTES + 8 + body.length + 4);
   const writer = new ByteWriter(bytes);
   writePreamble(writer, SNAPSHOT_MAGIC, SNAPSHOT_VERSION);
   writer.u32(bytes);
   writer.u32(body.length);
-  writer.raw(body.view());
-  writer.raw(new Uint8Array(bytes - 4 - writer.length));
-  writer.u32(crc32c(writer.view()));
-  return writer.take();
+  writer.raw(body);
+  return seal(writer.view(), bytes);
 }
 
 /** The length of the header, which its first sector contains. @throws StorageCorrupt, IncompatibleVersion */
@@ -66,42 +75,22 @@ export function snapshotHeaderBytes(sector: Uint8Array, path: string): number {
 
 /** @throws StorageCorrupt, IncompatibleVersion */
 export function decodeSnapshotHeader(header: Uint8Array, path: string): SnapshotTitle {
-  const checksum = new ByteReader(header, header.length - 4).u32();
-  if (checksum !== crc32c(header, 0, 0, header.length - 4)) throw corrupt(path, 0, 'header checksum mismatch');
+  if (!isSealed(header, header.length)) throw corrupt(path, 0, 'header checksum mismatch');
   const reader = new ByteReader(header, PREAMBLE_BYTES + 4);
-  try {
-    const length = reader.u32();
-    const body = new ByteReader(reader.raw(length));
-    return { group: body.varint(), index: body.varint(), term: body.varint(), confState: decodeConfState(body) };
-  } catch (error) {
-    if (!(error instanceof MalformedBytes)) throw error;
-    throw corrupt(path, error.offset, `malformed header: ${error.message}`, error);
-  }
+  return readOrCorrupt(path, () => TITLE.read(new ByteReader(reader.raw(reader.u32()))));
 }
 
 /** Encodes one progress sector. */
-export function encodeProgress({ turn, size, checksum, isComplete }: SnapshotProgress): Uint8Array {
-  const writer = new ByteWriter(SECTOR_BYTES);
-  writer.u32(PROGRESS_MAGIC);
-  writer.u32(isComplete ? 1 : 0);
-  writer.u64(turn);
-  writer.u64(size);
-  writer.u32(checksum);
-  writer.raw(new Uint8Array(SECTOR_BYTES - 4 - writer.length));
-  writer.u32(crc32c(writer.view()));
-  return writer.take();
+export function encodeProgress(progress: SnapshotProgress): Uint8Array {
+  return seal(encode(PROGRESS, progress), SECTOR_BYTES);
 }
 
 /** Decodes a progress sector. `blank`: it was never written. `damaged`: its checksum does not match. */
 export function decodeProgress(sector: Uint8Array): SnapshotProgress | 'blank' | 'damaged' {
   if (isZero(sector)) return 'blank';
-  if (sector.length < SECTOR_BYTES) return 'damaged';
-  const reader = new ByteReader(sector);
-  if (new ByteReader(sector, SECTOR_BYTES - 4).u32() !== crc32c(sector, 0, 0, SECTOR_BYTES - 4)) return 'damaged';
-  if (reader.u32() !== PROGRESS_MAGIC) return 'damaged';
-  const isComplete = reader.u32() === 1;
+  if (sector.length < SECTOR_BYTES || !isSealed(sector, SECTOR_BYTES)) return 'damaged';
   try {
-    return { isComplete, turn: reader.u64(), size: reader.u64(), checksum: reader.u32() };
+    return PROGRESS.read(new ByteReader(sector));
   } catch (error) {
     if (error instanceof MalformedBytes) return 'damaged';
     throw error;

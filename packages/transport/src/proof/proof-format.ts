@@ -1,4 +1,5 @@
-import { ByteReader, ByteWriter, MalformedBytes } from '@flotilla/bytes';
+import { concat, utf8Encode } from '@flotilla/bytes';
+import { blob, decode, encode, refine, rest, struct, utf8, versioned } from '@flotilla/bytes/internal';
 import { malformedFrame } from '../multiplex/errors.js';
 
 /** The contents of a proof. */
@@ -18,44 +19,27 @@ const CERTIFICATE_BYTES_MAX = 3_072;
 /** Size of a signature, in bytes. */
 export const SIGNATURE_BYTES = 64;
 
+const PROOF = versioned(
+  VERSION,
+  struct<CertificateProof>({
+    certificate: blob(CERTIFICATE_BYTES_MAX),
+    host: utf8(HOST_BYTES_MAX),
+    signature: refine(rest, ({ length }) =>
+      length === SIGNATURE_BYTES ? undefined : `the signature must have ${SIGNATURE_BYTES} bytes, got ${length}`,
+    ),
+  }),
+);
+
 /** The signed bytes: a label, the nonce and the host. */
 export function provenBytes(nonce: Uint8Array, host: string): Uint8Array {
-  const text = new TextEncoder();
-  const label = text.encode(LABEL);
-  const name = text.encode(host);
-  const bytes = new Uint8Array(label.length + nonce.length + name.length);
-  bytes.set(label);
-  bytes.set(nonce, label.length);
-  bytes.set(name, label.length + nonce.length);
-  return bytes;
+  return concat([utf8Encode(LABEL), nonce, utf8Encode(host)]);
 }
 
-/** Encodes a proof: `u8` version 1, the certificate as `bytes`, the host as `string`, the signature to the end. */
-export function encodeProof({ certificate, host, signature }: CertificateProof): Uint8Array {
-  const writer = new ByteWriter(certificate.length + signature.length + 64);
-  writer.u8(VERSION);
-  writer.bytes(certificate);
-  writer.string(host);
-  writer.raw(signature);
-  return writer.take();
+export function encodeProof(proof: CertificateProof): Uint8Array {
+  return encode(PROOF, proof);
 }
 
 /** Decodes a proof. @throws {FlotillaError} MalformedFrame */
 export function decodeProof(bytes: Uint8Array): CertificateProof {
-  try {
-    const reader = new ByteReader(bytes);
-    const version = reader.u8();
-    if (version !== VERSION) reader.fail(`unsupported proof version ${version}`);
-    const certificate = reader.bytes();
-    if (certificate.length > CERTIFICATE_BYTES_MAX)
-      reader.fail(`the certificate is too large: ${certificate.length} bytes`);
-    const host = reader.string(HOST_BYTES_MAX);
-    const signature = reader.raw(reader.remaining);
-    if (signature.length !== SIGNATURE_BYTES)
-      reader.fail(`the signature must have ${SIGNATURE_BYTES} bytes, got ${signature.length}`);
-    return { certificate, host, signature };
-  } catch (error) {
-    if (!(error instanceof MalformedBytes)) throw error;
-    throw malformedFrame('a proof', error.message, error);
-  }
+  return decode(PROOF, bytes, (cause) => malformedFrame('a proof', cause.message, cause));
 }

@@ -1,4 +1,4 @@
-import { malformed } from '../decoding.js';
+import { protocolViolation } from '../decoding.js';
 
 /** Kinds of frame on the ordered lane, stored in the first byte. The numbers must not change or be reused. */
 export const FrameKind = {
@@ -27,8 +27,8 @@ export function frameKind(frame: Uint8Array): FrameKind {
     case 4:
       return kind;
     case undefined:
-      throw malformed('empty frame');
+      throw protocolViolation('empty frame');
     default:
-      throw malformed(`unknown frame kind ${kind}`);
+      throw protocolViolation(`unknown frame kind ${kind}`);
   }
 }

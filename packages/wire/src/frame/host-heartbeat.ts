@@ -1,8 +1,6 @@
-import { ByteWriter } from '@flotilla/bytes';
-import { decodeAll, expectVersion } from '../decoding.js';
+import { encode, prefixed, struct, u8, varint } from '@flotilla/bytes/internal';
+import { decodeAll, firstVersion } from '../decoding.js';
 import { FrameKind } from './frame-kind.js';
-
-const VERSION = 1;
 
 /** Sent once per period for each pair of nodes, regardless of how many groups they share. */
 export interface HostHeartbeat {
@@ -22,32 +20,22 @@ export interface HostHeartbeat {
   readonly routingVersion: number;
 }
 
+const FIELDS = struct<HostHeartbeat>({
+  hostEpoch: varint,
+  clusterEpoch: varint,
+  sequence: varint,
+  echo: varint,
+  topologyVersion: varint,
+  routingVersion: varint,
+});
+const FRAME = prefixed(u8, FrameKind.HostHeartbeat, 'not a host heartbeat', firstVersion('a host heartbeat', FIELDS));
+
 /** Encodes a frame of kind `HostHeartbeat`. */
 export function encodeHostHeartbeat(heartbeat: HostHeartbeat): Uint8Array {
-  const writer = new ByteWriter(32);
-  writer.u8(FrameKind.HostHeartbeat);
-  writer.u8(VERSION);
-  writer.varint(heartbeat.hostEpoch);
-  writer.varint(heartbeat.clusterEpoch);
-  writer.varint(heartbeat.sequence);
-  writer.varint(heartbeat.echo);
-  writer.varint(heartbeat.topologyVersion);
-  writer.varint(heartbeat.routingVersion);
-  return writer.take();
+  return encode(FRAME, heartbeat);
 }
 
 /** Decodes a frame of kind `HostHeartbeat`. @throws {FlotillaError} MalformedFrame, IncompatibleVersion */
 export function decodeHostHeartbeat(frame: Uint8Array): HostHeartbeat {
-  return decodeAll('host heartbeat', frame, (reader) => {
-    if (reader.u8() !== FrameKind.HostHeartbeat) reader.fail('not a host heartbeat');
-    expectVersion('a host heartbeat', reader.u8(), VERSION);
-    return {
-      hostEpoch: reader.varint(),
-      clusterEpoch: reader.varint(),
-      sequence: reader.varint(),
-      echo: reader.varint(),
-      topologyVersion: reader.varint(),
-      routingVersion: reader.varint(),
-    };
-  });
+  return decodeAll('host heartbeat', frame, FRAME.read);
 }

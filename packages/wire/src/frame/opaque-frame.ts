@@ -1,4 +1,4 @@
-import { malformed } from '../decoding.js';
+import { protocolViolation } from '../decoding.js';
 import { FrameKind } from './frame-kind.js';
 
 /** Encodes a frame of kind `Opaque`: the kind byte, then the body. */
@@ -11,6 +11,6 @@ export function encodeOpaqueFrame(body: Uint8Array): Uint8Array {
 
 /** Returns the body of a frame of kind `Opaque` as a view. @throws {FlotillaError} MalformedFrame */
 export function opaqueFrameBody(frame: Uint8Array): Uint8Array {
-  if (frame[0] !== FrameKind.Opaque) throw malformed('not an opaque frame');
+  if (frame[0] !== FrameKind.Opaque) throw protocolViolation('not an opaque frame');
   return frame.subarray(1);
 }

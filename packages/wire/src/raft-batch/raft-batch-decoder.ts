@@ -1,6 +1,6 @@
 import type { ByteReader } from '@flotilla/bytes';
 import type { Message, MessageType } from '@flotilla/raft-core';
-import { decodeAll, expectVersion } from '../decoding.js';
+import { decodeAll, otherVersion } from '../decoding.js';
 import { FrameKind } from '../frame/frame-kind.js';
 import { readMessage } from '../raft-message/message-codec.js';
 import { HEARTBEAT, HEARTBEAT_RESP, NO_ENTRIES, NO_RESPONSES } from '../raft-message/message-kinds.js';
@@ -34,7 +34,8 @@ export function decodeRaftBatch(frame: Uint8Array): RaftBatch {
 
 function readRaftBatch(reader: ByteReader): RaftBatch {
   if (reader.u8() !== FrameKind.RaftBatch) reader.fail('not a Raft batch');
-  expectVersion('a Raft batch', reader.u8(), RAFT_BATCH_VERSION);
+  const version = reader.u8();
+  if (version !== RAFT_BATCH_VERSION) throw otherVersion('a Raft batch', RAFT_BATCH_VERSION, version);
   const clusterEpoch = reader.varint();
   const from = reader.varint();
   const to = reader.varint();

@@ -1,6 +1,6 @@
 import { type ByteReader, ByteWriter, prefixedLength } from '@flotilla/bytes';
 import { invariant } from '@flotilla/errors';
-import { decodeAll, malformed } from '../decoding.js';
+import { decodeAll, protocolViolation } from '../decoding.js';
 import { CLIENT_ID_BYTES } from '../format-constants.js';
 
 // The first byte identifies both form and version: a new layout of a form gets a new number. The numbers are in the
@@ -133,7 +133,7 @@ function readEnvelope(reader: ByteReader): SessionEnvelope {
       return { kind: 'expire', sessions };
     }
     default:
-      throw malformed(`unknown session envelope form ${form}`);
+      throw protocolViolation(`unknown session envelope form ${form}`);
   }
 }
 

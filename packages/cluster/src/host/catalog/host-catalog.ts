@@ -1,5 +1,22 @@
-import { ByteReader, ByteWriter, fromHex, MalformedBytes, toHex } from '@flotilla/bytes';
-import { FlotillaError } from '@flotilla/errors';
+import { MalformedBytes } from '@flotilla/bytes';
+import {
+  absentAs,
+  type Codec,
+  convert,
+  decode,
+  encode,
+  flag,
+  hex,
+  list,
+  pairsToEnd,
+  prefixed,
+  struct,
+  utf8,
+  varint,
+  versioned,
+} from '@flotilla/bytes/internal';
+import { FlotillaError, isFlotillaError } from '@flotilla/errors';
+import { unsupportedVersion } from '@flotilla/errors/internal';
 import type { Catalog } from '@flotilla/storage';
 
 /** A replica that this node holds, as its catalog lists it. */
@@ -37,19 +54,73 @@ type CatalogValues = ReadonlyMap<string, Uint8Array>;
 /** A key and its new value; undefined deletes the key. */
 export type CatalogChange = readonly [string, Uint8Array | undefined];
 
-export const CLUSTER_ID = 'cluster-id';
-const GROUPS = 'groups';
-/** Apart from the list of groups, so that older releases can still read that. */
-const OPENED_AT = 'opened-at';
-const STANDALONE = 'standalone-member';
+/** One key of the catalog, with the format of its value. */
+export class CatalogKey<T> {
+  readonly #name: string;
+  readonly #codec: Codec<T>;
 
-const GROUPS_VERSION = 1;
-const GROUP_BYTES_MIN = 5;
-/** The number of the log that holds a group. A node has one log; the format has room for several. */
-const LOG_NUMBER = 0;
-const STANDALONE_VERSION = 1;
+  constructor(name: string, codec: Codec<T>) {
+    this.#name = name;
+    this.#codec = codec;
+  }
+
+  /** Undefined if the key is absent. @throws StorageCorrupt, IncompatibleVersion */
+  read(values: CatalogValues): T | undefined {
+    const bytes = values.get(this.#name);
+    try {
+      return bytes === undefined ? undefined : decode(this.#codec, bytes);
+    } catch (error) {
+      if (error instanceof MalformedBytes) throw this.#corrupt(error.offset, error.message, error);
+      throw isFlotillaError(error, 'MalformedFrame') ? this.#corrupt(0, error.details.reason, error) : error;
+    }
+  }
+
+  /** The change that stores `value`, or deletes the key if it is undefined. */
+  set(value: T | undefined): CatalogChange {
+    return [this.#name, value === undefined ? undefined : encode(this.#codec, value).slice()];
+  }
+
+  #corrupt(offset: number, reason: string, cause: unknown): FlotillaError {
+    return new FlotillaError('StorageCorrupt', {
+      message: `the catalog's value '${this.#name}' cannot be read: ${reason}`,
+      details: { path: `catalog/${this.#name}`, offset, reason },
+      cause,
+    });
+  }
+}
+
+/** The version byte 1, then the value. `what` names the value in the error for another version. */
+export function firstVersion<T>(what: string, codec: Codec<T>): Codec<T> {
+  return versioned(1, codec, unsupportedVersion(`${what} in the catalog`, 1));
+}
+
 export const FOLDER_ID_BYTES = 8;
 export const CLUSTER_ID_BYTES = 16;
+/** The number of the log that holds a group. A node has one log; the format has room for several. */
+const LOG_NUMBER = 0;
+
+const HELD_GROUP = struct<Omit<HeldGroup, 'openedAt'>>({
+  group: varint,
+  incarnation: prefixed(varint, LOG_NUMBER, 'the group is in another log', varint),
+  established: flag,
+  founders: convert(
+    list(varint),
+    (ids) => (ids.length === 0 ? undefined : ids),
+    (ids) => ids ?? [],
+  ),
+});
+
+const MEMBER = struct<StandaloneMember>({
+  id: varint,
+  clusterId: absentAs('', utf8(2 * CLUSTER_ID_BYTES)),
+  folders: pairsToEnd(varint, hex(FOLDER_ID_BYTES)),
+});
+
+export const CLUSTER_ID: CatalogKey<string> = new CatalogKey('cluster-id', hex(CLUSTER_ID_BYTES));
+const GROUPS = new CatalogKey('groups', firstVersion('the list of groups', list(HELD_GROUP)));
+/** Apart from the list of groups, so that older releases can still read that. */
+const OPENED_AT = new CatalogKey('opened-at', pairsToEnd(varint, varint));
+const STANDALONE = new CatalogKey('standalone-member', firstVersion('the member', MEMBER));
 
 /** Typed access to a node's catalog. Every save is one transaction. While one is in flight, later saves are merged. */
 export class HostCatalog {
@@ -71,7 +142,7 @@ export class HostCatalog {
   }
 
   saveStandalone(member: StandaloneMember): Promise<void> {
-    return this.save([[STANDALONE, writeStandalone(member)]]);
+    return this.save([STANDALONE.set(member)]);
   }
 
   /** Waits for the saves in flight, and ignores their errors. */
@@ -98,116 +169,20 @@ export class HostCatalog {
 
 /** @throws StorageCorrupt, IncompatibleVersion */
 export function readHostRecord(values: CatalogValues): HostRecord {
-  const openedAt = readValue(values, OPENED_AT, readOpenedAt);
+  const openedAt = OPENED_AT.read(values);
   return {
-    clusterId: readValue(values, CLUSTER_ID, (reader) => toHex(reader.raw(CLUSTER_ID_BYTES))),
-    groups: (readValue(values, GROUPS, readGroups) ?? []).map((held) => {
+    clusterId: CLUSTER_ID.read(values),
+    groups: (GROUPS.read(values) ?? []).map((held) => {
       const index = openedAt?.get(held.group);
       return index === undefined ? held : { ...held, openedAt: index };
     }),
-    standalone: readValue(values, STANDALONE, readStandalone),
+    standalone: STANDALONE.read(values),
   };
 }
 
 /** The changes that store a list of replicas. */
 export function groupChanges(groups: readonly HeldGroup[]): CatalogChange[] {
-  return [
-    [GROUPS, writeGroups(groups)],
-    [OPENED_AT, writeOpenedAt(groups)],
-  ];
-}
-
-function writeGroups(groups: readonly HeldGroup[]): Uint8Array {
-  const writer = new ByteWriter(16 + 16 * groups.length);
-  writer.u8(GROUPS_VERSION);
-  writer.varint(groups.length);
-  for (const { group, incarnation, founders, established } of groups) {
-    writer.varint(group);
-    writer.varint(LOG_NUMBER);
-    writer.varint(incarnation);
-    writer.boolean(established);
-    writer.varint(founders?.length ?? 0);
-    for (const founder of founders ?? []) writer.varint(founder);
-  }
-  return writer.copy();
-}
-
-function writeOpenedAt(groups: readonly HeldGroup[]): Uint8Array | undefined {
-  const writer = new ByteWriter();
-  for (const { group, openedAt } of groups) {
-    if (openedAt === undefined) continue;
-    writer.varint(group);
-    writer.varint(openedAt);
-  }
-  return writer.length === 0 ? undefined : writer.copy();
-}
-
-function readOpenedAt(reader: ByteReader): Map<number, number> {
   const indexes = new Map<number, number>();
-  while (reader.remaining > 0) indexes.set(reader.varint(), reader.varint());
-  return indexes;
-}
-
-function writeStandalone({ id, clusterId = '', folders }: StandaloneMember): Uint8Array {
-  const writer = new ByteWriter();
-  writer.u8(STANDALONE_VERSION);
-  writer.varint(id);
-  writer.string(clusterId);
-  for (const [member, folder] of folders) {
-    writer.varint(member);
-    writer.raw(fromHex(folder));
-  }
-  return writer.copy();
-}
-
-function readStandalone(reader: ByteReader): StandaloneMember {
-  checkVersion(reader.u8(), STANDALONE_VERSION, 'the member');
-  const id = reader.varint();
-  const clusterId = reader.string(2 * CLUSTER_ID_BYTES) || undefined;
-  const folders = new Map<number, string>();
-  while (reader.remaining > 0) folders.set(reader.varint(), toHex(reader.raw(FOLDER_ID_BYTES)));
-  return { id, clusterId, folders };
-}
-
-export function checkVersion(version: number, ours: number, what: string): void {
-  if (version === ours) return;
-  throw new FlotillaError('IncompatibleVersion', {
-    message: `${what} in the catalog has format version ${version}, this build reads ${ours}. Upgrade this node`,
-    details: { ours: String(ours), theirs: String(version) },
-  });
-}
-
-function readGroups(reader: ByteReader): readonly HeldGroup[] {
-  checkVersion(reader.u8(), GROUPS_VERSION, 'the list of groups');
-  return Array.from({ length: reader.count(GROUP_BYTES_MIN) }, () => {
-    const group = reader.varint();
-    if (reader.varint() !== LOG_NUMBER) reader.fail(`group ${group} is in another log`);
-    const incarnation = reader.varint();
-    const established = reader.boolean();
-    const founders = Array.from({ length: reader.count(1) }, () => reader.varint());
-    return { group, incarnation, established, founders: founders.length === 0 ? undefined : founders };
-  });
-}
-
-/** Decodes one value; undefined if it is absent. @throws StorageCorrupt */
-export function readValue<T>(values: CatalogValues, name: string, decode: (reader: ByteReader) => T): T | undefined {
-  const bytes = values.get(name);
-  if (bytes === undefined) return undefined;
-  const reader = new ByteReader(bytes);
-  try {
-    const value = decode(reader);
-    reader.end();
-    return value;
-  } catch (error) {
-    if (!(error instanceof MalformedBytes)) throw error;
-    throw corrupt(name, reader.offset, error.message, error);
-  }
-}
-
-export function corrupt(name: string, offset: number, reason: string, cause: unknown): FlotillaError {
-  return new FlotillaError('StorageCorrupt', {
-    message: `the catalog's value '${name}' cannot be read: ${reason}`,
-    details: { path: `catalog/${name}`, offset, reason },
-    cause,
-  });
+  for (const { group, openedAt } of groups) if (openedAt !== undefined) indexes.set(group, openedAt);
+  return [GROUPS.set(groups), OPENED_AT.set(indexes.size === 0 ? undefined : indexes)];
 }

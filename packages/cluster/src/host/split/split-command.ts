@@ -1,6 +1,7 @@
-import { ByteReader, ByteWriter, MalformedBytes } from '@flotilla/bytes';
-import { FlotillaError } from '@flotilla/errors';
-import { readSplit, type Split, writeSplit } from '@flotilla/routing';
+import { type Codec, decode, encode, union, varint } from '@flotilla/bytes/internal';
+import { malformed } from '@flotilla/errors/internal';
+import type { Split } from '@flotilla/routing';
+import { SPLIT } from '@flotilla/routing/internal';
 
 /** First bytes in the log. They share their numbers with the forms of wire's session envelope. */
 const FORK = 128;
@@ -13,27 +14,17 @@ export type SplitCommand =
   /** A quorum of the child has that state on disk, so the parent drops it. */
   | { readonly kind: 'release'; readonly child: number };
 
+const SPLIT_COMMAND: Codec<SplitCommand> = union('entry of a split', {
+  fork: [FORK, { split: SPLIT }],
+  release: [RELEASE, { child: varint }],
+});
+
 export function encodeSplitCommand(command: SplitCommand): Uint8Array {
-  const writer = new ByteWriter(64);
-  writer.u8(command.kind === 'fork' ? FORK : RELEASE);
-  if (command.kind === 'fork') writeSplit(writer, command.split);
-  else writer.varint(command.child);
-  return writer.take();
+  return encode(SPLIT_COMMAND, command);
 }
 
 /** Undefined if the bytes are another kind of command. @throws {FlotillaError} MalformedFrame */
 export function decodeSplitCommand(bytes: Uint8Array): SplitCommand | undefined {
-  const form = bytes[0];
-  if (form !== FORK && form !== RELEASE) return undefined;
-  try {
-    const reader = new ByteReader(bytes, 1);
-    const command: SplitCommand =
-      form === FORK ? { kind: 'fork', split: readSplit(reader) } : { kind: 'release', child: reader.varint() };
-    reader.end();
-    return command;
-  } catch (error) {
-    if (!(error instanceof MalformedBytes)) throw error;
-    const reason = `entry of a split: ${error.message}`;
-    throw new FlotillaError('MalformedFrame', { message: reason, details: { reason }, cause: error });
-  }
+  if (bytes[0] !== FORK && bytes[0] !== RELEASE) return undefined;
+  return decode(SPLIT_COMMAND, bytes, malformed('entry of a split'));
 }

@@ -1,3 +1,4 @@
+import { blob, struct, varint } from '@flotilla/bytes/internal';
 import type { Proposed } from '../group/completion-sink.js';
 import { RequestId, type RequestKind } from '../peers/peer-requests.js';
 
@@ -13,25 +14,6 @@ export const PROPOSE_TO_GROUP: RequestKind<ForwardedProposal, Proposed> = {
   name: 'propose to a group',
   fenced: false,
   open: false,
-  question: {
-    write: (writer, { group, command }) => {
-      writer.varint(group);
-      writer.bytes(command);
-    },
-    read: (reader) => ({ group: reader.varint(), command: reader.bytes() }),
-  },
-  answer: {
-    write: (writer, { group, index, term, result }) => {
-      writer.varint(group);
-      writer.varint(index);
-      writer.varint(term);
-      writer.bytes(result);
-    },
-    read: (reader) => ({
-      group: reader.varint(),
-      index: reader.varint(),
-      term: reader.varint(),
-      result: reader.bytes(),
-    }),
-  },
+  question: struct({ group: varint, command: blob() }),
+  answer: struct({ group: varint, index: varint, term: varint, result: blob() }),
 };

@@ -1,9 +1,8 @@
-import type { Codec } from '@flotilla/bytes/internal';
+import { struct, varint } from '@flotilla/bytes/internal';
 import type { AdmissionRequest } from '@flotilla/routing';
 import { RequestId, type RequestKind } from '../../host/peers/peer-requests.js';
-import { readIds, writeIds } from '../metadata/id-list.js';
-import { readAdmissionRequest, readPins, writeAdmissionRequest, writePins } from '../metadata/cluster-change.js';
-import { decodeMetadataState, encodeMetadataState, type MetadataState } from '../metadata/metadata-state.js';
+import { ADMISSION_REQUEST, IDS, PINS } from '../metadata/cluster-change.js';
+import { METADATA_STATE, type MetadataState } from '../metadata/metadata-state.js';
 
 /** A request to join. The incarnation makes retries idempotent. */
 export interface JoinRequest {
@@ -20,13 +19,7 @@ export interface JoinAnswer {
   readonly metadata: MetadataState;
 }
 
-const joinRequest: Codec<JoinRequest> = {
-  write: (writer, { node, learnerOf }) => {
-    writeAdmissionRequest(writer, node);
-    writeIds(writer, learnerOf);
-  },
-  read: (reader) => ({ node: readAdmissionRequest(reader), learnerOf: readIds(reader) }),
-};
+const JOIN_REQUEST = struct<JoinRequest>({ node: ADMISSION_REQUEST, learnerOf: IDS });
 
 /** Asks to be let in. Only group 0's leader answers; others redirect. */
 export const JOIN: RequestKind<JoinRequest, JoinAnswer> = {
@@ -34,14 +27,8 @@ export const JOIN: RequestKind<JoinRequest, JoinAnswer> = {
   name: 'join',
   fenced: false,
   open: true,
-  question: joinRequest,
-  answer: {
-    write: (writer, { node, metadata }) => {
-      writer.varint(node);
-      writer.bytes(encodeMetadataState(metadata));
-    },
-    read: (reader) => ({ node: reader.varint(), metadata: decodeMetadataState(reader.bytes()) }),
-  },
+  question: JOIN_REQUEST,
+  answer: struct({ node: varint, metadata: METADATA_STATE }),
 };
 
 /** Asks a member to pass a join on to group 0's leader, which the joiner cannot dial: one hop and no further. */
@@ -64,12 +51,6 @@ export const FORWARDED_JOIN: RequestKind<ForwardedJoin, JoinAnswer> = {
   name: 'forwarded join',
   fenced: false,
   open: false,
-  question: {
-    write: (writer, { request, spkiPins }) => {
-      joinRequest.write(writer, request);
-      writePins(writer, spkiPins);
-    },
-    read: (reader) => ({ request: joinRequest.read(reader), spkiPins: readPins(reader) }),
-  },
+  question: struct({ request: JOIN_REQUEST, spkiPins: PINS }),
   answer: JOIN.answer,
 };

@@ -1,18 +1,16 @@
-import { isFlotillaError } from '@flotilla/errors';
+import { convert, hex, list, rest, struct, trailing, varint } from '@flotilla/bytes/internal';
 import {
   type CatalogChange,
-  checkVersion,
+  CatalogKey,
   CLUSTER_ID,
   CLUSTER_ID_BYTES,
-  corrupt,
+  firstVersion,
   groupChanges,
   type HeldGroup,
   HostCatalog,
   type HostRecord,
   readHostRecord,
-  readValue,
 } from '../../host/catalog/host-catalog.js';
-import { type ByteReader, ByteWriter, fromHex, toHex } from '@flotilla/bytes';
 import type { StagedSnapshot } from '../../host/snapshot/staged-snapshot.js';
 import {
   decodeMetadataState,
@@ -42,18 +40,14 @@ export interface NodeRecord extends HostRecord {
   readonly refounding?: Refounding | undefined;
 }
 
-const INCARNATION = 'incarnation';
-const NODE_ID = 'node-id';
-const CLUSTER_EPOCH = 'cluster-epoch';
-const HOST_EPOCH = 'host-epoch';
-const METADATA = 'metadata';
-const STAGED = 'staged-snapshots';
-/** The 16 bytes of the cluster id that was replaced, or no bytes. */
-const REFOUNDING = 'refounding';
-
-const STAGED_VERSION = 1;
-const STAGED_BYTES_MIN = 4;
-const INCARNATION_BYTES = 8;
+const INCARNATION = new CatalogKey('incarnation', hex(8));
+const NODE_ID = new CatalogKey('node-id', varint);
+const CLUSTER_EPOCH = new CatalogKey('cluster-epoch', varint);
+const HOST_EPOCH = new CatalogKey('host-epoch', varint);
+const METADATA = new CatalogKey('metadata', convert(rest, decodeMetadataState, encodeMetadataState));
+const STAGED_SNAPSHOT = struct<StagedSnapshot>({ group: varint, index: varint, term: varint, size: varint });
+const STAGED = new CatalogKey('staged-snapshots', firstVersion('the list of staged snapshots', list(STAGED_SNAPSHOT)));
+const REFOUNDING = new CatalogKey('refounding', struct<Refounding>({ replaces: trailing(hex(CLUSTER_ID_BYTES)) }));
 
 /** The catalog of a member of a cluster: the host's values, and those of the cluster manager. */
 export class NodeCatalog extends HostCatalog {
@@ -62,30 +56,24 @@ export class NodeCatalog extends HostCatalog {
   /** @throws StorageCorrupt, IncompatibleVersion */
   override async load(): Promise<NodeRecord> {
     const values = await this.stored.load();
-    const metadata = values.get(METADATA);
     return {
       ...readHostRecord(values),
-      incarnation: readValue(values, INCARNATION, (reader) => toHex(reader.raw(INCARNATION_BYTES))),
-      nodeId: readValue(values, NODE_ID, (reader) => reader.varint()) ?? 0,
-      clusterEpoch: readValue(values, CLUSTER_EPOCH, (reader) => reader.varint()) ?? 0,
-      hostEpoch: readValue(values, HOST_EPOCH, (reader) => reader.varint()) ?? 0,
-      metadata: metadata === undefined ? EMPTY_METADATA : decodeMetadata(metadata),
-      staged: readValue(values, STAGED, readStaged) ?? [],
-      refounding: readValue(values, REFOUNDING, (reader) => ({
-        replaces: reader.remaining === 0 ? undefined : toHex(reader.raw(CLUSTER_ID_BYTES)),
-      })),
+      incarnation: INCARNATION.read(values),
+      nodeId: NODE_ID.read(values) ?? 0,
+      clusterEpoch: CLUSTER_EPOCH.read(values) ?? 0,
+      hostEpoch: HOST_EPOCH.read(values) ?? 0,
+      metadata: METADATA.read(values) ?? EMPTY_METADATA,
+      staged: STAGED.read(values) ?? [],
+      refounding: REFOUNDING.read(values),
     };
   }
 
-  /** The folder belongs to this start of this disk. */
+  /** Records the incarnation of the disk and the epoch of this start. */
   saveStart(incarnation: string, hostEpoch: number): Promise<void> {
-    return this.save([
-      [INCARNATION, fromHex(incarnation)],
-      [HOST_EPOCH, number(hostEpoch)],
-    ]);
+    return this.save([INCARNATION.set(incarnation), HOST_EPOCH.set(hostEpoch)]);
   }
 
-  /** The node belongs to a cluster: all of it, or nothing. */
+  /** Records, in one transaction, that the node belongs to a cluster. */
   saveMembership(record: {
     readonly clusterId: string;
     readonly nodeId: number;
@@ -98,27 +86,27 @@ export class NodeCatalog extends HostCatalog {
   }): Promise<void> {
     const { staged, refounding } = record;
     return this.save([
-      ...(staged === undefined ? [] : [[STAGED, writeStaged(staged)] as const]),
-      ...(refounding === undefined ? [] : [[REFOUNDING, fromHex(refounding.replaces ?? '')] as const]),
-      [CLUSTER_ID, fromHex(record.clusterId)],
-      [NODE_ID, number(record.nodeId)],
-      [CLUSTER_EPOCH, number(record.clusterEpoch)],
+      ...(staged === undefined ? [] : [STAGED.set(staged)]),
+      ...(refounding === undefined ? [] : [REFOUNDING.set(refounding)]),
+      CLUSTER_ID.set(record.clusterId),
+      NODE_ID.set(record.nodeId),
+      CLUSTER_EPOCH.set(record.clusterEpoch),
       ...groupChanges(record.groups),
-      [METADATA, encodeMetadataState(record.metadata)],
+      METADATA.set(record.metadata),
     ]);
   }
 
-  /** All that was staged is published. */
+  /** Call it once all staged snapshots are published. */
   forgetStaged(): Promise<void> {
-    return this.save([[STAGED, undefined]]);
+    return this.save([STAGED.set(undefined)]);
   }
 
   saveClusterEpoch(epoch: number): Promise<void> {
-    return this.save([[CLUSTER_EPOCH, number(epoch)]]);
+    return this.save([CLUSTER_EPOCH.set(epoch)]);
   }
 
   saveMetadata(state: MetadataState): Promise<void> {
-    return this.save([[METADATA, encodeMetadataState(state)]]);
+    return this.save([METADATA.set(state)]);
   }
 
   /** The next save includes this state, so the list of groups is never stored without the state that explains it. */
@@ -129,39 +117,6 @@ export class NodeCatalog extends HostCatalog {
   protected override save(changes: readonly CatalogChange[]): Promise<void> {
     const offered = this.#offeredMetadata;
     this.#offeredMetadata = undefined;
-    return super.save(offered === undefined ? changes : [[METADATA, encodeMetadataState(offered)], ...changes]);
-  }
-}
-
-function number(value: number): Uint8Array {
-  const writer = new ByteWriter(8);
-  writer.varint(value);
-  return writer.copy();
-}
-
-function writeStaged(staged: readonly StagedSnapshot[]): Uint8Array {
-  const writer = new ByteWriter(16 + 16 * staged.length);
-  writer.u8(STAGED_VERSION);
-  writer.varint(staged.length);
-  for (const { group, index, term, size } of staged) for (const part of [group, index, term, size]) writer.varint(part);
-  return writer.copy();
-}
-
-function readStaged(reader: ByteReader): readonly StagedSnapshot[] {
-  checkVersion(reader.u8(), STAGED_VERSION, 'the list of staged snapshots');
-  return Array.from({ length: reader.count(STAGED_BYTES_MIN) }, () => ({
-    group: reader.varint(),
-    index: reader.varint(),
-    term: reader.varint(),
-    size: reader.varint(),
-  }));
-}
-
-function decodeMetadata(bytes: Uint8Array): MetadataState {
-  try {
-    return decodeMetadataState(bytes);
-  } catch (error) {
-    if (!isFlotillaError(error, 'MalformedFrame')) throw error;
-    throw corrupt(METADATA, 0, error.details.reason, error);
+    return super.save(offered === undefined ? changes : [METADATA.set(offered), ...changes]);
   }
 }

@@ -1,4 +1,4 @@
-import { nothing } from '@flotilla/bytes/internal';
+import { nothing, optional, struct, utf8, varint } from '@flotilla/bytes/internal';
 import { RequestId, type RequestKind } from '../../host/peers/peer-requests.js';
 
 /** The cluster level that the report needs. */
@@ -20,22 +20,6 @@ export const QUOTA_REPORT: RequestKind<QuotaReport | undefined, undefined> = {
   name: 'report of a quota',
   fenced: false,
   open: false,
-  question: {
-    write: (writer, report) => {
-      writer.u8(report === undefined ? 0 : 1);
-      if (report === undefined) return;
-      writer.bytes(new TextEncoder().encode(report.quota));
-      writer.varint(report.used);
-      writer.varint(report.limit);
-    },
-    read: (reader) => {
-      if (reader.u8() === 0) return undefined;
-      return {
-        quota: new TextDecoder().decode(reader.bytes(NAME_BYTES_MAX)),
-        used: reader.varint(),
-        limit: reader.varint(),
-      };
-    },
-  },
+  question: optional(struct({ quota: utf8(NAME_BYTES_MAX), used: varint, limit: varint })),
   answer: nothing,
 };

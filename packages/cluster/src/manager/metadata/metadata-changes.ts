@@ -18,8 +18,7 @@ import {
   withNodeState,
   withVshardMoved,
 } from '@flotilla/routing';
-import { ascends } from './id-list.js';
-import type { ClusterChange, TopologyChange } from './cluster-change.js';
+import { ascends, type ClusterChange, type TopologyChange } from './cluster-change.js';
 import type { MetadataEntry } from './metadata-entry.js';
 import { APPLIED, type MetadataResult } from './metadata-result.js';
 import type { MetadataState } from './metadata-state.js';

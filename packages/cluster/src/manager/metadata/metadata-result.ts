@@ -1,5 +1,6 @@
-import { ByteReader, ByteWriter, MalformedBytes } from '@flotilla/bytes';
-import { decodeError, encodeError, FlotillaError } from '@flotilla/errors';
+import { decode, encode, rest, struct, u8, varint } from '@flotilla/bytes/internal';
+import { decodeError, encodeError, type FlotillaError } from '@flotilla/errors';
+import { malformed } from '@flotilla/errors/internal';
 
 /** The result of a command of group 0. A refused command has an error instead, and leaves the state unchanged. */
 export interface MetadataResult {
@@ -26,34 +27,20 @@ export interface MetadataOutcome extends MetadataResult {
 
 const OK = 0;
 const REFUSED = 1;
-const NOTHING = new Uint8Array(0);
+const RESULT = struct({ status: u8, node: varint, value: rest });
 
-/** A command that was applied and has nothing to say. */
-export const APPLIED: MetadataResult = { node: 0, value: NOTHING };
+/** The result of a command that returns nothing. */
+export const APPLIED: MetadataResult = { node: 0, value: new Uint8Array(0) };
 
-/** The byte form of a result, as group 0's state machine returns it. */
+/** Encodes a result, as group 0's state machine returns it. */
 export function encodeMetadataResult(result: MetadataResult | FlotillaError): Uint8Array {
-  const writer = new ByteWriter(16);
-  if (result instanceof Error) {
-    writer.u8(REFUSED);
-    writer.raw(encodeError(result));
-  } else {
-    writer.u8(OK);
-    writer.varint(result.node);
-    writer.raw(result.value);
-  }
-  return writer.take();
+  if (result instanceof Error) return Uint8Array.of(REFUSED, ...encodeError(result));
+  return encode(RESULT, { status: OK, ...result });
 }
 
 /** Reads a result. @throws {FlotillaError} the refusal, or MalformedFrame */
 export function decodeMetadataResult(bytes: Uint8Array): MetadataResult {
-  try {
-    const reader = new ByteReader(bytes);
-    if (reader.u8() === REFUSED) throw decodeError(bytes.subarray(1));
-    return { node: reader.varint(), value: reader.raw(reader.remaining) };
-  } catch (error) {
-    if (!(error instanceof MalformedBytes)) throw error;
-    const reason = `result of a command of group 0: ${error.message}`;
-    throw new FlotillaError('MalformedFrame', { message: reason, details: { reason }, cause: error });
-  }
+  if (bytes[0] === REFUSED) throw decodeError(bytes.subarray(1));
+  const { node, value } = decode(RESULT, bytes, malformed('result of a command of group 0'));
+  return { node, value };
 }

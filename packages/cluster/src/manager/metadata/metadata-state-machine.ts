@@ -1,5 +1,7 @@
-import { ByteReader, ByteWriter, concat, MalformedBytes } from '@flotilla/bytes';
-import { FlotillaError, toFlotillaError } from '@flotilla/errors';
+import { concat } from '@flotilla/bytes';
+import { decode, encode, u32, versioned } from '@flotilla/bytes/internal';
+import { type FlotillaError, toFlotillaError } from '@flotilla/errors';
+import { malformedFrame, unsupportedVersion } from '@flotilla/errors/internal';
 import type { Command, PinnedSnapshot, StateMachine } from '../../host/state-machine.js';
 import { applyMetadata } from './apply-metadata.js';
 import { entryRefusal } from './entry-refusal.js';
@@ -14,6 +16,7 @@ const SNAPSHOT_VERSION = 1;
 /** The version and length that precede the state in a snapshot. */
 const STATE_LENGTH_BYTES = 5;
 const STATE_BYTES_MAX = 64 * 1024 * 1024;
+const STATE_LENGTH = versioned(SNAPSHOT_VERSION, u32, unsupportedVersion('a snapshot of group 0', SNAPSHOT_VERSION));
 
 /**
  * The state machine of group 0. A command that cannot be decoded throws, which stops group 0 on this node, loudly:
@@ -79,11 +82,7 @@ export function metadataSnapshot(state: MetadataState, applier: StateMachine | u
   const user = applier?.snapshot();
   return {
     async *read() {
-      const head = new ByteWriter(STATE_LENGTH_BYTES + encoded.length);
-      head.u8(SNAPSHOT_VERSION);
-      head.u32(encoded.length);
-      head.raw(encoded);
-      yield head.take();
+      yield concat([encode(STATE_LENGTH, encoded.length), encoded]);
       if (user !== undefined) yield* user.read();
     },
     release: () => user?.release(),
@@ -95,41 +94,19 @@ async function readState(source: AsyncIterator<Uint8Array>): Promise<{ state: Me
   const need = async (length: number): Promise<void> => {
     while (bytes.length < length) {
       const { done, value } = await source.next();
-      if (done === true) throw malformed(`a snapshot of group 0 ends after ${bytes.length} bytes`);
+      if (done === true) throw malformedFrame(`a snapshot of group 0 ends after ${bytes.length} bytes`);
       bytes = bytes.length === 0 ? value : concat([bytes, value]);
     }
   };
   await need(STATE_LENGTH_BYTES);
-  const length = stateLength(bytes);
+  const length = decode(STATE_LENGTH, bytes.subarray(0, STATE_LENGTH_BYTES));
+  if (length > STATE_BYTES_MAX) throw malformedFrame(`a snapshot of group 0 claims ${length} bytes of state`);
   await need(STATE_LENGTH_BYTES + length);
   const end = STATE_LENGTH_BYTES + length;
   return { state: decodeMetadataState(bytes.subarray(STATE_LENGTH_BYTES, end)), rest: bytes.subarray(end) };
 }
 
-function stateLength(bytes: Uint8Array): number {
-  try {
-    const reader = new ByteReader(bytes);
-    const version = reader.u8();
-    if (version !== SNAPSHOT_VERSION) {
-      throw new FlotillaError('IncompatibleVersion', {
-        message: `a snapshot of group 0 has format version ${version}, this build reads ${SNAPSHOT_VERSION}. Upgrade this node`,
-        details: { ours: String(SNAPSHOT_VERSION), theirs: String(version) },
-      });
-    }
-    const length = reader.u32();
-    if (length > STATE_BYTES_MAX) throw malformed(`a snapshot of group 0 claims ${length} bytes of state`);
-    return length;
-  } catch (error) {
-    if (error instanceof MalformedBytes) throw malformed(error.message);
-    throw error;
-  }
-}
-
 async function* remaining(rest: Uint8Array, source: AsyncIterator<Uint8Array>): AsyncIterable<Uint8Array> {
   if (rest.length > 0) yield rest;
   for (let next = await source.next(); next.done !== true; next = await source.next()) yield next.value;
-}
-
-function malformed(reason: string): FlotillaError {
-  return new FlotillaError('MalformedFrame', { message: reason, details: { reason } });
 }

@@ -1,5 +1,18 @@
-import { ByteReader, ByteWriter, fromHex, MalformedBytes, toHex } from '@flotilla/bytes';
-import { FlotillaError } from '@flotilla/errors';
+import {
+  type Codec,
+  convert,
+  decode,
+  embedded,
+  encode,
+  hex,
+  list,
+  merge,
+  optional,
+  refine,
+  struct,
+  varint,
+} from '@flotilla/bytes/internal';
+import { malformed, unsupportedVersion } from '@flotilla/errors/internal';
 import {
   type ClusterTopology,
   decodeRoutingTable,
@@ -9,14 +22,12 @@ import {
   encodeRoutingTable,
   encodeTopology,
   type GroupPlacement,
-  readSplit,
   type RoutingTable,
   type Split,
-  writeSplit,
 } from '@flotilla/routing';
-import { laterVersion } from './later-version.js';
-import { ascends, readIds, writeIds } from './id-list.js';
-import { type GroupRepair, readRepairs, writeRepairs } from './repair-changes.js';
+import { SPLIT } from '@flotilla/routing/internal';
+import { ascends, IDS } from './cluster-change.js';
+import { GROUP_REPAIRS, type GroupRepair } from './repair-changes.js';
 
 /** A split that has begun and not ended. It cannot be cancelled. */
 export interface PendingSplit extends Split {
@@ -74,38 +85,59 @@ const FIRST_VERSION = 1;
 const SECOND_VERSION = 2;
 /** Version 2, followed by the pending repairs. It is written only while there are some. */
 const VERSION = 3;
-const CLUSTER_ID_BYTES = 16;
-const TARGET_BYTES_MIN = 4;
 
-/** The byte form of the state: in snapshots, in the catalog, and in what is pushed to nodes outside of group 0. */
+export const CLUSTER_ID: Codec<string> = hex(16);
+export const TOPOLOGY: Codec<ClusterTopology> = embedded(encodeTopology, decodeTopology);
+export const ROUTING_TABLE: Codec<RoutingTable> = embedded(encodeRoutingTable, decodeRoutingTable);
+
+const TARGETS = convert(
+  list(struct({ group: varint, incarnation: varint, voters: IDS, learners: IDS })),
+  (stored, reader): MetadataState['targets'] => {
+    const targets = new Map(stored.map((target) => [target.group, { ...target, confIndex: 0 }]));
+    return targets.size === stored.length ? targets : reader.fail('a group has two targets');
+  },
+  (targets) => [...targets.values()],
+);
+
+const FIRST_FIELDS = struct({
+  index: varint,
+  clusterId: optional(CLUSTER_ID),
+  replicationFactor: varint,
+  epoch: varint,
+  epochTerm: varint,
+  topology: TOPOLOGY,
+  routing: ROUTING_TABLE,
+  targets: TARGETS,
+});
+const SECOND_FIELDS = struct({ level: varint, splits: list(merge(struct({ parent: varint }), SPLIT)) });
+
+const STATE: Codec<MetadataState> = {
+  write: (writer, state) => {
+    const version = versionOf(state);
+    writer.u8(version);
+    FIRST_FIELDS.write(writer, state);
+    if (version >= SECOND_VERSION) SECOND_FIELDS.write(writer, state);
+    if (version === VERSION) GROUP_REPAIRS.write(writer, state.repairs);
+  },
+  read: (reader) => {
+    const version = reader.u8();
+    if (version < FIRST_VERSION || version > VERSION)
+      throw unsupportedVersion('the state of group 0', VERSION)(version);
+    return {
+      ...EMPTY_METADATA,
+      ...FIRST_FIELDS.read(reader),
+      ...(version >= SECOND_VERSION && SECOND_FIELDS.read(reader)),
+      repairs: version === VERSION ? GROUP_REPAIRS.read(reader) : [],
+    };
+  },
+};
+
+/** The state as a field of a request or an answer. */
+export const METADATA_STATE: Codec<MetadataState> = embedded(encodeMetadataState, decodeMetadataState);
+
+/** Encodes the state for snapshots, for the catalog, and for nodes outside of group 0. */
 export function encodeMetadataState(state: MetadataState): Uint8Array {
-  const writer = new ByteWriter(2048);
-  const version = versionOf(state);
-  writer.u8(version);
-  writer.varint(state.index);
-  writer.boolean(state.clusterId !== undefined);
-  if (state.clusterId !== undefined) writer.raw(fromHex(state.clusterId));
-  writer.varint(state.replicationFactor);
-  writer.varint(state.epoch);
-  writer.varint(state.epochTerm);
-  writer.bytes(encodeTopology(state.topology));
-  writer.bytes(encodeRoutingTable(state.routing));
-  writer.varint(state.targets.size);
-  for (const { group, incarnation, voters, learners } of state.targets.values()) {
-    writer.varint(group);
-    writer.varint(incarnation);
-    writeIds(writer, voters);
-    writeIds(writer, learners);
-  }
-  if (version === FIRST_VERSION) return writer.take();
-  writer.varint(state.level);
-  writer.varint(state.splits.length);
-  for (const split of state.splits) {
-    writer.varint(split.parent);
-    writeSplit(writer, split);
-  }
-  if (version === VERSION) writeRepairs(writer, state.repairs);
-  return writer.take();
+  return encode(STATE, state);
 }
 
 function versionOf({ level, splits, repairs }: MetadataState): number {
@@ -115,60 +147,15 @@ function versionOf({ level, splits, repairs }: MetadataState): number {
 
 /** Reads a state; a malformed part refuses the whole. @throws {FlotillaError} MalformedFrame, IncompatibleVersion */
 export function decodeMetadataState(bytes: Uint8Array): MetadataState {
-  try {
-    const reader = new ByteReader(bytes);
-    const version = reader.u8();
-    if (version < FIRST_VERSION || version > VERSION) throw laterVersion('the state', version, VERSION);
-    const index = reader.varint();
-    const clusterId = reader.boolean() ? toHex(reader.raw(CLUSTER_ID_BYTES)) : undefined;
-    const replicationFactor = reader.varint();
-    const epoch = reader.varint();
-    const epochTerm = reader.varint();
-    const topology = decodeTopology(reader.bytes());
-    const routing = decodeRoutingTable(reader.bytes());
-    const targets = readTargets(reader, routing);
-    const level = version === FIRST_VERSION ? EMPTY_METADATA.level : reader.varint();
-    const splits = version === FIRST_VERSION ? [] : readPendingSplits(reader);
-    const repairs = version === VERSION ? readRepairs(reader) : [];
-    reader.end();
-    return {
-      index,
-      clusterId,
-      replicationFactor,
-      epoch,
-      epochTerm,
-      topology,
-      routing,
-      targets,
-      level,
-      splits,
-      repairs,
-    };
-  } catch (error) {
-    if (!(error instanceof MalformedBytes)) throw error;
-    const reason = `state of group 0: ${error.message}`;
-    throw new FlotillaError('MalformedFrame', { message: reason, details: { reason }, cause: error });
-  }
+  return decode(refine(STATE, targetsFault), bytes, malformed('state of group 0'));
 }
 
-function readPendingSplits(reader: ByteReader): PendingSplit[] {
-  return Array.from({ length: reader.count(1) }, () => ({ parent: reader.varint(), ...readSplit(reader) }));
-}
-
-function readTargets(reader: ByteReader, routing: RoutingTable): Map<number, GroupPlacement> {
-  const targets = new Map<number, GroupPlacement>();
-  const count = reader.count(TARGET_BYTES_MIN);
-  for (let i = 0; i < count; i++) {
-    const group = reader.varint();
-    const incarnation = reader.varint();
-    const voters = readIds(reader);
-    const learners = readIds(reader);
-    if (routing.groups.get(group)?.incarnation !== incarnation || targets.has(group)) {
-      reader.fail(`a target for group ${group} of incarnation ${incarnation}, which is not there`);
+function targetsFault({ targets, routing }: MetadataState): string | undefined {
+  for (const { group, incarnation, voters, learners } of targets.values()) {
+    if (routing.groups.get(group)?.incarnation !== incarnation) {
+      return `a target for group ${group} of incarnation ${incarnation}, which does not exist`;
     }
-    if (!ascends(voters) || !ascends(learners)) reader.fail(`the target of group ${group} has ids that do not ascend`);
-    targets.set(group, { group, incarnation, confIndex: 0, voters, learners });
+    if (!ascends(voters) || !ascends(learners)) return `the target of group ${group} has ids that do not ascend`;
   }
-  if (targets.size !== routing.groups.size) reader.fail(`${targets.size} targets for ${routing.groups.size} groups`);
-  return targets;
+  return targets.size === routing.groups.size ? undefined : `${targets.size} targets for ${routing.groups.size} groups`;
 }

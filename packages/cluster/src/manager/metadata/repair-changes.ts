@@ -1,5 +1,5 @@
+import { type Codec, list, oneOf, struct, varint } from '@flotilla/bytes/internal';
 import { invalidArgument } from '@flotilla/errors/internal';
-import type { ByteReader, ByteWriter } from '@flotilla/bytes';
 import {
   type GroupTarget,
   METADATA_GROUP,
@@ -7,7 +7,7 @@ import {
   withNodeState,
   withSplitRouted,
 } from '@flotilla/routing';
-import { readIds, writeIds } from './id-list.js';
+import { IDS } from './cluster-change.js';
 import { placed } from './metadata-changes.js';
 import type { MetadataState } from './metadata-state.js';
 
@@ -15,7 +15,6 @@ import type { MetadataState } from './metadata-state.js';
 export const REPAIR_LEVEL = 3;
 
 const SOURCES = ['replica', 'parent', 'none'] as const;
-const REPAIR_BYTES_MIN = 6;
 
 /** A group that lost its majority, and starts again with one voter. */
 export interface GroupRepair {
@@ -30,6 +29,17 @@ export interface GroupRepair {
   readonly index: number;
   readonly term: number;
 }
+
+export const GROUP_REPAIRS: Codec<readonly GroupRepair[]> = list(
+  struct({
+    group: varint,
+    node: varint,
+    learners: IDS,
+    source: oneOf('source of a repair', SOURCES),
+    index: varint,
+    term: varint,
+  }),
+);
 
 /** The steps of a repair in group 0's log. They need cluster level 3. */
 export type RepairEntry =
@@ -78,28 +88,4 @@ function begin(before: MetadataState, entry: RepairEntry & { readonly kind: 'rep
 /** The pending repair of a group. Until it ends, nothing else opens replicas of the group or changes its members. */
 export function repairOf({ repairs }: MetadataState, group: number): GroupRepair | undefined {
   return repairs.find((repair) => repair.group === group);
-}
-
-export function writeRepairs(writer: ByteWriter, repairs: readonly GroupRepair[]): void {
-  writer.varint(repairs.length);
-  for (const { group, node, learners, source, index, term } of repairs) {
-    writer.varint(group);
-    writer.varint(node);
-    writeIds(writer, learners);
-    writer.u8(SOURCES.indexOf(source));
-    writer.varint(index);
-    writer.varint(term);
-  }
-}
-
-/** @throws MalformedBytes */
-export function readRepairs(reader: ByteReader): GroupRepair[] {
-  return Array.from({ length: reader.count(REPAIR_BYTES_MIN) }, () => ({
-    group: reader.varint(),
-    node: reader.varint(),
-    learners: readIds(reader),
-    source: SOURCES[reader.u8()] ?? reader.fail('unknown source of a repair'),
-    index: reader.varint(),
-    term: reader.varint(),
-  }));
 }

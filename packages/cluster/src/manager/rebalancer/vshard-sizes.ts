@@ -1,8 +1,8 @@
+import { list, varint } from '@flotilla/bytes/internal';
 import { VSHARD_COUNT } from '@flotilla/routing';
 import type { Runtime } from '@flotilla/runtime';
 import type { HostedGroups } from '../../host/group-set/hosted-groups.js';
 import { RequestId, type RequestKind } from '../../host/peers/peer-requests.js';
-import { readIds, writeIds } from '../metadata/id-list.js';
 import type { Peers } from '../peers.js';
 import { MEMORY_REPORT_LEVEL, type NodeLoad, totalsOn } from './node-load.js';
 
@@ -12,8 +12,8 @@ export const VSHARD_SIZES: RequestKind<number, readonly number[]> = {
   name: 'sizes of vShards',
   fenced: false,
   open: false,
-  question: { write: (writer, group) => writer.varint(group), read: (reader) => reader.varint() },
-  answer: { write: writeIds, read: readIds },
+  question: varint,
+  answer: list(varint),
 };
 
 /** Options for `VshardSizes`. */

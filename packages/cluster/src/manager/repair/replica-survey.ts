@@ -1,8 +1,8 @@
-import type { ByteReader } from '@flotilla/bytes';
+import { list, struct, varint } from '@flotilla/bytes/internal';
 import { type Entry, EntryType } from '@flotilla/raft-core';
 import type { Group } from '../../host/group/group.js';
 import { RequestId, type RequestKind } from '../../host/peers/peer-requests.js';
-import { readIds, writeIds } from '../metadata/id-list.js';
+import { IDS } from '../metadata/cluster-change.js';
 import type { HostedGroups } from '../../host/group-set/hosted-groups.js';
 import { canFork } from '../../host/session/session-state-machine.js';
 import { decodeSplitCommand } from '../../host/split/split-command.js';
@@ -23,8 +23,18 @@ export interface SurveyedReplica {
   readonly released: readonly number[];
 }
 
-const NUMBERS = ['group', 'node', 'term', 'lastTerm', 'lastIndex', 'commitIndex', 'appliedIndex'] as const;
-const LISTS = ['voters', 'votersOutgoing', 'released'] as const;
+const REPLICA = struct<SurveyedReplica>({
+  group: varint,
+  node: varint,
+  term: varint,
+  lastTerm: varint,
+  lastIndex: varint,
+  commitIndex: varint,
+  appliedIndex: varint,
+  voters: IDS,
+  votersOutgoing: IDS,
+  released: IDS,
+});
 
 /** Names groups, and asks for the node's replicas of them. Needs cluster level 3. */
 export const REPLICA_SURVEY: RequestKind<readonly number[], readonly SurveyedReplica[]> = {
@@ -32,33 +42,9 @@ export const REPLICA_SURVEY: RequestKind<readonly number[], readonly SurveyedRep
   name: 'survey of replicas',
   fenced: false,
   open: false,
-  question: { write: writeIds, read: readIds },
-  answer: {
-    write: (writer, replicas) => {
-      writer.varint(replicas.length);
-      for (const replica of replicas) {
-        for (const name of NUMBERS) writer.varint(replica[name]);
-        for (const name of LISTS) writeIds(writer, replica[name]);
-      }
-    },
-    read: (reader) => Array.from({ length: reader.count(NUMBERS.length + LISTS.length) }, () => readReplica(reader)),
-  },
+  question: IDS,
+  answer: list(REPLICA),
 };
-
-function readReplica(reader: ByteReader): SurveyedReplica {
-  return {
-    group: reader.varint(),
-    node: reader.varint(),
-    term: reader.varint(),
-    lastTerm: reader.varint(),
-    lastIndex: reader.varint(),
-    commitIndex: reader.varint(),
-    appliedIndex: reader.varint(),
-    voters: readIds(reader),
-    votersOutgoing: readIds(reader),
-    released: readIds(reader),
-  };
-}
 
 /** This node's answer to `REPLICA_SURVEY`. @throws {FlotillaError} NotReady while its replicas are being opened */
 export function surveyReplicas({ set }: HostedGroups, groups: readonly number[]): SurveyedReplica[] {

@@ -1,14 +1,7 @@
-export type { AdminClient, MembersAdmin, NodeAnswer } from './admin/admin-api.js';
+export type { AdminClient, GroupSummary, MembersAdmin, NodeAnswer, NodeReport } from './admin/admin-api.js';
 export { type AdminOptions, FlotillaAdmin } from './admin/flotilla-admin.js';
 export { groupsOf } from './admin/group-summaries.js';
-export type {
-  GroupReport,
-  GroupSummary,
-  MoveReport,
-  NodeReport,
-  OtherGroupReport,
-  PeerReport,
-} from './admin/node-report.js';
+export type { GroupReport, MoveReport, OtherGroupReport, PeerReport } from '@flotilla/wire';
 export type { KeyValueClient } from './client-api.js';
 export { CLIENT_OPTION_NAMES, type ClientLimits, type ClientOptions, DEFAULT_CLIENT_LIMITS } from './client-options.js';
 export { FlotillaClient } from './flotilla-client.js';

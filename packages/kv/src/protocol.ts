@@ -1,6 +1,15 @@
+export type { AdminRequest } from './protocol/admin-operations.js';
+export type {
+  AddedMemberReport,
+  MemberReport,
+  MigrationReport,
+  RebalanceReport,
+  RepairReport,
+  SplitReport,
+  StoreReport,
+  VshardReport,
+} from './protocol/admin-reports.js';
 export {
-  type AddedMemberReport,
-  type AdminRequest,
   decodeJsonReply,
   decodeLaneRequest,
   decodeReply,
@@ -12,13 +21,6 @@ export {
   encodePing,
   encodeReply,
   type LaneRequest,
-  type MemberReport,
-  type MigrationReport,
-  type RebalanceReport,
-  type RepairReport,
-  type SplitReport,
-  type StoreReport,
-  type VshardReport,
 } from './protocol/request-lane.js';
 export {
   decodeAnswer,

@@ -5,6 +5,7 @@ import { expect, test } from 'vitest';
 import { uniformVshardMap } from '@flotilla/routing';
 import { type BackupPart, BackupWriter, readBackup, RestoredState } from '../src/backup.js';
 import { DEFAULT_ENDPOINT_LIMITS } from '../src/endpoint/endpoint-limits.js';
+import { withDefaults } from '../src/endpoint/endpoint-node.js';
 import { GroupExports } from '../src/endpoint/group-exports.js';
 import { KvGroups, type KvStateMachine, type KvStore, SKIPPED_REVISIONS } from '../src/index.js';
 import { decodeExportPage, encodeCommand } from '../src/protocol.js';
@@ -19,7 +20,8 @@ async function backupOf(groups: KvGroups, meanwhile: () => void): Promise<Uint8A
   const runtime = world.createRuntime();
   const reads = { checkReplayed: () => undefined };
   const limits = { ...DEFAULT_ENDPOINT_LIMITS, scanStepKeys: 2 };
-  const exports = new GroupExports({ node: new FakeNode(new KvGroups(), runtime, 1), groups, runtime, limits, reads });
+  const node = withDefaults(new FakeNode(new KvGroups(), runtime, 1));
+  const exports = new GroupExports({ node, groups, runtime, limits, reads });
   const writer = new BackupWriter();
   const head = { clusterId: 'ab'.repeat(16), time: 0, software: '', replicationFactor: 1, groups: [1] };
   const bytes = new ByteWriter();

@@ -1,3 +1,4 @@
+import { callerOf } from '@flotilla/client/internal';
 import { VSHARD_COUNT } from '@flotilla/routing';
 import { Command } from 'commander';
 import { addConnectionOptions, type ConnectionOptions, givenTimeout, withClient } from '../cli/connection.js';
@@ -25,7 +26,8 @@ export function migrateCommand(): Command {
       ) => {
         await withClient(options, async (client) => {
           const { id } = await memberOf(client, node);
-          const work = client.admin.migrate(vshard, id, { ...givenTimeout(command), force: options.force === true });
+          const call = { ...givenTimeout(command), force: options.force === true };
+          const work = callerOf(client.admin).call('migrate', { vshard, node: id }, call);
           const stepsLeft = migrationSteps(id);
           const report = await withProgress(`moving vShard ${vshard}`, work, async () =>
             stepsLeft(await client.admin.statuses()),

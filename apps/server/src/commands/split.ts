@@ -1,3 +1,4 @@
+import { callerOf } from '@flotilla/client/internal';
 import { VSHARD_COUNT } from '@flotilla/routing';
 import { Command } from 'commander';
 import { addConnectionOptions, type ConnectionOptions, givenTimeout, withClient } from '../cli/connection.js';
@@ -27,7 +28,10 @@ export function splitCommand(): Command {
           force: options.force === true,
           ...(vshards.length === 0 ? {} : { vshards }),
         };
-        const report = await withClient(options, async ({ admin }) => await admin.split(group, call));
+        const report = await withClient(
+          options,
+          async ({ admin }) => await callerOf(admin).call('split', { group }, call),
+        );
         const { length } = report.vshards;
         if (options.json === true) json(report);
         else line(`group ${group} gave ${length} vShard${length === 1 ? '' : 's'} to the new group ${report.child}`);

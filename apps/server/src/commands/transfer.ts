@@ -1,3 +1,4 @@
+import { callerOf } from '@flotilla/client/internal';
 import { Command } from 'commander';
 import { addConnectionOptions, type ConnectionOptions, withClient } from '../cli/connection.js';
 import { wholeNumber } from '../cli/whole-number.js';
@@ -19,7 +20,7 @@ export function transferCommand(): Command {
         // Check first: the client would wait for an unknown group, since it could be a new one.
         const groups = (await client.admin.groups()).map((each) => each.group);
         if (!groups.includes(group)) throw new NotFound(`there is no group ${group}; there are ${groups.join(', ')}`);
-        await client.admin.transfer(group, id);
+        await callerOf(client.admin).call('transfer', { group, to: id });
         if (options.json === true) json({ group, leader: id });
         else line(`node ${id} leads group ${group}`);
       });

@@ -9,8 +9,28 @@ import type {
   StoreReport,
   VshardReport,
 } from '@flotilla/kv/protocol';
+import type { GroupReport, NodeReport as StatusReport } from '@flotilla/wire';
 import type { CallOptions } from '../data/requests.js';
-import type { GroupSummary, NodeReport } from './node-report.js';
+
+/** The status of a node, with the fields that its host adds, such as a process id or an HTTP address. */
+export interface NodeReport extends StatusReport {
+  readonly [field: string]: unknown;
+}
+
+/** A group of the cluster, combined from the reports of all reachable nodes. */
+export interface GroupSummary {
+  readonly group: number;
+  /** The leader of the highest term that any node knows; undefined if there is none, or it is down or has no majority. */
+  readonly leader: number | undefined;
+  readonly term: number;
+  readonly voters: readonly number[];
+  /** The voters that work: their replica runs, or they did not answer but another node hears them. */
+  readonly liveVoters: readonly number[];
+  readonly learners: readonly number[];
+  readonly vshardCount: number;
+  /** Each reachable replica's own view, ascending by node. Empty if none answers. */
+  readonly replicas: readonly ({ readonly node: number } & GroupReport)[];
+}
 
 /** The status of one node, or the error that prevented it. */
 export type NodeAnswer =
@@ -33,7 +53,7 @@ export interface MembersAdmin {
   remove(node: number, options?: CallOptions): Promise<void>;
   /** Replaces a node with another. Resolves when the old one is removed. */
   replace(oldNode: number, newNode: number, options?: CallOptions): Promise<void>;
-  /** Calls off the removal of a node that is not out yet: it keeps the replicas that it still has. */
+  /** Cancels the removal of a node that is still draining. It keeps the replicas that it still has. */
   keep(node: number, options?: CallOptions): Promise<void>;
   /**
    * Pins and unpins public keys of a node. A pin is the SHA-256 of the SubjectPublicKeyInfo in lower-case hex.
@@ -65,13 +85,13 @@ export interface AdminClient {
   nodeStatus(endpoint: string, options?: CallOptions): Promise<NodeReport>;
   /** The statuses of all endpoints and members. An unreachable node is listed with its error. */
   statuses(options?: CallOptions): Promise<readonly NodeAnswer[]>;
-  /** All groups, from what all reachable nodes say; works without a leader. */
+  /** All groups, from the reports of all reachable nodes; works without a leader. */
   groups(options?: CallOptions): Promise<readonly GroupSummary[]>;
   /** Hands a group's leadership to one of its voters; resolves when it leads. */
   transfer(group: number, to: number, options?: CallOptions): Promise<void>;
   /** Runs a sweep of the rebalancer now, or only reports its plan. Resolves once the moves are decided. */
   rebalance(options?: CallOptions & { readonly dryRun?: boolean }): Promise<RebalanceReport>;
-  /** What the last sweeps of the rebalancer did, oldest first, as the leader of group 0 remembers them. */
+  /** The last sweeps of the rebalancer, oldest first, as the leader of group 0 remembers them. */
   rebalanceLog(options?: CallOptions): Promise<readonly RebalanceReport[]>;
   /**
    * Splits vShards off into a new group, by default half of them; resolves when the split has ended. Without `force`,

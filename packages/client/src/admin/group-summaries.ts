@@ -1,10 +1,10 @@
-import type { NodeAnswer } from './admin-api.js';
-import type { GroupSummary, NodeReport, OtherGroupReport } from './node-report.js';
+import type { OtherGroupReport } from '@flotilla/wire';
+import type { GroupSummary, NodeAnswer, NodeReport } from './admin-api.js';
 
 type Replica = GroupSummary['replicas'][number];
 
 /**
- * All groups, ascending, from what `statuses` gave. That includes groups of which no replica answers. A group has a
+ * All groups, ascending, from the result of `statuses`. That includes groups of which no replica answers. A group has a
  * leader if any node knows one, and that leader and a majority of the voters work.
  */
 export function groupsOf(answers: readonly NodeAnswer[]): readonly GroupSummary[] {
@@ -24,7 +24,7 @@ export function groupsOf(answers: readonly NodeAnswer[]): readonly GroupSummary[
     .map((group) => summary(group, replicas.get(group) ?? [], others.get(group), isLive));
 }
 
-/** What nodes know of the groups that they do not hold; the latest decisions of group 0 count. */
+/** The groups that nodes report without holding them. The node with the newest metadata wins. */
 function otherGroups(reports: readonly NodeReport[]): ReadonlyMap<number, OtherGroupReport> {
   const groups = new Map<number, OtherGroupReport>();
   for (const { otherGroups: known = [], splits = [] } of reports.toSorted(

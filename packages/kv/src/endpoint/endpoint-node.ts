@@ -1,8 +1,27 @@
 import type { ClusterNode } from '@flotilla/cluster';
+import { invalidArgument } from '../protocol/command-check.js';
+
+type OptionalMembers = Pick<
+  ClusterNode,
+  | 'groupLoads'
+  | 'reachableVoters'
+  | 'isDiskStuck'
+  | 'reportQuota'
+  | 'measureMemory'
+  | 'fullVoterOf'
+  | 'mayUse'
+  | 'split'
+  | 'migrate'
+  | 'repair'
+  | 'setReplicationFactor'
+  | 'pendingSplits'
+  | 'countRequest'
+  | 'requestCounts'
+>;
 
 /**
- * What the endpoint needs of a node: a part of `ClusterNode`. Without what is optional, a quota counts the stores of
- * this node alone.
+ * The part of `ClusterNode` that the endpoint needs. Members that came after the first release are optional. Without
+ * them, a quota counts the stores of this node alone, and the newer admin operations are refused.
  */
 export type EndpointNode = Pick<
   ClusterNode,
@@ -23,22 +42,41 @@ export type EndpointNode = Pick<
   | 'serveClients'
   | 'status'
 > &
-  Partial<
-    Pick<
-      ClusterNode,
-      | 'groupLoads'
-      | 'reachableVoters'
-      | 'isDiskStuck'
-      | 'reportQuota'
-      | 'measureMemory'
-      | 'fullVoterOf'
-      | 'mayUse'
-      | 'split'
-      | 'migrate'
-      | 'repair'
-      | 'setReplicationFactor'
-      | 'pendingSplits'
-      | 'countRequest'
-      | 'requestCounts'
-    >
-  >;
+  Partial<OptionalMembers>;
+
+/** An `EndpointNode` with all its optional members. */
+export type FullNode = EndpointNode & OptionalMembers;
+
+const unsupported = (op: string) => (): never => {
+  throw invalidArgument('op', `this node does not support ${op}`);
+};
+
+const DEFAULTS: OptionalMembers = {
+  groupLoads: () => [],
+  reachableVoters: () => undefined,
+  isDiskStuck: false,
+  reportQuota: () => undefined,
+  measureMemory: () => undefined,
+  fullVoterOf: () => undefined,
+  mayUse: () => true,
+  split: unsupported('split'),
+  migrate: unsupported('migrate'),
+  repair: unsupported('repair'),
+  setReplicationFactor: unsupported('setReplicationFactor'),
+  pendingSplits: () => [],
+  countRequest: () => undefined,
+  requestCounts: () => [],
+};
+
+/** Supplies the members that a node lacks. A `ClusterNode` lacks none, so its hot paths get no indirection. */
+export function withDefaults(node: EndpointNode): FullNode {
+  const defaults: Partial<FullNode> = DEFAULTS;
+  if (Object.keys(DEFAULTS).every((name) => node[name as keyof FullNode] !== undefined)) return node as FullNode;
+  // Not a copy: the node's getters change, and its methods may use private fields.
+  return new Proxy({} as FullNode, {
+    get: (_, name: keyof FullNode): unknown => {
+      const member = node[name] ?? defaults[name];
+      return typeof member === 'function' ? member.bind(node) : member;
+    },
+  });
+}

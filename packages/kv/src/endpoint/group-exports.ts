@@ -9,13 +9,13 @@ import type { KvStore } from '../store/kv-store.js';
 import type { Pin } from '../store/store-contents.js';
 import { versionAt } from '../store/version.js';
 import type { EndpointLimits } from './endpoint-limits.js';
-import type { EndpointNode } from './endpoint-node.js';
+import type { FullNode } from './endpoint-node.js';
 import type { Reads } from './reads.js';
 import { diskStuck, explained, groupNotFound, overloaded } from './refusals.js';
 
 /** What exports are made of. */
 export interface GroupExportsOptions {
-  readonly node: EndpointNode;
+  readonly node: FullNode;
   readonly groups: KvGroups;
   readonly runtime: Runtime;
   readonly limits: EndpointLimits;
@@ -73,7 +73,7 @@ export class GroupExports {
   #readIndex(group: number): Promise<void> {
     const { node } = this.#options;
     return new Promise((ready, failed) => {
-      if (node.isDiskStuck === true) throw diskStuck();
+      if (node.isDiskStuck) throw diskStuck();
       node.submitRead(group, { ready: () => ready(), failed: (_, error) => failed(explained(node, error)) }, 0);
     });
   }

@@ -10,7 +10,7 @@ import type { KvStateMachine } from '../state-machine/kv-state-machine.js';
 import { DeletedData } from '../store/deleted-data.js';
 import type { KvStore } from '../store/kv-store.js';
 import { VERSION_BYTES } from '../store/version.js';
-import type { EndpointNode } from './endpoint-node.js';
+import type { FullNode } from './endpoint-node.js';
 import type { HistoryReaders } from './history-readers.js';
 import type { Leadership } from './leadership.js';
 import type { Watches } from './watches.js';
@@ -56,7 +56,7 @@ const CRITICAL_USE = 1.1;
 
 /** Options for a `HistoryKeeper`. */
 export interface HistoryKeeperOptions {
-  readonly node: EndpointNode;
+  readonly node: FullNode;
   readonly groups: KvGroups;
   readonly leadership: Leadership;
   readonly watches: Watches;
@@ -72,7 +72,7 @@ export interface HistoryKeeperOptions {
  * On every replica, it also frees compacted versions in the background.
  */
 export class HistoryKeeper implements ProposalSink {
-  readonly #node: EndpointNode;
+  readonly #node: FullNode;
   readonly #groups: KvGroups;
   readonly #leadership: Leadership;
   readonly #watches: Watches;

@@ -6,17 +6,17 @@ import type { Connection } from '@flotilla/transport';
 import type { KvGroups } from '../state-machine/kv-groups.js';
 import { ClientConnection, type ClientServices } from './client-connection.js';
 import { DEFAULT_ENDPOINT_LIMITS, type EndpointLimits } from './endpoint-limits.js';
-import type { EndpointNode } from './endpoint-node.js';
+import { type EndpointNode, withDefaults } from './endpoint-node.js';
 import { GroupExports } from './group-exports.js';
 import { DEFAULT_HISTORY_POLICY, HistoryKeeper, type HistoryPolicy } from './history-keeper.js';
 import { HistoryReaders } from './history-readers.js';
-import { serveLane } from './admin-handlers.js';
 import { Leadership } from './leadership.js';
 import { LeaseKeeper } from './lease-keeper.js';
 import { MemoryWatch } from './memory-watch.js';
 import { Proposals } from './proposals.js';
 import { Reads } from './reads.js';
 import { groupNotFound } from './refusals.js';
+import { serveLane } from './request-lane.js';
 import { RequestMeter } from './request-meter.js';
 import { Watches } from './watches.js';
 
@@ -73,7 +73,8 @@ export class KvEndpoint implements AsyncDisposable {
 
   /** Begins to serve at once. */
   constructor(options: KvEndpointOptions) {
-    const { node, groups, runtime = systemRuntime } = options;
+    const { groups, runtime = systemRuntime } = options;
+    const node = withDefaults(options.node);
     const limits: EndpointLimits = { ...DEFAULT_ENDPOINT_LIMITS, ...options.limits };
     this.#options = options;
     this.#leadership = new Leadership(node);
@@ -110,7 +111,14 @@ export class KvEndpoint implements AsyncDisposable {
       runtime,
       hostStatus: options.hostStatus ?? (() => ({})),
     };
-    this.#memory = new MemoryWatch(node, groups, runtime, options.quotaBytes, () => this.#keeper.look());
+    this.#memory = new MemoryWatch({
+      node,
+      groups,
+      runtime,
+      quotaBytes: options.quotaBytes,
+      hearsOtherQuotas: options.node.fullVoterOf !== undefined,
+      counted: () => this.#keeper.look(),
+    });
     this.#services = {
       proposals: this.#proposals,
       reads: this.#reads,

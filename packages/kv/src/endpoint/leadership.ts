@@ -1,17 +1,17 @@
 import type { LeaderChange } from '@flotilla/cluster';
 import type { FlotillaError } from '@flotilla/errors';
-import type { EndpointNode } from './endpoint-node.js';
+import type { FullNode } from './endpoint-node.js';
 import { groupNotFound, notLeader, quorumLost } from './refusals.js';
 
 /** Caches the leader of each local group. */
 export class Leadership {
-  readonly #node: EndpointNode;
+  readonly #node: FullNode;
   /** Leader of each group held; 0: unknown. */
   readonly #leaders = new Map<number, number>();
   /** Groups whose leader was heard of since this node started. */
   readonly #met = new Set<number>();
 
-  constructor(node: EndpointNode) {
+  constructor(node: FullNode) {
     this.#node = node;
     for (const { group, leader } of node.groupStatuses()) this.#set(group, leader ?? 0);
   }

@@ -11,7 +11,7 @@ import { keyspacePrefixLength } from '../protocol/keyspace.js';
 import { fromOneByteString } from '../protocol/one-byte-string.js';
 import type { KvGroups } from '../state-machine/kv-groups.js';
 import type { KvStateMachine } from '../state-machine/kv-state-machine.js';
-import type { EndpointNode } from './endpoint-node.js';
+import type { FullNode } from './endpoint-node.js';
 import { notLeader } from './refusals.js';
 import { RunningTime } from './running-time.js';
 
@@ -40,19 +40,19 @@ interface LedGroup {
  * groups it counts the time since the last checkpoint, in case it leads them next.
  */
 export class LeaseKeeper {
-  readonly #node: EndpointNode;
+  readonly #node: FullNode;
   readonly #groups: KvGroups;
   readonly #runtime: Runtime;
   readonly #time: RunningTime;
   readonly #led = new Map<number, LedGroup>();
   readonly #unlisten: () => void;
 
-  constructor(node: EndpointNode, groups: KvGroups, runtime: Runtime) {
+  constructor(node: FullNode, groups: KvGroups, runtime: Runtime) {
     this.#node = node;
     this.#groups = groups;
     this.#runtime = runtime;
     this.#time = new RunningTime(runtime, () => this.#led.forEach((led) => this.#look(led)));
-    groups.mayUseLeases = () => node.mayUse?.(2) ?? true;
+    groups.mayUseLeases = () => node.mayUse(2);
     for (const group of groups.groups()) {
       const machine = groups.machine(group);
       if (machine !== undefined) this.#listen(group, machine);
@@ -168,7 +168,7 @@ export class LeaseKeeper {
     const led = this.#led.get(group);
     const leases = this.#groups.machine(group)?.store.leases;
     if (led?.term !== term || leases === undefined) throw notLeader(group, this.#node.leaderHint(group));
-    led.clock ??= new LeaseClock(term, leases, this.#time.now(), () => this.#node.mayUse?.(3) ?? true);
+    led.clock ??= new LeaseClock(term, leases, this.#time.now(), () => this.#node.mayUse(3));
     return { led, clock: led.clock, leases };
   }
 

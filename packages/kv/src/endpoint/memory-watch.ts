@@ -3,48 +3,52 @@ import type { Runtime, Timer } from '@flotilla/runtime';
 import { quotaBounds, type QuotaName } from '../quota/quota-bounds.js';
 import type { KvGroups } from '../state-machine/kv-groups.js';
 import type { KvStoreMemory } from '../store/kv-store.js';
-import type { EndpointNode } from './endpoint-node.js';
+import type { FullNode } from './endpoint-node.js';
 
 /** How often logs and sessions are counted, in ms. */
 const COUNT_MS = 1_000;
 /** Memory that a session with one result takes on the heap, in bytes; measured on Node 24. */
 const SESSION_BYTES = 900;
 
+export interface MemoryWatchOptions {
+  readonly node: FullNode;
+  readonly groups: KvGroups;
+  readonly runtime: Runtime;
+  readonly quotaBytes: number | undefined;
+  /** Whether the node learns when other voters are full. */
+  readonly hearsOtherQuotas: boolean;
+  /** Called after each count. */
+  readonly counted: () => void;
+}
+
 /**
  * Gives the quota of a node its bounds, and tells it what the node keeps in memory beside the stores. Where the runtime
  * does not know the memory of the process, only the operator's bound holds, which is on the stores alone.
  */
 export class MemoryWatch {
-  readonly #node: EndpointNode;
+  readonly #node: FullNode;
   readonly #groups: KvGroups;
   readonly #runtime: Runtime;
   readonly #counted: () => void;
   #timer: Timer | undefined;
 
-  /** @param counted Called after each count. */
-  constructor(
-    node: EndpointNode,
-    groups: KvGroups,
-    runtime: Runtime,
-    quotaBytes: number | undefined,
-    counted: () => void,
-  ) {
+  constructor({ node, groups, runtime, quotaBytes, hearsOtherQuotas, counted }: MemoryWatchOptions) {
     this.#node = node;
     this.#groups = groups;
     this.#runtime = runtime;
     this.#counted = counted;
     const bounds = quotaBounds(runtime.memory?.(), quotaBytes);
     groups.quota.limit(bounds);
-    groups.quota.respect((group) => node.fullVoterOf?.(group));
-    node.measureMemory?.(() => this.#measure());
-    if (bounds.length > 0 || node.fullVoterOf !== undefined) this.#countLater();
+    groups.quota.respect((group) => node.fullVoterOf(group));
+    node.measureMemory(() => this.#measure());
+    if (bounds.length > 0 || hearsOtherQuotas) this.#countLater();
   }
 
   #countLater(): void {
     this.#timer = this.#runtime.setTimer(COUNT_MS, () => {
       const { quota } = this.#groups;
       quota.keptBeside(this.#keptBeside());
-      this.#node.reportQuota?.(quota.state === 'exceeded' ? quota.uses[0] : undefined);
+      this.#node.reportQuota(quota.state === 'exceeded' ? quota.uses[0] : undefined);
       this.#counted();
       this.#countLater();
     });
@@ -55,7 +59,7 @@ export class MemoryWatch {
     const { quota } = this.#groups;
     quota.keptBeside(this.#keptBeside());
     const replicas = new Map<number, Footprint>();
-    for (const { group, logHeapBytes, logBytes } of this.#node.groupLoads?.() ?? []) {
+    for (const { group, logHeapBytes, logBytes } of this.#node.groupLoads()) {
       const { heapBytes, valueBytes } = quota.stores.get(group) ?? { heapBytes: 0, valueBytes: 0 };
       const footprint: Record<QuotaName, number> = {
         data: heapBytes + valueBytes,
@@ -70,7 +74,7 @@ export class MemoryWatch {
   #keptBeside(): KvStoreMemory {
     let heapBytes = 0;
     let valueBytes = 0;
-    for (const { logHeapBytes, logBytes } of this.#node.groupLoads?.() ?? []) {
+    for (const { logHeapBytes, logBytes } of this.#node.groupLoads()) {
       heapBytes += logHeapBytes;
       valueBytes += logBytes;
     }

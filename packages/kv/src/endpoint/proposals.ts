@@ -8,7 +8,7 @@ import { AnswerKind } from '../protocol/answer-codec.js';
 import { SHARDED_KEYSPACE } from '../protocol/keyspace.js';
 import { REQUEST_BYTES_MAX } from '../protocol/limits.js';
 import { GROUP_WIDE_VSHARD, vshardOfCommand } from '../protocol/vshard-of-command.js';
-import type { EndpointNode } from './endpoint-node.js';
+import type { FullNode } from './endpoint-node.js';
 import { checkOwner, explained } from './refusals.js';
 import { type Metered, type MeteredOperation, meteredOperation, type RequestMeter } from './request-meter.js';
 import type { Requester } from './requester.js';
@@ -24,13 +24,13 @@ const ENVELOPE_BYTES_MAX = REQUEST_BYTES_MAX + 64;
 
 /** Proposes what clients sent and carries the results back. A proposal costs one slot and no promise. */
 export class Proposals implements ProposalSink {
-  readonly #node: EndpointNode;
+  readonly #node: FullNode;
   readonly #meter: RequestMeter;
   readonly #waiting = new SlotTable<Waiting>();
   /** What the envelope that is checked asks for, as far as it was read. */
   #operation: MeteredOperation = 'malformed';
 
-  constructor(node: EndpointNode, meter: RequestMeter) {
+  constructor(node: FullNode, meter: RequestMeter) {
     this.#node = node;
     this.#meter = meter;
   }
@@ -73,7 +73,7 @@ export class Proposals implements ProposalSink {
       throw invalidArgument('operation', 'only the leader writes checkpoints and exact grants');
     const vshard = vshardOfCommand(command);
     checkOwner(this.#node, group, command.keyspace, vshard);
-    if (vshard !== undefined) this.#node.countRequest?.(vshard);
+    if (vshard !== undefined) this.#node.countRequest(vshard);
     if (envelope.kind === 'command' && envelope.vshard !== (vshard ?? GROUP_WIDE_VSHARD)) {
       throw new FlotillaError('InvalidArgument', {
         message: `the session is of vShard ${envelope.vshard}, the command of ${
@@ -83,7 +83,7 @@ export class Proposals implements ProposalSink {
       });
     }
     const exact = withExactTtl(command);
-    if (exact === undefined || this.#node.mayUse?.(3) === false) return bytes;
+    if (exact === undefined || !this.#node.mayUse(3)) return bytes;
     return encodeSessionEnvelope({ ...envelope, command: encodeCommand(exact) });
   }
 

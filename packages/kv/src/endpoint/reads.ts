@@ -16,7 +16,7 @@ import type { KvStore } from '../store/kv-store.js';
 import type { Pin } from '../store/store-contents.js';
 import { RangeScan } from '../store/range-scan.js';
 import type { EndpointLimits } from './endpoint-limits.js';
-import type { EndpointNode } from './endpoint-node.js';
+import type { FullNode } from './endpoint-node.js';
 import type { HistoryReaders } from './history-readers.js';
 import type { LeaseKeeper } from './lease-keeper.js';
 import type { Leadership } from './leadership.js';
@@ -49,7 +49,7 @@ const ALONE_MS = 3_000;
 
 /** Options for reads. */
 export interface ReadsOptions {
-  readonly node: EndpointNode;
+  readonly node: FullNode;
   readonly groups: KvGroups;
   readonly leadership: Leadership;
   readonly runtime: Runtime;
@@ -97,7 +97,7 @@ export class Reads implements ReadSink {
       const isOfLeases = read.query.kind !== 'range';
       if (consistency === 'stale' && !isOfLeases) return this.#serveStale(read);
       if ((consistency === 'linearizable' || isOfLeases) && !leadership.leads(group)) throw leadership.refusal(group);
-      if (node.isDiskStuck === true) throw diskStuck();
+      if (node.isDiskStuck) throw diskStuck();
       node.submitRead(group, this, this.#waiting.put(read));
     } catch (error) {
       meter.failed({ begun, operation: 'range' }, error);
@@ -114,7 +114,7 @@ export class Reads implements ReadSink {
     }
     const vshard = vshardOfCommand(command);
     checkOwner(this.#options.node, group, keyspace, vshard);
-    if (vshard !== undefined) this.#options.node.countRequest?.(vshard);
+    if (vshard !== undefined) this.#options.node.countRequest(vshard);
     this.#checkLeaseOwners(group, command);
     const term = this.#options.leases.termOf(group);
     return { requester, id, group, command, query, term, begun, operation: meteredOperation(query.kind) };

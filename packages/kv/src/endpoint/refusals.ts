@@ -2,7 +2,7 @@ import { FlotillaError, isFlotillaError } from '@flotilla/errors';
 import { groupOfVshard } from '@flotilla/routing';
 import { invalidArgument } from '../protocol/command-check.js';
 import { groupOfKeyspace } from '../protocol/keyspace.js';
-import type { EndpointNode } from './endpoint-node.js';
+import type { FullNode } from './endpoint-node.js';
 
 /** A bound of the endpoint is reached. */
 export function overloaded(resource: string, limit: number): FlotillaError<'Overloaded'> {
@@ -40,8 +40,8 @@ export function notLeader(
  * Too few voters of the group can be reached from this node to elect a leader; undefined: enough can, or it is not
  * known.
  */
-export function quorumLost(node: EndpointNode, group: number): FlotillaError<'QuorumLost'> | undefined {
-  const known = node.reachableVoters?.(group);
+export function quorumLost(node: FullNode, group: number): FlotillaError<'QuorumLost'> | undefined {
+  const known = node.reachableVoters(group);
   if (known === undefined) return undefined;
   const { voters, reachable } = known;
   const needed = Math.floor(voters / 2) + 1;
@@ -54,7 +54,7 @@ export function quorumLost(node: EndpointNode, group: number): FlotillaError<'Qu
 }
 
 /** Returns the refusal, or its cause: a group without a leader may have lost its quorum. */
-export function explained(node: EndpointNode, error: FlotillaError): FlotillaError {
+export function explained(node: FullNode, error: FlotillaError): FlotillaError {
   if (!isFlotillaError(error, 'NotLeader') || error.details.leader !== undefined) return error;
   return quorumLost(node, error.details.group) ?? error;
 }
@@ -72,7 +72,7 @@ export function diskStuck(): FlotillaError<'NotReady'> {
  *
  * @throws {FlotillaError} WrongOwner with the owner as hint, VShardNotMapped, or InvalidArgument for a pinned keyspace
  */
-export function checkOwner(node: EndpointNode, group: number, keyspace: number, vshard: number | undefined): void {
+export function checkOwner(node: FullNode, group: number, keyspace: number, vshard: number | undefined): void {
   const pinned = groupOfKeyspace(keyspace);
   if (pinned !== undefined) {
     if (pinned === group) return;
@@ -82,7 +82,7 @@ export function checkOwner(node: EndpointNode, group: number, keyspace: number, 
   const owner = groupOfVshard(node.routing(), vshard);
   if (owner === group) return;
   // A child exists only after its parent has given the vShard up, so it need not wait for the routing.
-  if (node.pendingSplits?.().some(({ child, vshards }) => child === group && vshards.includes(vshard)) === true) return;
+  if (node.pendingSplits().some(({ child, vshards }) => child === group && vshards.includes(vshard))) return;
   if (owner === undefined) {
     throw new FlotillaError('VShardNotMapped', {
       message: `vShard ${vshard} is mapped to no group; nothing was done`,

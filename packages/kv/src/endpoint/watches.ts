@@ -8,7 +8,7 @@ import { vshardOfRange } from '../protocol/vshard-of-command.js';
 import type { KvGroups } from '../state-machine/kv-groups.js';
 import type { Watcher } from '../watch/watch-hub.js';
 import type { EndpointLimits } from './endpoint-limits.js';
-import type { EndpointNode } from './endpoint-node.js';
+import type { FullNode } from './endpoint-node.js';
 import { GroupWatches, type GroupWatchSink } from './group-watches.js';
 import type { HistoryReaders } from './history-readers.js';
 import type { Leadership } from './leadership.js';
@@ -33,7 +33,7 @@ const DISK_LOOK_MS = 1_000;
 
 /** Options for watches. */
 export interface WatchesOptions {
-  readonly node: EndpointNode;
+  readonly node: FullNode;
   readonly groups: KvGroups;
   readonly leadership: Leadership;
   readonly readers: HistoryReaders;
@@ -67,7 +67,7 @@ export class Watches implements ReadSink {
     const { node } = this.#options;
     const { group, keyspace, range } = message;
     try {
-      if (node.isDiskStuck === true) throw diskStuck();
+      if (node.isDiskStuck) throw diskStuck();
       checkKeyspace(keyspace);
       checkRange(range);
       checkOwner(node, group, keyspace, keyspace === SHARDED_KEYSPACE ? vshardOfRange(range) : undefined);
@@ -128,7 +128,7 @@ export class Watches implements ReadSink {
     if (this.#diskLook !== undefined || this.#groups.size === 0) return;
     this.#diskLook = runtime.setTimer(DISK_LOOK_MS, () => {
       this.#diskLook = undefined;
-      const isStuck = node.isDiskStuck === true;
+      const isStuck = node.isDiskStuck;
       if (isStuck && wasStuck) this.endAll(diskStuck());
       else this.#lookAtDisk(isStuck);
     });

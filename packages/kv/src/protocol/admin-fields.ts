@@ -1,0 +1,90 @@
+// How the arguments and the results of admin operations are checked.
+import { FLAG as BOOLEAN, LIST, type Rule, WHOLE } from '@flotilla/errors';
+import { invalidArgument } from '@flotilla/errors/internal';
+
+/** One field of an admin request. */
+export interface Field<T> {
+  /** The client checks its caller's value against this. */
+  readonly rule: Rule;
+  readonly isOptional?: true;
+  /** The value in the request; undefined leaves the field out. @throws {FlotillaError} InvalidArgument */
+  read(value: unknown, name: string): T;
+}
+
+/** Far more pins than any legitimate request has. */
+const PINS_MAX = 64;
+
+/** A node, a group, a vShard or a count. */
+export const ID: Field<number> = {
+  rule: WHOLE,
+  read: (value, name) => (WHOLE.holds(value) ? (value as number) : refuse(name, 'must be an integer ≥ 0')),
+};
+
+export const IDS: Field<readonly number[]> = {
+  rule: LIST,
+  read: (value, name) =>
+    Array.isArray(value) ? value.map((id) => ID.read(id, name)) : refuse(name, 'must be an array'),
+};
+
+export const PINS: Field<readonly string[]> = {
+  rule: LIST,
+  read: (value, name) =>
+    Array.isArray(value) && value.length <= PINS_MAX && value.every(isPin)
+      ? value
+      : refuse(name, 'not a list of SHA-256 hashes in 64 lower-case hexadecimal digits', 'is '),
+};
+
+/** False by default. */
+export const FLAG: Field<boolean> = { rule: BOOLEAN, read: (value) => value === true };
+
+/** A flag that is sent only if it is true. */
+export const TRUE_OR_ABSENT: Field<true | undefined> = { rule: BOOLEAN, read: (value) => value === true || undefined };
+
+export function optional<T>(field: Field<T>): Field<T | undefined> {
+  const read = (value: unknown, name: string): T | undefined =>
+    value === undefined ? undefined : field.read(value, name);
+  return { rule: field.rule, isOptional: true, read };
+}
+
+function isPin(value: unknown): boolean {
+  return typeof value === 'string' && /^[0-9a-f]{64}$/.test(value);
+}
+
+function refuse(name: string, reason: string, verb = ''): never {
+  throw invalidArgument(name, reason, { message: `${name} ${verb}${reason}` });
+}
+
+/**
+ * The fields of a result that the client relies on. Others pass unchecked, so that a later release can add some.
+ * `[shape]` is a list of objects, and an `optional list` is empty if an earlier release omits it.
+ */
+export type Shape<T> = T extends number
+  ? 'number'
+  : T extends string
+    ? 'text'
+    : T extends readonly (infer Item)[]
+      ? 'list' | 'optional list' | readonly [Shape<Item>]
+      : { readonly [Name in keyof T]?: Shape<T[Name]> };
+
+const KINDS: Readonly<Record<string, (value: unknown) => boolean>> = {
+  number: (value) => typeof value === 'number',
+  text: (value) => typeof value === 'string',
+  list: Array.isArray,
+};
+
+/** Checks parsed JSON against a `Shape`, and fills in its optional lists. @throws {Error} naming the first mismatch */
+export function checkShape(value: unknown, shape: object): void {
+  if (Array.isArray(shape)) {
+    if (!Array.isArray(value)) throw new Error('expected an array');
+    for (const item of value) checkShape(item, shape[0] as object);
+    return;
+  }
+  if (typeof value !== 'object' || value === null || Array.isArray(value)) throw new Error('expected an object');
+  const fields = value as Record<string, unknown>;
+  for (const [name, expected] of Object.entries(shape) as [string, string | object][]) {
+    if (expected === 'optional list' && fields[name] === undefined) fields[name] = [];
+    const kind = expected === 'number' || expected === 'text' ? expected : 'list';
+    if (KINDS[kind]?.(fields[name]) !== true) throw new Error(`no ${kind} ${name}`);
+    if (typeof expected === 'object') checkShape(fields[name], expected);
+  }
+}

@@ -1,0 +1,296 @@
+import { malformedFrame } from '@flotilla/errors/internal';
+import { METADATA_GROUP } from '@flotilla/routing';
+import type { NodeReport } from '@flotilla/wire';
+import { type Field, FLAG, ID, IDS, optional, PINS, type Shape, TRUE_OR_ABSENT } from './admin-fields.js';
+import type {
+  AddedMemberReport,
+  MemberReport,
+  MigrationReport,
+  RebalanceReport,
+  RepairReport,
+  SplitReport,
+  StoreReport,
+  VshardReport,
+} from './admin-reports.js';
+
+/** A row of the table of admin operations. */
+export interface Operation<Args, Result, Options = object> {
+  /** Names the operation in the client's errors. */
+  readonly action: string;
+  /** The lowest role that may call it. Roles are not enforced: every client may call every operation. */
+  readonly role: 'read-only' | 'admin';
+  /** Only an operation that is `read` or `idempotent` is sent again after an attempt with an unknown outcome. */
+  readonly effect: 'read' | 'idempotent' | 'once';
+  readonly args?: Fields<Args>;
+  /** The fields that a caller passes together with `timeoutMs` and `signal`. */
+  readonly options?: Fields<Options>;
+  /** Missing if there is no result. */
+  readonly result?: Shape<Result>;
+  /** The group whose leader decides. A node that cannot reach a quorum of that group refuses with QuorumLost. */
+  readonly decidedBy?: (args: Args) => number;
+  /** It may move data, so its default timeout is long. */
+  readonly isSlow?: true;
+  /** The node that it removes from the cluster. If that node was asked, the reply may be lost. */
+  readonly removes?: (args: Args) => number;
+  /** It can lose data, so the client refuses every unknown option. */
+  readonly isDestructive?: true;
+  /** With the option `dryRun` it is a read, and has this name in errors. */
+  readonly dryRunAction?: string;
+}
+
+type Fields<T> = { readonly [Name in keyof T]-?: Field<T[Name]> };
+type Ids = readonly number[];
+
+const group0 = (): number => METADATA_GROUP;
+
+const SWEEP: Shape<RebalanceReport> = {
+  at: 'number',
+  times: 'number',
+  outcome: 'text',
+  remark: 'text',
+  moves: [{ group: 'number', to: 'number', reason: 'text' }],
+};
+
+/**
+ * The table of admin operations. The request type, the checks on both sides, the client's retries and timeouts, and the
+ * type of the endpoint's handlers derive from it. It is a class so that each row holds its types beside its values.
+ */
+export class AdminOperations {
+  /** The status of the asked node. Works without a leader. */
+  readonly nodeStatus: Operation<object, NodeReport> = {
+    action: 'asking for status',
+    role: 'read-only',
+    effect: 'read',
+    result: {
+      id: 'number',
+      lifecycle: 'text',
+      addresses: 'list',
+      groups: [
+        {
+          group: 'number',
+          leader: 'number',
+          term: 'number',
+          commitIndex: 'number',
+          appliedIndex: 'number',
+          vshardCount: 'number',
+          voters: 'list',
+          learners: 'list',
+        },
+      ],
+      peers: [{ id: 'number', state: 'text', addresses: 'list' }],
+    },
+  };
+
+  /** Size and revisions of each store on the asked node. */
+  readonly stores: Operation<object, readonly StoreReport[]> = {
+    action: 'asking for stores',
+    role: 'read-only',
+    effect: 'read',
+    result: [{ group: 'number', revision: 'number', keys: 'number', bytes: 'number' }],
+  };
+
+  /** Requests by vShard on the asked node, with sizes for `groups`. Since 0.3.0. */
+  readonly vshards: Operation<{ groups: Ids }, readonly VshardReport[]> = {
+    action: 'asking for vShards',
+    role: 'read-only',
+    effect: 'read',
+    args: { groups: IDS },
+    result: [{ vshard: 'number', requests: 'number', keys: 'number', bytes: 'number' }],
+  };
+
+  /** Nodes with their replicas, as the asked node knows them. */
+  readonly membersList: Operation<object, readonly MemberReport[]> = {
+    action: 'listing members',
+    role: 'read-only',
+    effect: 'read',
+    result: [
+      {
+        id: 'number',
+        state: 'text',
+        addresses: 'list',
+        voterOf: 'list',
+        learnerOf: 'list',
+        leaderOf: 'list',
+        spkiPins: 'optional list',
+      },
+    ],
+  };
+
+  /** Reserves an id for a new node. */
+  readonly membersAdd: Operation<{ nodeId?: number }, AddedMemberReport> = {
+    action: 'adding a member',
+    role: 'admin',
+    effect: 'once',
+    args: { nodeId: optional(ID) },
+    result: { nodeId: 'number', clusterId: 'text', seeds: 'list' },
+    decidedBy: group0,
+    isSlow: true,
+  };
+
+  /** Drains and removes a node. Answered when it is removed. */
+  readonly membersRemove: Operation<{ node: number }, void> = {
+    action: 'removing a member',
+    role: 'admin',
+    effect: 'idempotent',
+    args: { node: ID },
+    decidedBy: group0,
+    isSlow: true,
+    removes: ({ node }) => node,
+  };
+
+  /** Replaces a node. Answered when the old one is removed. */
+  readonly membersReplace: Operation<{ oldNode: number; newNode: number }, void> = {
+    action: 'replacing a member',
+    role: 'admin',
+    effect: 'idempotent',
+    args: { oldNode: ID, newNode: ID },
+    decidedBy: group0,
+    isSlow: true,
+    removes: ({ oldNode }) => oldNode,
+  };
+
+  /** Cancels the removal of a node that is still draining. */
+  readonly membersKeep: Operation<{ node: number }, void> = {
+    action: 'keeping a member',
+    role: 'admin',
+    effect: 'idempotent',
+    args: { node: ID },
+    decidedBy: group0,
+  };
+
+  /** Pins and unpins keys of a node. A pin is the SHA-256 of the SubjectPublicKeyInfo in lower-case hex. */
+  readonly membersPin: Operation<{ node: number; add: readonly string[]; remove: readonly string[] }, void> = {
+    action: 'changing keys on record',
+    role: 'admin',
+    effect: 'idempotent',
+    args: { node: ID, add: PINS, remove: PINS },
+    decidedBy: group0,
+  };
+
+  /** Transfers a group's leadership to one of its voters. Answered when that one leads. */
+  readonly transfer: Operation<{ group: number; to: number }, void> = {
+    action: 'transferring leadership',
+    role: 'admin',
+    effect: 'idempotent',
+    args: { group: ID, to: ID },
+    decidedBy: ({ group }) => group,
+  };
+
+  /** Runs a sweep of the rebalancer. Answered when the moves are decided. */
+  readonly rebalance: Operation<object, RebalanceReport, { dryRun: boolean }> = {
+    action: 'rebalancing',
+    role: 'admin',
+    effect: 'idempotent',
+    options: { dryRun: FLAG },
+    result: SWEEP,
+    decidedBy: group0,
+  };
+
+  /** The last sweeps of the rebalancer, oldest first. */
+  readonly rebalanceLog: Operation<object, readonly RebalanceReport[]> = {
+    action: 'asking for the rebalancer’s log',
+    role: 'read-only',
+    effect: 'read',
+    result: [SWEEP],
+    decidedBy: group0,
+  };
+
+  /** Splits vShards off into a new group, by default half of them. Answered when the split has ended. */
+  readonly split: Operation<{ group: number }, SplitReport, { vshards?: Ids; force?: true }> = {
+    action: 'splitting a group',
+    role: 'admin',
+    effect: 'once',
+    args: { group: ID },
+    options: { vshards: optional(IDS), force: TRUE_OR_ABSENT },
+    result: { child: 'number', vshards: 'list' },
+    decidedBy: group0,
+    isSlow: true,
+  };
+
+  /** Gives a vShard its own group with a replica on a node. Answered when it is there. */
+  readonly migrate: Operation<{ vshard: number; node: number }, MigrationReport, { force?: true }> = {
+    action: 'migrating a vShard',
+    role: 'admin',
+    effect: 'idempotent',
+    args: { vshard: ID, node: ID },
+    options: { force: TRUE_OR_ABSENT },
+    result: { group: 'number', voters: 'list' },
+    decidedBy: group0,
+    isSlow: true,
+  };
+
+  /** Answered when the factor is set, or with `wait` when all groups have followed. */
+  readonly setReplicationFactor: Operation<{ factor: number }, void, { wait: boolean }> = {
+    action: 'changing the replication factor',
+    role: 'admin',
+    effect: 'idempotent',
+    args: { factor: ID },
+    options: { wait: FLAG },
+    decidedBy: group0,
+    isSlow: true,
+  };
+
+  /**
+   * Repairs groups that lost their majority. Answered when they serve. A second attempt could take a restarting
+   * survivor for lost. It has no `decidedBy`, since it gives its own advice if group 0 has no quorum.
+   */
+  readonly repair: Operation<
+    object,
+    RepairReport,
+    { dryRun: boolean; startLostGroupsEmpty: boolean; groups?: Ids | undefined; lostNodes?: Ids | undefined }
+  > = {
+    action: 'repairing',
+    dryRunAction: 'planning a repair',
+    role: 'admin',
+    effect: 'once',
+    options: { dryRun: FLAG, startLostGroupsEmpty: FLAG, groups: optional(IDS), lostNodes: optional(IDS) },
+    result: { lostNodes: 'list', groups: [{ group: 'number', node: 'number', source: 'text' }] },
+    isSlow: true,
+    isDestructive: true,
+  };
+}
+
+const OPERATIONS = new AdminOperations();
+
+export type OperationName = keyof AdminOperations;
+
+/** The types in an operation's row. */
+export type TypesOf<Name extends OperationName> =
+  AdminOperations[Name] extends Operation<infer Args, infer Result, infer Options>
+    ? { args: Args; result: Result; options: Options }
+    : never;
+
+/** The arguments and options of an operation, as they stand in its request. */
+export type FieldsOf<Name extends OperationName> = Readonly<TypesOf<Name>['args'] & TypesOf<Name>['options']>;
+
+/** An admin request. Any node accepts it, and forwards changes to the responsible leader. */
+export type AdminRequest = { [Name in OperationName]: { readonly op: Name } & FieldsOf<Name> }[OperationName];
+
+/** A row without its types, for code that treats all operations alike. */
+export type AnyOperation = Operation<Record<string, unknown>, object, Record<string, unknown>>;
+
+export function operationOf(name: OperationName): AnyOperation {
+  return OPERATIONS[name] as AnyOperation;
+}
+
+/**
+ * Takes the fields of a request's operation from an object, and checks each. Other fields are dropped.
+ *
+ * @throws {FlotillaError} MalformedFrame or InvalidArgument
+ */
+export function readAdminRequest(value: unknown): AdminRequest {
+  if (typeof value !== 'object' || value === null) throw malformedFrame('the request must be an object');
+  const given = value as Readonly<Record<string, unknown>>;
+  const { op } = given;
+  if (typeof op !== 'string' || !Object.hasOwn(OPERATIONS, op)) {
+    // Clients recognise a server that is too old by these words.
+    throw malformedFrame(`unknown operation ${JSON.stringify(op)?.slice(0, 64)}`);
+  }
+  const { args, options } = operationOf(op as OperationName);
+  const request: Record<string, unknown> = { op };
+  for (const [name, field] of Object.entries({ ...args, ...options })) {
+    const read = field.read(given[name], name);
+    if (read !== undefined) request[name] = read;
+  }
+  return request as AdminRequest;
+}

@@ -2,7 +2,7 @@
 import { playwright } from '@vitest/browser-playwright';
 import { defineConfig, type TestProjectInlineConfiguration } from 'vitest/config';
 import { parseCLI } from 'vitest/node';
-import { findChromium } from './tools/vitest/chromium.mjs';
+import { findChromium } from './tools/proof/fleet/src/chromium.ts';
 import { SummaryReporter } from './tools/vitest/summary-reporter.ts';
 
 type Project = TestProjectInlineConfiguration;

@@ -1,7 +1,7 @@
+import { findChromium } from '@flotilla/fleet';
 import type { Page } from 'playwright';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest';
 import type { Player } from '../src/player/player.js';
-import { chromiumPath } from './chromium-path.js';
 import { OpenBrowser } from './open-browser.js';
 
 declare const flotilla: { readonly player: Player };
@@ -70,7 +70,7 @@ function faintTexts(page: Page): Promise<readonly string[]> {
   );
 }
 
-describe.skipIf(chromiumPath() === undefined)('everybody can use the page', () => {
+describe.skipIf(findChromium() === undefined)('everybody can use the page', () => {
   let browser: OpenBrowser;
   let page: Page;
 

@@ -1,14 +1,11 @@
 import { join } from 'node:path';
+import { findChromium, Fleet, temporaryFolder, type TemporaryFolder, until } from '@flotilla/fleet';
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest';
 import { connect, type TestClient } from '../../server/e2e/harness/client.js';
-import { temporaryFolder } from '../../server/e2e/harness/program.js';
-import { Servers } from '../../server/e2e/harness/servers.js';
-import { until } from '../../server/e2e/harness/until.js';
-import { chromiumPath } from './chromium-path.js';
 import { type PageServer, servePages } from './page-server.js';
 import { PlainChromium, type Tab } from './plain-chromium.js';
 
-const executablePath = chromiumPath();
+const executablePath = findChromium();
 
 /** Waits until a tab is hidden and four of its short timers have run one after another. Returns their time in ms. */
 async function throttledTimers(tab: Tab): Promise<number> {
@@ -22,9 +19,9 @@ async function throttledTimers(tab: Tab): Promise<number> {
 }
 
 describe.skipIf(executablePath === undefined)('pages in the background', () => {
-  let folder: Awaited<ReturnType<typeof temporaryFolder>>;
+  let folder: TemporaryFolder;
   let pages: PageServer;
-  let servers: Servers;
+  let servers: Fleet;
   let outside: TestClient;
   let browser: PlainChromium;
   let member: Tab;
@@ -32,7 +29,7 @@ describe.skipIf(executablePath === undefined)('pages in the background', () => {
   beforeAll(async () => {
     pages = await servePages();
     folder = await temporaryFolder();
-    servers = await Servers.start(join(folder.path, 'cluster'), {
+    servers = await Fleet.start(join(folder.path, 'cluster'), {
       groups: 2,
       settings: { allowedOrigins: [new URL(pages.url).origin] },
     });
@@ -95,7 +92,7 @@ describe.skipIf(executablePath === undefined)('pages in the background', () => {
     expect(await losses()).toBe(lost + 3);
     await member.thaw();
     await member.show();
-    await until('it is connected again', async () => (await connectedTo()) === 3, 5_000);
+    await until('it is connected again', async () => (await connectedTo()) === 3, { timeoutMs: 5_000 });
     await hasInCopy('while-frozen');
     expect(await losses()).toBe(lost + 3);
   });

@@ -1,27 +1,24 @@
 import { mkdtemp, readFile, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { findChromium, Fleet, freePorts, type TemporaryFolder, temporaryFolder, until } from '@flotilla/fleet';
 import { type BrowserContext, chromium, type Page } from 'playwright';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { connect, type TestClient } from '../../server/e2e/harness/client.js';
-import { freePorts } from '../../server/e2e/harness/ports.js';
-import { run, temporaryFolder } from '../../server/e2e/harness/program.js';
-import { Servers } from '../../server/e2e/harness/servers.js';
-import { until } from '../../server/e2e/harness/until.js';
+import { run } from '../../server/e2e/harness/program.js';
 import type { Member } from '../examples/member/member.js';
-import { chromiumPath } from './chromium-path.js';
 import { DEADLINE_MS } from './open-browser.js';
 import { type PageServer, servePages } from './page-server.js';
 
 declare const flotilla: Member;
 
-const executablePath = chromiumPath();
+const executablePath = findChromium();
 
 describe.skipIf(executablePath === undefined)('pages that prove themselves to servers with certificates', () => {
-  let folder: Awaited<ReturnType<typeof temporaryFolder>>;
+  let folder: TemporaryFolder;
   let profile: string;
   let pages: PageServer;
-  let servers: Servers;
+  let servers: Fleet;
   let outside: TestClient;
   let context: BrowserContext;
   let webSocket: readonly string[];
@@ -100,10 +97,10 @@ describe.skipIf(executablePath === undefined)('pages that prove themselves to se
       certify('client', 'person', '--ca', at('ca')),
     ]);
     hashes = await Promise.all(numbers.map((number) => hashOf(`server-${number}`)));
-    servers = await Servers.start(join(folder.path, 'cluster'), {
+    servers = await Fleet.start(join(folder.path, 'cluster'), {
       groups: 2,
       // The harness does not give a server on Deno the permissions for WebTransport.
-      runtimes: () => 'node',
+      runtimes: ['node'],
       settings: { allowedOrigins: [new URL(pages.url).origin], tlsCa: join(at('ca'), 'ca.pem') },
       perServer: (place) => ({
         tlsCert: join(at(`server-${place}`), 'cert.pem'),
@@ -115,7 +112,7 @@ describe.skipIf(executablePath === undefined)('pages that prove themselves to se
     webTransport = ports.slice(3).map((port) => `wt://127.0.0.1:${port}`);
     await Promise.all(servers.list.map(async (server) => await server.stop()));
     for (const [place, server] of servers.list.entries()) {
-      await server.start({
+      server.start({
         listenPages: [webSocket[place], `wt://0.0.0.0:${ports[place + 3]}`],
         advertise: [server.listen, webSocket[place], webTransport[place]],
       });

@@ -1,24 +1,21 @@
 import { join } from 'node:path';
+import { findChromium, Fleet, temporaryFolder, type TemporaryFolder, until } from '@flotilla/fleet';
 import type { Page } from 'playwright';
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
 import { connect } from '../../server/e2e/harness/client.js';
-import { temporaryFolder } from '../../server/e2e/harness/program.js';
-import { Servers } from '../../server/e2e/harness/servers.js';
-import { until } from '../../server/e2e/harness/until.js';
-import { chromiumPath } from './chromium-path.js';
 import { OpenBrowser } from './open-browser.js';
 
 /** One for each server, so that the console's server leads a group and gets puts. */
 const GROUPS = 3;
 
-describe.skipIf(chromiumPath() === undefined)('the console of a server', () => {
-  let folder: Awaited<ReturnType<typeof temporaryFolder>>;
-  let servers: Servers;
+describe.skipIf(findChromium() === undefined)('the console of a server', () => {
+  let folder: TemporaryFolder;
+  let servers: Fleet;
   let browser: OpenBrowser;
 
   beforeAll(async () => {
     folder = await temporaryFolder();
-    servers = await Servers.start(join(folder.path, 'cluster'), { groups: GROUPS });
+    servers = await Fleet.start(join(folder.path, 'cluster'), { groups: GROUPS });
     await until('each server leads a group', async () => {
       const groups = (await servers.list[0]?.status())?.groups ?? [];
       return new Set(groups.flatMap(({ group, leader }) => (group > 0 && leader > 0 ? [leader] : []))).size === GROUPS;
@@ -36,7 +33,7 @@ describe.skipIf(chromiumPath() === undefined)('the console of a server', () => {
     expect(browser.mistakes.splice(0)).toEqual([]);
   });
 
-  const open = async (of: Servers): Promise<Page> => await browser.openAt(`${of.at(1).http}/console`);
+  const open = async (of: Fleet): Promise<Page> => await browser.openAt(`${of.at(1).http}/console`);
 
   test('says of each group what the server says', async () => {
     await using page = await open(servers);
@@ -66,7 +63,7 @@ describe.skipIf(chromiumPath() === undefined)('the console of a server', () => {
   });
 
   test('shows the group that a split made', async () => {
-    await using own = await Servers.start(join(folder.path, 'split'), { count: 1, groups: GROUPS });
+    await using own = await Fleet.start(join(folder.path, 'split'), { count: 1, groups: GROUPS });
     await using page = await open(own);
     await using outside = await connect(own.endpoints);
     await until('splits are allowed', async () => (await own.at(1).status()).clusterLevel !== 1);
@@ -83,7 +80,7 @@ describe.skipIf(chromiumPath() === undefined)('the console of a server', () => {
   });
 
   test('says when a server is gone', async () => {
-    await using own = await Servers.start(join(folder.path, 'gone'), { groups: 1 });
+    await using own = await Fleet.start(join(folder.path, 'gone'), { groups: 1 });
     await using page = await open(own);
     await own.at(3).kill();
     await page

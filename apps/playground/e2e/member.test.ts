@@ -1,27 +1,25 @@
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { findChromium, Fleet, temporaryFolder, type TemporaryFolder, until } from '@flotilla/fleet';
 import { type BrowserContext, chromium, type Page } from 'playwright';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest';
 import { connect, type TestClient } from '../../server/e2e/harness/client.js';
-import { NO_COMPLAINT, run, temporaryFolder } from '../../server/e2e/harness/program.js';
-import { Servers } from '../../server/e2e/harness/servers.js';
-import { until } from '../../server/e2e/harness/until.js';
+import { NO_COMPLAINT, run } from '../../server/e2e/harness/program.js';
 import type { Member } from '../examples/member/member.js';
-import { chromiumPath } from './chromium-path.js';
 import { DEADLINE_MS } from './open-browser.js';
 import { type PageServer, servePages } from './page-server.js';
 
 declare const flotilla: Member;
 
-const executablePath = chromiumPath();
+const executablePath = findChromium();
 const GROUPS = 2;
 
 describe.skipIf(executablePath === undefined)('a page as a member of a cluster of servers', () => {
-  let folder: Awaited<ReturnType<typeof temporaryFolder>>;
+  let folder: TemporaryFolder;
   let profile: string;
   let pages: PageServer;
-  let servers: Servers;
+  let servers: Fleet;
   let outside: TestClient;
   let context: BrowserContext;
   let page: Page;
@@ -79,7 +77,7 @@ describe.skipIf(executablePath === undefined)('a page as a member of a cluster o
     pages = await servePages();
     folder = await temporaryFolder();
     profile = await mkdtemp(join(tmpdir(), 'flotilla-member-'));
-    servers = await Servers.start(join(folder.path, 'cluster'), {
+    servers = await Fleet.start(join(folder.path, 'cluster'), {
       groups: GROUPS,
       settings: { allowedOrigins: [new URL(pages.url).origin], compactionEntries: 200 },
     });
@@ -194,7 +192,7 @@ describe.skipIf(executablePath === undefined)('a page as a member of a cluster o
     await first?.kill();
     expect(await writing).toBeDefined();
     await hasInCopy('over/299', '299');
-    await first?.start();
+    first?.start();
     await settled();
     await connectedToAll();
   });
@@ -233,7 +231,7 @@ describe.skipIf(executablePath === undefined)('a page as a member of a cluster o
       );
     });
     expect(refused).not.toBe('answered');
-    await Promise.all(servers.list.map(async (server) => await server.start()));
+    await Promise.all(servers.list.map(async (server) => server.start()));
     await settled();
     await outside.client.put('after-all', 'back');
     await hasInCopy('after-all', 'back');

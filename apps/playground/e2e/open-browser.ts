@@ -1,5 +1,5 @@
+import { findChromium } from '@flotilla/fleet';
 import { type Browser, type BrowserContextOptions, chromium, type Page } from 'playwright';
-import { chromiumPath } from './chromium-path.js';
 import { type PageServer, servePages } from './page-server.js';
 
 /** What must come true does so within this, on a machine that does other things too (ms). */
@@ -20,7 +20,7 @@ export class OpenBrowser implements AsyncDisposable {
 
   static async launch(): Promise<OpenBrowser> {
     const pages = await servePages();
-    const browser = await chromium.launch({ executablePath: chromiumPath() ?? '', args: ['--no-sandbox'] });
+    const browser = await chromium.launch({ executablePath: findChromium() ?? '', args: ['--no-sandbox'] });
     return new OpenBrowser(pages, browser);
   }
 

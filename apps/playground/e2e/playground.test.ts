@@ -1,10 +1,10 @@
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { findChromium } from '@flotilla/fleet';
 import { type BrowserContext, chromium, type Page } from 'playwright';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest';
 import type { LiveCluster } from '../src/live/live-cluster.js';
-import { chromiumPath } from './chromium-path.js';
 import { DEADLINE_MS } from './open-browser.js';
 import { type PageServer, servePages } from './page-server.js';
 import { step } from '../../server/e2e/harness/step.js';
@@ -70,7 +70,7 @@ async function hasThreeVoters(page: Page): Promise<void> {
   });
 }
 
-describe.skipIf(chromiumPath() === undefined)('a live cluster in a page', () => {
+describe.skipIf(findChromium() === undefined)('a live cluster in a page', () => {
   let page: Page;
 
   beforeAll(async () => {
@@ -81,7 +81,7 @@ describe.skipIf(chromiumPath() === undefined)('a live cluster in a page', () => 
   beforeEach(async () => {
     profile = await mkdtemp(join(tmpdir(), 'flotilla-playground-'));
     context = await chromium.launchPersistentContext(profile, {
-      executablePath: chromiumPath() ?? '',
+      executablePath: findChromium() ?? '',
       args: ['--no-sandbox'],
       viewport: { width: 1280, height: 1000 },
     });

@@ -1,8 +1,8 @@
+import { findChromium } from '@flotilla/fleet';
 import type { Page } from 'playwright';
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
 import type { Player } from '../src/player/player.js';
 import { SCENARIO_TITLES } from '../src/scenarios/scenario-titles.js';
-import { chromiumPath } from './chromium-path.js';
 import { OpenBrowser } from './open-browser.js';
 
 declare const flotilla: { readonly player: Player };
@@ -69,7 +69,7 @@ async function playUntil(page: Page, condition: () => boolean): Promise<void> {
   await page.getByTestId('play').click();
 }
 
-describe.skipIf(chromiumPath() === undefined)('simulated servers in a page', () => {
+describe.skipIf(findChromium() === undefined)('simulated servers in a page', () => {
   let browser: OpenBrowser;
 
   beforeAll(async () => {

@@ -1,10 +1,8 @@
+import { statusesAt, temporaryFolder, until, whyUnsettled } from '@flotilla/fleet';
 import { describe, expect, test } from 'vitest';
 import { connect } from './harness/client.js';
 import { CountingLoad } from './harness/counters.js';
 import { commandsOf, DocumentedShell } from './harness/documented-shell.js';
-import { temporaryFolder } from './harness/program.js';
-import { isSettled, statusesAt } from './harness/status.js';
-import { until } from './harness/until.js';
 
 const GROUPS = 8;
 /** What both pages take for granted: three servers with their data in data/1 to data/3. */
@@ -19,7 +17,7 @@ async function type(shell: DocumentedShell, commands: string): Promise<string> {
 async function settled({ http }: DocumentedShell, servers: readonly number[]): Promise<void> {
   await until('every group has three voters', async () => {
     const statuses = await statusesAt(servers.map((id) => `http://127.0.0.1:${http}${id}`));
-    return statuses.length === servers.length && isSettled(statuses, GROUPS, servers.length);
+    return statuses.length === servers.length && whyUnsettled(statuses, GROUPS, servers.length) === undefined;
   });
 }
 
@@ -65,7 +63,7 @@ describe('typed as it stands', () => {
     const { revision: restoredRevision } = await after.client.put('text', 'third');
     expect(restoredRevision).toBeGreaterThan(modRevision ?? 0);
 
-    shell.killAll();
+    await shell.killAll();
     await type(shell, (await commandsOf('backup.md', 'Data that exceeds one server')).join('\n'));
     await using shared = await connect([`ws://127.0.0.1:${shell.peers}4`]);
     expect((await shared.client.get('text'))?.text()).toBe('second');
@@ -86,7 +84,7 @@ describe('typed as it stands', () => {
       return status?.groups.every(({ quiescent }) => quiescent);
     });
     const former = client.clusterId;
-    shell.killAll();
+    await shell.killAll();
     await type(shell, 'cp -r data/1 former-member');
 
     // One of three starts: there is no majority, and its data can be read out all the same.
@@ -96,7 +94,7 @@ describe('typed as it stands', () => {
     );
     const [readOut = ''] = await commandsOf('disaster-recovery.md', 'Combine several servers');
     expect(await type(shell, readOut)).toContain('rest.backup: 50 keys of 8 groups');
-    shell.killAll();
+    await shell.killAll();
 
     const [look = '', recover = '', others = ''] = await commandsOf('disaster-recovery.md', 'Recover from one server');
     expect(await type(shell, look)).toMatch(/forgets these members[\s\S]*nothing was changed/);

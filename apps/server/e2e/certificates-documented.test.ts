@@ -1,9 +1,8 @@
 import { join } from 'node:path';
+import { statusesAt, temporaryFolder, until } from '@flotilla/fleet';
 import { expect, test } from 'vitest';
 import { commandsOf, DocumentedShell } from './harness/documented-shell.js';
-import { run, temporaryFolder } from './harness/program.js';
-import { statusesAt } from './harness/status.js';
-import { until } from './harness/until.js';
+import { run } from './harness/program.js';
 
 test('what docs/certificates.md says about certificates is typed as it stands, and a cluster with mutual TLS runs', async () => {
   const [commands = ''] = await commandsOf('certificates.md');

@@ -1,5 +1,6 @@
 import { copyFile, readFile, stat, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { Fleet, type Server, temporaryFolder, type TemporaryFolder, until } from '@flotilla/fleet';
 import { systemRuntime } from '@flotilla/runtime/system';
 import { quicTransport } from '@flotilla/transport-quic';
 import { webSocketTransport } from '@flotilla/transport-ws';
@@ -9,14 +10,12 @@ import { cert, Certificates, tlsFlags, tlsOf, type TlsSettings } from './harness
 import { connect, type TestClient } from './harness/client.js';
 import { loadEachTest } from './harness/counters.js';
 import { parsePrometheus } from './harness/prometheus.js';
-import { NO_COMPLAINT, run, temporaryFolder } from './harness/program.js';
-import { Servers, type TestServer } from './harness/servers.js';
-import { until } from './harness/until.js';
+import { NO_COMPLAINT, run } from './harness/program.js';
 
 const RELOAD_MS = 200;
 
 describe('flotilla cert', () => {
-  let folder: Awaited<ReturnType<typeof temporaryFolder>>;
+  let folder: TemporaryFolder;
   let certificates: Certificates;
   beforeAll(async () => {
     folder = await temporaryFolder();
@@ -70,10 +69,10 @@ describe('flotilla cert', () => {
 /** Three servers that listen on QUIC and WebSocket, each with a certificate that names it. */
 async function startCluster(
   folder: string,
-): Promise<{ certificates: Certificates; ofNode: TlsSettings[]; servers: Servers }> {
+): Promise<{ certificates: Certificates; ofNode: TlsSettings[]; servers: Fleet }> {
   const certificates = await Certificates.make(join(folder, 'certificates'));
   const ofNode = await Promise.all([1, 2, 3].map((nodeId) => certificates.node(`node-${nodeId}`, { nodeId })));
-  const servers = await Servers.start(join(folder, 'cluster'), {
+  const servers = await Fleet.start(join(folder, 'cluster'), {
     groups: 2,
     perServer: (place, port) => {
       const listen = [`quic://127.0.0.1:${port}`, `wss://127.0.0.1:${port}`];
@@ -84,12 +83,12 @@ async function startCluster(
 }
 
 describe('identities in a cluster with mutual TLS', () => {
-  let folder: Awaited<ReturnType<typeof temporaryFolder>>;
+  let folder: TemporaryFolder;
   let certificates: Certificates;
   /** The files that each server uses now. */
   let ofNode: TlsSettings[];
   let person: TlsSettings;
-  let servers: Servers;
+  let servers: Fleet;
   let connected: TestClient;
 
   beforeAll(async () => {
@@ -107,12 +106,12 @@ describe('identities in a cluster with mutual TLS', () => {
 
   const flags = (): string[] => [...tlsFlags(person), `--endpoints=${servers.endpoints.join(',')}`];
   const filesOf = (node: number): TlsSettings => ofNode[node - 1] ?? expect.fail('no such node');
-  const third = (): TestServer => servers.at(3);
+  const third = (): Server => servers.at(3);
   const linked = async (): Promise<void> => {
     await servers.linked();
     await servers.settled();
   };
-  const isLinked = async (server: TestServer): Promise<boolean> =>
+  const isLinked = async (server: Server): Promise<boolean> =>
     (await server.status()).peers.every((peer) => peer.connected);
 
   /** Greets server 1 with a certificate: the error's code and text, or `accepted`. */
@@ -210,25 +209,25 @@ describe('identities in a cluster with mutual TLS', () => {
       ['an authority', await files('ca', { cert: other.cert, key: other.key }), /tlsCert: .*of an authority/],
       ['a client', await certificates.client('no-node'), /tlsCert: .*of a client/],
     ];
-    const started: (readonly [TestServer, RegExp])[] = [];
+    const started: (readonly [Server, RegExp])[] = [];
     for (const [what, settings, message] of wrong) {
-      started.push([await servers.prepare(`wrong-${what.replaceAll(' ', '-')}`, { ...settings }), message]);
+      started.push([await servers.add(`wrong-${what.replaceAll(' ', '-')}`, { ...settings }), message]);
       servers.list.pop();
     }
     await Promise.all(
       started.map(async ([server, message]) => {
-        const { code, stderr } = await (await server.start()).ended;
+        const { code, stderr } = await server.start().ended;
         expect(stderr, server.name).toMatch(message);
         expect(code, server.name).toBe(2);
         await expect(stat(server.data), server.name).rejects.toThrow('ENOENT');
       }),
     );
-    const told = await servers.prepare('told-otherwise', {
+    const told = await servers.add('told-otherwise', {
       ...(await certificates.node('five', { nodeId: 5 })),
       nodeId: 4,
     });
     servers.list.pop();
-    expect(await (await told.start()).ended).toMatchObject({
+    expect(await told.start().ended).toMatchObject({
       code: 2,
       stderr: expect.stringMatching(/of node 5, and this is node 4/),
     });
@@ -237,12 +236,10 @@ describe('identities in a cluster with mutual TLS', () => {
   test('a server whose folder belongs to another node than its certificate does not start', async () => {
     const server = third();
     await server.stop();
-    const { code, stderr } = await (
-      await server.start({ ...(await certificates.node('node-8', { nodeId: 8 })) })
-    ).ended;
+    const { code, stderr } = await server.start({ ...(await certificates.node('node-8', { nodeId: 8 })) }).ended;
     expect(code).toBe(2);
     expect(stderr).toMatch(/tlsCert: names another node than the data folder: the id is 8, .*belongs to node 3/);
-    await server.start({ ...filesOf(3) });
+    server.start({ ...filesOf(3) });
     await linked();
   });
 
@@ -253,7 +250,7 @@ describe('identities in a cluster with mutual TLS', () => {
     expect(renewed.spkiPin).toBe(before?.spkiPin);
     await until('it shows the renewed one', async () => (await server.status()).certificate?.sha256 === renewed.sha256);
     expect((await server.status()).certificate?.notAfter).toBe(renewed.notAfter);
-    expect(server.running.stderr).toContain('certificate.taken');
+    expect(server.process.stderr).toContain('certificate.taken');
     const families = parsePrometheus((await server.get('/metrics')).text);
     const expiry = families.get('flotilla_certificate_expiry_seconds')?.samples;
     const left = expiry?.find(({ labels }) => labels['certificate'] === 'node')?.value;
@@ -263,29 +260,29 @@ describe('identities in a cluster with mutual TLS', () => {
     expect(status.stdout).toMatch(/certificate expires in 5 d/);
     // Also for connections made from now on, dialled and accepted.
     await servers.at(1).kill();
-    await servers.at(1).start();
+    servers.at(1).start();
     await linked();
   });
 
   test('SIGHUP has a server look at once, and one that it cannot use changes nothing', async () => {
     const server = third();
     await server.stop();
-    await server.start({ tlsReloadMs: 0 });
+    server.start({ tlsReloadMs: 0 });
     await server.ready();
     const { tlsCert, tlsKey } = filesOf(3);
     const good = await readFile(tlsKey, 'utf8');
     await copyFile(filesOf(2).tlsKey, tlsKey);
-    server.running.child.kill('SIGHUP');
+    server.process.signal('SIGHUP');
     await server.logs('certificate.not_taken');
-    expect(server.running.stderr).toMatch(/tlsKey: not the key of the certificate/);
+    expect(server.process.stderr).toMatch(/tlsKey: not the key of the certificate/);
     await writeFile(tlsKey, good);
     const renewed = await cert('renew', tlsCert, '--ca', certificates.authority, '--days', '90');
-    server.running.child.kill('SIGHUP');
+    server.process.signal('SIGHUP');
     await until('it shows the renewed one', async () => (await server.status()).certificate?.sha256 === renewed.sha256);
     await linked();
     await load.goesOn();
     await server.stop();
-    await server.start({ tlsReloadMs: RELOAD_MS });
+    server.start({ tlsReloadMs: RELOAD_MS });
     await linked();
   });
 
@@ -293,11 +290,11 @@ describe('identities in a cluster with mutual TLS', () => {
     const server = third();
     await server.stop();
     const next = await certificates.node('node-3-next', { nodeId: 3 });
-    await server.start({ ...next });
+    server.start({ ...next });
     const { spkiPin } = await cert('show', next.tlsCert);
     await server.logs('certificate.key_not_on_record');
     await until('others refuse it', () =>
-      servers.list.slice(0, 2).every(({ running }) => running.stderr.includes(`members pin 3 --add ${spkiPin}`)),
+      servers.list.slice(0, 2).every((server) => server.process.stderr.includes(`members pin 3 --add ${spkiPin}`)),
     );
     expect((await server.status()).peers.map((peer) => peer.connected)).toEqual([false, false]);
     await load.goesOn();
@@ -329,7 +326,7 @@ describe('identities in a cluster with mutual TLS', () => {
     await until('its links are broken', async () => (await server.status()).peers.every((peer) => !peer.connected));
     await server.stop();
     ofNode[2] = spare;
-    await server.start({ ...spare });
+    server.start({ ...spare });
     await linked();
   });
 });
@@ -347,11 +344,12 @@ test('nodes are linked by QUIC, and their authority is exchanged without a resta
   const [former, coming] = await Promise.all(
     [certificates, next].map(async ({ authority }) => await readFile(join(authority, 'ca.pem'), 'utf8')),
   );
-  const taken = (): number[] => servers.list.map(({ running }) => running.stderr.split('certificate.taken').length - 1);
+  const taken = (): number[] =>
+    servers.list.map((server) => server.process.stderr.split('certificate.taken').length - 1);
   const eachTakes = async (change: (own: TlsSettings) => Promise<unknown>): Promise<void> => {
     const before = taken();
     for (const own of ofNode) await change(own);
-    for (const { running } of servers.list) running.child.kill('SIGHUP');
+    for (const server of servers.list) server.process.signal('SIGHUP');
     await until('all have taken it', () => taken().every((count, place) => count > (before[place] ?? 0)));
   };
   await eachTakes((own) => writeFile(own.tlsCa, `${former}${coming}`));
@@ -359,7 +357,7 @@ test('nodes are linked by QUIC, and their authority is exchanged without a resta
   await eachTakes((own) => writeFile(own.tlsCa, coming ?? ''));
   for (const server of servers.list) {
     await server.kill();
-    await server.start();
+    server.start();
   }
   await servers.settled();
   await servers.linked();

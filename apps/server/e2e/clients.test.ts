@@ -1,20 +1,19 @@
 import { join } from 'node:path';
+import { Fleet, temporaryFolder, type TemporaryFolder, until } from '@flotilla/fleet';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { connect } from './harness/client.js';
-import { run, start, temporaryFolder } from './harness/program.js';
-import { Servers } from './harness/servers.js';
-import { until } from './harness/until.js';
+import { run, start } from './harness/program.js';
 
 const GROUPS = 2;
 const LACKS_QUORUM = /group \d has no leader: 1 of 3 voters reachable, 2 needed/;
 
 describe('clients of a cluster in trouble', () => {
-  let folder: Awaited<ReturnType<typeof temporaryFolder>>;
-  let servers: Servers;
+  let folder: TemporaryFolder;
+  let servers: Fleet;
 
   beforeAll(async () => {
     folder = await temporaryFolder();
-    servers = await Servers.start(join(folder.path, 'cluster'), { groups: GROUPS });
+    servers = await Fleet.start(join(folder.path, 'cluster'), { groups: GROUPS });
   });
   afterAll(async () => {
     await servers?.[Symbol.asyncDispose]();
@@ -29,19 +28,19 @@ describe('clients of a cluster in trouble', () => {
     await watch.started;
     const events = watch.events()[Symbol.asyncIterator]();
     const leader = await servers.leaderOf(group);
-    leader.running.child.kill('SIGSTOP');
+    leader.pause();
     try {
       await client.put('frozen', '1');
       expect((await events.next()).value?.kv.text()).toBe('1');
       expect(watch.connected).toBe(true);
     } finally {
-      leader.running.child.kill('SIGCONT');
+      leader.resume();
     }
     await servers.settled();
   });
 
   test('endpoints of two clusters are refused by an error that names both', async () => {
-    await using other = await Servers.start(join(folder.path, 'other'), { count: 1, groups: 1 });
+    await using other = await Fleet.start(join(folder.path, 'other'), { count: 1, groups: 1 });
     const endpoints = [...servers.endpoints, ...other.endpoints].join(',');
     const [ours, theirs] = [await servers.list[0]?.status(), await other.list[0]?.status()];
     for (const args of [['status'], ['kv', 'get', 'a']]) {
@@ -53,7 +52,7 @@ describe('clients of a cluster in trouble', () => {
   });
 
   test('without a quorum commands say what is missing while they wait, keep to their time, and end with code 4', async () => {
-    await using broken = await Servers.start(join(folder.path, 'broken'), { groups: GROUPS });
+    await using broken = await Fleet.start(join(folder.path, 'broken'), { groups: GROUPS });
     {
       await using connected = await connect(broken.endpoints);
       await connected.client.put('kept', 'yes');

@@ -1,24 +1,30 @@
 import { spawn } from 'node:child_process';
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import {
+  commandLine,
+  Fleet,
+  type ProcessResult,
+  runtimeOfServer,
+  type TemporaryFolder,
+  temporaryFolder,
+  until,
+} from '@flotilla/fleet';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { connect, pipelined } from './harness/client.js';
-import { NO_COMPLAINT, type Ran, run, start, temporaryFolder } from './harness/program.js';
-import { commandLine, runtimeOfCommands } from './harness/runtimes.js';
-import { Servers } from './harness/servers.js';
-import { until } from './harness/until.js';
+import { NO_COMPLAINT, run, start } from './harness/program.js';
 
 const ANY_BYTES = Uint8Array.from({ length: 1_000 }, (_, at) => (at * 7) % 256);
 
 describe('the command line of a person', () => {
-  let folder: Awaited<ReturnType<typeof temporaryFolder>>;
-  let servers: Servers;
-  const flotilla = async (...args: readonly string[]): Promise<Ran> =>
+  let folder: TemporaryFolder;
+  let servers: Fleet;
+  const flotilla = async (...args: readonly string[]): Promise<ProcessResult> =>
     await run(args, { cwd: folder.path, env: { FLOTILLA_ENDPOINTS: servers.endpoints.join() } });
 
   beforeAll(async () => {
     folder = await temporaryFolder();
-    servers = await Servers.start(join(folder.path, 'cluster'), { count: 1, groups: 2 });
+    servers = await Fleet.start(join(folder.path, 'cluster'), { count: 1, groups: 2 });
   });
   afterAll(async () => {
     await servers?.[Symbol.asyncDispose]();
@@ -26,8 +32,8 @@ describe('the command line of a person', () => {
   });
 
   /** Runs a script of the shell, in which `"$@"` is the program. */
-  const shell = async (script: string): Promise<Ran> => {
-    const { command, args } = commandLine(runtimeOfCommands);
+  const shell = async (script: string): Promise<ProcessResult> => {
+    const { command, args } = commandLine(runtimeOfServer(0));
     const child = spawn('bash', ['-c', `set -o pipefail; ${script}`, 'bash', command, ...args], {
       cwd: folder.path,
       env: { ...process.env, FLOTILLA_ENDPOINTS: servers.endpoints.join() },
@@ -117,9 +123,9 @@ describe('the command line of a person', () => {
   });
 
   test('health tells by its exit code whether a server serves', async () => {
-    await using own = await Servers.start(join(folder.path, 'health'), { count: 1, groups: 1 });
+    await using own = await Fleet.start(join(folder.path, 'health'), { count: 1, groups: 1 });
     const server = own.at(1);
-    const health = async (...args: readonly string[]): Promise<Ran> =>
+    const health = async (...args: readonly string[]): Promise<ProcessResult> =>
       await run(['health', ...args], { cwd: folder.path, env: { FLOTILLA_ENDPOINTS: server.listen } });
     await server.ready();
     expect(await health()).toMatchObject({ code: 0 });

@@ -1,9 +1,8 @@
 import { join } from 'node:path';
+import { Fleet, temporaryFolder, type TemporaryFolder } from '@flotilla/fleet';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { connect, pipelined, type TestClient } from './harness/client.js';
 import { CountingLoad } from './harness/counters.js';
-import { temporaryFolder } from './harness/program.js';
-import { Servers } from './harness/servers.js';
 import { wordList } from './harness/words.js';
 
 const KEYS = 100_000;
@@ -11,8 +10,8 @@ const AT_ONCE = 1_024;
 const ELECTION_TIMEOUT_MS = 500;
 
 describe('three servers with 100,000 keys', () => {
-  let folder: Awaited<ReturnType<typeof temporaryFolder>>;
-  let servers: Servers;
+  let folder: TemporaryFolder;
+  let servers: Fleet;
   let connected: TestClient;
   /** The groups that got keys. */
   const groups = new Set<number>();
@@ -21,7 +20,7 @@ describe('three servers with 100,000 keys', () => {
 
   beforeAll(async () => {
     folder = await temporaryFolder();
-    servers = await Servers.start(join(folder.path, 'cluster'), {
+    servers = await Fleet.start(join(folder.path, 'cluster'), {
       settings: { electionTimeoutMs: ELECTION_TIMEOUT_MS },
     });
     connected = await connect(servers.endpoints);
@@ -84,7 +83,7 @@ describe('three servers with 100,000 keys', () => {
     expect(await load.problems(fresh.client)).toEqual([]);
     await expectAllWords(fresh.client);
 
-    await victim.start();
+    victim.start();
     await victim.ready();
     const statuses = await servers.caughtUp();
     expect(statuses).toHaveLength(3);
@@ -96,7 +95,7 @@ describe('three servers with 100,000 keys', () => {
     await using load = new CountingLoad(client, 'kill-all', 256, { throttled: false });
     await load.goesOn(5_000);
     await Promise.all(servers.list.map(async (server) => await server.kill()));
-    await Promise.all(servers.list.map(async (server) => await server.start()));
+    await Promise.all(servers.list.map(async (server) => server.start()));
     await servers.settled();
     await load.goesOn(1_000);
     await load.verify();
@@ -107,7 +106,7 @@ describe('three servers with 100,000 keys', () => {
 
   test('stopped in good order, each server ends with exit code 0, and starts again with all keys', async () => {
     for (const server of servers.list) expect(await server.stop()).toMatchObject({ code: 0 });
-    for (const server of servers.list) await server.start();
+    for (const server of servers.list) server.start();
     await servers.settled();
     expect(await connected.client.range({ prefix: 'word/' }, { countOnly: true })).toMatchObject({ count: KEYS });
     await servers.caughtUp();

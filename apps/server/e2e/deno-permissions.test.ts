@@ -1,14 +1,20 @@
 import { mkdir, readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import {
+  answersOk,
+  commandLine,
+  freePorts,
+  serverPermissions,
+  statusesAt,
+  type Subprocess,
+  temporaryFolder,
+  type TemporaryFolder,
+  until,
+} from '@flotilla/fleet';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { connect, pipelined } from './harness/client.js';
-import { answersOk } from './harness/http.js';
-import { freePorts } from './harness/ports.js';
-import { type Running, run, start, temporaryFolder } from './harness/program.js';
-import { commandLine, serverPermissions } from './harness/runtimes.js';
-import { statusesAt } from './harness/status.js';
+import { run, start } from './harness/program.js';
 import { step } from './harness/step.js';
-import { until } from './harness/until.js';
 
 /** A question of the program to Deno, as `DENO_AUDIT_PERMISSIONS` writes it down; granted or not. */
 interface Asked {
@@ -20,7 +26,7 @@ const GROUPS = 2;
 const KEYS = 400;
 
 describe('a server on Deno needs the published permissions, and no more', () => {
-  let folder: Awaited<ReturnType<typeof temporaryFolder>>;
+  let folder: TemporaryFolder;
   let members: Member[];
 
   /** One of three servers, started with permissions of its own. */
@@ -34,7 +40,7 @@ describe('a server on Deno needs the published permissions, and no more', () => 
     readonly permissions: readonly string[];
     readonly flags: readonly string[];
   }
-  const running = new Map<Member, Running>();
+  const running = new Map<Member, Subprocess>();
 
   beforeAll(async () => {
     folder = await temporaryFolder();
@@ -79,7 +85,7 @@ describe('a server on Deno needs the published permissions, and no more', () => 
     if (found === undefined) throw new Error(`no member ${place}`);
     return found;
   };
-  const serve = (one: Member): Running => {
+  const serve = (one: Member): Subprocess => {
     const started = start(['serve', ...one.flags], {
       on: commandLine('deno', one.permissions),
       env: { DENO_AUDIT_PERMISSIONS: one.audit },
@@ -92,13 +98,9 @@ describe('a server on Deno needs the published permissions, and no more', () => 
     return status?.groups.length === GROUPS + 1 && status.groups.every(({ voters }) => voters.length === count);
   };
   const haveVoters = async (count: number): Promise<void> => {
-    await until(
-      `all groups have ${count} voters`,
-      async () => await allHaveVoters(count),
-      60_000,
-      () => [...running.values()].some((one) => !one.isRunning),
-    ).catch((error: unknown) => {
-      throw new Error(`${String(error)}\n${[...running.values()].map((one) => one.stderr).join('\n')}`);
+    await until(`all groups have ${count} voters`, async () => await allHaveVoters(count), {
+      isHopeless: () => [...running.values()].some((one) => !one.isRunning),
+      explain: () => [...running.values()].map((one) => one.stderr).join('\n'),
     });
   };
 
@@ -210,6 +212,6 @@ describe('a server on Deno needs the published permissions, and no more', () => 
     const permissions = serverPermissions({ net, read: [data], write: [data] });
     const ran = await run(['serve', `--data-folder=${data}`], { on: commandLine('deno', permissions) });
     expect(ran).toMatchObject({ code: 2, stderr: expect.stringContaining(`--allow-read=${other.path} `) });
-    expect(await readdir(other.path)).toEqual(['state']);
+    expect(await readdir(other.path)).toEqual([]);
   });
 });

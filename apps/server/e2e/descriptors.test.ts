@@ -1,13 +1,10 @@
 import { once } from 'node:events';
 import { connect as connectSocket, type Socket } from 'node:net';
 import { join } from 'node:path';
+import { answersOk, commandLine, freePorts, temporaryFolder, until } from '@flotilla/fleet';
 import { expect, test } from 'vitest';
 import { connect } from './harness/client.js';
-import { answersOk } from './harness/http.js';
-import { freePorts } from './harness/ports.js';
-import { start, temporaryFolder } from './harness/program.js';
-import { commandLine } from './harness/runtimes.js';
-import { until } from './harness/until.js';
+import { start } from './harness/program.js';
 
 /** File descriptors of the server, and connections that say nothing. */
 const DESCRIPTORS = 100;

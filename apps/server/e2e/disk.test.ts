@@ -1,24 +1,22 @@
 import { execFileSync } from 'node:child_process';
 import { mkdir, rename, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { Fleet, type TemporaryFolder, temporaryFolder, until } from '@flotilla/fleet';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { connect, type TestClient } from './harness/client.js';
 import { CountingLoad } from './harness/counters.js';
 import { flipBit, newestSegment, tearTail } from './harness/log-segment.js';
-import { temporaryFolder } from './harness/program.js';
-import { Servers } from './harness/servers.js';
-import { until } from './harness/until.js';
 
 const MIB = 1_048_576;
 
 describe('bad disks', () => {
-  let folder: Awaited<ReturnType<typeof temporaryFolder>>;
-  let servers: Servers;
+  let folder: TemporaryFolder;
+  let servers: Fleet;
   let connected: TestClient;
 
   beforeAll(async () => {
     folder = await temporaryFolder();
-    servers = await Servers.start(join(folder.path, 'cluster'), { groups: 2 });
+    servers = await Fleet.start(join(folder.path, 'cluster'), { groups: 2 });
     connected = await connect(servers.endpoints);
     for (let place = 0; place < 200; place++) await connected.client.put(`before/${place}`, String(place));
   });
@@ -32,7 +30,7 @@ describe('bad disks', () => {
     await servers.at(1).kill();
     const { path, batches, end } = await newestSegment(servers.at(1).data);
     await tearTail(path, end, (batches.at(-1)?.sequence ?? 0) + 1);
-    await servers.at(1).start();
+    servers.at(1).start();
     await servers.at(1).ready();
     await servers.caughtUp();
     expect(await connected.client.range({ prefix: 'before/' }, { countOnly: true })).toMatchObject({ count: 200 });
@@ -44,7 +42,7 @@ describe('bad disks', () => {
     const batch = batches[Math.floor(batches.length / 2)] ?? { offset: 0, bytes: 0 };
     expect(batch.offset).toBeGreaterThan(0);
     await flipBit(path, batch.offset + 40);
-    const { code, stderr } = await (await servers.at(2).start()).ended;
+    const { code, stderr } = await servers.at(2).start().ended;
     const said = stderr.trimEnd().split('\n').at(-1) ?? '';
     expect(said).toContain('StorageCorrupt');
     expect(said).toContain(path.slice(servers.at(2).data.length + 1));
@@ -58,7 +56,7 @@ describe('bad disks', () => {
     // The others go on; and since nothing was dropped, the bit turned back makes the disk good again.
     await connected.client.put('while/one/is/away', 'x');
     await flipBit(path, batch.offset + 40);
-    await servers.at(2).start();
+    servers.at(2).start();
     await servers.at(2).ready();
     await servers.caughtUp();
   });
@@ -67,13 +65,13 @@ describe('bad disks', () => {
     await servers.at(2).kill();
     const log = join(servers.at(2).data, 'log-0');
     await rename(log, `${log}.away`);
-    const { code, stderr } = await (await servers.at(2).start()).ended;
+    const { code, stderr } = await servers.at(2).start().ended;
     expect(stderr).toContain('StorageCorrupt');
     expect(stderr).toContain('log-0');
     expect(code).toBe(7);
     await rm(log, { recursive: true, force: true });
     await rename(`${log}.away`, log);
-    await servers.at(2).start();
+    servers.at(2).start();
     await servers.at(2).ready();
     await servers.caughtUp();
   });
@@ -83,7 +81,7 @@ test('a full disk: it is said, the others go on, nothing is lost; with room agai
   await using folder = await temporaryFolder();
   using small = await smallDisk(join(folder.path, 'small'), '64m');
   if (small === undefined) return context.skip('this user may not mount a file system');
-  await using servers = await Servers.start(join(folder.path, 'cluster'), {
+  await using servers = await Fleet.start(join(folder.path, 'cluster'), {
     groups: 2,
     perServer: (place) => (place === 3 ? { dataFolder: join(small.path, 'data') } : {}),
   });
@@ -100,16 +98,16 @@ test('a full disk: it is said, the others go on, nothing is lost; with room agai
     'the server on the small disk says that it is full',
     async () => {
       for (let more = 0; more < 8; more++) await connected.client.put(`big/${written++ % 16}`, value);
-      return /StorageFull|no space left/.test(servers.at(3).running.stderr);
+      return /StorageFull|no space left/.test(servers.at(3).process.stderr);
     },
-    120_000,
+    { timeoutMs: 120_000 },
   );
   await load.goesOn(200);
   await rm(filler);
   // It may have gone on by itself or ended: who finds it ended starts it again.
   if (!servers.at(3).isRunning) {
-    expect(await servers.at(3).running.ended).toMatchObject({ code: 7 });
-    await servers.at(3).start();
+    expect(await servers.at(3).process.ended).toMatchObject({ code: 7 });
+    servers.at(3).start();
   }
   await load.stop();
   await servers.at(3).ready();

@@ -1,14 +1,10 @@
 import { rename, rm } from 'node:fs/promises';
 import { join } from 'node:path';
+import { Fleet, freePorts, getIfUp, Server, type TemporaryFolder, temporaryFolder, until } from '@flotilla/fleet';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest';
 import { connect } from './harness/client.js';
-import { getIfUp } from './harness/http.js';
-import { freePorts } from './harness/ports.js';
-import { temporaryFolder } from './harness/program.js';
-import { Servers, TestServer } from './harness/servers.js';
-import { until } from './harness/until.js';
 
-let folder: Awaited<ReturnType<typeof temporaryFolder>>;
+let folder: TemporaryFolder;
 beforeAll(async () => {
   folder = await temporaryFolder();
 });
@@ -17,10 +13,10 @@ afterAll(async () => {
 });
 
 describe('servers whose disks are missing', () => {
-  let servers: Servers;
+  let servers: Fleet;
   let clusterId: string | null;
   beforeEach(async () => {
-    servers = await Servers.start(join(folder.path, 'cluster'), { groups: 1 });
+    servers = await Fleet.start(join(folder.path, 'cluster'), { groups: 1 });
     clusterId = (await servers.settled())[0]?.clusterId ?? null;
     await using connected = await connect(servers.endpoints);
     await connected.client.put('kept', 'yes');
@@ -42,15 +38,15 @@ describe('servers whose disks are missing', () => {
     for (const server of servers.list) await server.stop();
     for (const { data } of servers.list) await rename(data, `${data}.away`);
     const flags = { existingCluster: true, joinRetryMaxAttempts: 1, joinRetryMaxBackoffMs: 100 };
-    for (const server of servers.list) await server.start(flags);
-    const ends = await Promise.all(servers.list.map(async (server) => await server.running.ended));
+    for (const server of servers.list) server.start(flags);
+    const ends = await Promise.all(servers.list.map(async (server) => await server.process.ended));
     expect(ends.map(({ code }) => code)).toEqual([4, 4, 4]);
     for (const { data } of servers.list) {
       await rm(data, { recursive: true });
       await rename(`${data}.away`, data);
     }
     const defaults = { existingCluster: false, joinRetryMaxAttempts: undefined, joinRetryMaxBackoffMs: undefined };
-    for (const server of servers.list) await server.start(defaults);
+    for (const server of servers.list) server.start(defaults);
     await servers.settled();
     await expectKept();
   });
@@ -58,12 +54,12 @@ describe('servers whose disks are missing', () => {
   test('wait for the others, say so, and join them: also the first seed, started first', async () => {
     // The smallest seed, which founds clusters.
     const [first, ...others] = servers.list.toSorted((one, other) => (one.listen < other.listen ? -1 : 1)) as [
-      TestServer,
-      ...TestServer[],
+      Server,
+      ...Server[],
     ];
     for (const server of servers.list) await server.stop();
     await rm(first.data, { recursive: true });
-    await first.start();
+    first.start();
     const reason = /2 of 3 seeds must say that they belong to no cluster.*No answer from ws:/;
     const { text } = await until('the first seed says what it waits for', async () => {
       const answer = await getIfUp(`${first.http}/readyz?verbose`);
@@ -71,8 +67,8 @@ describe('servers whose disks are missing', () => {
     });
     expect(text).toMatch(reason);
     expect(await first.status()).toMatchObject({ clusterId: null, lifecycleDetail: expect.stringMatching(reason) });
-    expect(first.running.stderr).toMatch(/warn +founding\.waiting/);
-    for (const server of others) await server.start();
+    expect(first.process.stderr).toMatch(/warn +founding\.waiting/);
+    for (const server of others) server.start();
     for (const server of servers.list) await server.ready();
     await expectKept();
   });
@@ -83,8 +79,8 @@ test.each([
   ['upper case and a slash', (port: number) => `WS://127.0.0.1:${port}/`],
 ])('a server recognises itself among the seeds by %s', async (name, seed) => {
   const ports = await freePorts(2);
-  const server = new TestServer(name, join(folder.path, name), ports, { numGroups: 1 }, 'node');
-  await server.start({ seeds: [seed(ports[0] ?? 0)] });
+  const server = new Server({ folder: join(folder.path, name), ports, settings: { numGroups: 1 }, runtime: 'node' });
+  server.start({ seeds: [seed(ports[0] ?? 0)] });
   try {
     await server.ready();
   } finally {

@@ -1,11 +1,9 @@
+import { statusesAt, temporaryFolder, until } from '@flotilla/fleet';
 import { expect, test } from 'vitest';
 import type { MemberReport } from '@flotilla/client';
 import { connect } from './harness/client.js';
 import { CountingLoad } from './harness/counters.js';
 import { commandsOf, DocumentedShell } from './harness/documented-shell.js';
-import { temporaryFolder } from './harness/program.js';
-import { statusesAt } from './harness/status.js';
-import { until } from './harness/until.js';
 
 /** What the page takes for granted: three servers. */
 const THREE_SERVERS = `for id in 1 2 3; do flotilla serve --data-folder data/$id --listen ws://127.0.0.1:710$id --http http://127.0.0.1:720$id --seeds ws://127.0.0.1:7101,ws://127.0.0.1:7102,ws://127.0.0.1:7103 & done`;

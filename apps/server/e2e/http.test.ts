@@ -1,15 +1,13 @@
+import { Fleet, temporaryFolder, type TemporaryFolder, until } from '@flotilla/fleet';
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest';
-import { temporaryFolder } from './harness/program.js';
 import { parsePrometheus } from './harness/prometheus.js';
-import { Servers } from './harness/servers.js';
-import { until } from './harness/until.js';
 
 describe('HTTP of every server', () => {
-  let folder: Awaited<ReturnType<typeof temporaryFolder>>;
-  let servers: Servers;
+  let folder: TemporaryFolder;
+  let servers: Fleet;
   beforeAll(async () => {
     folder = await temporaryFolder();
-    servers = await Servers.start(folder.path);
+    servers = await Fleet.start(folder.path);
   });
   beforeEach(async () => {
     for (const server of servers.list) await server.ready();
@@ -41,7 +39,7 @@ describe('HTTP of every server', () => {
       const server = servers.list[place];
       expect(status).toMatchObject({
         name: server?.name,
-        pid: server?.running.pid,
+        pid: server?.process.pid,
         http: server?.http,
         dataFolder: server?.data,
         addresses: [server?.listen],
@@ -144,7 +142,7 @@ describe('HTTP of every server', () => {
     });
     expect(status.lifecycle).toBe('ready');
     expect(status.peers.map((peer) => peer.connected)).toEqual([false, false]);
-    for (const server of others) await server.start();
+    for (const server of others) server.start();
     await servers.settled();
     await until('it is ready again', async () => (await last?.get('/readyz'))?.status === 200);
   });

@@ -1,24 +1,21 @@
 import vm from 'node:vm';
 import { join } from 'node:path';
+import { Fleet, freePorts, temporaryFolder, type TemporaryFolder, until } from '@flotilla/fleet';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { Certificates, tlsOf } from './harness/certificates.js';
 import { connect, type TestClient } from './harness/client.js';
-import { temporaryFolder } from './harness/program.js';
-import { freePorts } from './harness/ports.js';
-import { Servers } from './harness/servers.js';
-import { until } from './harness/until.js';
 import { bundleWorker, Workerd } from './isolate/workerd.js';
 import type worker from './isolate/worker.js';
 
 describe('a client in an isolate that has fetch and WebSocket and nothing else', () => {
-  let folder: Awaited<ReturnType<typeof temporaryFolder>>;
-  let servers: Servers;
+  let folder: TemporaryFolder;
+  let servers: Fleet;
   let connected: TestClient;
   let workerd: Workerd;
 
   beforeAll(async () => {
     folder = await temporaryFolder();
-    servers = await Servers.start(join(folder.path, 'cluster'), { groups: 4 });
+    servers = await Fleet.start(join(folder.path, 'cluster'), { groups: 4 });
     connected = await connect(servers.endpoints);
     workerd = await Workerd.start(join(folder.path, 'workerd'), servers.endpoints);
   });
@@ -88,7 +85,7 @@ describe('a client in an isolate that has fetch and WebSocket and nothing else',
     await killed.kill();
     expect(await ask('PUT', '/kept/keys/followed', 'after')).toMatchObject({ status: 200 });
     expect(await ask('GET', '/keys/followed')).toEqual({ status: 200, text: 'after' });
-    await killed.start();
+    killed.start();
     await servers.settled();
   });
 
@@ -110,7 +107,7 @@ describe('a client in an isolate that has fetch and WebSocket and nothing else',
     // over less.
     const page = `wss://localhost:${port}`;
     const ofNode = await certificates.node('node-1', { more: ['--host', 'localhost'] });
-    await using certified = await Servers.start(join(folder.path, 'certified'), {
+    await using certified = await Fleet.start(join(folder.path, 'certified'), {
       count: 1,
       groups: 2,
       settings: { ...ofNode, listenPages: [`wss://127.0.0.1:${port}`] },

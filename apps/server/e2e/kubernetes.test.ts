@@ -1,13 +1,10 @@
 import { readdir, readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
+import { answersOk, repository, statusAt, until } from '@flotilla/fleet';
 import { expect, test } from 'vitest';
-import { answersOk } from './harness/http.js';
 import { environmentOf, readManifest } from './harness/pods.js';
-import { repository } from './harness/runtimes.js';
 import { StatefulSet } from './harness/stateful-set.js';
-import { statusAt } from './harness/status.js';
 import { step } from './harness/step.js';
-import { until } from './harness/until.js';
 
 test('the manifest agrees with itself', async () => {
   const { Service: service, StatefulSet: set, PodDisruptionBudget: budget } = await readManifest();

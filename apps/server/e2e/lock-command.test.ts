@@ -3,14 +3,20 @@ import { once } from 'node:events';
 import { mkdir, readFile, writeFile } from 'node:fs/promises';
 import { hostname } from 'node:os';
 import { join } from 'node:path';
+import {
+  commandLine,
+  Fleet,
+  freePorts,
+  type ProcessResult,
+  runtimesInUse,
+  sendSignal,
+  Subprocess,
+  type TemporaryFolder,
+  temporaryFolder,
+  until,
+} from '@flotilla/fleet';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { commandsOf } from './harness/documented-shell.js';
-import { kill } from './harness/leftovers.js';
-import { freePorts } from './harness/ports.js';
-import { type Ran, Running, temporaryFolder } from './harness/program.js';
-import { commandLine, runtimesInUse } from './harness/runtimes.js';
-import { Servers } from './harness/servers.js';
-import { until } from './harness/until.js';
 
 /** Records its process id, ignores SIGTERM, and ends when the file `end` exists or the folder is gone. */
 const WORK = `trap '' TERM; echo $$ >>pids; while [ -e work ] && [ ! -e end ]; do sleep 0.05; done`;
@@ -27,13 +33,13 @@ for (const name of ['SIGINT', 'SIGHUP', 'SIGTERM', 'SIGQUIT', 'SIGUSR2']) {
 appendFileSync('parent', process.ppid + '\\n');
 setTimeout(() => {}, 120_000);`;
 
-let root: Awaited<ReturnType<typeof temporaryFolder>>;
-let servers: Servers;
+let root: TemporaryFolder;
+let servers: Fleet;
 let count = 0;
 
 beforeAll(async () => {
   root = await temporaryFolder();
-  servers = await Servers.start(join(root.path, 'cluster'), { count: 1, groups: 1 });
+  servers = await Fleet.start(join(root.path, 'cluster'), { count: 1, groups: 1 });
 });
 afterAll(async () => {
   await servers?.[Symbol.asyncDispose]();
@@ -61,13 +67,13 @@ class Desk {
     return desk;
   }
 
-  start(script: string): Running {
-    const running = new Running('bash', ['-c', script], { cwd: this.path, env: this.env });
-    onTestFinished(() => void running.child.kill('SIGKILL'));
+  start(script: string): Subprocess {
+    const running = new Subprocess('bash', ['-c', script], { cwd: this.path, env: this.env });
+    onTestFinished(() => void running.signal('SIGKILL'));
     return running;
   }
 
-  run(script: string): Promise<Ran> {
+  run(script: string): Promise<ProcessResult> {
     return this.start(script).ended;
   }
 
@@ -98,7 +104,7 @@ describe.skipIf(process.platform !== 'linux').each(runtimesInUse)('flotilla lock
   test('the command gets its arguments, input and descriptors, and no others', async () => {
     const desk = await Desk.open(runtime);
     const command = `sh -c 'cat; echo "$@"; cat <&7; echo three >&3; ls /proc/$$/fd' sh --json -V -- x`;
-    const type = (before: string): Promise<Ran> =>
+    const type = (before: string): Promise<ProcessResult> =>
       desk.run(`echo input | ${before} ${command} 3>>three 7< <(echo seven) 9>&1 40</dev/null`);
     const { stdout } = await type('');
     expect(stdout).toMatch(/^input\n--json -V -- x\nseven\n/);
@@ -126,7 +132,7 @@ describe.skipIf(process.platform !== 'linux').each(runtimesInUse)('flotilla lock
     const desk = await Desk.open(runtime);
     const holder = desk.start(`exec flotilla lock --ttl-ms 3000 --lost-exit-code 76 $L -c '${FAMILY} wait'`);
     await desk.lines('pids', 3);
-    holder.child.kill(how);
+    holder.signal(how);
     expect(await desk.run(`flotilla lock $L -c '${SURVIVORS}'`)).toMatchObject({ code: 0, stdout: '' });
     expect((await holder.end('SIGCONT')).code).toBe(how === 'SIGKILL' ? null : 76);
   });
@@ -150,7 +156,7 @@ describe.skipIf(process.platform !== 'linux').each(runtimesInUse)('flotilla lock
     await desk.lines('signals');
     const sent = ['SIGHUP', 'SIGINT', 'SIGTERM', 'SIGQUIT', 'SIGUSR2'] as const;
     for (const [at, signal] of sent.entries()) {
-      kill(flotilla, signal);
+      sendSignal(flotilla, signal);
       await desk.lines('signals', at + 2);
     }
     expect(await desk.lines('status')).toEqual(['9']);
@@ -184,7 +190,7 @@ describe.skipIf(process.platform !== 'linux')('flotilla lock', () => {
   test('a terminal that hangs up ends the command and frees the lock', async () => {
     const desk = await Desk.open('node');
     desk.terminal()(`flotilla lock --ttl-ms 600000 $L -c "echo $$ >shell; exec sleep 100"\n`);
-    kill(Number(await desk.lines('shell')), 'SIGHUP');
+    sendSignal(Number(await desk.lines('shell')), 'SIGHUP');
     expect((await desk.run('flotilla lock -w 60 $L true')).code).toBe(0);
   });
 

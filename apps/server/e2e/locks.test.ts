@@ -1,24 +1,23 @@
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { Fleet, Subprocess, type TemporaryFolder, temporaryFolder, until } from '@flotilla/fleet';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { connect } from './harness/client.js';
 import { FencedDatabase } from './harness/fenced-database.js';
-import { run, Running, start, temporaryFolder } from './harness/program.js';
-import { Servers } from './harness/servers.js';
-import { until } from './harness/until.js';
+import { run, start } from './harness/program.js';
 
 const TTL_MS = 3_000;
 const HOLDER = fileURLToPath(new URL('harness/lock-holder.ts', import.meta.url));
 
 describe('locks of real processes', () => {
-  let folder: Awaited<ReturnType<typeof temporaryFolder>>;
-  let servers: Servers;
+  let folder: TemporaryFolder;
+  let servers: Fleet;
   let database: FencedDatabase;
 
   beforeAll(async () => {
     folder = await temporaryFolder();
-    servers = await Servers.start(join(folder.path, 'cluster'), { groups: 2 });
+    servers = await Fleet.start(join(folder.path, 'cluster'), { groups: 2 });
     database = await FencedDatabase.start();
   });
   afterAll(async () => {
@@ -27,30 +26,29 @@ describe('locks of real processes', () => {
     await folder?.[Symbol.asyncDispose]();
   });
 
-  const flotilla = (...words: string[]): Running =>
+  const flotilla = (...words: string[]): Subprocess =>
     start([...words.slice(0, 2), '--endpoints', servers.endpoints.join(), ...words.slice(2)], { cwd: folder.path });
 
   /** Starts a program that writes to the database under a lock, and waits for its first write. */
-  const holder = async (name: string, care: 'careful' | 'careless'): Promise<Running> => {
+  const holder = async (name: string, care: 'careful' | 'careless'): Promise<Subprocess> => {
     const words = [HOLDER, servers.endpoints.join(), name, String(TTL_MS), database.url, care];
-    const running = new Running(process.execPath, words, { cwd: folder.path });
+    const running = new Subprocess(process.execPath, words, { cwd: folder.path });
     await writes(running);
     return running;
   };
-  const writes = async (running: Running): Promise<void> => {
+  const writes = async (running: Subprocess): Promise<void> => {
     const before = database.writesOf(running.pid);
     database.confirm(running.pid);
-    const ended = (): boolean => !running.isRunning;
-    await until('it writes', () => database.writesOf(running.pid) > before, 60_000, ended);
+    await running.until('the holder writes', () => database.writesOf(running.pid) > before);
   };
 
   test('a holder that was paused for longer than the time to live does nothing more once it goes on', async () => {
     const paused = await holder('careful', 'careful');
-    paused.child.kill('SIGSTOP');
+    paused.signal('SIGSTOP');
     const next = await holder('careful', 'careful');
     const before = database.writesOf(paused.pid);
     database.confirm(paused.pid);
-    paused.child.kill('SIGCONT');
+    paused.signal('SIGCONT');
     expect((await paused.ended).stdout).toMatch(/lost/);
     expect(database.writesOf(paused.pid)).toBe(before);
     await writes(next);
@@ -59,10 +57,10 @@ describe('locks of real processes', () => {
 
   test('the fencing token stops one that does not look', async () => {
     const paused = await holder('careless', 'careless');
-    paused.child.kill('SIGSTOP');
+    paused.signal('SIGSTOP');
     const next = await holder('careless', 'careless');
     database.confirm(paused.pid);
-    paused.child.kill('SIGCONT');
+    paused.signal('SIGCONT');
     expect((await paused.ended).stdout).toMatch(/refused/);
     await writes(next);
     await next.end('SIGKILL');
@@ -70,14 +68,14 @@ describe('locks of real processes', () => {
 
   test('a holder that is cut off from the cluster stops by itself', async () => {
     const alone = await holder('alone', 'careful');
-    for (const { running } of servers.list) running.child.kill('SIGSTOP');
+    for (const server of servers.list) server.pause();
     try {
       await until('it stops', () => {
         database.confirm(alone.pid);
         return !alone.isRunning;
       });
     } finally {
-      for (const { running } of servers.list) running.child.kill('SIGCONT');
+      for (const server of servers.list) server.resume();
     }
     expect((await alone.ended).stdout).toMatch(/lost/);
     const next = await holder('alone', 'careful');
@@ -106,9 +104,9 @@ describe('locks of real processes', () => {
       const running = flotilla('lock', how, '--ttl-ms', String(TTL_MS), '--', 'sh', '-c', script);
       const text = async (): Promise<string> => await readFile(file, 'utf8').catch(() => '');
       await until('the command runs', async () => (await text()) !== '');
-      running.child.kill('SIGHUP');
+      running.signal('SIGHUP');
       await until('a signal is passed on', async () => (await text()).includes('hangup'));
-      if (how === 'killed') running.child.kill('SIGKILL');
+      if (how === 'killed') running.signal('SIGKILL');
       else for (const { id } of await client.leases.list()) await client.leases.revoke(id);
       await until('the command is stopped', async () => (await text()).includes('stopped'));
       if (how === 'revoked') expect(await running.ended).toMatchObject({ code: 4 });

@@ -1,15 +1,21 @@
 import { mkdir, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import {
+  freePorts,
+  killOnExit,
+  occupy,
+  repository,
+  statusAt,
+  statusesAt,
+  Subprocess,
+  temporaryFolder,
+  until,
+} from '@flotilla/fleet';
 import { expect, test } from 'vitest';
 import { isAlive } from '../src/dev/server-process.js';
 import { DevCluster } from './harness/dev-cluster.js';
-import { hasEnded, willEnd } from './harness/leftovers.js';
-import { freePorts, occupy } from './harness/ports.js';
-import { NO_COMPLAINT, run, Running, temporaryFolder } from './harness/program.js';
-import { repository } from './harness/runtimes.js';
-import { statusAt, statusesAt } from './harness/status.js';
+import { NO_COMPLAINT, run } from './harness/program.js';
 import { step } from './harness/step.js';
-import { until } from './harness/until.js';
 
 test('the main job: a person runs flotilla dev, uses it, breaks it and runs it again', async () => {
   await using folder = await temporaryFolder();
@@ -36,7 +42,7 @@ test('the main job: a person runs flotilla dev, uses it, breaks it and runs it a
       const statuses = await dev.statuses();
       expect(new Set(statuses.map((status) => status.clusterId)).size).toBe(1);
       clusterId = statuses[0]?.clusterId ?? null;
-      const said = dev.running.stdout;
+      const said = dev.process.stdout;
       for (const [place, node] of dev.file.nodes.entries()) {
         expect(node.listen).toBe(`ws://127.0.0.1:${basePort + place}`);
         expect(said).toMatch(new RegExp(`^${node.name}\\s+\\d+\\s+\\d+\\s+${node.listen}\\s+${node.http}$`, 'm'));
@@ -47,9 +53,9 @@ test('the main job: a person runs flotilla dev, uses it, breaks it and runs it a
       expect(said).toMatch(/^0 \(metadata\)\s+node-[123]/m);
       expect(said).toContain('npx flotilla kv put greeting hello');
       expect(said, 'no colours where there is no terminal').not.toContain('\u001b');
-      expect(dev.running.stderr).toBe('');
+      expect(dev.process.stderr).toBe('');
       // Standard input was at its end before the first server started.
-      expect(dev.running.isRunning).toBe(true);
+      expect(dev.process.isRunning).toBe(true);
     },
   );
 
@@ -83,26 +89,25 @@ test('the main job: a person runs flotilla dev, uses it, breaks it and runs it a
       const before = await statusAt(victim?.http ?? '');
       process.kill(before.pid, 'SIGKILL');
       const command = await until('the death is reported', () =>
-        /^Start it again with: {2}(npx flotilla serve --config \S+)$/m.exec(dev.running.stdout)?.at(1),
+        /^Start it again with: {2}(npx flotilla serve --config \S+)$/m.exec(dev.process.stdout)?.at(1),
       );
-      expect(dev.running.stdout).toMatch(
+      expect(dev.process.stdout).toMatch(
         new RegExp(`^${victim?.name} \\(pid ${before.pid}\\) died by SIGKILL; the others go on`, 'm'),
       );
       expect(await flotilla('kv', 'get', 'greeting')).toContain('hello');
       // npx would run the repository's prepare script, which replaces the builds that other tests are running.
       const env = { npm_config_ignore_scripts: 'true' };
-      const terminal = new Running('/bin/sh', ['-c', command], { cwd: repository, env });
+      const terminal = new Subprocess('/bin/sh', ['-c', command], { cwd: repository, env });
       const status = await until('it is ready again', async () => {
         const [now] = await statusesAt([victim?.http ?? '']);
         return now?.lifecycle === 'ready' && now;
       });
-      willEnd(status.pid);
+      using _ = killOnExit(status.pid);
       expect(status).toMatchObject({ id: before.id, incarnation: before.incarnation, clusterId });
-      await until('it is said to be back', () => dev.running.stdout.includes(`${victim?.name} is back`));
+      await until('it is said to be back', () => dev.process.stdout.includes(`${victim?.name} is back`));
       // As Ctrl-C in that terminal.
       process.kill(status.pid, 'SIGINT');
       expect(await terminal.ended).toMatchObject({ code: 0 });
-      hasEnded(status.pid);
     },
   );
 
@@ -110,7 +115,7 @@ test('the main job: a person runs flotilla dev, uses it, breaks it and runs it a
     const pids = (await dev.statuses()).map((status) => status.pid);
     expect(pids.length).toBeGreaterThanOrEqual(2);
     expect(await dev.stop()).toMatchObject({ code: 0, stderr: '' });
-    expect(dev.running.stdout).toContain('stopped; the data is kept');
+    expect(dev.process.stdout).toContain('stopped; the data is kept');
     expect(pids.filter(isAlive)).toEqual([]);
   });
 
@@ -118,7 +123,7 @@ test('the main job: a person runs flotilla dev, uses it, breaks it and runs it a
     await using _ = await occupy([basePort, basePort + 1, basePort + 2, basePort + 4]);
     await startDev();
     for (const offset of [0, 1, 2, 4]) {
-      expect(dev.running.stdout).toMatch(
+      expect(dev.process.stdout).toMatch(
         new RegExp(`^port ${basePort + offset} is taken: node-[123] uses \\d+ for`, 'm'),
       );
     }
@@ -129,10 +134,10 @@ test('the main job: a person runs flotilla dev, uses it, breaks it and runs it a
 
   await step('servers that a killed flotilla dev left running are taken over by the next one', async () => {
     const before = await dev.statuses();
-    await dev.running.end('SIGKILL');
+    await dev.process.end('SIGKILL');
     await startDev();
     for (const { name, pid } of before) {
-      expect(dev.running.stdout).toContain(`${name} is already running (pid ${pid}); taking it over`);
+      expect(dev.process.stdout).toContain(`${name} is already running (pid ${pid}); taking it over`);
     }
     expect((await dev.statuses()).map((status) => status.pid)).toEqual(before.map((status) => status.pid));
     expect(await flotilla('kv', 'get', 'greeting')).toContain('hello again');
@@ -146,13 +151,13 @@ test('the main job: a person runs flotilla dev, uses it, breaks it and runs it a
       const [lost] = dev.file.nodes;
       await rm(join(lost?.folder ?? '', 'data'), { recursive: true });
       await startDev();
-      expect(dev.running.stdout).toMatch(
+      expect(dev.process.stdout).toMatch(
         /^node-1 had lost its data and is a new node, (\d+): it takes the place of node \d+$/m,
       );
       expect(await flotilla('kv', 'get', 'greeting')).toContain('hello again');
       expect((await dev.statuses()).map((status) => status.clusterId)).toEqual([clusterId, clusterId, clusterId]);
       const second = await run(['dev'], { cwd: dev.cwd });
-      expect([second.code, second.stderr]).toEqual([7, expect.stringContaining(`process ${dev.running.pid}`)]);
+      expect([second.code, second.stderr]).toEqual([7, expect.stringContaining(`process ${dev.process.pid}`)]);
       expect(await dev.stop()).toMatchObject({ code: 0 });
     },
   );

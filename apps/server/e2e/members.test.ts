@@ -1,27 +1,25 @@
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
+import { Fleet, leaderOf, type TemporaryFolder, temporaryFolder, until, whyUnsettled } from '@flotilla/fleet';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import type { MemberReport } from '@flotilla/client';
 import { connect, pipelined, type TestClient } from './harness/client.js';
 import { CountingLoad, loadEachTest } from './harness/counters.js';
-import { run, temporaryFolder } from './harness/program.js';
-import { Servers } from './harness/servers.js';
-import { isSettled, leaderOf } from './harness/status.js';
+import { run } from './harness/program.js';
 import { step } from './harness/step.js';
-import { until } from './harness/until.js';
 
 const GROUPS = 8;
 const KEYS = 2_000;
 
 /** What a person types, whichever server is asked. */
-async function flotilla(servers: Servers, ...args: string[]): Promise<string> {
+async function flotilla(servers: Fleet, ...args: string[]): Promise<string> {
   const endpoints = servers.up.map((server) => server.listen).join(',');
   const ran = await run([...args, '--endpoints', endpoints], { deadlineMs: 120_000 });
   expect(ran, `${args.join(' ')}: ${ran.stderr}`).toMatchObject({ code: 0 });
   return ran.stdout;
 }
 
-async function listed(servers: Servers): Promise<MemberReport[]> {
+async function listed(servers: Fleet): Promise<MemberReport[]> {
   return JSON.parse(await flotilla(servers, 'members', 'list', '--json')) as MemberReport[];
 }
 
@@ -31,14 +29,14 @@ async function fill({ client }: TestClient): Promise<void> {
   });
 }
 
-async function expectFilled(servers: Servers): Promise<void> {
+async function expectFilled(servers: Fleet): Promise<void> {
   await using fresh = await connect(servers.up.map((server) => server.listen));
   expect(await fresh.client.range({ prefix: 'before/' }, { countOnly: true })).toMatchObject({ count: KEYS });
 }
 
 test('a server whose disk was wiped is replaced under load, and no write is lost or applied twice', async () => {
   await using folder = await temporaryFolder();
-  await using servers = await Servers.start(folder.path, { groups: GROUPS });
+  await using servers = await Fleet.start(folder.path, { groups: GROUPS });
   await using connected = await connect(servers.endpoints);
   await fill(connected);
   await using load = new CountingLoad(connected.client, 'members', 16);
@@ -49,7 +47,7 @@ test('a server whose disk was wiped is replaced under load, and no write is lost
   await step('a server whose disk was wiped is refused under its old identity, and says what to do', async () => {
     await wiped.kill();
     await rm(wiped.data, { recursive: true });
-    const { code, stderr } = await (await wiped.start({ nodeId: wipedId })).ended;
+    const { code, stderr } = await wiped.start({ nodeId: wipedId }).ended;
     const said = stderr.trimEnd().split('\n').at(-1);
     expect(said).toMatch(new RegExp(`^flotilla: UnknownIncarnation: .*node ${wipedId} .*disk.*must not vote`));
     expect(said).toContain('members replace');
@@ -61,7 +59,7 @@ test('a server whose disk was wiped is replaced under load, and no write is lost
   await step(
     'without an identity it founds no second cluster: it joins as a new node, and members replace makes the change',
     async () => {
-      await wiped.start({ nodeId: undefined });
+      wiped.start({ nodeId: undefined });
       await wiped.ready();
       const { id, clusterId } = await wiped.status();
       expect(id).toBeGreaterThan(3);
@@ -89,15 +87,15 @@ test('a server whose disk was wiped is replaced under load, and no write is lost
 });
 
 describe('the nodes of a cluster without a rebalancer change under load', () => {
-  let folder: Awaited<ReturnType<typeof temporaryFolder>>;
-  let servers: Servers;
+  let folder: TemporaryFolder;
+  let servers: Fleet;
   let connected: TestClient;
 
   beforeAll(async () => {
     folder = await temporaryFolder();
     // Replicas and leaders then move only on request, which is what these tests check.
     const settings = { rebalanceIntervalMs: 0 };
-    servers = await Servers.start(join(folder.path, 'cluster'), { groups: GROUPS, settings });
+    servers = await Fleet.start(join(folder.path, 'cluster'), { groups: GROUPS, settings });
     connected = await connect(servers.endpoints);
     await fill(connected);
   });
@@ -114,17 +112,21 @@ describe('the nodes of a cluster without a rebalancer change under load', () => 
       nodeId: number;
       seeds: string[];
     };
-    const reserved = await servers.prepare('node-5');
-    await reserved.start({ nodeId: added.nodeId, seeds: added.seeds });
-    const unreserved = await servers.prepare('node-6');
-    await unreserved.start({ seeds: servers.up.map((one) => one.listen) });
+    const reserved = await servers.add('node-5');
+    reserved.start({ nodeId: added.nodeId, seeds: added.seeds });
+    const unreserved = await servers.add('node-6');
+    unreserved.start({ seeds: servers.up.map((one) => one.listen) });
     await until('group 0 has five voters', async () => {
       const statuses = await servers.statuses();
       for (let group = 1; group <= GROUPS; group++) {
         const leader = leaderOf(statuses, group);
         if (leader !== undefined) counts.add(leader.view.voters.length);
       }
-      return statuses.length === 5 && leaderOf(statuses, 0)?.view.voters.length === 5 && isSettled(statuses, GROUPS, 3);
+      return (
+        statuses.length === 5 &&
+        leaderOf(statuses, 0)?.view.voters.length === 5 &&
+        whyUnsettled(statuses, GROUPS, 3) === undefined
+      );
     });
     expect((await reserved.status()).id).toBe(added.nodeId);
     expect([...counts]).toEqual([3]);

@@ -1,26 +1,24 @@
 import { totalmem } from 'node:os';
+import { Fleet, type Server, temporaryFolder, type TemporaryFolder, until } from '@flotilla/fleet';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { connect, pipelined } from './harness/client.js';
-import { temporaryFolder } from './harness/program.js';
-import { Servers, type TestServer } from './harness/servers.js';
-import { until } from './harness/until.js';
 
 /** Keys are on the heap, values are not: long keys fill a small heap with few of them. */
 const longKey = (place: number): string => `filled/${String(place).padStart(4_000, '.')}`;
 const heapOf = (mebibytes: number): readonly string[] => [`--max-old-space-size=${mebibytes}`];
 
 describe('a server with a heap of 64 MiB', () => {
-  let folder: Awaited<ReturnType<typeof temporaryFolder>>;
-  let servers: Servers;
-  let server: TestServer;
+  let folder: TemporaryFolder;
+  let servers: Fleet;
+  let server: Server;
 
   beforeEach(async () => {
     folder = await temporaryFolder();
-    servers = await Servers.start(folder.path, {
+    servers = await Fleet.start(folder.path, {
       count: 1,
       groups: 2,
-      nodeFlags: () => heapOf(64),
-      runtimes: () => 'node',
+      nodeFlags: heapOf(64),
+      runtimes: ['node'],
     });
     server = servers.at(1);
   });
@@ -62,16 +60,16 @@ describe('a server with a heap of 64 MiB', () => {
   test('starts although its data needs a larger one, so that keys can be deleted', async () => {
     await server.stop();
     server.nodeFlags = heapOf(512);
-    await server.start();
+    server.start();
     await server.ready();
     expect(await fill(16_000)).toBeUndefined();
     await server.stop();
     // This flag wins over the --max-old-space-size of a restart, unless the server drops it.
     const memory = Math.min(totalmem(), process.constrainedMemory() || Infinity);
     server.nodeFlags = [`--max-old-space-size-percentage=${((100 * 64 * 2 ** 20) / memory).toFixed(6)}`];
-    await server.start();
+    server.start();
     // A server is ready once its groups have leaders, which may be before they have applied their logs.
-    await until('it runs with a larger heap', () => /heap\.too_small.*server\.started/s.test(server.running.stderr));
+    await until('it runs with a larger heap', () => /heap\.too_small.*server\.started/s.test(server.process.stderr));
     await until('its memory is exceeded', async () => (await servers.statuses())[0]?.memory.state === 'exceeded');
     expect(await fill(1)).toMatchObject({ code: 'QuotaExceeded' });
     await makeRoom();

@@ -1,17 +1,14 @@
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { FlotillaClient } from '@flotilla/client';
+import { Fleet, type ServerStatus, type Settings, temporaryFolder, type TemporaryFolder, until } from '@flotilla/fleet';
 import { systemRuntime } from '@flotilla/runtime/system';
 import type { Transport } from '@flotilla/transport';
 import { quicTransport } from '@flotilla/transport-quic';
 import { webSocketTransport } from '@flotilla/transport-ws';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import type { ServerStatus } from '../src/serve/host-status.js';
 import { Certificates, tlsOf, type TlsSettings } from './harness/certificates.js';
 import { loadEachTest } from './harness/counters.js';
-import { temporaryFolder } from './harness/program.js';
-import { Servers, type Settings } from './harness/servers.js';
-import { until } from './harness/until.js';
 
 /** Makes the native library of QUIC one that is not installed. */
 const WITHOUT_LIBRARY = `
@@ -25,11 +22,11 @@ registerHooks({
 `;
 
 describe('a cluster with QUIC between some of its nodes, and WebSocket to one that has no QUIC', () => {
-  let folder: Awaited<ReturnType<typeof temporaryFolder>>;
+  let folder: TemporaryFolder;
   let certificates: Certificates;
   let hook: string;
   let ofNode: TlsSettings[];
-  let servers: Servers;
+  let servers: Fleet;
   let transports: Transport[];
   let client: FlotillaClient;
 
@@ -39,16 +36,16 @@ describe('a cluster with QUIC between some of its nodes, and WebSocket to one th
     ofNode = await Promise.all([1, 2, 3].map((nodeId) => certificates.node(`node-${nodeId}`, { nodeId })));
     hook = join(folder.path, 'without-library.mjs');
     await writeFile(hook, WITHOUT_LIBRARY);
-    servers = await Servers.start(join(folder.path, 'cluster'), {
+    servers = await Fleet.start(join(folder.path, 'cluster'), {
       count: 1,
       groups: 4,
       perServer: () => ({ ...ofNode[0] }),
-      nodeFlags: () => ['--import', hook],
+      nodeFlags: ['--import', hook],
     });
     // They join at the WebSocket of the first, which has no other way to reach them than that they dial it.
     for (const number of [2, 3]) {
       const settings = (port: number): Settings => ({ ...ofNode[number - 1], listen: [`quic://127.0.0.1:${port}`] });
-      await (await servers.prepare(`node-${number}`, settings)).start();
+      (await servers.add(`node-${number}`, settings)).start();
     }
     await servers.settled();
     const tls = await tlsOf(await certificates.client('application'));
@@ -87,7 +84,7 @@ describe('a cluster with QUIC between some of its nodes, and WebSocket to one th
   test.each([1, 2, 3])('node %i is killed under load and comes back over what it was linked by', async (number) => {
     await servers.at(number).kill();
     await load.goesOn();
-    await servers.at(number).start();
+    servers.at(number).start();
     await servers.settled();
     await linkedBy('wss,wss,quic');
   });
@@ -97,30 +94,30 @@ describe('a cluster with QUIC between some of its nodes, and WebSocket to one th
     const { port } = new URL(server.listen);
     const [quic, wss] = [`quic://127.0.0.1:${port}`, `wss://127.0.0.1:${port}`];
     await server.stop();
-    await server.start({ listen: [wss] });
+    server.start({ listen: [wss] });
     await servers.settled();
     // The third dials the second where that is faster: by what the second listens on.
     await linkedBy('wss,wss,wss', 'wss,wss,quic');
     await load.goesOn();
     await server.stop();
-    await server.start({ listen: [quic, wss] });
+    server.start({ listen: [quic, wss] });
     await servers.settled();
     await linkedBy('wss,wss,wss', 'wss,wss,quic');
     expect((await server.status()).addresses).toEqual([quic, wss]);
     await load.goesOn();
     await server.stop();
-    await server.start({ listen: [quic] });
+    server.start({ listen: [quic] });
     await servers.settled();
     await linkedBy('wss,wss,quic');
   });
 
   test('a node without QUIC joins, though the first of its seeds is one that it cannot dial', async () => {
-    const server = await servers.prepare('node-4', {
+    const server = await servers.add('node-4', {
       ...(await certificates.node('node-4', { nodeId: 4 })),
       voter: false,
     });
     server.nodeFlags = ['--import', hook];
-    await server.start({ seeds: [servers.at(2).listen.replace('wss:', 'quic:'), servers.at(1).listen] });
+    server.start({ seeds: [servers.at(2).listen.replace('wss:', 'quic:'), servers.at(1).listen] });
     await server.ready();
     expect((await server.status()).peers.find(({ id }) => id === 1)?.address).toMatch(/^wss:/);
     await load.goesOn();

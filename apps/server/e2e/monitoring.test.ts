@@ -1,15 +1,12 @@
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { Fleet, repository, temporaryFolder, type TemporaryFolder, until } from '@flotilla/fleet';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { parse } from 'yaml';
 import { Certificates, tlsOf, type TlsSettings } from './harness/certificates.js';
 import { connect } from './harness/client.js';
-import { temporaryFolder } from './harness/program.js';
 import { type Family, parsePrometheus } from './harness/prometheus.js';
 import { Expression, missingFrom, scraped, type Series } from './harness/promql.js';
-import { repository } from './harness/runtimes.js';
-import { Servers } from './harness/servers.js';
-import { until } from './harness/until.js';
 
 interface AlertRule {
   readonly alert: string;
@@ -49,31 +46,31 @@ async function documentedMetrics(): Promise<ReadonlyMap<string, readonly string[
 /** Alerts that say more of the machine that runs the test than of the servers. */
 const OF_THE_MACHINE = new Set(['FlotillaDiskNearlyFull', 'FlotillaEventLoopBusy']);
 
-const scrapes = async (servers: Servers): Promise<ReadonlyMap<string, ReadonlyMap<string, Family>>> => {
+const scrapes = async (servers: Fleet): Promise<ReadonlyMap<string, ReadonlyMap<string, Family>>> => {
   const found = new Map<string, ReadonlyMap<string, Family>>();
   for (const server of servers.up) found.set(server.name, parsePrometheus((await server.get('/metrics')).text));
   return found;
 };
-const scrape = async (servers: Servers): Promise<ReadonlyMap<string, readonly Series[]>> =>
+const scrape = async (servers: Fleet): Promise<ReadonlyMap<string, readonly Series[]>> =>
   scraped(await scrapes(servers), 'flotilla');
 
 /** Alerts that would fire after their time, among those that one scrape decides. */
-const firing = async (servers: Servers): Promise<readonly string[]> => {
+const firing = async (servers: Fleet): Promise<readonly string[]> => {
   const now = await scrape(servers);
   const rules = (await alertRules()).filter(({ alert, expr }) => !expr.startsWith('up{') && !OF_THE_MACHINE.has(alert));
   return rules.filter(({ expr }) => (new Expression(expr).evaluate(now)?.length ?? 0) > 0).map(({ alert }) => alert);
 };
 
 describe('metrics of a cluster with certificates', () => {
-  let folder: Awaited<ReturnType<typeof temporaryFolder>>;
-  let servers: Servers;
+  let folder: TemporaryFolder;
+  let servers: Fleet;
   let files: readonly TlsSettings[];
 
-  const startCluster = async (name: string): Promise<Servers> =>
-    await Servers.start(join(folder.path, name), {
+  const startCluster = async (name: string): Promise<Fleet> =>
+    await Fleet.start(join(folder.path, name), {
       groups: 2,
       perServer: (place) => ({ ...files[place - 1] }),
-      runtimes: () => 'node',
+      runtimes: ['node'],
     });
 
   beforeAll(async () => {

@@ -1,6 +1,7 @@
 import { connect as connectSocket } from 'node:net';
 import { join } from 'node:path';
 import { FlotillaError } from '@flotilla/errors';
+import { Fleet, temporaryFolder, type TemporaryFolder, until } from '@flotilla/fleet';
 import { systemRuntime } from '@flotilla/runtime/system';
 import { Prng } from '@flotilla/runtime/virtual';
 import type { Connection, Handshake } from '@flotilla/transport';
@@ -9,26 +10,24 @@ import { decodeRefusal, encodeHello, encodeRefusal, WIRE_VERSIONS } from '@floti
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { connect, type TestClient } from './harness/client.js';
 import { loadEachTest } from './harness/counters.js';
-import { run, temporaryFolder } from './harness/program.js';
-import { Servers } from './harness/servers.js';
-import { until } from './harness/until.js';
+import { run } from './harness/program.js';
 
 /** Random bytes, which are the same in every run. */
 const noise = (length: number) => Uint8Array.from(new Prng(length).bytes(length));
 
 describe('bad input from the network, under load', () => {
-  let folder: Awaited<ReturnType<typeof temporaryFolder>>;
-  let servers: Servers;
+  let folder: TemporaryFolder;
+  let servers: Fleet;
   let connected: TestClient;
   let address: string;
   let pids: number[];
 
   beforeAll(async () => {
     folder = await temporaryFolder();
-    servers = await Servers.start(join(folder.path, 'cluster'), { groups: 2 });
+    servers = await Fleet.start(join(folder.path, 'cluster'), { groups: 2 });
     connected = await connect(servers.endpoints);
     address = servers.list[0]?.listen ?? '';
-    pids = servers.list.map((server) => server.running.pid);
+    pids = servers.list.map((server) => server.process.pid);
   });
   afterAll(async () => {
     await connected?.[Symbol.asyncDispose]();
@@ -44,7 +43,7 @@ describe('bad input from the network, under load', () => {
       expect(status.lifecycle).toBe('ready');
       expect(status.groups.filter((group) => group.stopped !== null)).toEqual([]);
     }
-    expect(servers.up.map((server) => server.running.pid)).toEqual(pids);
+    expect(servers.up.map((server) => server.process.pid)).toEqual(pids);
   };
 
   /** Sends bytes to the listener as they are, and resolves once it has closed the socket. */
@@ -155,18 +154,18 @@ describe('bad input from the network, under load', () => {
   });
 
   test('a node of another cluster is refused, and both clusters go on', async () => {
-    await using other = await Servers.start(join(folder.path, 'other'), { groups: 1 });
+    await using other = await Fleet.start(join(folder.path, 'other'), { groups: 1 });
     const own = (await other.statuses())[0]?.clusterId;
     expect(own).not.toBe(connected.client.clusterId);
     const [stranger, ...friends] = other.list;
     // Alone it has no quorum, and looks for its own at every address that it was given.
     for (const friend of friends) await friend.stop();
     await stranger?.stop();
-    await stranger?.start({ seeds: [...servers.endpoints, ...other.endpoints] });
+    stranger?.start({ seeds: [...servers.endpoints, ...other.endpoints] });
     await until('the refusal is in a log of the cluster that it does not belong to', () =>
-      servers.list.some(({ running }) => running.stderr.includes(`speaks for cluster ${own}`)),
+      servers.list.some((server) => server.process.stderr.includes(`speaks for cluster ${own}`)),
     );
-    for (const friend of friends) await friend.start();
+    for (const friend of friends) friend.start();
     const statuses = await other.settled();
     expect(statuses.map((status) => status.clusterId)).toEqual([own, own, own]);
     const members = await connected.client.admin.members.list();

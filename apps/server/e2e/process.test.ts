@@ -1,36 +1,44 @@
-import { execFileSync, spawn } from 'node:child_process';
+import { execFileSync } from 'node:child_process';
 import { constants } from 'node:fs';
 import { type FileHandle, open, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import {
+  answersOk,
+  commandLine,
+  Fleet,
+  freePorts,
+  killOnExit,
+  type RuntimeName,
+  runtimesInUse,
+  sendSignal,
+  Server,
+  statusAt,
+  Subprocess,
+  temporaryFolder,
+  type TemporaryFolder,
+  until,
+} from '@flotilla/fleet';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { connect } from './harness/client.js';
 import { CountingLoad } from './harness/counters.js';
-import { answersOk } from './harness/http.js';
-import { hasEnded, kill, willEnd } from './harness/leftovers.js';
-import { freePorts } from './harness/ports.js';
-import { temporaryFolder } from './harness/program.js';
-import { commandLine, type RuntimeName, runtimesInUse } from './harness/runtimes.js';
-import { Servers, TestServer } from './harness/servers.js';
-import { statusAt } from './harness/status.js';
-import { until } from './harness/until.js';
 
 describe('signals', () => {
-  let folder: Awaited<ReturnType<typeof temporaryFolder>>;
-  let servers: Servers;
+  let folder: TemporaryFolder;
+  let servers: Fleet;
   beforeAll(async () => {
     folder = await temporaryFolder();
-    servers = await Servers.start(join(folder.path, 'cluster'), { settings: { electionTimeoutMs: 2_000 } });
+    servers = await Fleet.start(join(folder.path, 'cluster'), { settings: { electionTimeoutMs: 2_000 } });
   });
   afterAll(async () => {
     await servers?.[Symbol.asyncDispose]();
     await folder?.[Symbol.asyncDispose]();
   });
 
-  const serverOn = (runtime: RuntimeName): TestServer =>
+  const serverOn = (runtime: RuntimeName): Server =>
     servers.list.find((server) => server.runtime === runtime) ?? expect.fail(`no server runs on ${runtime}`);
 
   /** The groups that a server leads, once the leaders are spread and so no longer move by themselves. */
-  const ledOnceSpread = async (server: TestServer): Promise<number[]> =>
+  const ledOnceSpread = async (server: Server): Promise<number[]> =>
     await until('the leaders are spread', async () => {
       const led = (await servers.statuses()).map(({ groups }) =>
         groups.filter(({ role }) => role === 'leader').map(({ group }) => group),
@@ -53,7 +61,7 @@ describe('signals', () => {
       );
       expect(handedOver).toEqual(expect.arrayContaining(led));
       expect(stderr).toContain('stillLed=[]');
-      await server.start();
+      server.start();
       await server.ready();
       await servers.settled();
     }
@@ -62,7 +70,7 @@ describe('signals', () => {
 
   test.each(runtimesInUse)('SIGHUP does not end a server without certificates, on %s', async (runtime) => {
     const server = serverOn(runtime);
-    server.running.child.kill('SIGHUP');
+    server.process.signal('SIGHUP');
     await server.logs('certificate.none');
     expect(await server.get('/livez')).toMatchObject({ status: 200 });
   });
@@ -72,25 +80,25 @@ describe('signals', () => {
     const others = servers.list.filter((server) => server !== leaving);
     await ledOnceSpread(leaving);
     // A handover to servers that stand still takes some time.
-    for (const { running } of others) running.child.kill('SIGSTOP');
+    for (const server of others) server.pause();
     try {
-      leaving.running.child.kill('SIGTERM');
+      leaving.process.signal('SIGTERM');
       await leaving.logs('server.stopping');
-      const again = setInterval(() => leaving.running.child.kill('SIGTERM'), 50);
-      const ended = await leaving.running.ended;
+      const again = setInterval(() => leaving.process.signal('SIGTERM'), 50);
+      const ended = await leaving.process.ended;
       clearInterval(again);
       expect(ended.code).toBe(130);
       expect(ended.stderr).not.toContain('server.stopped');
     } finally {
-      for (const { running } of others) running.child.kill('SIGCONT');
+      for (const server of others) server.resume();
     }
-    await leaving.start();
+    leaving.start();
     await servers.settled();
   });
 });
 
 describe.each(runtimesInUse)('whoever reads the log of a server on %s', (runtime) => {
-  let folder: Awaited<ReturnType<typeof temporaryFolder>>;
+  let folder: TemporaryFolder;
   beforeAll(async () => {
     folder = await temporaryFolder();
   });
@@ -99,8 +107,13 @@ describe.each(runtimesInUse)('whoever reads the log of a server on %s', (runtime
   });
 
   test('goes away: the server goes on', async () => {
-    const server = new TestServer('gone', join(folder.path, 'gone'), await freePorts(2), { numGroups: 1 }, runtime);
-    const { child } = await server.start({ seeds: [server.listen] });
+    const server = new Server({
+      folder: join(folder.path, 'gone'),
+      ports: await freePorts(2),
+      settings: { numGroups: 1 },
+      runtime,
+    });
+    const { child } = server.start({ seeds: [server.listen] });
     await server.ready();
     child.stderr?.destroy();
     child.kill('SIGHUP');
@@ -109,7 +122,7 @@ describe.each(runtimesInUse)('whoever reads the log of a server on %s', (runtime
     child.kill('SIGHUP');
     for (let look = 0; look < 5; look++) expect((await server.get('/livez')).status).toBe(200);
     child.kill('SIGTERM');
-    expect(await server.running.ended).toMatchObject({ code: 0 });
+    expect(await server.process.ended).toMatchObject({ code: 0 });
   });
 
   test.skipIf(process.platform !== 'linux').each([
@@ -120,31 +133,27 @@ describe.each(runtimesInUse)('whoever reads the log of a server on %s', (runtime
     const fifo = join(folder.path, what.replace(' ', '-'));
     execFileSync('mkfifo', [fifo]);
     // Opened for both directions, it needs nobody at the other end. Then it is filled to the brim.
-    const pipe = await open(fifo, constants.O_RDWR | constants.O_NONBLOCK);
+    await using pipe = await open(fifo, constants.O_RDWR | constants.O_NONBLOCK);
     for (const size of [4_096, 1]) await fill(pipe, size);
     const [port, http] = await freePorts(2);
     const { command, args } = commandLine(runtime);
     const listen = `ws://127.0.0.1:${port}`;
     const flags = [`--listen=${listen}`, `--seeds=${listen}`, `--http=http://127.0.0.1:${http}`, '--log-level=debug'];
-    const child = spawn('sh', ['-c', shell, 'sh', command, ...args, 'serve', ...flags, '--num-groups=64'], {
-      cwd: folder.path,
-      env: { PATH: process.env['PATH'], PIPE: fifo },
-      stdio: 'ignore',
-    });
-    willEnd(child.pid);
-    let pid: number | undefined;
-    try {
-      await until('it is ready', async () => await answersOk(`http://127.0.0.1:${http}/readyz`));
-      pid = (await statusAt(`http://127.0.0.1:${http}`)).pid;
-      willEnd(pid);
-      kill(pid, 'SIGTERM');
-      await until('it has ended', async () => await hasExited(pid ?? 0));
-      hasEnded(pid);
-    } finally {
-      child.kill('SIGKILL');
-      hasEnded(child.pid);
-      await pipe.close();
-    }
+    await using _shell = new Subprocess(
+      'sh',
+      ['-c', shell, 'sh', command, ...args, 'serve', ...flags, '--num-groups=64'],
+      {
+        cwd: folder.path,
+        env: { PATH: process.env['PATH'], PIPE: fifo },
+        inheritEnv: false,
+        logFile: '/dev/null',
+      },
+    );
+    await until('the server is ready', async () => await answersOk(`http://127.0.0.1:${http}/readyz`));
+    const { pid } = await statusAt(`http://127.0.0.1:${http}`);
+    using _server = killOnExit(pid);
+    sendSignal(pid, 'SIGTERM');
+    await until('the server has exited', async () => await hasExited(pid));
   });
 });
 

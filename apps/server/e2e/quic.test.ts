@@ -1,16 +1,15 @@
 import { join } from 'node:path';
+import { Fleet, temporaryFolder, type TemporaryFolder, until } from '@flotilla/fleet';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { Certificates, tlsFlags, tlsOf, type TlsSettings } from './harness/certificates.js';
 import { connect, type TestClient } from './harness/client.js';
 import { loadEachTest } from './harness/counters.js';
-import { NO_COMPLAINT, run, temporaryFolder } from './harness/program.js';
-import { Servers } from './harness/servers.js';
-import { until } from './harness/until.js';
+import { NO_COMPLAINT, run } from './harness/program.js';
 
 describe('a cluster of Node and Deno that has nothing but QUIC', () => {
-  let folder: Awaited<ReturnType<typeof temporaryFolder>>;
+  let folder: TemporaryFolder;
   let person: TlsSettings;
-  let servers: Servers;
+  let servers: Fleet;
   let connected: TestClient;
 
   beforeAll(async () => {
@@ -18,10 +17,10 @@ describe('a cluster of Node and Deno that has nothing but QUIC', () => {
     const certificates = await Certificates.make(join(folder.path, 'certificates'));
     const ofNode = await Promise.all([1, 2, 3].map((nodeId) => certificates.node(`node-${nodeId}`, { nodeId })));
     person = await certificates.client('person');
-    servers = await Servers.start(join(folder.path, 'cluster'), {
+    servers = await Fleet.start(join(folder.path, 'cluster'), {
       groups: 4,
       perServer: (place, port) => ({ ...ofNode[place - 1], listen: [`quic://127.0.0.1:${port}`] }),
-      runtimes: (place) => (place === 3 ? 'deno' : 'node'),
+      runtimes: ['node', 'node', 'deno'],
     });
     connected = await connect(servers.endpoints, { tls: await tlsOf(person) });
   });
@@ -61,7 +60,7 @@ describe('a cluster of Node and Deno that has nothing but QUIC', () => {
         return statuses.every(({ peers }) => peers.find(({ id }) => id === number)?.connected === false);
       });
       await load.goesOn();
-      await servers.at(number).start();
+      servers.at(number).start();
       await servers.settled();
       await load.goesOn();
       // The links of its former life may be exchanged for those of this one just now.

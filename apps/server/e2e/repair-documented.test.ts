@@ -1,16 +1,13 @@
+import { Fleet, leaderOf, temporaryFolder, until } from '@flotilla/fleet';
 import { expect, test } from 'vitest';
 import { connect } from './harness/client.js';
 import { commandsOf, DocumentedShell } from './harness/documented-shell.js';
-import { temporaryFolder } from './harness/program.js';
-import { Servers } from './harness/servers.js';
-import { leaderOf } from './harness/status.js';
-import { until } from './harness/until.js';
 
 const KEYS = 50;
 
 test('docs/disaster-recovery.md repairs the groups that lost two of five servers, which then stay out', async () => {
   await using folder = await temporaryFolder();
-  await using servers = await Servers.start(folder.path, { count: 5, groups: 4 });
+  await using servers = await Fleet.start(folder.path, { count: 5, groups: 4 });
   await using shell = await DocumentedShell.open(folder.path);
   const type = (commands = ''): ReturnType<DocumentedShell['type']> =>
     shell.type(`export FLOTILLA_ENDPOINTS=${servers.endpoints.join(',')}\n${commands}`);
@@ -40,9 +37,9 @@ test('docs/disaster-recovery.md repairs the groups that lost two of five servers
   await servers.settled(3);
   expect((await client.range({ prefix: 'key ' }, { countOnly: true })).count).toBe(KEYS);
 
-  for (const server of lost) await server.start();
+  for (const server of lost) server.start();
   await until('the lost servers have exited', () => lost.every(({ isRunning }) => !isRunning));
-  for (const { running } of lost) expect(running.stderr).toContain('was taken out of the cluster');
+  for (const server of lost) expect(server.process.stderr).toContain('was taken out of the cluster');
   expect(await type('flotilla repair --yes')).toMatchObject({
     code: 0,
     said: expect.stringContaining('nothing to repair'),

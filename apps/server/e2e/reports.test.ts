@@ -1,25 +1,24 @@
 import { join } from 'node:path';
+import { Fleet, type ProcessResult, temporaryFolder, type TemporaryFolder, until } from '@flotilla/fleet';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { connect } from './harness/client.js';
-import { type Ran, run, temporaryFolder } from './harness/program.js';
-import { Servers } from './harness/servers.js';
-import { until } from './harness/until.js';
+import { run } from './harness/program.js';
 
 const EVIL = 'x\u001B[2J\u009B\u202E\nforged';
 const OBEYED = /[\u001B\u009B\u202E]|^forged/m;
 
 describe('reports on a cluster with one replica of each group', () => {
-  let folder: Awaited<ReturnType<typeof temporaryFolder>>;
-  let servers: Servers;
+  let folder: TemporaryFolder;
+  let servers: Fleet;
 
-  const flotilla = async (...args: readonly string[]): Promise<Ran> =>
+  const flotilla = async (...args: readonly string[]): Promise<ProcessResult> =>
     await run(args, { env: { FLOTILLA_ENDPOINTS: servers.endpoints.join(',') } });
   const parsed = async <T>(...args: readonly string[]): Promise<T> =>
     JSON.parse((await flotilla(...args, '--json')).stdout) as T;
 
   beforeAll(async () => {
     folder = await temporaryFolder();
-    servers = await Servers.start(join(folder.path, 'cluster'), {
+    servers = await Fleet.start(join(folder.path, 'cluster'), {
       groups: 1,
       voters: 1,
       settings: { replicationFactor: 1 },
@@ -92,7 +91,7 @@ describe('reports on a cluster with one replica of each group', () => {
       stdout: expect.not.stringContaining('healthy'),
     });
     expect((await other.get('/metrics')).text).toContain('flotilla_group_has_leader{group="1"} 0');
-    await lost.start();
+    lost.start();
     await until('it is healthy again', async () => (await flotilla('health', '--strict')).code === 0);
   });
 });

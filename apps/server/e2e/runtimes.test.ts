@@ -1,9 +1,7 @@
 import { join } from 'node:path';
+import { freePorts, Server, temporaryFolder } from '@flotilla/fleet';
 import { expect, test } from 'vitest';
 import { connect, pipelined } from './harness/client.js';
-import { freePorts } from './harness/ports.js';
-import { temporaryFolder } from './harness/program.js';
-import { TestServer } from './harness/servers.js';
 import { step } from './harness/step.js';
 
 test('one data folder is used now under Node, now under Deno', async () => {
@@ -12,8 +10,8 @@ test('one data folder is used now under Node, now under Deno', async () => {
   // A server opens its HTTP port before its data folder, so each needs its own.
   const [peers = 0, http = 0, otherHttp = 0] = await freePorts(3);
   const settings = { numGroups: 2, compactionEntries: 50, seeds: [`ws://127.0.0.1:${peers}`] };
-  await using onNode = new TestServer('node-1', own, [peers, http], settings, 'node');
-  await using onDeno = new TestServer('node-1', own, [peers, otherHttp], settings, 'deno');
+  await using onNode = new Server({ folder: own, ports: [peers, http], settings, runtime: 'node' });
+  await using onDeno = new Server({ folder: own, ports: [peers, otherHttp], settings, runtime: 'deno' });
 
   const write = async (name: string, count: number): Promise<void> => {
     await using connected = await connect([onNode.listen]);
@@ -27,28 +25,28 @@ test('one data folder is used now under Node, now under Deno', async () => {
   };
 
   await step('what a server on Node wrote, log and snapshots, one on Deno goes on with', async () => {
-    await onNode.start();
+    onNode.start();
     await onNode.ready();
     const { id, clusterId, incarnation } = await onNode.status();
     await write('on-node', 150);
     expect(await onNode.stop()).toMatchObject({ code: 0 });
-    await onDeno.start();
+    onDeno.start();
     await onDeno.ready();
     expect(await onDeno.status()).toMatchObject({ id, clusterId, incarnation });
     expect(await count('on-node')).toBe(150);
   });
 
   await step('while one holds it the other is refused, and told who does', async () => {
-    const refused = await (await onNode.start()).ended;
+    const refused = await onNode.start().ended;
     expect(refused).toMatchObject({ code: 7 });
-    expect(refused.stderr).toMatch(new RegExp(`StorageLocked: .*in use by process ${onDeno.running.pid}\\.`));
+    expect(refused.stderr).toMatch(new RegExp(`StorageLocked: .*in use by process ${onDeno.process.pid}\\.`));
     await write('on-deno', 150);
     await onDeno.kill();
-    await onNode.start();
+    onNode.start();
     await onNode.ready();
-    const vice = await (await onDeno.start()).ended;
+    const vice = await onDeno.start().ended;
     expect(vice).toMatchObject({ code: 7 });
-    expect(vice.stderr).toMatch(new RegExp(`StorageLocked: .*in use by process ${onNode.running.pid}\\b`));
+    expect(vice.stderr).toMatch(new RegExp(`StorageLocked: .*in use by process ${onNode.process.pid}\\b`));
   });
 
   await step('what one on Deno had acknowledged when it was killed, one on Node has', async () => {

@@ -1,14 +1,20 @@
 import { readdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import {
+  commandLine,
+  Fleet,
+  freePorts,
+  type ProcessResult,
+  runtimesInUse,
+  Server,
+  temporaryFolder,
+  type TemporaryFolder,
+} from '@flotilla/fleet';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { freePorts } from './harness/ports.js';
-import { type Ran, run, start, temporaryFolder } from './harness/program.js';
-import { commandLine, runtimesInUse } from './harness/runtimes.js';
-import { Servers, TestServer } from './harness/servers.js';
-import { until } from './harness/until.js';
+import { run, start } from './harness/program.js';
 
 /** What each refusal must be: said in one line on standard error, with nothing of the program's insides. */
-function expectRefusal(ran: Ran, code: number, said: RegExp): void {
+function expectRefusal(ran: ProcessResult, code: number, said: RegExp): void {
   expect(ran.stderr).toMatch(said);
   expect(ran.stderr, 'no stack').not.toMatch(/^\s+at /m);
   expect(ran).toMatchObject({ code, stdout: '' });
@@ -16,8 +22,12 @@ function expectRefusal(ran: Ran, code: number, said: RegExp): void {
 
 describe('a configuration that cannot be is refused', () => {
   /** What lay in the data folder when the process had ended. */
-  const held = new WeakMap<Ran, readonly string[]>();
-  const serve = async (flags: readonly string[], env: Record<string, string> = {}, file?: string): Promise<Ran> => {
+  const held = new WeakMap<ProcessResult, readonly string[]>();
+  const serve = async (
+    flags: readonly string[],
+    env: Record<string, string> = {},
+    file?: string,
+  ): Promise<ProcessResult> => {
     await using folder = await temporaryFolder();
     const config = join(folder.path, 'flotilla.json');
     const [port, http] = await freePorts(2);
@@ -138,20 +148,25 @@ describe('a configuration that cannot be is refused', () => {
 });
 
 describe.each(runtimesInUse)('what the machine refuses a server on %s', (runtime) => {
-  let folder: Awaited<ReturnType<typeof temporaryFolder>>;
-  let servers: Servers;
+  let folder: TemporaryFolder;
+  let servers: Fleet;
   beforeAll(async () => {
     folder = await temporaryFolder();
-    servers = await Servers.start(join(folder.path, 'cluster'), { count: 1, groups: 2, runtimes: () => runtime });
+    servers = await Fleet.start(join(folder.path, 'cluster'), { count: 1, groups: 2, runtimes: [runtime] });
   });
   afterAll(async () => {
     await servers?.[Symbol.asyncDispose]();
     await folder?.[Symbol.asyncDispose]();
   });
 
-  const another = async (name: string, settings: Record<string, unknown>): Promise<Ran> => {
-    const server = new TestServer(name, join(folder.path, name), await freePorts(2), { numGroups: 2 }, runtime);
-    const running = await server.start({ seeds: [server.listen], ...settings });
+  const another = async (name: string, settings: Record<string, unknown>): Promise<ProcessResult> => {
+    const server = new Server({
+      folder: join(folder.path, name),
+      ports: await freePorts(2),
+      settings: { numGroups: 2 },
+      runtime,
+    });
+    const running = server.start({ seeds: [server.listen], ...settings });
     return await running.ended;
   };
 
@@ -176,7 +191,7 @@ describe.each(runtimesInUse)('what the machine refuses a server on %s', (runtime
   test('two processes on one data folder: StorageLocked, with the folder and the other’s pid', async () => {
     const first = servers.list[0];
     const ran = await another('locked', { dataFolder: first?.data });
-    expectRefusal(ran, 7, new RegExp(`${first?.data}\\S* is in use by process ${first?.running.pid}\\.`));
+    expectRefusal(ran, 7, new RegExp(`${first?.data}\\S* is in use by process ${first?.process.pid}\\.`));
     expect((await first?.status())?.lifecycle).toBe('ready');
   });
 
@@ -193,8 +208,8 @@ describe.each(runtimesInUse)('what the machine refuses a server on %s', (runtime
   test('seeds of which none answers: it tries as often as it was told, and says so', async () => {
     const [port, ...own] = await freePorts(3);
     // Smaller than its own address: so it must join, not found.
-    const server = new TestServer('alone', join(folder.path, 'alone'), own, {}, runtime);
-    const running = await server.start({
+    const server = new Server({ folder: join(folder.path, 'alone'), ports: own, runtime });
+    const running = server.start({
       seeds: [`ws://127.0.0.1:${port}`],
       joinRetryMaxAttempts: 2,
       joinRetryMaxBackoffMs: 20,
@@ -214,12 +229,7 @@ describe.each(runtimesInUse)('what the machine refuses a server on %s', (runtime
     ];
     await using cwd = await temporaryFolder();
     const running = start(['serve', ...config], { cwd: cwd.path, on: commandLine(runtime) });
-    await until(
-      'it joins',
-      () => running.stderr.includes('join.attempt_failed'),
-      60_000,
-      () => !running.isRunning,
-    );
+    await running.until('a join attempt has failed', () => running.stderr.includes('join.attempt_failed'));
     expect(await running.end('SIGINT')).toMatchObject({ code: 0 });
   });
 });

@@ -1,17 +1,17 @@
 import { join } from 'node:path';
+import { Fleet, temporaryFolder, type TemporaryFolder } from '@flotilla/fleet';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { Certificates, tlsFlags, tlsOf, type TlsSettings } from './harness/certificates.js';
 import { connect, type TestClient } from './harness/client.js';
 import { CountingLoad } from './harness/counters.js';
-import { NO_COMPLAINT, run, temporaryFolder } from './harness/program.js';
-import { Servers } from './harness/servers.js';
+import { NO_COMPLAINT, run } from './harness/program.js';
 
 describe('a cluster over wss: with certificates of one authority', () => {
-  let folder: Awaited<ReturnType<typeof temporaryFolder>>;
+  let folder: TemporaryFolder;
   let certificates: Certificates;
   let other: Certificates;
   let person: TlsSettings;
-  let servers: Servers;
+  let servers: Fleet;
   let connected: TestClient;
 
   beforeAll(async () => {
@@ -20,7 +20,7 @@ describe('a cluster over wss: with certificates of one authority', () => {
     other = await Certificates.make(join(folder.path, 'others'), '--name', 'another authority');
     const ofNode = await Promise.all([1, 2, 3].map((nodeId) => certificates.node(`node-${nodeId}`, { nodeId })));
     person = await certificates.client('person');
-    servers = await Servers.start(join(folder.path, 'cluster'), {
+    servers = await Fleet.start(join(folder.path, 'cluster'), {
       groups: 2,
       perServer: (place) => ({ ...ofNode[place - 1] }),
     });
@@ -78,12 +78,12 @@ describe('a cluster over wss: with certificates of one authority', () => {
   });
 
   test('a server of another authority is not let in, and harms nobody', async () => {
-    const stranger = await servers.prepare('stranger', {
+    const stranger = await servers.add('stranger', {
       ...(await other.node('strange-server')),
       joinRetryMaxAttempts: 2,
       joinRetryMaxBackoffMs: 200,
     });
-    const { code, stderr } = await (await stranger.start()).ended;
+    const { code, stderr } = await stranger.start().ended;
     servers.list.pop();
     expect(code).not.toBe(0);
     expect(stderr).toMatch(/Unauthorized|certificate/);
@@ -95,7 +95,7 @@ describe('a cluster over wss: with certificates of one authority', () => {
     await using load = new CountingLoad(connected.client, 'tls', 8);
     await servers.at(1).kill();
     await load.goesOn();
-    await servers.at(1).start();
+    servers.at(1).start();
     await servers.settled();
     await load.verify();
     await servers.caughtUp();

@@ -1,13 +1,11 @@
 import { join } from 'node:path';
+import { Fleet, program, temporaryFolder, until } from '@flotilla/fleet';
 import { expect, test } from 'vitest';
 import { connect } from './harness/client.js';
 import { CountingLoad } from './harness/counters.js';
-import { run, temporaryFolder } from './harness/program.js';
+import { run } from './harness/program.js';
 import { buildRelease, hasCommit } from './harness/releases.js';
-import { isFullRun, program } from './harness/runtimes.js';
-import { Servers } from './harness/servers.js';
 import { step } from './harness/step.js';
-import { until } from './harness/until.js';
 
 /** Earlier releases, the latest first, with the cluster level that their servers report. 0.1.0 knows no levels. */
 const RELEASES = [
@@ -16,16 +14,16 @@ const RELEASES = [
 ];
 const LEVEL = 3;
 
-test.for(isFullRun ? RELEASES : RELEASES.slice(0, 1))(
+test.for(process.env['FLOTILLA_FULL'] === '1' ? RELEASES : RELEASES.slice(0, 1))(
   'a cluster of release $version is upgraded server by server, under load',
   async ({ commit, level }, context) => {
     context.skip(!hasCommit(commit), 'the history of this clone lacks the release');
     await using folder = await temporaryFolder();
     const earlier = await buildRelease(commit, join(folder.path, 'release'));
-    await using servers = await Servers.start(join(folder.path, 'cluster'), {
+    await using servers = await Fleet.start(join(folder.path, 'cluster'), {
       groups: 3,
-      programs: () => earlier,
-      runtimes: () => 'node',
+      program: earlier,
+      runtimes: ['node'],
     });
     await using connected = await connect(servers.endpoints);
     await using load = new CountingLoad(connected.client, 'upgrade', 16);
@@ -34,7 +32,7 @@ test.for(isFullRun ? RELEASES : RELEASES.slice(0, 1))(
       const server = servers.at(place);
       expect(await server.stop()).toMatchObject({ code: 0 });
       server.program = release;
-      await server.start();
+      server.start();
       await servers.settled();
       await load.goesOn();
     };

@@ -1,18 +1,22 @@
 import { execFileSync } from 'node:child_process';
 import { mkdir, readdir, readFile, rename, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import {
+  freePorts,
+  getIfUp,
+  runtimesInUse,
+  Server,
+  type Settings,
+  temporaryFolder,
+  type TemporaryFolder,
+  until,
+} from '@flotilla/fleet';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { openAuthority, renewCertificate } from '@flotilla/node/internal/issue';
 import { Certificates } from './harness/certificates.js';
-import { getIfUp } from './harness/http.js';
-import { freePorts } from './harness/ports.js';
-import { temporaryFolder } from './harness/program.js';
-import { runtimesInUse } from './harness/runtimes.js';
-import { type Settings, TestServer } from './harness/servers.js';
-import { until } from './harness/until.js';
 
 describe.each(runtimesInUse)('a server on %s waits for what is not there yet', (runtime) => {
-  let folder: Awaited<ReturnType<typeof temporaryFolder>>;
+  let folder: TemporaryFolder;
   beforeAll(async () => {
     folder = await temporaryFolder();
   });
@@ -21,26 +25,18 @@ describe.each(runtimesInUse)('a server on %s waits for what is not there yet', (
   });
 
   /** Starts a server that must wait, and checks that it tells everybody so. */
-  const startWaiting = async (name: string, settings: Settings, reason: RegExp): Promise<TestServer> => {
-    const server = new TestServer(
-      name,
-      join(folder.path, name),
-      await freePorts(2),
-      { numGroups: 1, ...settings },
+  const startWaiting = async (name: string, settings: Settings, reason: RegExp): Promise<Server> => {
+    const server = new Server({
+      folder: join(folder.path, name),
+      ports: await freePorts(2),
+      settings: { numGroups: 1, ...settings },
       runtime,
-    );
+    });
     onTestFinished(async () => await server[Symbol.asyncDispose]());
-    const running = await server.start({ seeds: [server.listen] });
-    const text = await until(
-      'it says what it waits for',
-      async () => {
-        const answer = await getIfUp(`${server.http}/readyz`);
-        return answer?.status === 503 && answer.text.includes('waiting') && answer.text;
-      },
-      60_000,
-      () => !running.isRunning,
-    ).catch((error: unknown) => {
-      throw new Error(`${String(error)}\n${running.stderr}`);
+    const running = server.start({ seeds: [server.listen] });
+    const text = await running.until('the server says what it waits for', async () => {
+      const answer = await getIfUp(`${server.http}/readyz`);
+      return answer?.status === 503 && answer.text.includes('waiting') && answer.text;
     });
     expect(text).toMatch(reason);
     expect(await server.get('/livez')).toMatchObject({ status: 200, text: 'ok\n' });

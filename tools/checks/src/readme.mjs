@@ -1,6 +1,6 @@
 // The README's commands and files, and how a reader types them.
+import { freePorts } from '@flotilla/fleet';
 import { expect } from 'vitest';
-import { freePorts } from '../../../apps/server/e2e/harness/ports.ts';
 import { commands, namedFiles } from './examples.mjs';
 import { start, type } from './processes.mjs';
 import { read } from './workspace.mjs';

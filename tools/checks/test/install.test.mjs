@@ -2,10 +2,9 @@
 import { execFileSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { findChromium, freePorts } from '@flotilla/fleet';
 import { build } from 'esbuild';
 import { beforeAll, describe, expect, inject, test } from 'vitest';
-import { freePorts } from '../../../apps/server/e2e/harness/ports.ts';
-import { findChromium } from '../../vitest/chromium.mjs';
 import { COMMON_JS_EXAMPLE } from '../src/commonjs-example.mjs';
 import { commands, namedFiles } from '../src/examples.mjs';
 import { fetchNode, fetchTool } from '../src/fetch-tool.mjs';

@@ -1,7 +1,7 @@
 // The Node versions that `engines` allows: the oldest one, and a recent release of each line.
 import { join } from 'node:path';
+import { freePorts } from '@flotilla/fleet';
 import { beforeAll, describe, expect, inject, test } from 'vitest';
-import { freePorts } from '../../../apps/server/e2e/harness/ports.ts';
 import { fetchNode } from '../src/fetch-tool.mjs';
 import { examples, nodeNeededBy, saveExamples } from '../src/pages.mjs';
 import { run, start } from '../src/processes.mjs';

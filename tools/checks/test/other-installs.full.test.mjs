@@ -2,8 +2,8 @@
 import { execFileSync } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
+import { findChromium } from '@flotilla/fleet';
 import { beforeAll, describe, expect, inject, test } from 'vitest';
-import { findChromium } from '../../vitest/chromium.mjs';
 import { commands, withScopedImports } from '../src/examples.mjs';
 import { run, type } from '../src/processes.mjs';
 import { readmeFile, withTarball } from '../src/readme.mjs';

@@ -1,8 +1,7 @@
 import { setTimeout } from 'node:timers/promises';
 import type { FlotillaClient } from '@flotilla/client';
+import { type Fleet, until } from '@flotilla/fleet';
 import { afterEach, beforeEach, expect } from 'vitest';
-import type { Servers } from './servers.js';
-import { until } from './until.js';
 
 /** Writes per second of a load that runs beside a test. Unthrottled, it would take the processor from other tests. */
 const BACKGROUND_RATE = 100;
@@ -137,7 +136,7 @@ export class CountingLoad implements AsyncDisposable {
  */
 export function loadEachTest(
   writers: number,
-  cluster: () => { readonly client: FlotillaClient; readonly servers: Servers },
+  cluster: () => { readonly client: FlotillaClient; readonly servers: Fleet },
 ): Pick<CountingLoad, 'goesOn'> {
   let load: CountingLoad;
   beforeEach(({ task }) => {

@@ -1,42 +1,42 @@
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import {
+  killOnExit,
+  type ProcessResult,
+  sendSignal,
+  type ServerStatus,
+  statusAt,
+  statusesAt,
+  type Subprocess,
+} from '@flotilla/fleet';
 import type { ClusterFile } from '../../src/dev/cluster-file.js';
-import type { ServerStatus } from '../../src/serve/host-status.js';
-import { hasEnded, kill, willEnd } from './leftovers.js';
-import { type Ran, type Running, start } from './program.js';
-import { statusAt, statusesAt } from './status.js';
-import { until } from './until.js';
+import { start } from './program.js';
 
 /** A local cluster that `flotilla dev` runs in `.flotilla` below a folder, as `npm start` does. */
 export class DevCluster implements AsyncDisposable {
   /** Where the commands are typed. */
   readonly cwd: string;
-  readonly running: Running;
+  readonly process: Subprocess;
   readonly file: ClusterFile;
-  readonly #pids: readonly number[];
+  /** The servers have sessions of their own, so they would outlive `flotilla dev`. */
+  readonly #servers = new DisposableStack();
 
-  private constructor(cwd: string, running: Running, file: ClusterFile, pids: readonly number[]) {
+  private constructor(cwd: string, running: Subprocess, file: ClusterFile, pids: readonly number[]) {
     this.cwd = cwd;
-    this.running = running;
+    this.process = running;
     this.file = file;
-    this.#pids = pids;
-    for (const pid of pids) willEnd(pid);
+    for (const pid of pids) this.#servers.use(killOnExit(pid));
   }
 
-  /** Starts, with six ports in a row from `basePort` on, and waits until it says that it is ready. */
+  /** Starts on six consecutive ports from `basePort`, and waits until the cluster is ready. */
   static async start(cwd: string, basePort: number): Promise<DevCluster> {
     const running = start(['dev', '--base-port', String(basePort), '--http-base-port', String(basePort + 3)], { cwd });
     const place = join(cwd, '.flotilla', 'local-cluster.json');
     try {
-      await until(
-        'flotilla dev says that the cluster is ready',
-        () => running.stdout.includes('Ctrl-C stops the cluster'),
-        90_000,
-        () => !running.isRunning,
-      );
+      await running.until('flotilla dev is ready', () => running.stdout.includes('Ctrl-C stops the cluster'), 90_000);
     } catch (error) {
       await running.end('SIGTERM');
-      throw new Error(`${String(error)}\n${running.stdout}${running.stderr}`, { cause: error });
+      throw error;
     }
     const file = JSON.parse(await readFile(place, 'utf8')) as ClusterFile;
     const statuses = await Promise.all(file.nodes.map(async ({ http }) => await statusAt(http)));
@@ -59,14 +59,14 @@ export class DevCluster implements AsyncDisposable {
   }
 
   /** Interrupts, as Ctrl-C does, and waits for the end. */
-  async stop(): Promise<Ran> {
-    return await this.running.end('SIGINT');
+  async stop(): Promise<ProcessResult> {
+    return await this.process.end('SIGINT');
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
     await this.stop();
-    // A server that nobody took over must not outlive the test.
-    for (const { pid } of await this.statuses()) kill(pid, 'SIGKILL');
-    for (const pid of this.#pids) hasEnded(pid);
+    // Kills the servers that `flotilla dev` no longer supervises.
+    for (const { pid } of await this.statuses()) sendSignal(pid, 'SIGKILL');
+    this.#servers.dispose();
   }
 }

@@ -1,11 +1,9 @@
-import { spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { chmod, mkdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { hasEnded, kill, willEnd } from './leftovers.js';
-import { freePorts } from './ports.js';
-import { commandLine, repository } from './runtimes.js';
+import { commandLine, freePorts, repository, Subprocess } from '@flotilla/fleet';
 
-/** What was typed, and how it ended. */
+/** The result of typed commands. */
 export interface Typed {
   readonly code: number | null;
   /** Standard output and error. */
@@ -22,7 +20,7 @@ export class DocumentedShell implements AsyncDisposable {
   readonly http: string;
   readonly #folder: string;
   readonly #bin: string;
-  readonly #groups: number[] = [];
+  readonly #shells: Subprocess[] = [];
 
   private constructor(folder: string, bin: string, peers: string, http: string) {
     this.#folder = folder;
@@ -38,47 +36,40 @@ export class DocumentedShell implements AsyncDisposable {
     const quoted = [command, ...args].map((word) => `'${word}'`).join(' ');
     await writeFile(join(bin, 'flotilla'), `#!/bin/sh\nexec ${quoted} "$@"\n`);
     await chmod(join(bin, 'flotilla'), 0o755);
-    // Of as many ports in a row there are nine that end in 1 to 9.
+    // Any 19 consecutive ports include nine that end in 1 to 9, in order.
     const tens = async (): Promise<string> => String(Math.ceil((((await freePorts(19))[0] ?? 0) - 1) / 10));
     return new DocumentedShell(folder, bin, await tens(), await tens());
   }
 
-  /** Types commands, and waits until the shell ends; what runs in the background goes on. */
+  /** Runs commands and waits until the shell exits. Background jobs keep running. */
   async type(commands: string): Promise<Typed> {
     const typed = commands
       .replaceAll('127.0.0.1:710', `127.0.0.1:${this.peers}`)
       .replaceAll('127.0.0.1:720', `127.0.0.1:${this.http}`);
-    // A group of its own, so that the servers that it leaves behind end with it.
-    const shell = spawn('sh', ['-e', '-c', typed], {
+    // In a process group, so that the servers that it leaves behind can be killed with it.
+    const shell = new Subprocess('sh', ['-e', '-c', typed], {
       cwd: this.#folder,
       env: {
         PATH: `${this.#bin}:${process.env['PATH'] ?? ''}`,
         HOME: this.#folder,
         XDG_STATE_HOME: join(this.#folder, 'state'),
       },
-      stdio: ['ignore', 'pipe', 'pipe'],
-      detached: true,
+      inheritEnv: false,
+      group: true,
     });
-    willEnd(shell.pid);
-    if (shell.pid !== undefined) this.#groups.push(shell.pid);
-    let said = '';
-    for (const stream of [shell.stdout, shell.stderr])
-      stream.setEncoding('utf8').on('data', (text: string) => (said += text));
-    const code = await new Promise<number | null>((resolve) => shell.once('exit', resolve));
-    return { code, said };
+    this.#shells.push(shell);
+    // `ended` would also wait for the background jobs, which keep the output open.
+    await once(shell.child, 'exit');
+    return { code: shell.child.exitCode, said: shell.output };
   }
 
-  /** Everything that was started dies, as in a crash. */
-  killAll(): void {
-    for (const group of this.#groups.splice(0)) {
-      kill(-group, 'SIGKILL');
-      hasEnded(group);
-    }
+  /** Kills everything that was started, as in a crash. */
+  async killAll(): Promise<void> {
+    await Promise.all(this.#shells.splice(0).map(async (shell) => await shell[Symbol.asyncDispose]()));
   }
 
-  [Symbol.asyncDispose](): Promise<void> {
-    this.killAll();
-    return Promise.resolve();
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.killAll();
   }
 }
 

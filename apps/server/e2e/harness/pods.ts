@@ -1,7 +1,7 @@
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { repository } from '@flotilla/fleet';
 import { parseAllDocuments } from 'yaml';
-import { repository } from './runtimes.js';
 
 /** A variable of a container: its value may name earlier ones as `$(NAME)`. */
 interface Variable {

@@ -1,8 +1,8 @@
 import { execFileSync } from 'node:child_process';
 import { readdirSync, readFileSync, symlinkSync, mkdirSync } from 'node:fs';
 import { dirname, join } from 'node:path';
+import { repository } from '@flotilla/fleet';
 import { build } from 'esbuild';
-import { repository } from './runtimes.js';
 
 /** Whether this clone's history has a commit. A shallow clone lacks those of earlier releases. */
 export function hasCommit(commit: string): boolean {

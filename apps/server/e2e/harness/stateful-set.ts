@@ -2,12 +2,9 @@ import { randomInt } from 'node:crypto';
 import { cp, mkdir, readdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
+import { answersOk, commandLine, repository, Subprocess, temporaryFolder } from '@flotilla/fleet';
 import { expect } from 'vitest';
-import { answersOk } from './http.js';
 import { environmentOf, type Manifest, readManifest, writeNames } from './pods.js';
-import { Running, temporaryFolder } from './program.js';
-import { commandLine, repository } from './runtimes.js';
-import { until } from './until.js';
 
 const PODS_MAX = 6;
 /** A secret or ConfigMap is a folder with its files, and a command in a pod has the pod's environment. */
@@ -26,7 +23,7 @@ export class StatefulSet implements AsyncDisposable {
   readonly #removal: AsyncDisposable;
   /** All of 127.0.0.0/8 is this machine, so each pod can have the ports of the manifest. */
   readonly #network = `127.${randomInt(16, 250)}.${randomInt(1, 250)}`;
-  readonly #running = new Map<number, Running>();
+  readonly #running = new Map<number, Subprocess>();
 
   private constructor(folder: AsyncDisposable & { readonly path: string }) {
     this.folder = folder.path;
@@ -51,7 +48,7 @@ export class StatefulSet implements AsyncDisposable {
 
   /** Runs shell commands, which must succeed, and returns their output. */
   async type(typed: string): Promise<string> {
-    const ran = await new Running('sh', ['-eu', '-c', typed], { cwd: this.folder, env: { PATH: this.#path } }).ended;
+    const ran = await new Subprocess('sh', ['-eu', '-c', typed], { cwd: this.folder, env: { PATH: this.#path } }).ended;
     expect(ran.code, `${typed}\n${ran.stdout}${ran.stderr}`).toBe(0);
     return ran.stdout;
   }
@@ -85,7 +82,7 @@ export class StatefulSet implements AsyncDisposable {
       };
       const exports = Object.entries(env).map(([key, text]) => `export ${key}='${text}'\n`);
       await writeFile(join(this.folder, `${name}.env`), exports.join(''));
-      this.#running.set(pod, new Running('flotilla', container.args, { cwd: this.folder, env }));
+      this.#running.set(pod, new Subprocess('flotilla', container.args, { cwd: this.folder, env }));
     }
   }
 
@@ -95,10 +92,7 @@ export class StatefulSet implements AsyncDisposable {
     for (const { httpGet } of [startupProbe, livenessProbe, readinessProbe]) {
       for (const pod of pods) {
         const url = `${this.httpOf(pod)}${httpGet.path}`;
-        const hasEnded = (): boolean => this.#running.get(pod)?.isRunning !== true;
-        await until(url, () => answersOk(url), 60_000, hasEnded).catch((error: unknown) => {
-          throw new Error(`${String(error)}\n${this.logOf(pod).slice(-4_000)}`);
-        });
+        await (this.#running.get(pod) ?? expect.fail(`pod ${pod} was not started`)).until(url, () => answersOk(url));
       }
     }
   }

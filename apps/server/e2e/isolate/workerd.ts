@@ -2,11 +2,8 @@ import { mkdir, writeFile } from 'node:fs/promises';
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { answersOk, freePorts, Subprocess } from '@flotilla/fleet';
 import { build } from 'esbuild';
-import { answersOk } from '../harness/http.js';
-import { freePorts } from '../harness/ports.js';
-import { Running } from '../harness/program.js';
-import { until } from '../harness/until.js';
 
 const WORKER = fileURLToPath(new URL('worker.ts', import.meta.url));
 
@@ -39,11 +36,11 @@ export interface WorkerOptions {
 /** The worker in workerd, the open-source runtime of Cloudflare's Workers. */
 export class Workerd implements AsyncDisposable {
   readonly url: string;
-  readonly running: Running;
+  readonly process: Subprocess;
 
-  private constructor(url: string, running: Running) {
+  private constructor(url: string, running: Subprocess) {
     this.url = url;
-    this.running = running;
+    this.process = running;
   }
 
   /** Starts with the addresses of servers, and waits until it answers. */
@@ -66,21 +63,14 @@ export class Workerd implements AsyncDisposable {
     );
     // The path of the program itself: what npm links is a script that starts it.
     const { default: program } = createRequire(import.meta.url)('workerd') as { readonly default: string };
-    const running = new Running(program, ['serve', 'config.capnp'], { cwd: folder });
+    const running = new Subprocess(program, ['serve', 'config.capnp'], { cwd: folder });
     const url = `http://127.0.0.1:${port}`;
-    await until(
-      'workerd answers',
-      async () => await answersOk(url),
-      30_000,
-      () => !running.isRunning,
-    ).catch((error: unknown) => {
-      throw new Error(`${String(error)}\n${running.stderr}`, { cause: error });
-    });
+    await running.until('workerd answers', async () => await answersOk(url), 30_000);
     return new Workerd(url, running);
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    await this.running.end('SIGKILL');
+    await this.process.end('SIGKILL');
   }
 }
 

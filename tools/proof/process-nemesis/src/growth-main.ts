@@ -2,7 +2,6 @@
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { Command } from 'commander';
 import { playGrowth } from './growth/growth.js';
 import { judgeLatency } from './growth/latency-verdict.js';
@@ -28,10 +27,8 @@ const print = (line: string): void => void process.stdout.write(`${line}\n`);
 const folder = await mkdtemp(join(tmpdir(), 'flotilla-growth-'));
 
 async function play(): Promise<readonly string[]> {
-  const program = fileURLToPath(import.meta.resolve('@flotilla/server/bin/flotilla.js'));
   const report = await playGrowth({
     folder,
-    program,
     slowdown: light ? LIGHT_SLOWDOWN : 1,
     quietMs: latency ? QUIET_MS : 0,
     say: story(folder, print),

@@ -1,5 +1,6 @@
 #!/usr/bin/env node
 import { fileURLToPath } from 'node:url';
+import { program } from '@flotilla/fleet';
 import { Command, InvalidArgumentError } from 'commander';
 import { NEMESIS_KINDS, type NemesisKind } from './plan/plan.js';
 import { lastLine } from './report/last-line.js';
@@ -37,7 +38,7 @@ function kinds(text: string): readonly NemesisKind[] {
   });
 }
 
-const program = new Command('torture:processes')
+const command = new Command('torture:processes')
   .description(
     'injects faults into a cluster of real server processes under load, and checks the results of its clients',
   )
@@ -52,11 +53,7 @@ const program = new Command('torture:processes')
     number,
     500,
   )
-  .option(
-    '--program <path>',
-    'path of the flotilla program',
-    fileURLToPath(import.meta.resolve('@flotilla/server/bin/flotilla.js')),
-  )
+  .option('--program <path>', 'path of the flotilla program', program)
   .option('--folder <path>', 'parent folder for the data of the run (default: the temporary folder of the system)')
   .option('--keep', 'keep data, logs and histories even if the run passes')
   .option('--quiet', 'print only the last lines')
@@ -65,7 +62,7 @@ const program = new Command('torture:processes')
 // Exit handlers stop the servers and unmount their disks.
 for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.once(signal, () => process.exit(130));
 
-const flags = program.parse().opts<Flags>();
+const flags = command.parse().opts<Flags>();
 const begun = performance.now();
 const report = await torture({
   ...flags,

@@ -1,16 +1,16 @@
-import type { NodeReport } from '@flotilla/client';
+import type { ServerStatus } from '@flotilla/fleet';
 import type { Load } from '../load/load.js';
 import { connect } from '../load/test-client.js';
-import type { Fleet } from '../processes/fleet.js';
+import type { Testbed } from '../processes/testbed.js';
 import { compareReplicas, readAll } from './replicas.js';
 
 const REQUEST_MS = 120_000;
 
 /** Checks a settled cluster without any other load. */
 export async function checkFinalState(
-  fleet: Fleet,
+  fleet: Testbed,
   load: Load,
-  reports: ReadonlyMap<number, NodeReport>,
+  reports: readonly ServerStatus[],
   prefix: string,
 ): Promise<{ readonly problems: readonly string[]; readonly compared: number }> {
   await using fresh = await connect({

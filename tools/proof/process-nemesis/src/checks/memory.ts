@@ -1,5 +1,5 @@
 import { readFile } from 'node:fs/promises';
-import type { Fleet } from '../processes/fleet.js';
+import type { Testbed } from '../processes/testbed.js';
 
 const MIB = 1_048_576;
 /** Maximum memory of a server, in bytes. With a few groups and a few thousand keys it never needs more. */
@@ -10,16 +10,16 @@ const LOOK_MS = 1_000;
 export class MemoryWatch {
   /** The highest memory use of one process, in bytes; 0 if unknown. */
   peak = 0;
-  readonly #fleet: Fleet;
+  readonly #fleet: Testbed;
   readonly #timer: NodeJS.Timeout;
 
-  constructor(fleet: Fleet) {
+  constructor(fleet: Testbed) {
     this.#fleet = fleet;
     this.#timer = setInterval(() => void this.#look(), LOOK_MS);
   }
 
   async #look(): Promise<void> {
-    for (const { pid } of this.#fleet.running) {
+    for (const { pid } of this.#fleet.up) {
       if (pid === undefined) continue;
       // The process or /proc may not exist.
       const status = await readFile(`/proc/${pid}/status`, 'utf8').catch(() => '');

@@ -1,8 +1,9 @@
-import type { FlotillaClient, KeyValuePair, NodeReport } from '@flotilla/client';
+import type { FlotillaClient, KeyValuePair } from '@flotilla/client';
 import { FlotillaError } from '@flotilla/errors';
+import type { ServerStatus } from '@flotilla/fleet';
 import type { ClientHistory } from '@flotilla/simulator/internal';
 import { connect } from '../load/test-client.js';
-import type { Fleet } from '../processes/fleet.js';
+import type { Testbed } from '../processes/testbed.js';
 
 /** Number of concurrent reads. */
 const AT_ONCE = 64;
@@ -30,15 +31,15 @@ export async function readAll(
  * Returns the differences and the number of compared replicas of keys.
  */
 export async function compareReplicas(
-  fleet: Fleet,
-  reports: ReadonlyMap<number, NodeReport>,
+  fleet: Testbed,
+  reports: readonly ServerStatus[],
   groups: ReadonlyMap<string, number>,
   final: ReadonlyMap<string, KeyValuePair | undefined>,
 ): Promise<{ readonly problems: string[]; readonly compared: number }> {
   const problems: string[] = [];
   let compared = 0;
-  for (const [place, report] of reports) {
-    const server = fleet.at(place);
+  for (const report of reports) {
+    const server = fleet.serverOf(report);
     const held = new Set(report.groups.map(({ group }) => group));
     await using connected = await connect({
       endpoints: () => [server.listen],

@@ -1,5 +1,5 @@
 import { open } from 'node:fs/promises';
-import type { ServerProcess } from '../processes/server-process.js';
+import type { Member } from '../processes/member.js';
 
 /**
  * Lines in which a process explains why it exits: its disk is full, it was not admitted, or it is no longer a member.
@@ -20,7 +20,7 @@ export class ServerLogs {
   lines = 0;
 
   /** Lines since the last call that no fault explains. */
-  async problems(servers: readonly ServerProcess[]): Promise<string[]> {
+  async problems(servers: readonly Member[]): Promise<string[]> {
     const found: string[] = [];
     for (const { name, log } of servers) {
       const bad = (await this.#next(log)).map(problemOf).filter((problem) => problem !== undefined);

@@ -1,21 +1,23 @@
 import type { FlotillaClient, MemberReport } from '@flotilla/client';
+import { sleep, until, type UntilOptions } from '@flotilla/fleet';
 import { vshardOfKey } from '@flotilla/routing';
 import type { Load } from '../load/load.js';
-import type { Fleet } from '../processes/fleet.js';
-import { sleep, until } from '../processes/until.js';
+import type { Testbed } from '../processes/testbed.js';
 import { PutProbe } from './put-probe.js';
 
 /** Keys with this tag are in the hot vShard. */
 export const HOT_TAG = '{hot}';
 /** Time limit for anything that the story waits for, in ms. Generous, for a busy machine. */
 export const PATIENCE_MS = 180_000;
+/** Options for `until`: requests may fail while the cluster changes. */
+export const RETRYING: UntilOptions = { timeoutMs: PATIENCE_MS, retryErrors: true };
 
 /** The quiet cluster is not asked for its members at all, so these questions must add little load. */
 const LOOK_PAUSE_MS = 100;
 
 /** What an act works with. */
 export interface Scene {
-  readonly fleet: Fleet;
+  readonly fleet: Testbed;
   readonly client: FlotillaClient;
   readonly load: Load;
 }
@@ -32,15 +34,15 @@ async function grow(scene: Scene): Promise<string> {
   const { fleet } = scene;
   const seeds = fleet.endpoints;
   // One after the other: loading the program takes a whole core, and the other servers share this machine.
-  for (const server of fleet.places.filter(({ isRunning }) => !isRunning)) {
-    server.start(seeds);
-    await until(`starting ${server.name}`, () => server.report(), PATIENCE_MS);
+  for (const server of fleet.list.filter(({ isRunning }) => !isRunning)) {
+    server.start({ seeds });
+    await until(`starting ${server.name}`, () => server.status(), RETRYING);
   }
   return await untilEven(scene);
 }
 
 async function kill(scene: Scene): Promise<string> {
-  const victim = scene.fleet.at(1);
+  const victim = scene.fleet.at(2);
   await victim.kill();
   return `${victim.name} was replaced without a command; ${await untilEven(scene)}`;
 }
@@ -75,17 +77,17 @@ async function longestHotPut(client: FlotillaClient, work: Promise<unknown>): Pr
 }
 
 async function drain(scene: Scene): Promise<string> {
-  const leaving = scene.fleet.at(0);
-  const { id } = await leaving.report(PATIENCE_MS);
-  leaving.tolerateEnd();
+  const leaving = scene.fleet.at(1);
+  const { id } = await leaving.status(PATIENCE_MS);
+  leaving.allowExit();
   await scene.client.admin.members.remove(id, { timeoutMs: PATIENCE_MS });
-  await leaving.stop();
+  await leaving.shutDown();
   return `${leaving.name} is out; ${await untilEven(scene)}`;
 }
 
 /** Waits until the running servers hold all data, equally much each. Fails if a group is seen short of voters. */
 async function untilEven({ fleet, client }: Scene): Promise<string> {
-  fleet.members = fleet.running.length;
+  fleet.members = fleet.up.length;
   const groups = Array.from({ length: fleet.groups }, (_, at) => at + 1);
   let shortage: string | undefined;
   const look = async (): Promise<string> => {
@@ -104,11 +106,11 @@ async function untilEven({ fleet, client }: Scene): Promise<string> {
     if (shortage === undefined && isWhole && isEven && votersOf(up, 0) === votersOf(members, 0)) return state;
     throw new Error(shortage ?? state);
   };
-  return await until('spreading the groups', look, PATIENCE_MS, () => shortage !== undefined);
+  return await until('spreading the groups', look, { ...RETRYING, isHopeless: () => shortage !== undefined });
 }
 
-function living(fleet: Fleet, members: readonly MemberReport[]): MemberReport[] {
-  return members.filter(({ name }) => fleet.running.some((server) => server.name === name));
+function living(fleet: Testbed, members: readonly MemberReport[]): MemberReport[] {
+  return members.filter(({ name }) => fleet.up.some((server) => server.name === name));
 }
 
 function votersOf(members: readonly MemberReport[], group: number): number {

@@ -1,13 +1,13 @@
 import type { FlotillaClient } from '@flotilla/client';
+import { sleep, until, within } from '@flotilla/fleet';
 import { Prng } from '@flotilla/runtime/virtual';
 import { checkFinalState } from '../checks/final-state.js';
 import { checkHistory } from '../checks/linearizable.js';
 import { ServerLogs } from '../checks/server-log.js';
 import { Load } from '../load/load.js';
 import { connect } from '../load/test-client.js';
-import { Fleet } from '../processes/fleet.js';
-import { sleep, until, within } from '../processes/until.js';
-import { ACTS, HOT_TAG, PATIENCE_MS, type Scene } from './acts.js';
+import { Testbed } from '../processes/testbed.js';
+import { ACTS, HOT_TAG, PATIENCE_MS, RETRYING, type Scene } from './acts.js';
 import { PutProbe } from './put-probe.js';
 
 const PREFIX = 'growth/';
@@ -19,8 +19,6 @@ const SETTINGS = { replaceDeadAfterMs: 5_000, rebalanceIntervalMs: 2_000 };
 /** Options for `playGrowth`. */
 export interface GrowthOptions {
   readonly folder: string;
-  /** Path of the flotilla program. */
-  readonly program: string;
   /** For how long the quiet cluster is warmed up, and then measured, in ms. */
   readonly quietMs: number;
   /** Multiplies the clients' pauses between requests. */
@@ -44,12 +42,12 @@ export interface GrowthReport extends Latencies {
 
 /** Lets real servers grow, heal, split and shrink under load, and checks what their clients saw. Throws if an act fails. */
 export async function playGrowth(options: GrowthOptions): Promise<GrowthReport> {
-  const { folder, program, slowdown } = options;
+  const { folder, slowdown } = options;
   const random = new Prng('growth');
-  const shape = { members: 3, spares: 3, groups: 8, disk: 'none', preload: undefined } as const;
-  await using fleet = await Fleet.layOut({ ...shape, folder, program, settings: SETTINGS, random });
-  fleet.found();
-  await fleet.settled(PATIENCE_MS);
+  const shape = { members: 3, spares: 3, groups: 8, disk: 'none' } as const;
+  await using fleet = await Testbed.create({ ...shape, folder, settings: SETTINGS, random });
+  fleet.bootstrap();
+  await fleet.healthy(PATIENCE_MS);
   await using connected = await connect({
     endpoints: () => fleet.endpoints,
     pinnedTo: undefined,
@@ -101,17 +99,17 @@ async function untilStill({ admin }: FlotillaClient): Promise<void> {
     await until(
       'ending all moves',
       async () => (await admin.rebalance()).remark.endsWith('placement is even'),
-      PATIENCE_MS,
+      RETRYING,
     );
   }
 }
 
-async function problemsOf(fleet: Fleet, load: Load, folder: string): Promise<string[]> {
+async function problemsOf(fleet: Testbed, load: Load, folder: string): Promise<string[]> {
   return [
-    ...(await checkFinalState(fleet, load, await fleet.settled(PATIENCE_MS), PREFIX)).problems,
+    ...(await checkFinalState(fleet, load, await fleet.healthy(PATIENCE_MS), PREFIX)).problems,
     ...load.problems,
     ...(await checkHistory(load.history.toHistory(), folder, 'history')),
-    ...fleet.places.flatMap(({ unexpectedEnds }) => unexpectedEnds),
-    ...(await new ServerLogs().problems(fleet.places)),
+    ...fleet.list.flatMap(({ unexpectedExits }) => unexpectedExits),
+    ...(await new ServerLogs().problems(fleet.list)),
   ];
 }

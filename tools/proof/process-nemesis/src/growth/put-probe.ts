@@ -1,5 +1,5 @@
 import type { FlotillaClient } from '@flotilla/client';
-import { sleep } from '../processes/until.js';
+import { sleep } from '@flotilla/fleet';
 
 const EVERY_MS = 10;
 const KEYS = 100;

@@ -1,5 +1,6 @@
 import type { ClientOptions, KeyValuePair } from '@flotilla/client';
 import { FlotillaError } from '@flotilla/errors';
+import { sleep } from '@flotilla/fleet';
 import { systemRuntime as runtime } from '@flotilla/runtime/system';
 import type { Prng } from '@flotilla/runtime/virtual';
 import {
@@ -11,8 +12,7 @@ import {
   type Mix,
   Watcher,
 } from '@flotilla/simulator/internal';
-import type { Fleet } from '../processes/fleet.js';
-import { sleep } from '../processes/until.js';
+import type { Testbed } from '../processes/testbed.js';
 import { connect, type TestClient } from './test-client.js';
 
 /** The operations of a client, and its mean pause between them. */
@@ -50,7 +50,7 @@ const UNEXPECTED = new Set(['Internal', 'MalformedFrame', 'UnexpectedResponse', 
 
 /** Options for `Load`. */
 export interface LoadOptions {
-  readonly fleet: Fleet;
+  readonly fleet: Testbed;
   /** Prefix of all keys. */
   readonly prefix: string;
   readonly random: Prng;
@@ -103,7 +103,7 @@ export class Load {
 
   /** Starts the watches and then the other clients. `ended` resolves after the clients, `watched` after the watches. */
   async start(): Promise<{ readonly ended: Promise<unknown>; readonly watched: Promise<unknown> }> {
-    const servers = this.#options.fleet.places.filter((server) => server.isTaken);
+    const servers = this.#options.fleet.list.filter((server) => server.isTaken);
     const watches = await Promise.all([this.#watch('floating'), this.#watch('pinned', servers[0]?.listen)]);
     const clients = [
       this.#count(),

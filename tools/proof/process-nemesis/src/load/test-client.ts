@@ -1,8 +1,8 @@
 import { type ClientOptions, FlotillaClient } from '@flotilla/client';
 import { FlotillaError } from '@flotilla/errors';
+import { sleep } from '@flotilla/fleet';
 import { systemRuntime } from '@flotilla/runtime/system';
 import { webSocketTransport } from '@flotilla/transport-ws';
-import { sleep } from '../processes/until.js';
 
 /** A client with its own transport. */
 export interface TestClient extends AsyncDisposable {

@@ -1,7 +1,7 @@
 import { readFile } from 'node:fs/promises';
-import type { Fleet } from '../processes/fleet.js';
-import type { ServerProcess } from '../processes/server-process.js';
-import { sleep, until } from '../processes/until.js';
+import { sleep, until } from '@flotilla/fleet';
+import type { Testbed } from '../processes/testbed.js';
+import type { Member } from '../processes/member.js';
 import type { Nemesis } from './nemesis.js';
 import { leaderOfSome, membersUp } from './victims.js';
 
@@ -14,8 +14,8 @@ const MEET_MS = 60_000;
 
 /** Fills the disk of a member until the server notices and for some time after that. Then there is space again. */
 export const diskFull: Nemesis = async ({ fleet, operator, electionTimeoutMs, fillLogs, signal }, random) => {
-  const reports = await fleet.reports();
-  const heldBy = (server: ServerProcess): number => reports.get(server.place)?.groups.length ?? 0;
+  const reports = await fleet.statuses();
+  const heldBy = (server: Member): number => reports.find(({ name }) => name === server.name)?.groups.length ?? 0;
   const up = membersUp(fleet, operator);
   const most = Math.max(...up.map(heldBy));
   // A member with few groups writes little and might never notice that its disk is full.
@@ -26,13 +26,13 @@ export const diskFull: Nemesis = async ({ fleet, operator, electionTimeoutMs, fi
   const { pid } = server;
   if (pid === undefined) return undefined;
   const before = await sizes(fleet);
-  server.tolerateEnd();
+  server.allowExit();
   const filling = new AbortController();
   const writing = fillLogs(filling.signal);
   try {
     await server.disk.fill(pid);
     const met = async (): Promise<boolean> => !server.isRunning || (await hasSaid(fleet, server, before));
-    await until('noticing the full disk', met, MEET_MS).catch(() => undefined);
+    await until('noticing the full disk', met, { timeoutMs: MEET_MS }).catch(() => undefined);
     const isMet = await met();
     filling.abort();
     await writing;
@@ -42,28 +42,30 @@ export const diskFull: Nemesis = async ({ fleet, operator, electionTimeoutMs, fi
     filling.abort();
     await server.disk.free(server.pid);
     // As soon as there is space, the server may recover by itself, or exit and be restarted. Both are correct.
-    await until('recovering or exiting', () => hasChosen(server), END_MS).catch(() => undefined);
-    server.expectLife();
-    server.start(operator.seeds);
+    await until('recovering or exiting', () => hasChosen(server), { timeoutMs: END_MS, retryErrors: true }).catch(
+      () => undefined,
+    );
+    server.forbidExit();
+    server.start({ seeds: operator.seeds });
   }
 };
 
 /** Whether a server has exited or is ready. */
-async function hasChosen(server: ServerProcess): Promise<boolean> {
-  return !server.isRunning || (await server.report()).lifecycle === 'ready';
+async function hasChosen(server: Member): Promise<boolean> {
+  return !server.isRunning || (await server.status()).lifecycle === 'ready';
 }
 
 /** The sizes of all logs, ordered by place. */
-async function sizes(fleet: Fleet): Promise<number[]> {
-  return await Promise.all(fleet.places.map(async ({ log }) => (await read(log, 0)).length));
+async function sizes(fleet: Testbed): Promise<number[]> {
+  return await Promise.all(fleet.list.map(async ({ log }) => (await read(log, 0)).length));
 }
 
 /**
  * Whether a new log line reports a full disk of this member: in its own log, or in that of a peer that sent it a
  * snapshot.
  */
-async function hasSaid(fleet: Fleet, server: ServerProcess, before: readonly number[]): Promise<boolean> {
-  for (const { place, log } of fleet.places) {
+async function hasSaid(fleet: Testbed, server: Member, before: readonly number[]): Promise<boolean> {
+  for (const { place, log } of fleet.list) {
     const lines = new TextDecoder().decode(await read(log, before[place] ?? 0)).split('\n');
     const isOwn = place === server.place;
     if (lines.some((line) => SAID.test(line) && (isOwn || line.includes(server.disk.data)))) return true;

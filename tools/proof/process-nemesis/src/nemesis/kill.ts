@@ -1,4 +1,4 @@
-import { sleep } from '../processes/until.js';
+import { sleep } from '@flotilla/fleet';
 import type { Nemesis } from './nemesis.js';
 import { membersUp, victims } from './victims.js';
 
@@ -10,7 +10,7 @@ export const kill: Nemesis = async ({ fleet, operator, electionTimeoutMs, signal
   await Promise.all(chosen.map(async (server) => await server.kill()));
   await sleep(random.integer(0, 5 * electionTimeoutMs), signal);
   for (const server of random.shuffled(chosen)) {
-    server.start(operator.seeds);
+    server.start({ seeds: operator.seeds });
     await sleep(random.integer(0, electionTimeoutMs), signal);
   }
   return name;

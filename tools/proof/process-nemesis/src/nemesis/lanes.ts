@@ -1,5 +1,5 @@
+import { sleep } from '@flotilla/fleet';
 import { type Lane, laneOf, NEMESES, type NemesisKind, strikesOf } from '../plan/plan.js';
-import { sleep } from '../processes/until.js';
 import { NEMESIS_OF } from './nemeses.js';
 import type { Arena } from './nemesis.js';
 

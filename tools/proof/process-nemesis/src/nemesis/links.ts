@@ -1,9 +1,9 @@
+import { sleep } from '@flotilla/fleet';
 import type { Prng } from '@flotilla/runtime/virtual';
 import type { TrafficTally } from '../network/direction.js';
 import type { Network } from '../network/network.js';
 import { drawOneWay, drawPartition, type Shape } from '../network/shapes.js';
 import type { Traffic } from '../network/traffic.js';
-import { sleep } from '../processes/until.js';
 import type { Arena, Nemesis } from './nemesis.js';
 import { leaderOfSome } from './victims.js';
 
@@ -40,7 +40,7 @@ export const lossy: Nemesis = async (arena, random) => {
 };
 
 function placesUp({ fleet }: Arena): number[] {
-  return fleet.running.map((server) => server.place);
+  return fleet.up.map((server) => server.place);
 }
 
 async function leaderAmong({ fleet }: Arena, places: readonly number[], random: Prng): Promise<number | undefined> {

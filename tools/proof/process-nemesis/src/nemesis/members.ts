@@ -1,5 +1,4 @@
-import { leaderOf } from '../processes/fleet.js';
-import { sleep } from '../processes/until.js';
+import { leaderOf, sleep } from '@flotilla/fleet';
 import type { Nemesis } from './nemesis.js';
 import { membersUp } from './victims.js';
 
@@ -15,7 +14,7 @@ export const wipe: Nemesis = async ({ fleet, operator, signal }, random) => {
 /** Adds a node and then removes another one or replaces it by the new one. */
 export const members: Nemesis = async ({ fleet, operator, electionTimeoutMs, signal }, random) => {
   if (!(await operator.finish(signal))) return undefined;
-  const spare = fleet.places.find((server) => !server.isTaken);
+  const spare = fleet.list.find((server) => !server.isTaken);
   const present = membersUp(fleet, operator);
   if (spare === undefined || present.length === 0) return undefined;
   const leaving = random.pick(present);
@@ -31,7 +30,7 @@ export const transfer: Nemesis = async ({ fleet, operator, electionTimeoutMs, si
   let done = 0;
   for (let round = 0; round < 4; round++) {
     const group = random.integer(0, fleet.groups + 1);
-    const leader = leaderOf(await fleet.reports(), group);
+    const leader = leaderOf(await fleet.statuses(), group);
     const to = random.shuffled(leader?.view.voters ?? []).find((id) => id !== leader?.view.leader);
     if (to !== undefined && (await operator.transfer(group, to))) done++;
     await sleep(random.integer(0, electionTimeoutMs), signal);

@@ -1,11 +1,11 @@
 import type { Prng } from '@flotilla/runtime/virtual';
 import type { NemesisKind } from '../plan/plan.js';
-import type { Fleet } from '../processes/fleet.js';
+import type { Testbed } from '../processes/testbed.js';
 import type { Operator } from './operator.js';
 
 /** What a nemesis can use. */
 export interface Arena {
-  readonly fleet: Fleet;
+  readonly fleet: Testbed;
   readonly operator: Operator;
   /** Election timeout of the servers in ms; durations are multiples of it. */
   readonly electionTimeoutMs: number;

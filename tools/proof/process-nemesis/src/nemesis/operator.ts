@@ -1,10 +1,10 @@
 import { FlotillaAdmin, type MemberReport } from '@flotilla/client';
 import { isFlotillaError } from '@flotilla/errors';
+import { sleep } from '@flotilla/fleet';
 import { systemRuntime } from '@flotilla/runtime/system';
 import { webSocketTransport } from '@flotilla/transport-ws';
-import type { Fleet } from '../processes/fleet.js';
-import type { ServerProcess } from '../processes/server-process.js';
-import { sleep } from '../processes/until.js';
+import type { Testbed } from '../processes/testbed.js';
+import type { Member } from '../processes/member.js';
 
 /** Time limit for one attempt of a membership change, in ms. It is repeated until it succeeds. */
 const ATTEMPT_MS = 15_000;
@@ -16,9 +16,9 @@ interface Change {
   /** The node to remove. */
   readonly leaving: number;
   /** The process of the node that replaces it, if any. */
-  readonly by: ServerProcess | undefined;
+  readonly by: Member | undefined;
   /** The place that becomes free when the change is complete. */
-  readonly vacate: ServerProcess | undefined;
+  readonly vacate: Member | undefined;
 }
 
 /**
@@ -28,21 +28,21 @@ interface Change {
 export class Operator {
   /** Errors of failed attempts, to analyse a run that did not settle. */
   readonly complaints: string[] = [];
-  readonly #fleet: Fleet;
+  readonly #fleet: Testbed;
   #change: Change | undefined;
 
-  constructor(fleet: Fleet) {
+  constructor(fleet: Testbed) {
     this.#fleet = fleet;
   }
 
   /** Whether its place is part of an incomplete change. */
-  isChanging(server: ServerProcess): boolean {
+  isChanging(server: Member): boolean {
     return this.#change?.by === server || this.#change?.vacate === server;
   }
 
   /** The seed addresses for new processes. */
   get seeds(): string[] {
-    return this.#fleet.places.filter((server) => server.isTaken).map((server) => server.listen);
+    return this.#fleet.list.filter((server) => server.isTaken).map((server) => server.listen);
   }
 
   /** Completes the change that was started. Returns false if the signal aborted first. */
@@ -58,14 +58,14 @@ export class Operator {
   }
 
   /** Starts a process with an empty disk and waits until it is ready. Returns false if the signal aborted first. */
-  async join(server: ServerProcess, signal: AbortSignal): Promise<boolean> {
+  async join(server: Member, signal: AbortSignal): Promise<boolean> {
     while (!signal.aborted) {
       // Restarts a process that gave up joining or was killed in the meantime.
-      server.start(this.seeds.filter((seed) => seed !== server.listen));
-      server.tolerateEnd();
-      const report = await server.report().catch(() => undefined);
+      server.start({ seeds: this.seeds.filter((seed) => seed !== server.listen) });
+      server.allowExit();
+      const report = await server.status().catch(() => undefined);
       if (report?.lifecycle === 'ready') {
-        server.expectLife();
+        server.forbidExit();
         return true;
       }
       await sleep(REST_MS, signal);
@@ -74,7 +74,7 @@ export class Operator {
   }
 
   /** Removes the member at a place, which is free afterwards. */
-  async remove(server: ServerProcess, signal: AbortSignal): Promise<boolean> {
+  async remove(server: Member, signal: AbortSignal): Promise<boolean> {
     const leaving = await idOf(server);
     if (leaving === undefined) return false;
     this.#change = { leaving, by: undefined, vacate: server };
@@ -82,7 +82,7 @@ export class Operator {
   }
 
   /** Replaces one running process by another. The place of the old one is free afterwards. */
-  async replace(server: ServerProcess, by: ServerProcess, signal: AbortSignal): Promise<boolean> {
+  async replace(server: Member, by: Member, signal: AbortSignal): Promise<boolean> {
     const leaving = await idOf(server);
     if (leaving === undefined) return false;
     this.#change = { leaving, by, vacate: server };
@@ -90,7 +90,7 @@ export class Operator {
   }
 
   /** Kills a process, deletes its data, lets it join as a new node, and replaces the old node by it. */
-  async replaceWiped(server: ServerProcess, signal: AbortSignal): Promise<boolean> {
+  async replaceWiped(server: Member, signal: AbortSignal): Promise<boolean> {
     const leaving = await idOf(server);
     if (leaving === undefined) return false;
     this.#change = { leaving, by: server, vacate: undefined };
@@ -116,10 +116,10 @@ export class Operator {
   /** The node ids of all processes, once all are ready; `undefined` if the signal aborted first. */
   async #idsOfAll(signal: AbortSignal): Promise<ReadonlySet<number> | undefined> {
     for (; !signal.aborted; await sleep(REST_MS, signal)) {
-      const taken = this.#fleet.places.filter((server) => server.isTaken);
+      const taken = this.#fleet.list.filter((server) => server.isTaken);
       // Starts processes that were still exiting when they should have been started.
-      for (const server of taken) server.start(this.seeds);
-      const reports = [...(await this.#fleet.reports()).values()];
+      for (const server of taken) server.start({ seeds: this.seeds });
+      const reports = await this.#fleet.statuses();
       const areReady = reports.every(({ lifecycle }) => lifecycle === 'ready');
       if (areReady && reports.length === taken.length) return new Set(reports.map(({ id }) => id));
     }
@@ -134,7 +134,7 @@ export class Operator {
 
   async #attempt({ leaving, by, vacate }: Change, signal: AbortSignal): Promise<boolean> {
     // A removed process exits, either after a signal or by itself when it learns that it was removed.
-    vacate?.tolerateEnd();
+    vacate?.allowExit();
     if (by !== undefined && !(await this.join(by, signal))) return false;
     const coming = by === undefined ? undefined : await idOf(by);
     if (by !== undefined && coming === undefined) return false;
@@ -180,7 +180,7 @@ export class Operator {
 }
 
 /** The node id of a process; `undefined` if it does not answer. */
-async function idOf(server: ServerProcess): Promise<number | undefined> {
-  const report = await server.report().catch(() => undefined);
+async function idOf(server: Member): Promise<number | undefined> {
+  const report = await server.status().catch(() => undefined);
   return report === undefined || report.id === 0 ? undefined : report.id;
 }

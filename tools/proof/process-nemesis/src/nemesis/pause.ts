@@ -1,7 +1,7 @@
+import { sleep } from '@flotilla/fleet';
 import type { Prng } from '@flotilla/runtime/virtual';
 import { isolate } from '../network/shapes.js';
-import type { ServerProcess } from '../processes/server-process.js';
-import { sleep } from '../processes/until.js';
+import type { Member } from '../processes/member.js';
 import type { Arena, Nemesis } from './nemesis.js';
 import { leaderOfSome, membersUp, victims } from './victims.js';
 
@@ -26,9 +26,9 @@ export const pause: Nemesis = async (arena, random) => {
  * learn that it was deposed, and according to its own clock hardly any time has passed. Clients can reach it all the
  * time.
  */
-async function wakeAlone(arena: Arena, led: ServerProcess, random: Prng): Promise<string> {
+async function wakeAlone(arena: Arena, led: Member, random: Prng): Promise<string> {
   const { fleet, electionTimeoutMs, signal } = arena;
-  const places = fleet.running.map((server) => server.place);
+  const places = fleet.up.map((server) => server.place);
   const { cut } = isolate(places, led.place);
   led.pause();
   // The link must be cut at once: otherwise the leader would first receive what arrived at its sockets during the

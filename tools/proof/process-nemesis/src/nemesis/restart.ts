@@ -1,4 +1,4 @@
-import { sleep } from '../processes/until.js';
+import { sleep } from '@flotilla/fleet';
 import type { Nemesis } from './nemesis.js';
 import { membersUp } from './victims.js';
 
@@ -8,9 +8,9 @@ export const restart: Nemesis = async ({ fleet, operator, electionTimeoutMs, sig
   if (members.length === 0) return undefined;
   const isRolling = random.chance(0.4);
   for (const server of isRolling ? members : members.slice(0, 1)) {
-    await server.stop();
+    await server.shutDown();
     await sleep(random.integer(0, 2 * electionTimeoutMs), signal);
-    server.start(operator.seeds);
+    server.start({ seeds: operator.seeds });
     await sleep(random.integer(0, 2 * electionTimeoutMs), signal);
   }
   return isRolling ? 'rolling' : 'one';

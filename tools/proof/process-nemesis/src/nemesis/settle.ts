@@ -1,5 +1,5 @@
-import type { NodeReport } from '@flotilla/client';
-import type { Fleet } from '../processes/fleet.js';
+import type { ServerStatus } from '@flotilla/fleet';
+import type { Testbed } from '../processes/testbed.js';
 import type { Operator } from './operator.js';
 
 /**
@@ -8,14 +8,14 @@ import type { Operator } from './operator.js';
  *
  * @throws an error that says what is missing after `deadlineMs`
  */
-export async function settle(fleet: Fleet, operator: Operator, deadlineMs: number): Promise<Map<number, NodeReport>> {
+export async function settle(fleet: Testbed, operator: Operator, deadlineMs: number): Promise<ServerStatus[]> {
   const signal = AbortSignal.timeout(deadlineMs);
   const begun = performance.now();
   fleet.network.heal();
-  for (const server of fleet.places) {
+  for (const server of fleet.list) {
     server.resume();
     await server.disk.free(server.pid);
-    if (server.isTaken) server.start(operator.seeds);
+    if (server.isTaken) server.start({ seeds: operator.seeds });
   }
   const isDone =
     (await operator.finish(signal)) && (await toSize(fleet, operator, signal)) && (await operator.sweep(signal));
@@ -23,12 +23,12 @@ export async function settle(fleet: Fleet, operator: Operator, deadlineMs: numbe
     const last = operator.complaints.slice(-3).join('; ');
     throw new Error(`timed out after ${Math.round(deadlineMs / 1_000)} s: completing the membership change: ${last}`);
   }
-  return await fleet.settled(Math.max(1_000, deadlineMs - (performance.now() - begun)));
+  return await fleet.healthy(Math.max(1_000, deadlineMs - (performance.now() - begun)));
 }
 
-async function toSize(fleet: Fleet, operator: Operator, signal: AbortSignal): Promise<boolean> {
+async function toSize(fleet: Testbed, operator: Operator, signal: AbortSignal): Promise<boolean> {
   for (;;) {
-    const taken = fleet.places.filter((server) => server.isTaken);
+    const taken = fleet.list.filter((server) => server.isTaken);
     const last = taken.at(-1);
     if (last === undefined || taken.length <= fleet.members) return true;
     // A process that is not a member yet cannot be removed: it first joins.

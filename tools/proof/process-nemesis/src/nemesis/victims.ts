@@ -1,19 +1,19 @@
 import type { Prng } from '@flotilla/runtime/virtual';
-import type { Fleet } from '../processes/fleet.js';
-import type { ServerProcess } from '../processes/server-process.js';
+import type { Testbed } from '../processes/testbed.js';
+import type { Member } from '../processes/member.js';
 import type { Operator } from './operator.js';
 
 /** Members with a running process that are not part of a membership change. */
-export function membersUp(fleet: Fleet, operator: Operator): ServerProcess[] {
-  return fleet.running.filter((server) => !operator.isChanging(server));
+export function membersUp(fleet: Testbed, operator: Operator): Member[] {
+  return fleet.up.filter((server) => !operator.isChanging(server));
 }
 
 /** The members that a fault affects, and the name of this choice. */
 export async function victims(
-  fleet: Fleet,
-  members: readonly ServerProcess[],
+  fleet: Testbed,
+  members: readonly Member[],
   random: Prng,
-): Promise<{ readonly name: string; readonly chosen: ServerProcess[] }> {
+): Promise<{ readonly name: string; readonly chosen: Member[] }> {
   const leader = await leaderOfSome(fleet, random);
   const order = random.shuffled(members);
   switch (random.pick(['one', 'leader', 'leader', 'minority', 'majority', 'all'] as const)) {
@@ -33,6 +33,6 @@ export async function victims(
 }
 
 /** The place of the leader of a random group. */
-export async function leaderOfSome(fleet: Fleet, random: Prng): Promise<number | undefined> {
+export async function leaderOfSome(fleet: Testbed, random: Prng): Promise<number | undefined> {
   return await fleet.leaderPlace(random.integer(0, fleet.groups + 1));
 }

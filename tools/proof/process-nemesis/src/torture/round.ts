@@ -1,3 +1,4 @@
+import { sleep, within } from '@flotilla/fleet';
 import { Prng } from '@flotilla/runtime/virtual';
 import { checkFinalState } from '../checks/final-state.js';
 import { checkHistory } from '../checks/linearizable.js';
@@ -6,8 +7,7 @@ import { type FaultTally, runLanes } from '../nemesis/lanes.js';
 import type { Operator } from '../nemesis/operator.js';
 import { settle } from '../nemesis/settle.js';
 import type { NemesisKind } from '../plan/plan.js';
-import type { Fleet } from '../processes/fleet.js';
-import { sleep, within } from '../processes/until.js';
+import type { Testbed } from '../processes/testbed.js';
 
 /** Time for the cluster to settle after the faults, in ms. Includes joins and snapshots on a busy machine. */
 const SETTLE_MS = 120_000;
@@ -18,7 +18,7 @@ const SERVE_MS = 1_000;
 
 /** Options for `runRound`. */
 export interface RoundOptions {
-  readonly fleet: Fleet;
+  readonly fleet: Testbed;
   readonly operator: Operator;
   readonly number: number;
   readonly seed: string;
@@ -68,7 +68,7 @@ export async function runRound(options: RoundOptions): Promise<RoundResult> {
     working.abort();
     await within('finishing the requests in progress', ended, SETTLE_MS);
     say('the clients have finished');
-    const verified = await checkFinalState(fleet, load, await fleet.settled(SETTLE_MS), prefix);
+    const verified = await checkFinalState(fleet, load, await fleet.healthy(SETTLE_MS), prefix);
     problems.push(...verified.problems);
     ({ compared } = verified);
     watching.abort();

@@ -8,7 +8,7 @@ import { FaultTally } from '../nemesis/lanes.js';
 import { Operator } from '../nemesis/operator.js';
 import type { NemesisKind } from '../plan/plan.js';
 import { diskKind } from '../processes/disk.js';
-import { Fleet } from '../processes/fleet.js';
+import { Testbed } from '../processes/testbed.js';
 import { story } from '../report/story.js';
 import { runRound } from './round.js';
 
@@ -67,7 +67,7 @@ export async function torture(options: TortureOptions): Promise<TortureReport> {
   const skipped = options.kinds.filter((kind) => kind === 'disk-full' && disk === 'none');
   const kinds = options.kinds.filter((kind) => !skipped.includes(kind));
   if (skipped.length > 0) say('disk-full is skipped: this machine allows neither mounting a file system nor prlimit');
-  await using fleet = await Fleet.layOut({
+  await using fleet = await Testbed.create({
     folder,
     program: options.program,
     preload: options.preload,
@@ -104,7 +104,7 @@ interface RunParts {
   readonly folder: string;
   readonly say: (text: string) => void;
   readonly kinds: readonly NemesisKind[];
-  readonly fleet: Fleet;
+  readonly fleet: Testbed;
   readonly memory: MemoryWatch;
 }
 
@@ -129,19 +129,19 @@ class Run {
    * problem.
    */
   async torment(): Promise<void> {
-    const { fleet, folder, say } = this.#parts;
+    const { fleet, say } = this.#parts;
     const faultsMs = this.#options.minutes * 60_000;
     const rounds = Math.max(1, Math.ceil(faultsMs / ROUND_MS));
     try {
-      fleet.found();
-      await fleet.settled(FOUND_MS);
+      fleet.bootstrap();
+      await fleet.healthy(FOUND_MS);
       say(`${fleet.members} servers are ready`);
       for (let number = 1; number <= rounds + EXTRA_ROUNDS; number++) {
         const isExtra = number > rounds;
         if (isExtra && this.#missing().length === 0) break;
         await this.#round(number, isExtra ? ROUND_MS : faultsMs / rounds, isExtra);
         if (this.problems.length === 0) continue;
-        await keepReports(fleet, folder);
+        await keepReports(fleet);
         // A run that was interrupted had no time for all kinds.
         return;
       }
@@ -179,7 +179,7 @@ class Run {
     totals.events += round.events;
     totals.compared += round.compared;
     totals.rounds++;
-    problems.push(...round.problems, ...unexpectedEnds(fleet), ...(await this.logs.problems(fleet.places)));
+    problems.push(...round.problems, ...unexpectedExits(fleet), ...(await this.logs.problems(fleet.list)));
     problems.push(...memory.problems());
     say(`round ${number}: ${round.operations} operations, ${problems.length === 0 ? 'all well' : 'PROBLEMS'}`);
   }
@@ -188,14 +188,14 @@ class Run {
   async end(): Promise<void> {
     const { fleet } = this.#parts;
     fleet.network.heal();
-    await Promise.all(fleet.places.map(async (server) => await server.stop()));
-    this.problems.push(...unexpectedEnds(fleet), ...(await this.logs.problems(fleet.places)));
+    await Promise.all(fleet.list.map(async (server) => await server.shutDown()));
+    this.problems.push(...unexpectedExits(fleet), ...(await this.logs.problems(fleet.list)));
   }
 }
 
 /** Unexpected exits, each reported once. */
-function unexpectedEnds(fleet: Fleet): string[] {
-  return fleet.places.flatMap((server) => server.unexpectedEnds.splice(0));
+function unexpectedExits(fleet: Testbed): string[] {
+  return fleet.list.flatMap((server) => server.unexpectedExits.splice(0));
 }
 
 function settingsOf({ electionTimeoutMs }: TortureOptions): Record<string, unknown> {
@@ -210,16 +210,16 @@ function settingsOf({ electionTimeoutMs }: TortureOptions): Record<string, unkno
 }
 
 /** Saves the status reports of all servers at the time of the failure. */
-async function keepReports(fleet: Fleet, folder: string): Promise<void> {
-  for (const [place, report] of await fleet.reports()) {
-    await writeFile(join(folder, `node-${place + 1}`, 'status.json'), `${JSON.stringify(report, null, 2)}\n`);
+async function keepReports(fleet: Testbed): Promise<void> {
+  for (const status of await fleet.statuses()) {
+    await writeFile(join(fleet.serverOf(status).folder, 'status.json'), `${JSON.stringify(status, null, 2)}\n`);
   }
 }
 
 /** Copies the data from separate file systems, which are about to be unmounted. */
-async function keepDisks(fleet: Fleet): Promise<void> {
-  for (const { disk, log } of fleet.places) {
+async function keepDisks(fleet: Testbed): Promise<void> {
+  for (const { disk, folder } of fleet.list) {
     if (disk.kind === 'file-system')
-      await cp(disk.data, join(log, '..', 'data'), { recursive: true }).catch(() => undefined);
+      await cp(disk.data, join(folder, 'data'), { recursive: true }).catch(() => undefined);
   }
 }

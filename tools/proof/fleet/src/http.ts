@@ -1,5 +1,5 @@
 /** The answer to an HTTP request. */
-export interface Answer {
+export interface HttpAnswer {
   readonly status: number;
   readonly type: string;
   readonly text: string;
@@ -9,13 +9,13 @@ export interface Answer {
 const DOWN = new Set(['ECONNREFUSED', 'ECONNRESET', 'UND_ERR_SOCKET']);
 
 /** A GET request on a new connection: one that is kept alive may lead to a process that was killed meanwhile. */
-export async function get(url: string): Promise<Answer> {
-  const response = await fetch(url, { headers: { connection: 'close' }, signal: AbortSignal.timeout(30_000) });
+export async function get(url: string, timeoutMs = 30_000): Promise<HttpAnswer> {
+  const response = await fetch(url, { headers: { connection: 'close' }, signal: AbortSignal.timeout(timeoutMs) });
   return { status: response.status, type: response.headers.get('content-type') ?? '', text: await response.text() };
 }
 
 /** Like `get`, but undefined while the server is down. Any other failure rejects. */
-export async function getIfUp(url: string): Promise<Answer | undefined> {
+export async function getIfUp(url: string): Promise<HttpAnswer | undefined> {
   try {
     return await get(url);
   } catch (error) {

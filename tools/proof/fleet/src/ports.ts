@@ -2,12 +2,13 @@ import { randomInt } from 'node:crypto';
 import { createSocket } from 'node:dgram';
 import { type Server, createServer } from 'node:net';
 
-// A port is unbound before its server starts, and again while a test has killed that server. To keep other test
-// processes away from it, ports come in blocks: a process owns a block while it listens on the block's first port.
-// The range is below the ports of outgoing connections, and below the range of tools/proof/process-nemesis.
+// A port is unbound before its server starts, and again while a test has killed that server. To keep all other
+// runs on this machine away from it, ports come in blocks: a process owns a block while it listens on the block's first
+// port. The range lies below the ports that the system gives to outgoing connections. Port 10080, which `fetch` and
+// browsers refuse, is such a first port and so is never given out.
 const FIRST_PORT = 10_000;
 const BLOCK_SIZE = 40;
-const BLOCKS = 450;
+const BLOCKS = 560;
 
 /** Half of the blocks lie ahead, so that the ports of one process ascend and its first server is the smallest seed. */
 let nextBlock = randomInt(BLOCKS / 2);
@@ -19,8 +20,14 @@ export async function freePorts(count: number): Promise<number[]> {
   if (count >= BLOCK_SIZE) throw new RangeError(`count must be below ${BLOCK_SIZE}, got ${count}`);
   // Concurrent tests take turns.
   const request = lastRequest.then(async () => await take(count));
-  lastRequest = request;
+  lastRequest = request.catch(() => undefined);
   return await request;
+}
+
+/** One port, reserved like those of `freePorts`. */
+export async function freePort(): Promise<number> {
+  const [port = 0] = await freePorts(1);
+  return port;
 }
 
 async function take(count: number): Promise<number[]> {

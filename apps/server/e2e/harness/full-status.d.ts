@@ -1,0 +1,6 @@
+import type { ServerStatus as FullStatus } from '../../src/serve/host-status.js';
+
+// The fleet does not depend on the server, so it lacks the types of these fields.
+declare module '@flotilla/fleet' {
+  interface ServerStatus extends Pick<FullStatus, 'certificate' | 'health' | 'memory'> {}
+}

@@ -1,0 +1,19 @@
+export { findChromium } from './chromium.js';
+export { Fleet, Servers } from './fleet.js';
+export { answersOk, get, getIfUp, type HttpAnswer } from './http.js';
+export { freePort, freePorts, occupy } from './ports.js';
+export {
+  commandLine,
+  type CommandLine,
+  program,
+  repository,
+  type RuntimeName,
+  runtimeOfServer,
+  runtimesInUse,
+  serverPermissions,
+} from './runtimes.js';
+export { Server, type ServerOptions, type Settings } from './server.js';
+export { leaderOf, type ServerStatus, statusAt, statusesAt, whyBehind, whyUnsettled } from './status.js';
+export { killOnExit, type ProcessResult, sendSignal, Subprocess, type SubprocessOptions } from './subprocess.js';
+export { type TemporaryFolder, temporaryFolder } from './temporary-folder.js';
+export { sleep, until, type UntilOptions, within } from './wait.js';

@@ -2,8 +2,8 @@ import { cpSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { freePort } from '@flotilla/fleet';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { freePort } from '../test/free-port.js';
 import { outputOf } from './built-package.js';
 
 const REPOSITORY = fileURLToPath(new URL('../../..', import.meta.url));

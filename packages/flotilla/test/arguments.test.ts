@@ -1,6 +1,7 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { freePort } from '@flotilla/fleet';
 import { afterAll, expect, test } from 'vitest';
 import {
   connect,
@@ -13,7 +14,6 @@ import {
   webSocketTransport,
 } from '../src/index.js';
 import { LocalCluster } from '../src/testing.js';
-import { freePort } from './free-port.js';
 
 const folder = mkdtempSync(join(tmpdir(), 'flotilla-arguments-'));
 afterAll(() => rmSync(folder, { recursive: true, force: true }));

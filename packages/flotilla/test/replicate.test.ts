@@ -1,9 +1,9 @@
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { freePort } from '@flotilla/fleet';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { type Command, type PinnedSnapshot, replicate, type StateMachine } from '../src/index.js';
-import { freePort } from './free-port.js';
 
 const decode = (bytes: Uint8Array): string => new TextDecoder().decode(bytes);
 const encode = (text: string): Uint8Array => new TextEncoder().encode(text);

@@ -1,9 +1,9 @@
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { freePort } from '@flotilla/fleet';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { connect, serve } from '../src/index.js';
-import { freePort } from './free-port.js';
 
 describe('serve and connect', () => {
   let folder: string;

@@ -1,4 +1,5 @@
 import { createSocket, type Socket } from 'node:dgram';
+import { until } from '@flotilla/fleet';
 import { connect } from '@flotilla/quic-transport-ponyfill';
 import { systemRuntime } from '@flotilla/runtime/system';
 import type { Connection, TransportEvent } from '@flotilla/transport';
@@ -68,10 +69,6 @@ function attached(connection: Connection): Connection {
   return connection;
 }
 
-async function until(condition: () => boolean): Promise<void> {
-  while (!condition()) await new Promise<void>((resolve) => systemRuntime.nextTurn(resolve));
-}
-
 function send(socket: Socket, bytes: Uint8Array, address: string): Promise<void> {
   const { hostname, port } = new URL(address);
   return new Promise((resolve) => socket.send(bytes, Number(port), hostname, () => resolve()));
@@ -117,7 +114,7 @@ describe('silent peers', () => {
     await using scene = await Scene.start({ limits: { handshakeTimeoutMs: 300 } });
     const peer = await rawPeer(scene.address, scene.tls);
     await peer.closed;
-    await until(() => scene.victim.metrics.handshakesFailed === 1);
+    await until('the handshake has failed', () => scene.victim.metrics.handshakesFailed === 1);
     expect(scene.events.map((event) => event.type)).toEqual(['handshake-failed']);
     await scene.servesOthers();
   });

@@ -1,3 +1,4 @@
+import { until } from '@flotilla/fleet';
 import { systemRuntime } from '@flotilla/runtime/system';
 import type { CloseReason, Connection, IncomingStream } from '@flotilla/transport';
 import { TestHandshake } from '@flotilla/transport/conformance';
@@ -46,7 +47,7 @@ async function scene(keepAlive?: KeepAlive): Promise<Scene> {
     accept: (connection) => void sides.push(attached(connection)),
   });
   const dialled = attached(await transport.dial(address, { handshake: new TestHandshake('dialler') }));
-  await until(() => sides.length === 1 && stream(network.pairs[0], 2) !== undefined);
+  await until('both sides are connected', () => sides.length === 1 && stream(network.pairs[0], 2) !== undefined);
   const [accepted] = sides;
   const [pair] = network.pairs;
   if (accepted === undefined || pair === undefined) throw new Error('no connection');
@@ -56,10 +57,6 @@ async function scene(keepAlive?: KeepAlive): Promise<Scene> {
 /** Streams in the order of their opening: 0 control, 1 frames, 2 requests, 3 and on byte streams. */
 function stream(pair: FakePair | undefined, index: number): FakeStream | undefined {
   return pair?.streams[index];
-}
-
-async function until(condition: () => boolean): Promise<void> {
-  while (!condition()) await new Promise<void>((resolve) => systemRuntime.nextTurn(resolve));
 }
 
 async function turns(count: number): Promise<void> {
@@ -77,7 +74,7 @@ describe('a stream whose packets are lost', () => {
     await using on = await scene();
     const { dialled, accepted, pair } = on;
     const outgoing = await dialled.connection.openStream(Uint8Array.of(1));
-    await until(() => accepted.streams.length === 1);
+    await until('the stream arrives', () => accepted.streams.length === 1);
     stream(pair, 3)?.hold();
     const written = (async (): Promise<Uint8Array> => {
       for (let i = 0; i < 32; i++) await outgoing.write(new Uint8Array(MIB / 4));
@@ -90,11 +87,11 @@ describe('a stream whose packets are lost', () => {
       await dialled.connection.request(Uint8Array.of(i));
       await accepted.connection.request(Uint8Array.of(i));
     }
-    await until(() => accepted.frames.length === 100);
+    await until('the frames arrive', () => accepted.frames.length === 100);
     const second = await dialled.connection.openStream(Uint8Array.of(2));
     await second.write(new Uint8Array(MIB));
     const answered = second.finish();
-    await until(() => accepted.streams.length === 2);
+    await until('the streams arrive', () => accepted.streams.length === 2);
     expect(await bytesIn(accepted.streams[1] as IncomingStream)).toBe(MIB);
     accepted.streams[1]?.answer(Uint8Array.of(2));
     expect(await answered).toEqual(Uint8Array.of(2));
@@ -113,12 +110,12 @@ describe('a stream whose packets are lost', () => {
     for (let i = 0; i < 10; i++) await dialled.connection.request(Uint8Array.of(i));
     const outgoing = await accepted.connection.openStream(new Uint8Array(0));
     const answered = outgoing.finish();
-    await until(() => dialled.streams.length === 1);
+    await until('the stream arrives', () => dialled.streams.length === 1);
     dialled.streams[0]?.answer(Uint8Array.of(7));
     expect(await answered).toEqual(Uint8Array.of(7));
     expect(accepted.frames).toEqual([]);
     stream(pair, 1)?.release();
-    await until(() => accepted.frames.length === 10);
+    await until('the frames arrive', () => accepted.frames.length === 10);
     expect(accepted.frames).toEqual([0, 1, 2, 3, 4, 5, 6, 7, 8, 9]);
   });
 
@@ -128,7 +125,7 @@ describe('a stream whose packets are lost', () => {
     stream(pair, 2)?.hold();
     const reply = dialled.connection.request(Uint8Array.of(9));
     dialled.connection.sendFrame(Uint8Array.of(1));
-    await until(() => accepted.frames.length === 1);
+    await until('the frame arrives', () => accepted.frames.length === 1);
     stream(pair, 2)?.release();
     expect(await reply).toEqual(Uint8Array.of(9));
   });
@@ -138,7 +135,7 @@ describe('a stream whose packets are lost', () => {
     const { dialled, accepted, pair } = on;
     const answers: Promise<Uint8Array>[] = [];
     const first = await Promise.all(Array.from({ length: 64 }, () => dialled.connection.openStream(new Uint8Array(0))));
-    await until(() => accepted.streams.length === 64);
+    await until('the streams arrive', () => accepted.streams.length === 64);
     for (const incoming of accepted.streams) incoming.answer(Uint8Array.of(1));
     await turns(20);
     // The answers are there; the ends of the senders are lost, and their slots are free on the sending side alone.
@@ -150,7 +147,7 @@ describe('a stream whose packets are lost', () => {
     await turns(20);
     expect(accepted.streams).toHaveLength(64);
     for (let i = 3; i < 67; i++) stream(pair, i)?.release();
-    await until(() => accepted.streams.length === 65);
+    await until('the streams arrive', () => accepted.streams.length === 65);
     accepted.streams[64]?.answer(Uint8Array.of(5));
     expect(await answered).toEqual(Uint8Array.of(5));
   });
@@ -183,7 +180,7 @@ describe('closing', () => {
     for (const index of [0, 1, 2, 3]) {
       await using on = await scene();
       await on.dialled.connection.openStream(new Uint8Array(0));
-      await until(() => on.accepted.streams.length === 1);
+      await until('the stream arrives', () => on.accepted.streams.length === 1);
       stream(on.pair, index)?.reset();
       expect((await on.dialled.ended).by).toBe('broken');
       expect((await on.accepted.ended).by).toBe('broken');
@@ -199,7 +196,7 @@ describe('keep-alive', () => {
   test('is answered by datagrams, so that nothing is sent on streams', async () => {
     await using on = await scene({ intervalMs: 20, missedMax: 3 });
     const before = on.transport.metrics.messagesSent;
-    await until(() => on.pair.datagrams > 20);
+    await until('datagrams flow', () => on.pair.datagrams > 20);
     expect(on.transport.metrics.messagesSent).toBe(before);
     expect(on.transport.metrics.connectionsBroken).toBe(0);
   });
@@ -208,7 +205,7 @@ describe('keep-alive', () => {
     await using on = await scene({ intervalMs: 20, missedMax: 3 });
     on.pair.loseDatagrams();
     const before = on.transport.metrics.messagesSent;
-    await until(() => on.transport.metrics.messagesSent > before + 4);
+    await until('more messages are sent', () => on.transport.metrics.messagesSent > before + 4);
     expect(on.transport.metrics.connectionsBroken).toBe(0);
   });
 

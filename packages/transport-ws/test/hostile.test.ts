@@ -1,11 +1,12 @@
 import { connect, type Socket } from 'node:net';
+import { until } from '@flotilla/fleet';
 import { systemRuntime } from '@flotilla/runtime/system';
 import { TestHandshake } from '@flotilla/transport/conformance';
 import { FORMAT_VERSION_MAX, MAGIC, MESSAGE_BYTES_MAX, Piece } from '@flotilla/transport/multiplex';
 import { webSocketTransport as browserTransport } from '@flotilla/transport-ws/browser';
 import { describe, expect, test } from 'vitest';
 import { rawPeer, type RawWebSocket } from './raw-peers.js';
-import { codeOf, dial, type Held, listen, observed, type Observed, serves, until } from './sides.js';
+import { codeOf, dial, type Held, listen, observed, type Observed, serves } from './sides.js';
 
 const READY = Uint8Array.of(Piece.READY);
 
@@ -106,9 +107,9 @@ describe('garbage closes only its own connection and is counted', () => {
         peer.socket.on('error', () => {});
         send(peer);
         await peer.closed;
-        await until(() => victim.transport.metrics.malformed > before);
+        await until('the frame is counted as malformed', () => victim.transport.metrics.malformed > before);
       }
-      await until(() => victim.events.length >= 2);
+      await until('two events are emitted', () => victim.events.length >= 2);
       expect(victim.events.map((event) => event.type)).toEqual(['handshake-failed', 'connection-broken']);
       expect((await victim.honest.connection.request(Uint8Array.of(1))).length).toBe(1);
     });
@@ -130,7 +131,7 @@ describe('garbage closes only its own connection and is counted', () => {
       const { socket, closed } = await upgraded(victim.address);
       socket.write(bytes);
       await closed;
-      await until(() => victim.transport.metrics.malformed === 1);
+      await until('the frame is counted as malformed', () => victim.transport.metrics.malformed === 1);
       expect((await victim.honest.connection.request(Uint8Array.of(1))).length).toBe(1);
     });
   }
@@ -161,7 +162,7 @@ describe('garbage closes only its own connection and is counted', () => {
       const closed = new Promise<void>((resolve) => socket.on('close', () => resolve()));
       socket.end(text);
       await closed;
-      await until(() => victim.transport.metrics.handshakesFailed > before);
+      await until('the handshakes have failed', () => victim.transport.metrics.handshakesFailed > before);
     }
     expect((await victim.honest.connection.request(Uint8Array.of(1))).length).toBe(1);
   });
@@ -206,7 +207,7 @@ describe('a silent peer', () => {
       socket.resume();
       return socket;
     });
-    await until(() => victim.transport.metrics.handshakesFailed >= 400);
+    await until('the handshakes have failed', () => victim.transport.metrics.handshakesFailed >= 400);
     expect(await serves(victim.transport, victim.address)).toBe(true);
     expect((await victim.honest.connection.request(Uint8Array.of(1))).length).toBe(1);
     for (const socket of sockets) socket.destroy();
@@ -218,7 +219,7 @@ describe('a silent peer', () => {
     const { socket } = await upgraded(victim.address);
     socket.write(webSocketFrame(0x82, hello()));
     socket.write(webSocketFrame(0x82, READY));
-    await until(() => victim.accepted.length === 2);
+    await until('both connections are accepted', () => victim.accepted.length === 2);
     const end = await victim.accepted[1]?.ended;
     expect(end?.by).toBe('broken');
     expect(end?.error).toMatchObject({ code: 'Timeout', details: { operation: 'keep-alive' } });

@@ -1,11 +1,12 @@
 import { networkInterfaces } from 'node:os';
+import { until } from '@flotilla/fleet';
 import { systemRuntime } from '@flotilla/runtime/system';
 import { isLoopbackAddress } from '@flotilla/transport';
 import { webSocketTransport } from '@flotilla/transport-ws';
 import { webSocketTransport as browserTransport } from '@flotilla/transport-ws/browser';
 import { describe, expect, test } from 'vitest';
 import { rawPeer } from './raw-peers.js';
-import { codeOf, dial, listen, observed, serves, until } from './sides.js';
+import { codeOf, dial, listen, observed, serves } from './sides.js';
 
 /** An address of this machine that others could reach, if it has one. */
 const ownAddress = Object.values(networkInterfaces())
@@ -87,7 +88,7 @@ describe('plain WebSocket is for loopback only', () => {
     const headers = { 'x-forwarded-for': '192.0.2.1', forwarded: 'for=192.0.2.1', 'x-real-ip': '192.0.2.1' };
     const peer = await rawPeer(listener.address, { headers });
     peer.socket.terminate();
-    await until(() => side.events.length > 0);
+    await until('an event is emitted', () => side.events.length > 0);
     const [event] = side.events;
     expect(event !== undefined && 'address' in event && event.address).toMatch(/^ws:\/\/127\.0\.0\.1:\d+$/);
   });

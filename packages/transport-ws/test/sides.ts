@@ -79,8 +79,3 @@ export async function serves(transport: Transport, address: string): Promise<boo
   await connection.close();
   return reply.length === 3;
 }
-
-/** Resolves once the condition holds; looks again in each turn. The test's own deadline bounds it. */
-export async function until(condition: () => boolean): Promise<void> {
-  while (!condition()) await new Promise<void>((resolve) => systemRuntime.nextTurn(resolve));
-}

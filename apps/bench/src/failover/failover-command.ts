@@ -1,9 +1,10 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import type { FlotillaClient } from '@flotilla/client';
+import type { Fleet } from '@flotilla/fleet';
 import { median, runLoad } from '../figures/load.js';
 import type { Flags, Measurement } from '../figures/measurement.js';
 import type { Row, Table } from '../figures/table.js';
-import { LocalServers } from '../processes/local-servers.js';
+import { connect, startServers } from '../processes/local-servers.js';
 import { keyOf } from '../puts/stores.js';
 
 export const FAILOVER: Measurement = {
@@ -22,8 +23,8 @@ async function measure(flags: Flags): Promise<Table> {
   const kills = flags.number('kills');
   const rows: Row[] = [];
   for (const groups of flags.numbers('groups')) {
-    await using servers = await LocalServers.start([`--num-groups=${groups}`]);
-    await using client = await servers.connect();
+    await using servers = await startServers(groups);
+    await using client = await connect(servers.endpoints);
     const put = (number: number) => client.put(keyOf(number), VALUE);
     await runLoad(16, delay(CALM_MS), put);
     const rolling = await runLoad(1, restartAll(servers), put);
@@ -43,21 +44,22 @@ async function measure(flags: Flags): Promise<Table> {
   return { rows, notes: [] };
 }
 
-async function restartAll(servers: LocalServers): Promise<void> {
-  for (const [at, server] of servers.processes.entries()) {
-    await server.end('SIGTERM');
-    await servers.startServer(at);
+async function restartAll(servers: Fleet): Promise<void> {
+  for (const server of servers.list) {
+    await server.stop();
+    server.start();
+    await server.ready();
     await delay(CALM_MS);
   }
 }
 
 /** Resolves to the time until the key is written again, in ms. The server then runs again. */
-async function killLeader(servers: LocalServers, client: FlotillaClient, key: string): Promise<number> {
-  let leader = -1;
-  while (leader < 0) leader = await servers.leaderOf((await client.put(key, VALUE)).group, client);
+async function killLeader(servers: Fleet, client: FlotillaClient, key: string): Promise<number> {
+  const leader = await servers.leaderOf((await client.put(key, VALUE)).group);
   const begin = performance.now();
-  await Promise.all([servers.processes[leader]?.end('SIGKILL'), client.put(key, VALUE)]);
+  await Promise.all([leader.kill(), client.put(key, VALUE)]);
   const ms = performance.now() - begin;
-  await servers.startServer(leader);
+  leader.start();
+  await leader.ready();
   return ms;
 }

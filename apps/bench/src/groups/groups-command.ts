@@ -1,14 +1,14 @@
-import { spawn } from 'node:child_process';
 import { join } from 'node:path';
-import { createInterface } from 'node:readline';
 import { setTimeout as delay } from 'node:timers/promises';
+import { freePorts, Subprocess } from '@flotilla/fleet';
 import { medianOf } from '../figures/load.js';
 import type { Flags, Measurement } from '../figures/measurement.js';
 import type { Row, Table } from '../figures/table.js';
 import { buildGoProgram, type GoProgram } from '../peers/go-program.js';
-import { endProcess } from '../processes/end-process.js';
-import { freePorts } from '../processes/free-ports.js';
 import { type GroupsLoad, Members } from './members.js';
+
+/** Time limit for one run of dragonboat. */
+const RUN_MS = 600_000;
 
 export const GROUPS: Measurement = {
   name: 'groups',
@@ -57,17 +57,22 @@ async function startDragonboat(
   shape: readonly [groups: number, clients: number, seconds: number],
 ): Promise<AsyncDisposable & { load(): Promise<GroupsLoad> }> {
   const addresses = (await freePorts(3)).map((port) => `127.0.0.1:${port}`).join();
-  const child = spawn(path, [join(folder, 'dragonboat'), addresses, ...shape.map(String)]);
-  const lines = createInterface(child.stdout)[Symbol.asyncIterator]();
-  let logged = '';
-  createInterface(child.stderr).on('line', (line) => (logged = line));
+  const program = new Subprocess(path, [join(folder, 'dragonboat'), addresses, ...shape.map(String)], {
+    interactive: true,
+  });
+  let runs = 0;
   return {
     load: async () => {
-      child.stdin.write('\n');
-      const line = await lines.next();
-      if (line.done === true) throw new Error(`dragonboat ended: ${logged}`);
-      return JSON.parse(line.value) as GroupsLoad;
+      program.child.stdin?.write('\n');
+      const run = runs++;
+      // The last piece of the output is an incomplete line.
+      const line = await program.until(
+        'dragonboat reports a run',
+        () => program.stdout.split('\n').slice(0, -1)[run],
+        RUN_MS,
+      );
+      return JSON.parse(line) as GroupsLoad;
     },
-    [Symbol.asyncDispose]: () => endProcess(child, 'SIGKILL'),
+    [Symbol.asyncDispose]: () => program[Symbol.asyncDispose](),
   };
 }

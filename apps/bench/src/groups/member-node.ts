@@ -1,14 +1,16 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { MultiRaft, type MultiRaftOptions } from '@flotilla/cluster';
+import { until } from '@flotilla/fleet';
 import { systemRuntime as runtime } from '@flotilla/runtime/system';
 import { openNodeStorage } from '@flotilla/storage-node';
 import { webSocketTransport } from '@flotilla/transport-ws';
 import { CoreGroup } from '../core/core-group.js';
 import { type Load, runLoad } from '../figures/load.js';
-import { cpuSeconds } from '../processes/cpu-seconds.js';
-import { until } from '../processes/until.js';
+import { cpuSeconds } from '../processes/remote.js';
 import { FillerMachine } from './filler-machine.js';
 import { receiveCopies, sendCopy } from './plain-copy.js';
+
+const WAIT_MS = 120_000;
 
 /** What differs from the defaults of a node. */
 export interface MemberSettings extends Pick<MultiRaftOptions, 'snapshotting'> {
@@ -85,8 +87,8 @@ export class MemberNode {
   }
 
   /** Waits until an index of group 1 has been applied, or cut from the log. */
-  reached(field: 'appliedIndex' | 'firstIndex', index: number): Promise<void> {
-    return until(`${field} is ${index}`, () => this.#node.status(1)[field] >= index, 1);
+  async reached(field: 'appliedIndex' | 'firstIndex', index: number): Promise<void> {
+    await until(`${field} is ${index}`, () => this.#node.status(1)[field] >= index, { everyMs: 1, timeoutMs: WAIT_MS });
   }
 
   join(): Promise<void> {
@@ -107,8 +109,11 @@ export class MemberNode {
     return receiveCopies(`${this.#plan.folder}.copy`);
   }
 
-  asleep(): Promise<void> {
-    return until('all groups sleep', () => this.#node.statuses().every(({ quiescent }) => quiescent), 500);
+  async asleep(): Promise<void> {
+    await until('all groups sleep', () => this.#node.statuses().every(({ quiescent }) => quiescent), {
+      everyMs: 500,
+      timeoutMs: WAIT_MS,
+    });
   }
 
   /** The share of one core that this process uses. */

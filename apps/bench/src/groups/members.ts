@@ -1,9 +1,8 @@
-import { mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { freePorts, temporaryFolder } from '@flotilla/fleet';
 import type { Load } from '../figures/load.js';
-import { freePorts } from '../processes/free-ports.js';
 import { Remote } from '../processes/remote.js';
 import type { MemberNode, MemberSettings } from './member-node.js';
 
@@ -30,7 +29,7 @@ export class Members implements AsyncDisposable {
   }
 
   static async start(count: number, settings: MemberSettings = {}): Promise<Members> {
-    const members = new Members(await mkdtemp(join(tmpdir(), 'flotilla-bench-')), await freePorts(count), settings);
+    const members = new Members((await temporaryFolder()).path, await freePorts(count), settings);
     await Promise.all(members.#addresses.map((_, at) => members.process(at + 1).call('start')));
     return members;
   }
@@ -38,13 +37,13 @@ export class Members implements AsyncDisposable {
   /** The process of a node. If there is none, a new one is made, whose node has not started. */
   process(id: number): Remote<MemberNode> {
     const plan = { ...this.#settings, id, addresses: this.#addresses, folder: join(this.folder, String(id)) };
-    const process = this.#processes.get(id) ?? new Remote<MemberNode>(['--expose-gc', PROGRAM, JSON.stringify(plan)]);
+    const process = this.#processes.get(id) ?? Remote.start<MemberNode>(['--expose-gc', PROGRAM, JSON.stringify(plan)]);
     this.#processes.set(id, process);
     return process;
   }
 
   async kill(id: number): Promise<void> {
-    await this.#processes.get(id)?.end('SIGKILL');
+    await this.#processes.get(id)?.kill();
     this.#processes.delete(id);
   }
 

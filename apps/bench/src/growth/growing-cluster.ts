@@ -3,18 +3,14 @@ import { rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { FlotillaClient } from '@flotilla/client';
-import { systemRuntime } from '@flotilla/runtime/system';
-import { webSocketTransport } from '@flotilla/transport-ws';
-import { freePorts } from '../processes/free-ports.js';
+import type { FlotillaClient } from '@flotilla/client';
+import { freePorts, until } from '@flotilla/fleet';
+import { connect } from '../processes/local-servers.js';
 import { Remote } from '../processes/remote.js';
-import { until } from '../processes/until.js';
 import type { GrowthServer } from './growth-server.js';
 import type { DiskModel } from './slow-disk.js';
 
 const PROGRAM = fileURLToPath(new URL('./growth/growth-server.js', import.meta.url));
-const LOOK_MS = 250;
-const PATIENCE_MS = 900_000;
 /** Voters of each group. */
 export const REPLICAS = 3;
 
@@ -34,12 +30,7 @@ export class GrowingCluster implements AsyncDisposable {
   async growTo(count: number): Promise<FlotillaClient> {
     const ports = await freePorts(count - this.#servers.length);
     await Promise.all(ports.map((port) => this.#start(port)));
-    this.#client ??= await FlotillaClient.connect({
-      endpoints: this.#seeds,
-      transports: [webSocketTransport({ runtime: systemRuntime })],
-      closeTransports: true,
-      requestTimeoutMs: 120_000,
-    });
+    this.#client ??= await connect(this.#seeds, { requestTimeoutMs: 120_000 });
     await this.#untilEven('voterOf', REPLICAS);
     return this.#client;
   }
@@ -63,7 +54,7 @@ export class GrowingCluster implements AsyncDisposable {
   async #start(port: number): Promise<void> {
     const listen = [`ws://127.0.0.1:${port}`];
     if (this.#seeds.length === 0) this.#seeds.push(...listen);
-    const server = new Remote<GrowthServer>([PROGRAM]);
+    const server = Remote.start<GrowthServer>([PROGRAM]);
     this.#servers.push(server);
     const config = { listen, seeds: this.#seeds, numGroups: this.#groups, splitBytes: 0, splitRequestsPerSecond: 0 };
     await server.call('start', join(this.#folder, String(port)), config);
@@ -77,12 +68,12 @@ export class GrowingCluster implements AsyncDisposable {
       const isWhole = members.length === this.#servers.length && held.flat().length === perGroup * this.#groups;
       return isWhole && Math.max(...counts) - Math.min(...counts) <= 1;
     };
-    await until('the groups are spread', isEven, LOOK_MS, PATIENCE_MS);
+    await until('the groups are spread', isEven, { everyMs: 250, timeoutMs: 900_000 });
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
     await this.#client?.close();
-    await Promise.all(this.#servers.map((server) => server.end('SIGKILL')));
+    await Promise.all(this.#servers.map((server) => server.kill()));
     await rm(this.#folder, { recursive: true, force: true });
   }
 }

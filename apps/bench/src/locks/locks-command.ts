@@ -1,11 +1,11 @@
 import { execFile } from 'node:child_process';
-import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
+import { program } from '@flotilla/fleet';
 import { median } from '../figures/load.js';
 import { EtcdCluster } from '../peers/etcd-cluster.js';
 import type { Flags, Measurement } from '../figures/measurement.js';
 import type { Row, Table } from '../figures/table.js';
-import { LocalServers } from '../processes/local-servers.js';
+import { connect, startServers } from '../processes/local-servers.js';
 import { lockPairs, type Share } from './lock-load.js';
 import { takeoverMs } from './takeover.js';
 
@@ -20,7 +20,6 @@ etcd and its package concurrency. Each side has three local servers.`,
 /** Both sides use at most this many connections. */
 const CONNECTIONS = 8;
 const WARM_UP_SECONDS = 4;
-const FLOTILLA = fileURLToPath(new URL('../../server/bin/flotilla.js', import.meta.url));
 
 /** Resolves to pairs per second. */
 type Side = (lockers: number, seconds: number, share: Share) => Promise<number>;
@@ -29,15 +28,15 @@ async function measure(flags: Flags): Promise<Table> {
   const ttl = flags.number('ttl-seconds');
   const peer = await EtcdCluster.start();
   await using etcd = peer.isMeasured ? peer : undefined;
-  await using servers = await LocalServers.start();
-  const clients = await Promise.all(Array.from({ length: CONNECTIONS }, () => servers.connect()));
+  await using servers = await startServers();
+  const clients = await Promise.all(Array.from({ length: CONNECTIONS }, () => connect(servers.endpoints)));
   const theirs: Side = async (...shape) => {
     if (etcd === undefined) return Number.NaN;
     return Number((await promisify(execFile)(etcd.program, ['pairs', etcd.endpoints, ...shape.map(String)])).stdout);
   };
   const rows = await compare(flags, (...shape) => lockPairs(clients, ...shape), theirs);
   await Promise.all(clients.map((client) => client.close()));
-  const holder = [FLOTILLA, 'lock', 'takeover', '--endpoints', servers.endpoints.join(), '--ttl-ms', `${ttl * 1_000}`];
+  const holder = [program, 'lock', 'takeover', '--endpoints', servers.endpoints.join(), '--ttl-ms', `${ttl * 1_000}`];
   const ours = `The lock of a killed process was taken over after ${await takeover(flags, process.execPath, holder)} of its ${ttl} s to live.`;
   if (!peer.isMeasured) return { rows, notes: [ours, `etcd was not measured: ${peer.reason}`] };
   return {

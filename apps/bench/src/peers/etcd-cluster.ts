@@ -1,8 +1,6 @@
-import { type ChildProcess, spawn } from 'node:child_process';
 import { join } from 'node:path';
+import { freePorts, Subprocess } from '@flotilla/fleet';
 import { buildGoProgram, type GoProgram, type Unmeasured } from './go-program.js';
-import { endProcess } from '../processes/end-process.js';
-import { freePorts } from '../processes/free-ports.js';
 
 /** Where the ports of the three servers begin in the list of ports. */
 const CLIENT_PORTS = 0;
@@ -15,7 +13,7 @@ export class EtcdCluster implements AsyncDisposable {
   readonly program: string;
   readonly endpoints: string;
   readonly #built: GoProgram;
-  readonly #children: readonly ChildProcess[];
+  readonly #children: readonly Subprocess[];
 
   private constructor(built: GoProgram, ports: readonly number[]) {
     const { folder, path: program } = built;
@@ -36,7 +34,7 @@ export class EtcdCluster implements AsyncDisposable {
         ['--initial-cluster', members],
         ['--log-level', 'error'],
       ];
-      return spawn(program, ['serve', ...flags.flat()], { stdio: 'ignore' });
+      return new Subprocess(program, ['serve', ...flags.flat()]);
     });
   }
 
@@ -57,7 +55,7 @@ export class EtcdCluster implements AsyncDisposable {
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    await Promise.all(this.#children.map((child) => endProcess(child, 'SIGKILL')));
+    await Promise.all(this.#children.map((child) => child.end('SIGKILL')));
     this.#built[Symbol.dispose]();
   }
 }

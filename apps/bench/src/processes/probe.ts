@@ -1,6 +1,5 @@
 // Loaded into each server before its program, so that the product needs no hooks for measurements.
-import { cpuSeconds } from './cpu-seconds.js';
-import { answerCalls } from './remote.js';
+import { answerCalls, cpuSeconds } from './remote.js';
 
 /** What a benchmark can ask of a server process. */
 export interface Probe {

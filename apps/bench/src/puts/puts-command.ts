@@ -32,10 +32,10 @@ async function measure(flags: Flags): Promise<Table> {
   const operations = flags.choices('operations', ['put', 'get']);
   const [counts, valueBytes] = [flags.numbers('clients'), flags.number('value-bytes')];
   const [seconds, runs, beside] = [flags.number('seconds'), flags.number('runs'), flags.text('beside')];
-  const [warmUpSeconds, settings] = [flags.number('warm-up'), [`--num-groups=${flags.number('groups')}`]];
-  const peer = await (beside === 'etcd' ? startEtcd(valueBytes) : startFlotilla(valueBytes, settings, beside));
+  const [warmUpSeconds, groups] = [flags.number('warm-up'), flags.number('groups')];
+  const peer = await (beside === 'etcd' ? startEtcd(valueBytes) : startFlotilla(valueBytes, groups, beside));
   await using other = peer.isMeasured ? peer : undefined;
-  await using flotilla = await startFlotilla(valueBytes, settings);
+  await using flotilla = await startFlotilla(valueBytes, groups);
   await warmUp([flotilla, other], warmUpSeconds);
   const rows: Row[] = [];
   for (const operation of operations) {

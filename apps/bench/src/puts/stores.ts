@@ -4,7 +4,7 @@ import { promisify } from 'node:util';
 import { EtcdCluster } from '../peers/etcd-cluster.js';
 import { type Load, runLoad } from '../figures/load.js';
 import type { Unmeasured } from '../peers/go-program.js';
-import { LocalServers } from '../processes/local-servers.js';
+import { connect, cpuMeter, startServers } from '../processes/local-servers.js';
 
 const KEYS = 10_000;
 
@@ -43,13 +43,9 @@ export function keyOf(request: number): string {
 }
 
 /** @param program The `flotilla` command of another build. */
-export async function startFlotilla(
-  valueBytes: number,
-  flags: readonly string[] = [],
-  program?: string,
-): Promise<Store> {
-  const servers = await LocalServers.start(flags, program);
-  const client = await servers.connect();
+export async function startFlotilla(valueBytes: number, groups: number, program?: string): Promise<Store> {
+  const servers = await startServers(groups, program);
+  const client = await connect(servers.endpoints);
   const value = new Uint8Array(valueBytes).fill(7);
   const requests = {
     put: (number: number) => client.put(keyOf(number), value),
@@ -58,7 +54,7 @@ export async function startFlotilla(
   return {
     isMeasured: true,
     load: (operation, clients, seconds) => runLoad(clients, delay(1_000 * seconds), requests[operation]),
-    cpuSeconds: () => servers.cpuSeconds(),
+    cpuSeconds: cpuMeter(servers.list),
     [Symbol.asyncDispose]: async () => {
       await client.close();
       await servers[Symbol.asyncDispose]();

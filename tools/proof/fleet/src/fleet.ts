@@ -11,7 +11,7 @@ export interface FleetOptions extends Pick<ServerOptions, 'program' | 'nodeFlags
   /** Number of servers. Default: 3. */
   readonly count?: number;
   /** Number of data groups. Default: 8. */
-  readonly groups?: number;
+  readonly groups?: number | undefined;
   /** Number of voters per data group to wait for. Default: 3, or `count` if that is smaller. */
   readonly voters?: number;
   /** The runtimes of the servers in their order, repeated as needed. Default: `FLOTILLA_E2E_RUNTIMES`. */

@@ -1,5 +1,5 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
-import { basename, dirname, join } from 'node:path';
+import { basename, dirname, join, resolve } from 'node:path';
 import { answersOk, get, type HttpAnswer } from './http.js';
 import { commandLine, program, type RuntimeName, runtimeOfServer, serverPermissions } from './runtimes.js';
 import { type ServerStatus, statusAt } from './status.js';
@@ -50,7 +50,7 @@ export class Server implements AsyncDisposable {
     this.listen = chosen !== undefined && others.length === 0 ? chosen : webSocket;
     this.http = `http://127.0.0.1:${ports[1]}`;
     this.runtime = options.runtime ?? runtimeOfServer(0);
-    this.program = options.program ?? program;
+    this.program = resolve(options.program ?? program);
     this.nodeFlags = options.nodeFlags ?? [];
     this.#options = options;
     this.#settings = {

@@ -24,6 +24,8 @@ export interface SubprocessOptions {
   readonly inheritEnv?: boolean | undefined;
   /** Text for standard input. Default: none. */
   readonly input?: string | undefined;
+  /** Leaves standard input open, as `child.stdin`. */
+  readonly interactive?: boolean | undefined;
   /** Appends the output to this file instead of keeping it in memory. */
   readonly logFile?: string | undefined;
   /** Starts a process group. Signals then reach the children too, as those from a terminal do. */
@@ -45,13 +47,22 @@ export class Subprocess implements AsyncDisposable {
   readonly #cleanup: Disposable | undefined;
 
   constructor(command: string, args: readonly string[], options: SubprocessOptions = {}) {
-    const { cwd = tmpdir(), env, inheritEnv = true, input, logFile, group = false, ipc = false } = options;
+    const {
+      cwd = tmpdir(),
+      env,
+      inheritEnv = true,
+      input,
+      interactive = false,
+      logFile,
+      group = false,
+      ipc = false,
+    } = options;
     const output = logFile === undefined ? 'pipe' : openSync(logFile, 'a');
     this.#isGroup = group;
     this.child = spawn(command, args, {
       cwd,
       env: { ...(inheritEnv && inheritedEnv(cwd)), ...env },
-      stdio: [input === undefined ? 'ignore' : 'pipe', output, output, ...(ipc ? ['ipc' as const] : [])],
+      stdio: [interactive || input !== undefined ? 'pipe' : 'ignore', output, output, ...(ipc ? ['ipc' as const] : [])],
       detached: group,
     });
     if (output !== 'pipe') closeSync(output);
@@ -63,7 +74,7 @@ export class Subprocess implements AsyncDisposable {
         this.output += text;
       });
     }
-    this.child.stdin?.end(input);
+    if (!interactive) this.child.stdin?.end(input);
     this.ended = new Promise((resolve, reject) => {
       this.child.once('error', reject);
       this.child.once('close', (code, signal) => {

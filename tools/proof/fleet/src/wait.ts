@@ -11,6 +11,8 @@ export type Condition<T> = () => Promise<T | undefined | false> | T | undefined 
 export interface UntilOptions {
   /** Default: one minute. */
   readonly timeoutMs?: number | undefined;
+  /** A fixed pause between two checks, for a measurement. */
+  readonly everyMs?: number;
   /** Ends the wait early by returning true, as when a process has exited. The condition is checked once more. */
   readonly isHopeless?: () => boolean;
   /** Returns details for the error, such as a log. */
@@ -21,7 +23,7 @@ export interface UntilOptions {
 
 /** Polls a condition in real time, and returns its value. `what` names the condition in the error. */
 export async function until<T>(what: string, condition: Condition<T>, options: UntilOptions = {}): Promise<T> {
-  const { timeoutMs = 60_000, isHopeless, explain, retryErrors = false } = options;
+  const { timeoutMs = 60_000, everyMs, isHopeless, explain, retryErrors = false } = options;
   const deadline = performance.now() + timeoutMs;
   for (let pauseMs = FIRST_PAUSE_MS; ; pauseMs = Math.min(pauseMs * 1.5, LONGEST_PAUSE_MS)) {
     const [hopeless, late] = [isHopeless?.() === true, performance.now() > deadline];
@@ -38,7 +40,7 @@ export async function until<T>(what: string, condition: Condition<T>, options: U
       const details = [cause instanceof Error ? cause.message : undefined, explain?.()];
       throw new Error([headline, ...details.filter(Boolean)].join('\n'), { cause });
     }
-    await delay(pauseMs);
+    await delay(everyMs ?? pauseMs);
   }
 }
 

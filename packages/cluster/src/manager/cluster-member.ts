@@ -115,7 +115,10 @@ export class ClusterMember {
         routingVersion: view.state.routing.version,
       }),
       isMute: () => this.data.isSilent,
-      suspected: (node) => this.data.groups.hostSuspected(node),
+      suspected: (node) => {
+        this.data.groups.hostSuspected(node);
+        this.control.loop.wake({ kind: 'peer-suspected', node });
+      },
       dead: (node) => {
         this.data.groups.hostDead(node);
         this.control.peerDead(node);

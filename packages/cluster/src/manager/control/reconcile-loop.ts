@@ -12,7 +12,7 @@ export type Change =
   /** A local replica applied the configuration change at `index`. */
   | { readonly kind: 'conf-change'; readonly group: number; readonly index: number }
   | { readonly kind: 'replica-removed'; readonly group: number }
-  | { readonly kind: 'peer-connected' | 'peer-alive' | 'peer-dead'; readonly node: number };
+  | { readonly kind: 'peer-connected' | 'peer-alive' | 'peer-suspected' | 'peer-dead'; readonly node: number };
 
 /**
  * Compares one part of the wanted state with the real one, and starts tasks that close the gap. A step is synchronous

@@ -82,7 +82,7 @@ export class LeaderBalancer {
   /** The balancer's own transfers do not delay it, and neither does a node that never votes. */
   #disturbs(change: Change): boolean {
     if (change.kind === 'leader') return !this.#underWay.has(change.group);
-    if (change.kind !== 'peer-alive' && change.kind !== 'peer-dead') return change.kind === 'metadata';
+    if (!('node' in change) || change.kind === 'peer-connected') return change.kind === 'metadata';
     return this.#options.metadata.state.topology.nodes.get(change.node)?.voter !== false;
   }
 

@@ -1,17 +1,6 @@
+import { check, checkOptionNames, checkOptions, FLAG, FlotillaError, LIST, SIGNAL, WHOLE } from '@flotilla/errors';
+import { invalidArgument, unexpectedResponse } from '@flotilla/errors/internal';
 import {
-  check,
-  checkOptionNames,
-  checkOptions,
-  FLAG,
-  FlotillaError,
-  FUNCTION,
-  LIST,
-  record,
-  SIGNAL,
-  WHOLE,
-} from '@flotilla/errors';
-import {
-  canonicalAddress,
   type ClusterTopology,
   groupOfVshard,
   METADATA_GROUP,
@@ -21,10 +10,7 @@ import {
 import type { SnapshotMark } from '@flotilla/storage';
 import type { Connection } from '@flotilla/transport';
 import { checkChange, checkProposal, checkWait } from '../host/options/argument-checks.js';
-import { finishStaged } from './bootstrap/finish-staged.js';
-import { NodeCatalog, type NodeRecord } from './bootstrap/node-catalog.js';
-import { checkClusterConfig, type CheckedClusterConfig } from './cluster-config.js';
-import { type ClusterNodeOptions, nodeParts } from './cluster-node-options.js';
+import type { ClusterNodeOptions } from './cluster-node-options.js';
 import type { ProposalSink, Proposed, ReadSink } from '../host/group/completion-sink.js';
 import type { GroupObserver } from '../host/group/group-observer.js';
 import type { GroupLoad, GroupStatus, PeerProgress, ReachableVoters } from '../host/group/group-status.js';
@@ -36,7 +22,8 @@ import type { Members } from './members/members.js';
 import type { QuotaReport } from './members/quota-report.js';
 import type { MetadataProposed } from './metadata/metadata-result.js';
 import type { HostedGroups, WaitOptions } from '../host/group-set/hosted-groups.js';
-import { NodeLife } from './node-lifecycle.js';
+import type { NodeLife } from './node-lifecycle.js';
+import { startNode } from './node-start.js';
 import { registerClusterMetrics } from './observability/cluster-metrics.js';
 import type { PendingSplit } from './metadata/metadata-state.js';
 import { MetricsRegistry } from './observability/metrics-registry.js';
@@ -62,8 +49,8 @@ export interface LeaderHint {
   readonly address: string | undefined;
 }
 
-/** The metadata group's face. */
-export interface MetadataFace {
+/** The API of group 0. */
+export interface MetadataApi {
   /**
    * Commits an opaque user command in group 0, through its leader wherever that is, and resolves after it was applied
    * there. Rejects with NotReady, NotLeader, LimitExceeded, or with an unknown outcome (ProposalOutcomeUnknown,
@@ -72,8 +59,11 @@ export interface MetadataFace {
   propose(command: Uint8Array, options?: WaitOptions): Promise<MetadataProposed>;
 }
 
+/** @deprecated Use `ClusterNode['metadata']`. */
+export type MetadataFace = MetadataApi;
+
 /**
- * A node of a cluster: all groups it holds, its place in the cluster, and what others see of it.
+ * A node of a cluster: the groups that it holds, its view of the cluster, and the admin operations.
  *
  * Methods that need a group refuse with NotReady until the node belongs to a cluster, and with Shutdown after `stop`.
  */
@@ -83,19 +73,7 @@ export class ClusterNode implements AsyncDisposable {
 
   private constructor(life: NodeLife) {
     this.#life = life;
-    registerClusterMetrics(this.#metrics, {
-      lifecycle: () => life.lifecycle.state,
-      epoch: () => life.epoch.current(),
-      groups: () => this.groupStatuses(),
-      leaderOf: (group) => life.member?.servingLeader(group),
-      groupsWithoutQuorum: () => [...this.routing().groups.keys()].filter((id) => life.member?.hasQuorum(id) === false),
-      links: () => life.links.report(),
-      loop: () => life.member?.data.metrics,
-      log: () => life.member?.data.logStats,
-      progress: (group) => this.progress(group),
-      rebalancer: () => life.member?.control.rebalancer.metrics,
-      events: life.events,
-    });
+    registerClusterMetrics(this.#metrics, life);
   }
 
   /**
@@ -107,28 +85,10 @@ export class ClusterNode implements AsyncDisposable {
    * IncompatibleVersion
    */
   static async start(options: ClusterNodeOptions): Promise<ClusterNode> {
-    record('options', options);
-    const parts = nodeParts(options);
-    let life: NodeLife | undefined;
-    try {
-      check('transports', options.transports, LIST);
-      check('stateMachine', options.stateMachine, FUNCTION);
-      const config = checkClusterConfig(options.config, canonicalAddress);
-      const catalog = new NodeCatalog(parts.catalog);
-      const record = await finishStaged(catalog, parts.snapshots, await catalog.load());
-      checkIdentity(config, record);
-      life = new NodeLife(parts, config, catalog, record);
-      await life.open();
-    } catch (error) {
-      // Report the start error, not errors of the cleanup.
-      await Promise.allSettled([life === undefined ? parts.close() : life.stop()]);
-      throw error;
-    }
-    void life.run();
-    return new ClusterNode(life);
+    return new ClusterNode(await startNode(options));
   }
 
-  // Who this node is
+  // Identity
 
   /** 0 until the node has an id. */
   get nodeId(): number {
@@ -140,49 +100,48 @@ export class ClusterNode implements AsyncDisposable {
     return this.#life.clusterId;
   }
 
-  /** 16 hexadecimal digits: minted when the data folder was formatted. */
+  /** 16 hexadecimal digits, drawn at random when the data folder was formatted. */
   get incarnation(): string {
     return this.#life.incarnation;
   }
 
-  /** What this node advertises, canonical, ports resolved. */
+  /** The addresses that this node advertises, in canonical form and with resolved ports. */
   get addresses(): readonly string[] {
     return this.#life.addresses;
   }
 
-  /** What this node listens on, canonical, ports resolved. */
+  /** The addresses that this node listens on, in canonical form and with resolved ports. */
   get listening(): readonly string[] {
     return this.#life.listening;
   }
 
-  /** The cluster epoch: the highest seen. */
+  /** The highest cluster epoch that this node has seen. */
   get epoch(): number {
     return this.#life.epoch.current();
   }
 
-  /** The node's lifecycle state. */
   get lifecycle(): LifecycleState {
     return this.#life.lifecycle.state;
   }
 
-  /** Tells of every transition until the returned function is called. */
+  /** Calls the listener after every transition, until the returned function is called. */
   watchLifecycle(listener: LifecycleListener): () => void {
     return this.#life.lifecycle.watch(listener);
   }
 
-  /** Resolves once the node is ready. Rejects with what made it fail, Shutdown, or Aborted. */
+  /** Resolves once the node is ready. Rejects with the error that made it fail, Shutdown, or Aborted. */
   whenReady(signal?: AbortSignal): Promise<void> {
     return this.#life.lifecycle.whenReady(signal);
   }
 
-  // What it knows of the cluster
+  // Cluster metadata
 
-  /** Nodes of the cluster as group 0 has them; without nodes until this node belongs to one. Immutable. */
+  /** The nodes of the cluster, from group 0. Empty until this node belongs to a cluster. Immutable. */
   topology(): ClusterTopology {
     return this.#life.view.state.topology;
   }
 
-  /** vShards and groups as group 0 has them. Immutable. */
+  /** vShards and groups, from group 0. Immutable. */
   routing(): RoutingTable {
     return this.#life.view.state.routing;
   }
@@ -204,10 +163,7 @@ export class ClusterNode implements AsyncDisposable {
     return node === undefined ? undefined : { node, address: member?.peers.addressOf(node) };
   }
 
-  /**
-   * How many voters a group has, and how many of them this node can reach, itself included; undefined: it knows no such
-   * group.
-   */
+  /** How many voters a group has, and how many this node can reach, itself included. Undefined for an unknown group. */
   reachableVoters(group: number): ReachableVoters | undefined {
     return this.#life.member?.reachableVoters(group);
   }
@@ -225,9 +181,8 @@ export class ClusterNode implements AsyncDisposable {
   }
 
   /**
-   * Whether every member understands what needs this cluster level, so that it may be written: entries, formats,
-   * requests. Once true it stays true. Never ask it inside a state machine's `apply`, whose replicas must not depend on
-   * it.
+   * Whether all members support this cluster level, so that its entries, formats and requests may be used. Once true,
+   * it stays true. Never call it in a state machine's `apply`: replicas would diverge.
    */
   mayUse(level: number): boolean {
     return level <= this.#life.view.state.level;
@@ -235,7 +190,7 @@ export class ClusterNode implements AsyncDisposable {
 
   // Groups
 
-  /** Groups held. */
+  /** The number of local groups. */
   get groupCount(): number {
     return this.#life.member?.data.groups.groupCount ?? 0;
   }
@@ -255,15 +210,12 @@ export class ClusterNode implements AsyncDisposable {
     return this.#life.member?.data.groups.loads() ?? [];
   }
 
-  /**
-   * The highest index that `peer` is known to hold durably; undefined where this node does not lead the group or has no
-   * such peer.
-   */
+  /** The highest index that `peer` holds durably. Undefined if this node does not lead the group or lacks that peer. */
   matchIndex(group: number, peer: number): number | undefined {
     return this.#groups().matchIndex(group, peer);
   }
 
-  /** Progress of all peers of a led group by id; undefined where this node does not lead it. */
+  /** The progress of each peer of a group. Undefined if this node does not lead the group. */
   progress(group: number): ReadonlyMap<number, PeerProgress> | undefined {
     return this.#groups().progress(group);
   }
@@ -281,10 +233,7 @@ export class ClusterNode implements AsyncDisposable {
     return this.#life.requireMember().data.snapshotNow(group);
   }
 
-  /**
-   * Proposes a command to a data group; its outcome goes to `sink`, also when it is refused, which may be within the
-   * call.
-   */
+  /** Proposes a command to a data group. The outcome goes to `sink`; a refusal may arrive before the call returns. */
   submit(group: number, command: Uint8Array, sink: ProposalSink, slot: number): void {
     const refusal = group === METADATA_GROUP ? notForMetadata() : this.#life.refusal();
     if (refusal === undefined) this.#groups().submit(group, command, sink, slot);
@@ -327,12 +276,12 @@ export class ClusterNode implements AsyncDisposable {
     this.#life.traffic.count(vshard);
   }
 
-  /** What `countRequest` has counted since the start, by vShard. A counter wraps at 2^32. */
+  /** The counts of `countRequest` since the start, by vShard. A counter wraps at 2^32. */
   requestCounts(): readonly number[] {
     return [...this.#life.traffic.requests];
   }
 
-  /** Resolves with the read index once this node has applied it: what its state machine then shows is linearizable. */
+  /** Resolves with the read index once this node has applied it. A read of the state machine is then linearizable. */
   async readIndex(group: number, options?: WaitOptions): Promise<number> {
     checkWait(options);
     return this.#groups().readIndex(group, options);
@@ -349,7 +298,7 @@ export class ClusterNode implements AsyncDisposable {
     return this.#groups().stateMachine(group);
   }
 
-  /** Tells of what happens in groups, until the returned function is called; also of groups that are opened later. */
+  /** Reports the events of all groups, also of those opened later, until the returned function is called. */
   observe(observer: GroupObserver): () => void {
     return this.#life.observers.add(observer);
   }
@@ -364,7 +313,7 @@ export class ClusterNode implements AsyncDisposable {
   }
 
   /**
-   * Says how to measure this node's memory, so that it gets no more replicas than fit. `reportQuota` then also asks
+   * Sets the function that measures this node's memory, so that it gets no more replicas than fit. `reportQuota` then also asks
    * for replicas to be moved away when memory runs short.
    */
   measureMemory(measure: () => NodeMemory): void {
@@ -376,10 +325,10 @@ export class ClusterNode implements AsyncDisposable {
     return this.#life.member?.control.fullMembers.voterOf(group);
   }
 
-  // The cluster
+  // Admin operations
 
   /** Commands of group 0. */
-  get metadata(): MetadataFace {
+  get metadata(): MetadataApi {
     return {
       propose: async (command, options) => {
         checkProposal(command, options);
@@ -396,7 +345,7 @@ export class ClusterNode implements AsyncDisposable {
     return this.#life.requireMember().admin.members;
   }
 
-  /** Hands the leadership of a group to one of its voters, once that has caught up; resolves when it leads. */
+  /** Transfers the leadership of a group to a voter, once that has caught up. Resolves when the voter leads. */
   async transfer(group: number, to: number, options: WaitOptions = {}): Promise<void> {
     check('group', group, WHOLE);
     check('to', to, WHOLE);
@@ -405,17 +354,15 @@ export class ClusterNode implements AsyncDisposable {
   }
 
   /**
-   * Looks now at where replicas are and how busy the nodes are, and moves some; resolves once the moves are decided.
-   * Group 0's leader does it, wherever that is. Rejects with IncompatibleVersion below cluster level 2, NotReady or
-   * NotLeader.
+   * Runs a sweep of the rebalancer now, on group 0's leader. Resolves once the moves are decided. Rejects with NotReady,
+   * NotLeader, or IncompatibleVersion below cluster level 2.
    */
   async rebalance(options: SweepOptions & WaitOptions = {}): Promise<SweepReport> {
     checkChange('rebalance', options, { dryRun: FLAG });
     const { dryRun = false, ...wait } = options;
     const [report] = await this.#life.requireMember().control.rebalancer.ask(dryRun ? 'dry-run' : 'sweep', wait);
     if (report !== undefined) return report;
-    const from = 'the leader of group 0';
-    throw new FlotillaError('UnexpectedResponse', { message: `${from} answered without a report`, details: { from } });
+    throw unexpectedResponse('the leader of group 0', 'the leader of group 0 answered without a report');
   }
 
   /**
@@ -459,10 +406,7 @@ export class ClusterNode implements AsyncDisposable {
     return this.#life.requireMember().admin.repairs.repair(options);
   }
 
-  /**
-   * What the last sweeps of the rebalancer did, oldest first, as group 0's leader remembers them. Rejects as
-   * `rebalance` does.
-   */
+  /** The last sweeps of the rebalancer that group 0's leader remembers, oldest first. Rejects as `rebalance` does. */
   async rebalanceLog(wait: WaitOptions = {}): Promise<readonly SweepReport[]> {
     return this.#life.requireMember().control.rebalancer.ask('log', wait);
   }
@@ -476,10 +420,7 @@ export class ClusterNode implements AsyncDisposable {
     return (await member?.control.handOver(timeoutMs)) ?? { handedOver: [], kept: [] };
   }
 
-  /**
-   * Hands over client connections in the turn in which they were accepted, not yet attached. Without it they are
-   * refused.
-   */
+  /** Passes each client connection, unattached, to `accept` in the turn of its arrival. Otherwise it is refused. */
   serveClients(accept: (connection: Connection) => void): void {
     this.#life.serveClients(accept);
   }
@@ -488,48 +429,20 @@ export class ClusterNode implements AsyncDisposable {
 
   /** The status of this node. Works without a leader. */
   status(): NodeStatus {
-    return nodeStatusOf({
-      id: this.#life.nodeId,
-      name: this.#life.config.nodeName ?? '',
-      incarnation: this.#life.incarnation,
-      clusterId: this.#life.clusterId,
-      addresses: this.#life.addresses,
-      labels: this.#life.config.label,
-      lifecycle: this.#life.lifecycle.state,
-      storageProblem: this.#storageProblem(),
-      epoch: this.#life.epoch.current(),
-      hostEpoch: this.#life.hostEpoch,
-      metadata: this.#life.view.state,
-      groups: this.groupStatuses(),
-      loads: this.groupLoads(),
-      leaderOf: (group) => this.#life.member?.servingLeader(group),
-      links: this.#life.links.report(),
-      isAlive: (node) => this.#life.member?.peers.isAlive(node) ?? false,
-      isFull: (node) => this.#life.member?.control.fullMembers.has(node) ?? false,
-      levelHeldBackBy: this.#life.member?.levelHeldBackBy() ?? [],
-    });
+    return nodeStatusOf(this.#life);
   }
 
   /** Named checks; the node is ready to serve when all are ok. */
   readiness(): readonly ReadinessCheck[] {
-    return readinessChecks({
-      lifecycle: this.#life.lifecycle.state,
-      failure: this.#storageProblem(),
-      metadataIndex: this.#life.view.state.index,
-      groups: this.groupStatuses(),
-      leaderOf: (group) => this.#life.member?.servingLeader(group),
-    });
+    return readinessChecks(this.#life);
   }
 
-  /** Numbers by name, read when iterated. */
+  /** The node's metrics. Their values are read during iteration. */
   get metrics(): MetricsRegistry {
     return this.#metrics;
   }
 
-  /**
-   * Stops loops, links and listeners, then closes engines, catalog and transports. What waits fails with Shutdown.
-   * Idempotent.
-   */
+  /** Stops the node, and closes its storage and transports. Pending calls fail with Shutdown. Idempotent. */
   stop(): Promise<void> {
     return this.#life.stop();
   }
@@ -538,36 +451,11 @@ export class ClusterNode implements AsyncDisposable {
     return this.stop();
   }
 
-  #storageProblem(): string | undefined {
-    const data = this.#life.member?.data;
-    const hangs = this.isDiskStuck ? 'the disk does not complete a write' : undefined;
-    return (data?.failure ?? data?.noRoom)?.message ?? hangs;
-  }
-
   #groups(): HostedGroups {
     return this.#life.requireMember().data.groups;
   }
 }
 
-function checkIdentity({ nodeId, forceBootstrap, seeds }: CheckedClusterConfig, record: NodeRecord): void {
-  if (nodeId !== undefined && record.nodeId !== 0 && nodeId !== record.nodeId) {
-    const reason = `is ${nodeId}, and the data folder belongs to node ${record.nodeId}`;
-    throw new FlotillaError('InvalidConfig', { message: `nodeId ${reason}`, details: { key: 'nodeId', reason } });
-  }
-  if (record.clusterId === undefined && record.groups.length > 0) {
-    const reason = 'the folder belongs to a RaftNode or MultiRaft, whose groups a ClusterNode would delete';
-    throw new FlotillaError('InvalidConfig', { message: `storage: ${reason}`, details: { key: 'storage', reason } });
-  }
-  if (forceBootstrap && seeds.length === 0 && record.clusterId === undefined) {
-    const reason = 'needs the own address among the seeds';
-    throw new FlotillaError('InvalidConfig', {
-      message: `forceBootstrap ${reason}`,
-      details: { key: 'forceBootstrap', reason },
-    });
-  }
-}
-
 function notForMetadata(): FlotillaError {
-  const reason = 'group 0 takes commands through metadata.propose only';
-  return new FlotillaError('InvalidArgument', { message: reason, details: { argument: 'group', reason } });
+  return invalidArgument('group', 'group 0 takes commands through metadata.propose only');
 }

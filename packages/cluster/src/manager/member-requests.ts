@@ -42,7 +42,7 @@ export const LEADER_ANNOUNCEMENT: RequestKind<readonly LeaderAnnouncement[], und
   answer: nothing,
 };
 
-/** One change of one group's members, sent to its leader by group 0's. */
+/** One change of a group's members. The leader of group 0 sends it to the group's leader. */
 export interface MembershipCommand {
   readonly group: number;
   readonly incarnation: number;
@@ -50,7 +50,7 @@ export interface MembershipCommand {
   readonly node: number;
 }
 
-/** What a group's members are once a change was applied. */
+/** A group's members after a change was applied. */
 export interface MembershipAnswer {
   readonly confIndex: number;
   readonly voters: readonly number[];
@@ -72,13 +72,13 @@ export const CHANGE_MEMBERSHIP: RequestKind<MembershipCommand, MembershipAnswer>
   answer: struct({ confIndex: varint, voters: IDS, learners: IDS }),
 };
 
-/** A replica to be opened on a running node, empty, before the group's leader is asked to take it in. */
+/** An empty replica that a node must open before the group's leader adds it. */
 export interface OpenReplica {
   readonly group: number;
   readonly incarnation: number;
   readonly voters: readonly number[];
   readonly learners: readonly number[];
-  /** Group 0's index of what the sender knows: the replica is not dropped by anything older. */
+  /** The index of the sender's metadata. Older metadata cannot drop the replica. */
   readonly metadataIndex: number;
 }
 
@@ -92,13 +92,12 @@ export const OPEN_REPLICA: RequestKind<OpenReplica, undefined> = {
   answer: nothing,
 };
 
-/** A leadership to be handed over. */
 export interface TransferCommand {
   readonly group: number;
   readonly to: number;
 }
 
-/** Hands over leadership, through the group's present leader; answered once another leads. */
+/** Asks a group's leader to transfer its leadership; answered once another node leads. */
 export const TRANSFER: RequestKind<TransferCommand, undefined> = {
   id: RequestId.Transfer,
   name: 'transfer of leadership',
@@ -126,7 +125,7 @@ export type MemberCommand =
   | { readonly kind: 'add'; readonly node: number }
   | { readonly kind: 'remove'; readonly node: number }
   | { readonly kind: 'replace'; readonly node: number; readonly replacement: number }
-  /** Calls off the removal of a node that is still being emptied. Needs cluster level 2. */
+  /** Cancels the removal of a node that is still draining. Needs cluster level 2. */
   | { readonly kind: 'keep'; readonly node: number }
   | {
       readonly kind: 'pin';
@@ -149,10 +148,7 @@ const NODE = convert(
   ({ node }) => ({ node, replacement: 0 }),
 );
 
-/**
- * Adds, removes or replaces a node, or changes its keys on record; answered once group 0 has decided, not once it is
- * done.
- */
+/** Adds, removes or replaces a node, or changes its pins. Answered once group 0 has decided, before replicas move. */
 export const MEMBER_COMMAND: LeaderRequest<MemberCommand, MemberDecision> = {
   id: RequestId.MemberCommand,
   name: 'change of the nodes',

@@ -28,3 +28,19 @@ export const LIFECYCLE_PHASES: readonly LifecyclePhase[] = [
   'failed',
   'stopping',
 ];
+
+/** The detail of a phase as text: what the node waits for, its attempt, the number of nodes, or why it failed. */
+export function lifecycleDetail(state: LifecycleState): string {
+  switch (state.phase) {
+    case 'bootstrapping':
+      return state.waitingFor ?? '';
+    case 'joining':
+      return `attempt ${state.attempt}${state.waitingFor === undefined ? '' : `: ${state.waitingFor}`}`;
+    case 'ready':
+      return `${state.nodes} nodes`;
+    case 'failed':
+      return state.reason;
+    default:
+      return '';
+  }
+}

@@ -7,6 +7,7 @@ import type { RebalancerEvent } from '../rebalancer/rebalancer-event.js';
 import type { EpochEvent } from '../metadata/epoch-event.js';
 import type { RepairEvent } from '../repair/group-rebuilder.js';
 import type { SplitEvent } from '../split/split-event.js';
+import type { MetricSample } from './metrics-registry.js';
 
 /** What happens to the groups of this node. */
 export type GroupEvent =
@@ -56,3 +57,16 @@ export type ClusterEventName = ClusterEvent['name'];
 
 /** Takes events. Called in the turn in which they happen; must not throw and must not block. */
 export type ClusterEventListener = (event: ClusterEvent) => void;
+
+/** Counts events by name; the names are a closed set. */
+export class EventCounts {
+  readonly #counts = new Map<ClusterEventName, number>();
+
+  count(event: ClusterEvent): void {
+    this.#counts.set(event.name, (this.#counts.get(event.name) ?? 0) + 1);
+  }
+
+  samples(): MetricSample[] {
+    return [...this.#counts].map(([event, value]) => ({ labels: { event }, value }));
+  }
+}

@@ -1,47 +1,10 @@
-import type { LogEngineStats } from '@flotilla/storage';
-import type { GroupStatus, PeerProgress, RoleName } from '../../host/group/group-status.js';
-import { LIFECYCLE_PHASES, type LifecycleState } from '../lifecycle/lifecycle-state.js';
+import type { GroupStatus, RoleName } from '../../host/group/group-status.js';
+import { LIFECYCLE_PHASES } from '../lifecycle/lifecycle-state.js';
 import { oneHot } from '../lifecycle/lifecycle.js';
-import type { LinkReport } from '../../host/peers/peer-link.js';
 import { LOOP_ERROR_KINDS, type LoopMetrics } from '../../host/raft-loop/loop-metrics.js';
-import type { RebalancerMetrics } from '../rebalancer/sweeper.js';
-import type { ClusterEvent, ClusterEventName } from './cluster-event.js';
+import type { NodeLife } from '../node-lifecycle.js';
 import { histogramSamples } from './histogram-samples.js';
 import type { MetricSample, MetricsRegistry } from './metrics-registry.js';
-
-/** Where the numbers come from; asked at each scrape. */
-export interface MetricSources {
-  readonly lifecycle: () => LifecycleState;
-  readonly epoch: () => number;
-  readonly groups: () => readonly GroupStatus[];
-  /** The leader of a group, if it can serve. */
-  readonly leaderOf: (group: number) => number | undefined;
-  /** Groups of the cluster, held here or not, with too few reachable voters. */
-  readonly groupsWithoutQuorum: () => readonly number[];
-  readonly links: () => readonly LinkReport[];
-  /** Undefined before the node belongs to a cluster. */
-  readonly loop: () => Readonly<LoopMetrics> | undefined;
-  /** Undefined before the node belongs to a cluster. */
-  readonly log: () => LogEngineStats | undefined;
-  /** How far each peer of a group is; undefined where this node does not lead it. */
-  readonly progress: (group: number) => ReadonlyMap<number, PeerProgress> | undefined;
-  /** Undefined before the node belongs to a cluster. */
-  readonly rebalancer: () => Readonly<RebalancerMetrics> | undefined;
-  readonly events: EventCounts;
-}
-
-/** Counts events by name; the names are a closed set. */
-export class EventCounts {
-  readonly #counts = new Map<ClusterEventName, number>();
-
-  count(event: ClusterEvent): void {
-    this.#counts.set(event.name, (this.#counts.get(event.name) ?? 0) + 1);
-  }
-
-  samples(): MetricSample[] {
-    return [...this.#counts].map(([event, value]) => ({ labels: { event }, value }));
-  }
-}
 
 /** A node has one loop and one log. The label remains for existing queries. */
 const LOOP_LABELS = { worker: '0' };
@@ -69,36 +32,35 @@ const LOOP_COUNTERS = [
 ] as const;
 
 /** Registers all numbers of a node. Labels are bounded: groups held here, peers, and closed sets of words. */
-export function registerClusterMetrics(registry: MetricsRegistry, sources: MetricSources): void {
-  registerLoop(registry, sources);
-  registerGroups(registry, sources);
-  registerRebalancer(registry, sources);
+export function registerClusterMetrics(registry: MetricsRegistry, node: NodeLife): void {
+  registerLoop(registry, node);
+  registerGroups(registry, node);
+  registerRebalancer(registry, node);
   registry.register('gauge', 'flotilla_node_lifecycle', 'The phase of the node: 1 for the present one.', () =>
-    LIFECYCLE_PHASES.map((phase) => ({ labels: { phase }, value: oneHot(sources.lifecycle(), phase) })),
+    LIFECYCLE_PHASES.map((phase) => ({ labels: { phase }, value: oneHot(node.lifecycle.state, phase) })),
   );
-  registry.single(
-    'gauge',
-    'flotilla_cluster_epoch',
-    'Acquisitions of group 0 leadership, as far as is known.',
-    sources.epoch,
+  registry.single('gauge', 'flotilla_cluster_epoch', 'Acquisitions of group 0 leadership, as far as is known.', () =>
+    node.epoch.current(),
   );
   registry.register('gauge', 'flotilla_peer_connected', 'Whether there is a usable connection to the node.', () =>
-    sources.links().map(({ node, connected }) => ({ labels: { peer: String(node) }, value: connected ? 1 : 0 })),
+    node.links
+      .report()
+      .map(({ node: peer, connected }) => ({ labels: { peer: String(peer) }, value: connected ? 1 : 0 })),
   );
   registry.register(
     'gauge',
     'flotilla_peer_lag_entries',
     'Committed entries that the node does not have yet, in that group led here in which it trails most.',
-    () => peerLag(sources),
+    () => peerLag(node),
   );
-  registry.register('counter', 'flotilla_events_total', 'Events by name.', () => sources.events.samples());
+  registry.register('counter', 'flotilla_events_total', 'Events by name.', () => node.events.samples());
 }
 
-function registerLoop(registry: MetricsRegistry, { loop, log }: MetricSources): void {
+function registerLoop(registry: MetricsRegistry, node: NodeLife): void {
   const samples =
     (read: (metrics: Readonly<LoopMetrics>) => MetricSample[]): (() => MetricSample[]) =>
     () => {
-      const metrics = loop();
+      const metrics = node.member?.data.metrics;
       return metrics === undefined ? [] : read(metrics);
     };
   const single = (read: (metrics: Readonly<LoopMetrics>) => number): (() => MetricSample[]) =>
@@ -129,7 +91,7 @@ function registerLoop(registry: MetricsRegistry, { loop, log }: MetricSources): 
     samples(({ logWrites }) => histogramSamples(logWrites, LOOP_LABELS)),
   );
   registry.register('gauge', 'flotilla_log_bytes', 'Disk space of the log, spare files included.', () => {
-    const stats = log();
+    const stats = node.member?.data.logStats;
     return stats === undefined ? [] : [{ labels: LOOP_LABELS, value: stats.diskBytes }];
   });
   registry.register(
@@ -156,18 +118,18 @@ const REBALANCER = [
   ],
 ] as const;
 
-function registerRebalancer(registry: MetricsRegistry, { rebalancer }: MetricSources): void {
+function registerRebalancer(registry: MetricsRegistry, node: NodeLife): void {
   for (const [type, field, name, help] of REBALANCER) {
-    registry.single(type, name, help, () => rebalancer()?.[field] ?? 0);
+    registry.single(type, name, help, () => node.member?.control.rebalancer.metrics[field] ?? 0);
   }
 }
 
 /** One series for each other node, however many groups there are. */
-function peerLag({ groups, links, progress }: MetricSources): MetricSample[] {
-  const lag = new Map(links().map(({ node }) => [node, 0]));
-  for (const { group, commitIndex, role } of groups()) {
+function peerLag(node: NodeLife): MetricSample[] {
+  const lag = new Map(node.links.report().map((link) => [link.node, 0]));
+  for (const { group, commitIndex, role } of node.member?.data.groups.statuses() ?? []) {
     if (role !== 'leader') continue;
-    for (const [peer, { match }] of progress(group) ?? []) {
+    for (const [peer, { match }] of node.requireMember().data.groups.progress(group) ?? []) {
       const known = lag.get(peer);
       if (known !== undefined) lag.set(peer, Math.max(known, commitIndex - match));
     }
@@ -175,7 +137,10 @@ function peerLag({ groups, links, progress }: MetricSources): MetricSample[] {
   return [...lag].map(([peer, value]) => ({ labels: { peer: String(peer) }, value }));
 }
 
-function registerGroups(registry: MetricsRegistry, { groups, leaderOf, groupsWithoutQuorum }: MetricSources): void {
+function registerGroups(registry: MetricsRegistry, node: NodeLife): void {
+  const groups = (): readonly GroupStatus[] => node.member?.data.groups.statuses() ?? [];
+  const groupsWithoutQuorum = (): number[] =>
+    [...node.view.state.routing.groups.keys()].filter((group) => node.member?.hasQuorum(group) === false);
   const perGroup = (read: (status: GroupStatus) => number) => (): MetricSample[] =>
     groups().map((status) => ({ labels: { group: String(status.group) }, value: read(status) }));
   registry.register('gauge', 'flotilla_groups', 'Groups held here, by role.', () =>
@@ -213,7 +178,7 @@ function registerGroups(registry: MetricsRegistry, { groups, leaderOf, groupsWit
     () =>
       [...new Set([...groups().map(({ group }) => group), ...groupsWithoutQuorum()])].map((group) => ({
         labels: { group: String(group) },
-        value: leaderOf(group) === undefined ? 0 : 1,
+        value: node.member?.servingLeader(group) === undefined ? 0 : 1,
       })),
   );
   registry.register(

@@ -1,77 +1,48 @@
 import { vshardCounts } from '@flotilla/routing';
 import type { OtherGroupReport } from '@flotilla/wire';
-import type { GroupLoad, GroupStatus } from '../../host/group/group-status.js';
-import type { LifecycleState } from '../lifecycle/lifecycle-state.js';
-import type { LinkReport } from '../../host/peers/peer-link.js';
-import type { MetadataState } from '../metadata/metadata-state.js';
+import type { GroupStatus } from '../../host/group/group-status.js';
+import { lifecycleDetail } from '../lifecycle/lifecycle-state.js';
+import type { NodeLife } from '../node-lifecycle.js';
 import { moveReports } from './move-reports.js';
 import type { GroupReport, NodeStatus, PeerReport } from './node-status.js';
 
-export interface NodeFacts {
-  readonly id: number;
-  readonly name: string;
-  readonly incarnation: string;
-  readonly clusterId: string | undefined;
-  readonly addresses: readonly string[];
-  readonly labels: readonly string[];
-  readonly lifecycle: LifecycleState;
-  readonly storageProblem: string | undefined;
-  readonly epoch: number;
-  readonly hostEpoch: number;
-  readonly metadata: MetadataState;
-  readonly groups: readonly GroupStatus[];
-  readonly loads: readonly GroupLoad[];
-  readonly leaderOf: (group: number) => number | undefined;
-  readonly links: readonly LinkReport[];
-  readonly isAlive: (node: number) => boolean;
-  readonly isFull: (node: number) => boolean;
-  readonly levelHeldBackBy: readonly number[];
-}
-
 /** The status of a node as plain data. */
-export function nodeStatusOf(facts: NodeFacts): NodeStatus {
-  const { metadata, lifecycle } = facts;
-  const reads = new Map(facts.loads.map(({ group, readsTotal }) => [group, readsTotal]));
+export function nodeStatusOf(node: NodeLife): NodeStatus {
+  const { member, config } = node;
+  const [metadata, lifecycle] = [node.view.state, node.lifecycle.state];
+  const groups = member?.data.groups.statuses() ?? [];
+  const reads = new Map(member?.data.groups.loads().map(({ group, readsTotal }) => [group, readsTotal]));
   return {
-    id: facts.id,
-    name: facts.name,
-    incarnation: facts.incarnation,
-    clusterId: facts.clusterId ?? null,
-    addresses: facts.addresses,
-    labels: facts.labels,
+    id: node.nodeId,
+    name: config.nodeName ?? '',
+    incarnation: node.incarnation,
+    clusterId: node.clusterId ?? null,
+    addresses: node.addresses,
+    labels: config.label,
     lifecycle: lifecycle.phase,
     lifecycleDetail: lifecycleDetail(lifecycle),
-    storageProblem: facts.storageProblem ?? null,
-    epoch: facts.epoch,
-    hostEpoch: facts.hostEpoch,
+    storageProblem: storageProblemOf(node) ?? null,
+    epoch: node.epoch.current(),
+    hostEpoch: node.hostEpoch,
     metadataIndex: metadata.index,
     topologyVersion: metadata.topology.version,
     routingVersion: metadata.routing.version,
     replicationFactor: metadata.replicationFactor,
     clusterLevel: metadata.level,
-    levelHeldBackBy: facts.levelHeldBackBy,
-    groups: facts.groups.map((status) => ({ ...groupReport(status), readsTotal: reads.get(status.group) ?? 0 })),
-    peers: peerReports(facts),
-    otherGroups: otherGroupReports(facts),
+    levelHeldBackBy: member?.levelHeldBackBy() ?? [],
+    groups: groups.map((status) => ({ ...groupReport(status), readsTotal: reads.get(status.group) ?? 0 })),
+    peers: peerReports(node),
+    otherGroups: otherGroupReports(node, groups),
     moves: moveReports(metadata),
     splits: metadata.splits.map(({ parent, child }) => ({ group: parent, child })),
   };
 }
 
-/** What belongs to a phase, as text: what is waited for, attempt, number of nodes, or reason; else empty. */
-export function lifecycleDetail(state: LifecycleState): string {
-  switch (state.phase) {
-    case 'bootstrapping':
-      return state.waitingFor ?? '';
-    case 'joining':
-      return `attempt ${state.attempt}${state.waitingFor === undefined ? '' : `: ${state.waitingFor}`}`;
-    case 'ready':
-      return `${state.nodes} nodes`;
-    case 'failed':
-      return state.reason;
-    default:
-      return '';
-  }
+/** Why the loop stopped or the disk takes no more data; undefined while both work. */
+export function storageProblemOf({ member }: NodeLife): string | undefined {
+  const data = member?.data;
+  const hangs = data?.isSilent === true ? 'the disk does not complete a write' : undefined;
+  return (data?.failure ?? data?.noRoom)?.message ?? hangs;
 }
 
 function groupReport(status: GroupStatus): GroupReport {
@@ -94,34 +65,36 @@ function groupReport(status: GroupStatus): GroupReport {
   };
 }
 
-function otherGroupReports({ metadata: { routing }, groups, leaderOf }: NodeFacts): OtherGroupReport[] {
+function otherGroupReports({ view, member }: NodeLife, groups: readonly GroupStatus[]): OtherGroupReport[] {
+  const { routing } = view.state;
   const held = new Set(groups.map(({ group }) => group));
   const counts = vshardCounts(routing);
   return [...routing.groups.values()]
     .filter(({ group }) => !held.has(group))
     .map(({ group, voters, learners }) => ({
       group,
-      leader: leaderOf(group) ?? 0,
+      leader: member?.servingLeader(group) ?? 0,
       voters,
       learners,
       vshardCount: counts.get(group) ?? 0,
     }));
 }
 
-function peerReports({ id, metadata, links, isAlive, isFull }: NodeFacts): PeerReport[] {
-  const byNode = new Map(links.map((link) => [link.node, link]));
-  return [...metadata.topology.nodes.values()]
-    .filter((node) => node.id !== id)
+function peerReports({ nodeId, view, links, member }: NodeLife): PeerReport[] {
+  const byNode = new Map(links.report().map((link) => [link.node, link]));
+  return [...view.state.topology.nodes.values()]
+    .filter((node) => node.id !== nodeId)
     .map((node) => {
       const link = byNode.get(node.id);
+      const alive = member?.peers.isAlive(node.id) ?? false;
       return {
         id: node.id,
         name: node.name ?? '',
         addresses: node.addresses,
         state: node.state,
         connected: link?.connected ?? false,
-        alive: isAlive(node.id),
-        quotaExceeded: isAlive(node.id) && isFull(node.id),
+        alive,
+        quotaExceeded: alive && member?.control.fullMembers.has(node.id) === true,
         address: link?.address ?? null,
         error: link?.error ?? null,
       };

@@ -1,24 +1,17 @@
 import type { GroupStatus } from '../../host/group/group-status.js';
-import type { LifecycleState } from '../lifecycle/lifecycle-state.js';
-import { lifecycleDetail } from './node-report.js';
+import { lifecycleDetail } from '../lifecycle/lifecycle-state.js';
+import type { NodeLife } from '../node-lifecycle.js';
+import { storageProblemOf } from './node-report.js';
 import type { ReadinessCheck } from './node-status.js';
 
-export interface ReadinessFacts {
-  readonly lifecycle: LifecycleState;
-  /** Why the loop stopped, or why the disk accepts no more data; undefined while both work. */
-  readonly failure: string | undefined;
-  /** Group 0's index of what is known of the cluster; 0: nothing. */
-  readonly metadataIndex: number;
-  readonly groups: readonly GroupStatus[];
-  /** The leader of a group, if it can serve. */
-  readonly leaderOf: (group: number) => number | undefined;
-}
-
 /** Named checks; a node is ready to serve when all are ok. */
-export function readinessChecks(facts: ReadinessFacts): ReadinessCheck[] {
-  const { lifecycle, failure, metadataIndex, groups, leaderOf } = facts;
+export function readinessChecks(node: NodeLife): ReadinessCheck[] {
+  const lifecycle = node.lifecycle.state;
+  const failure = storageProblemOf(node);
+  const metadataIndex = node.view.state.index;
+  const groups = node.member?.data.groups.statuses() ?? [];
   const stopped = groups.filter((status) => status.stopped !== undefined);
-  const leaderless = groups.filter(({ group }) => leaderOf(group) === undefined);
+  const leaderless = groups.filter(({ group }) => node.member?.servingLeader(group) === undefined);
   return [
     {
       name: 'lifecycle',

@@ -1,0 +1,48 @@
+import { check, FUNCTION, LIST, record } from '@flotilla/errors';
+import { invalidConfig } from '@flotilla/errors/internal';
+import { canonicalAddress } from '@flotilla/routing';
+import { finishStaged } from './bootstrap/finish-staged.js';
+import { NodeCatalog, type NodeRecord } from './bootstrap/node-catalog.js';
+import { checkClusterConfig, type CheckedClusterConfig } from './cluster-config.js';
+import { type ClusterNodeOptions, nodeParts } from './cluster-node-options.js';
+import { NodeLife } from './node-lifecycle.js';
+
+/** Validates the options against the data folder, and opens the node. A failed start closes what it was given. */
+export async function startNode(options: ClusterNodeOptions): Promise<NodeLife> {
+  record('options', options);
+  const parts = nodeParts(options);
+  let life: NodeLife | undefined;
+  try {
+    check('transports', options.transports, LIST);
+    check('stateMachine', options.stateMachine, FUNCTION);
+    const config = checkClusterConfig(options.config, canonicalAddress);
+    const catalog = new NodeCatalog(parts.catalog);
+    const stored = await finishStaged(catalog, parts.snapshots, await catalog.load());
+    checkIdentity(config, stored);
+    life = new NodeLife(parts, config, catalog, stored);
+    await life.open();
+  } catch (error) {
+    // Report the start error, not errors of the cleanup.
+    await Promise.allSettled([life === undefined ? parts.close() : life.stop()]);
+    throw error;
+  }
+  void life.run();
+  return life;
+}
+
+function checkIdentity({ nodeId, forceBootstrap, seeds }: CheckedClusterConfig, stored: NodeRecord): void {
+  if (nodeId !== undefined && stored.nodeId !== 0 && nodeId !== stored.nodeId) {
+    const reason = `is ${nodeId}, and the data folder belongs to node ${stored.nodeId}`;
+    throw invalidConfig('nodeId', reason, { message: `nodeId ${reason}` });
+  }
+  if (stored.clusterId === undefined && stored.groups.length > 0) {
+    throw invalidConfig(
+      'storage',
+      'the folder belongs to a RaftNode or MultiRaft, whose groups a ClusterNode would delete',
+    );
+  }
+  if (forceBootstrap && seeds.length === 0 && stored.clusterId === undefined) {
+    const reason = 'needs the own address among the seeds';
+    throw invalidConfig('forceBootstrap', reason, { message: `forceBootstrap ${reason}` });
+  }
+}

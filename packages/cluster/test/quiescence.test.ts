@@ -145,7 +145,7 @@ describe('idle groups', () => {
     const world = await idle([1]);
     world.network.faults.delay = () => 5;
     const leader = world.node(1).groups.set.get(1)!;
-    leader.startClock();
+    leader.unquiesce();
     const followersStand = (): boolean => [2, 3].every((id) => world.node(id).groups.status(1).quiescent);
     await world.until(() => !followersStand());
     await world.until(() => followersStand() && !leader.raw.quiesced);
@@ -183,11 +183,11 @@ describe('idle groups', () => {
     const group = world.node(2).groups.set.get(1)!;
     await world.until(() => group.raw.quiesced);
     await world.until(() => world.node(1).groups.status(1).quiescent);
-    group.startClock();
+    group.unquiesce();
     const { term, commit } = group.raw;
     group.step(createMessage({ type: MessageType.Heartbeat, to: 2, from: 1, term, commit, reject: true }));
     expect(group.raw.quiesced).toBe(true);
-    group.hostDead(1);
+    group.hostChanged(1, 'dead');
     expect([group.raw.quiesced, group.raw.leader]).toEqual([false, 0]);
   });
 
@@ -253,7 +253,7 @@ describe('when the leader’s host is reported dead', () => {
     const { term } = world.node(1).groups.status(1);
     for (let at = 0; at < 20; at++) {
       world.node(2).groups.hostDead(1);
-      world.node(1).groups.set.get(1)!.startClock();
+      world.node(1).groups.set.get(1)!.unquiesce();
       await world.virtual.advance(5_000);
     }
     expect(world.node(1).groups.status(1)).toMatchObject({ role: 'leader', term });

@@ -87,7 +87,7 @@ export function groupNotFound(group: number): FlotillaError<'GroupNotFound'> {
 }
 
 /** The node stops; what was asked of it never reached a log. */
-export function shutdown(what: string): FlotillaError<'Shutdown'> {
+export function shutdownBeforeAppend(what: string): FlotillaError<'Shutdown'> {
   return new FlotillaError('Shutdown', {
     message: `the node stops; ${what} was aborted before it reached a log`,
     details: {},

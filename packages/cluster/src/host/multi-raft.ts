@@ -1,31 +1,24 @@
 import { check, FlotillaError, FUNCTION, LIST, record } from '@flotilla/errors';
 import type { Runtime } from '@flotilla/runtime';
-import { systemRuntime } from '@flotilla/runtime/system';
 import type { NodeStorage } from '@flotilla/storage';
 import type { Transport } from '@flotilla/transport';
-import { closeAll } from './async/waits.js';
 import { argumentError } from './errors.js';
 import type { ConfChanged, WaitOptions } from './group-set/hosted-groups.js';
 import type { Proposed } from './group/completion-sink.js';
-import type { GroupObserver, GroupTraceSink } from './group/group-observer.js';
-import type { GroupLimits, GroupRules, GroupTiming } from './group/group-options.js';
 import type { GroupStatus, PeerProgress } from './group/group-status.js';
 import { LogGuard } from './log/log-guard.js';
 import { checkProposal, checkWait, TIMED } from './options/argument-checks.js';
-import type { SnapshotOptions } from './snapshot/snapshot-options.js';
 import type { ProposeOptions } from './standalone/leader-waits.js';
 import { confChangeOf, type MemberChange } from './standalone/member-change.js';
 import { checkNodeId, hashed, ownAddress } from './standalone/members.js';
 import type { ReplicaList } from './standalone/replica-list.js';
 import { claimFolder } from './standalone/standalone-catalog.js';
-import { StandaloneHost } from './standalone/standalone-node.js';
-import { checkStandaloneOptions } from './standalone/standalone-options.js';
+import { type NodeSetup, StandaloneNode } from './standalone/standalone-node.js';
+import type { StandaloneOptions } from './standalone/standalone-options.js';
 import type { StateMachine } from './state-machine.js';
 
 /** Options for a MultiRaft. `stop` closes `storage` and `transports`. */
-export interface MultiRaftOptions {
-  /** This node: a key of `members`. */
-  readonly id: number;
+export interface MultiRaftOptions extends StandaloneOptions {
   /** All nodes that share groups with this one, itself included, with the URLs at which they listen. `setMembers` replaces the list. */
   readonly members: ReadonlyMap<number, string>;
   /** Log, snapshots and catalog of this node alone. Closed by `stop`. */
@@ -36,24 +29,17 @@ export interface MultiRaftOptions {
   readonly stateMachine: (group: number) => StateMachine;
   /** The group that holds a vShard, for `proposeToVshard`; undefined: none does. */
   readonly groupOfVshard?: (vshard: number) => number | undefined;
-  /** Clock, timers and randomness (default: those of the machine). */
-  readonly runtime?: Runtime;
   /** 32 lower-case hexadecimal digits, the same on all nodes: nodes of another cluster are refused. */
   readonly clusterId?: string;
-  /** Length of a tick (default 50 ms); elections and heartbeats are counted in ticks. */
-  readonly tickMs?: number;
-  readonly timing?: Partial<GroupTiming>;
-  readonly rules?: Partial<GroupRules>;
-  readonly limits?: Partial<GroupLimits>;
-  readonly snapshotting?: Partial<SnapshotOptions>;
-  readonly observer?: GroupObserver;
-  /** Receives all trace events of the cores, for tests and tools. */
-  readonly trace?: GroupTraceSink;
   /**
    * The node stopped by itself: its disk failed. A single group that stops goes to `observer.groupStopped`. Default of
    * both: the error goes to the console.
    */
   readonly onFailed?: (error: FlotillaError) => void;
+}
+
+interface MultiRaftSetup extends NodeSetup {
+  readonly replicas: ReplicaList;
 }
 
 /** Status of a group on this node. */
@@ -66,73 +52,46 @@ export type MultiRaftStatus = Omit<GroupStatus, 'vshardCount' | 'incarnation'>;
  * The catalog remembers the groups of this node: `start` reopens them. A node whose disk was lost must not come back under its id: it may have
  * voted. (A ClusterNode finds that out by itself.)
  */
-export class MultiRaft implements AsyncDisposable {
-  readonly id: number;
+export class MultiRaft extends StandaloneNode<MultiRaftSetup> {
   readonly #options: MultiRaftOptions;
   readonly #members: Map<number, string>;
-  #running: { readonly host: StandaloneHost; readonly replicas: ReplicaList } | undefined;
-  #stopping: Promise<void> | undefined;
-  #isStarted = false;
 
   /** @throws InvalidArgument if `id` is not a member, or an id is not a positive safe integer; InvalidConfig for an unknown option or an impossible value */
   constructor(options: MultiRaftOptions) {
-    checkStandaloneOptions(options, ['groupOfVshard']);
-    ownAddress(options.id, options.members);
+    super(options, ['groupOfVshard']);
     record('storage', options.storage);
     check('transports', options.transports, LIST);
     check('stateMachine', options.stateMachine, FUNCTION);
-    this.id = options.id;
     this.#options = options;
     this.#members = new Map(options.members);
   }
 
-  /**
-   * Listens, reopens the groups that the catalog lists and connects to the other nodes. Resolves when the groups run, which is before their
-   * leaders are known.
-   *
-   * Rejects with AddressInUse, StorageCorrupt, StorageFailed, IncompatibleVersion or InvalidConfig.
-   */
-  async start(): Promise<void> {
-    if (this.#isStopped) throw stopped();
-    if (this.#isStarted) throw argumentError('start', 'a node starts once');
-    this.#isStarted = true;
-    try {
-      const { storage, clusterId, runtime = systemRuntime } = this.#options;
-      const { replicas } = await claimFolder(storage.catalog, { id: this.id, clusterId }, runtime);
-      const host = await this.#makeHost(replicas);
-      if (this.#isStopped) throw stopped();
-      this.#running = { host, replicas };
-      await host.start(replicas.all);
-    } catch (error) {
-      await this.stop();
-      throw error;
-    }
-  }
-
-  async #makeHost(replicas: ReplicaList): Promise<StandaloneHost> {
-    const { storage, runtime, clusterId, ...rest } = this.#options;
-    const log = await storage.log(0);
-    return new StandaloneHost({
-      ...rest,
-      sleeps: true,
-      members: this.#members,
-      runtime: runtime ?? systemRuntime,
+  protected override async openFolder(runtime: Runtime): Promise<MultiRaftSetup> {
+    const { storage, transports, stateMachine, clusterId } = this.#options;
+    const { replicas } = await claimFolder(storage.catalog, { id: this.id, clusterId }, runtime);
+    const specs = replicas.all;
+    return {
+      isSingleGroup: false,
       clusterId: clusterId ?? hashed('MultiRaft'),
-      // A fresh catalog beside a log with groups is not a MultiRaft's folder; otherwise a group that the catalog lacks was being removed.
-      log: new LogGuard(log, replicas.withLog, replicas.all.length === 0 ? [] : undefined),
+      members: this.#members,
+      transports,
+      // With an empty catalog, a log that holds groups is another node's. Otherwise an unlisted group was being removed.
+      log: new LogGuard(await storage.log(0), replicas.withLog, specs.length === 0 ? [] : undefined),
       snapshots: storage.snapshots,
+      stateMachine,
+      specs,
       replicas,
-    });
+    };
   }
 
   /** Replaces the list of nodes: connects to new ones and disconnects from those that are missing. @throws InvalidArgument if this node is missing */
   setMembers(members: ReadonlyMap<number, string>): void {
     const own = ownAddress(this.id, members);
     if (own !== this.#members.get(this.id)) throw argumentError('members', 'the own address is fixed at start');
-    const { host } = this.#parts();
+    const running = this.runningParts();
     this.#members.clear();
     for (const [id, address] of members) this.#members.set(id, address);
-    host.membersChanged();
+    this.linkMembers(running);
   }
 
   /**
@@ -146,8 +105,8 @@ export class MultiRaft implements AsyncDisposable {
     for (const voter of voters) checkNodeId('voters', voter);
     if (!voters.includes(this.id)) throw argumentError('voters', `must include this node, ${this.id}`);
     const founders = [...new Set(voters)].sort((a, b) => a - b);
-    const { host, replicas } = this.#parts();
-    await replicas.add(group, founders, () => host.groups.addGroup(group, founders));
+    const { groups, setup } = this.runningParts();
+    await setup.replicas.add(group, founders, () => groups.addGroup(group, founders));
   }
 
   /**
@@ -159,14 +118,14 @@ export class MultiRaft implements AsyncDisposable {
    */
   async joinGroup(group: number): Promise<void> {
     checkGroup(group);
-    const { host, replicas } = this.#parts();
-    await replicas.add(group, undefined, () => host.groups.addGroupAsLearner(group, [], [this.id]));
+    const { groups, setup } = this.runningParts();
+    await setup.replicas.add(group, undefined, () => groups.addGroupAsLearner(group, [], [this.id]));
   }
 
   /** Deletes this node's replica of a group with its data. Remove the node from the group first (`changeMembers`), or the quorum misses a member. */
   async removeGroup(group: number): Promise<void> {
-    const { host, replicas } = this.#parts();
-    await replicas.remove(group, () => host.groups.removeGroup(group));
+    const { groups, setup } = this.runningParts();
+    await setup.replicas.remove(group, () => groups.removeGroup(group));
   }
 
   /**
@@ -181,7 +140,7 @@ export class MultiRaft implements AsyncDisposable {
   ): Promise<ConfChanged> {
     check('changes', changes, LIST);
     checkWait(options);
-    return this.#parts().host.groups.proposeConfChange(group, confChangeOf(changes), options);
+    return this.runningParts().groups.proposeConfChange(group, confChangeOf(changes), options);
   }
 
   /**
@@ -192,7 +151,7 @@ export class MultiRaft implements AsyncDisposable {
    */
   async propose(group: number, command: Uint8Array, options: ProposeOptions = {}): Promise<Proposed> {
     checkProposal(command, options, TIMED);
-    return await this.#parts().host.propose(group, command, options);
+    return await this.runningParts().leader.propose(group, command, options);
   }
 
   /** Proposes a command to the group that holds a vShard, by `groupOfVshard`. Rejects with VShardNotMapped, or as `propose`. */
@@ -212,29 +171,33 @@ export class MultiRaft implements AsyncDisposable {
    */
   async read(group: number, options: ProposeOptions = {}): Promise<number> {
     checkWait(options, TIMED);
-    return this.#parts().host.read(group, options);
+    return this.runningParts().leader.read(group, options);
   }
 
   /** Resolves with the id of the group's leader once this node knows one. Rejects with GroupNotFound, GroupStopped, Aborted, Shutdown, or Timeout if `timeoutMs` is given. */
   async whenLeader(group: number, options: ProposeOptions = {}): Promise<number> {
     checkWait(options, TIMED);
-    return this.#parts().host.whenLeader(group, options);
+    return this.runningParts().leader.whenLeader(group, options);
   }
 
   /** Hands the leadership of a group, which this node must have, to another voter. Rejects with NotLeader, Timeout or InvalidArgument. */
   async transferLeadership(group: number, to: number, options: WaitOptions = {}): Promise<void> {
     checkWait(options);
-    await this.#parts().host.groups.transferLeadership(group, to, options);
+    await this.runningParts().groups.transferLeadership(group, to, options);
   }
 
   /** Groups held, ascending. */
   groupIds(): readonly number[] {
-    return this.#parts().host.groups.groupIds();
+    return this.runningParts().groups.groupIds();
   }
 
   /** State of one group on this node. @throws GroupNotFound, NotReady before `start`, Shutdown after `stop` */
   status(group: number): MultiRaftStatus {
-    const { vshardCount: _vshardCount, incarnation: _incarnation, ...status } = this.#parts().host.groups.status(group);
+    const {
+      vshardCount: _vshardCount,
+      incarnation: _incarnation,
+      ...status
+    } = this.runningParts().groups.status(group);
     return status;
   }
 
@@ -245,47 +208,11 @@ export class MultiRaft implements AsyncDisposable {
 
   /** How far each member of a led group is, by id; undefined if this node does not lead the group. */
   progress(group: number): ReadonlyMap<number, PeerProgress> | undefined {
-    return this.#parts().host.groups.progress(group);
-  }
-
-  /** Closes connections, fails what waits with Shutdown, waits for the write in flight, then closes `storage` and `transports`. Idempotent. */
-  stop(): Promise<void> {
-    this.#stopping ??= this.#stop();
-    return this.#stopping;
-  }
-
-  async #stop(): Promise<void> {
-    const { storage, transports } = this.#options;
-    try {
-      await this.#running?.host.stop();
-    } finally {
-      await closeAll([storage, ...transports]);
-    }
-  }
-
-  [Symbol.asyncDispose](): Promise<void> {
-    return this.stop();
-  }
-
-  get #isStopped(): boolean {
-    return this.#stopping !== undefined;
-  }
-
-  #parts(): { readonly host: StandaloneHost; readonly replicas: ReplicaList } {
-    if (this.#isStopped) throw stopped();
-    if (this.#running !== undefined) return this.#running;
-    throw new FlotillaError('NotReady', {
-      message: 'the node has not started: await start() first',
-      details: { reason: 'not started' },
-    });
+    return this.runningParts().groups.progress(group);
   }
 }
 
 function checkGroup(group: number): void {
   if (Number.isSafeInteger(group) && group >= 0) return;
   throw argumentError('group', `must be an integer ≥ 0, got ${String(group)}`);
-}
-
-function stopped(): FlotillaError<'Shutdown'> {
-  return new FlotillaError('Shutdown', { message: 'the node was stopped', details: {}, outcome: 'definite' });
 }

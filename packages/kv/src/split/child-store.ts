@@ -4,7 +4,7 @@ import type { ForkedContents, StoreContents } from '../store/store-contents.js';
 import { baseOf, Version } from '../store/version.js';
 import { isForeign } from './foreign-keys.js';
 
-/** Keys or versions that one step looks at. */
+/** Keys or versions that one step visits. */
 const STEP_VISITS = 512;
 /** Copying this many bytes of a value counts as one more visit, so a step copies about 1 MiB at most. */
 const VISIT_BYTES = 2_048;
@@ -20,7 +20,7 @@ export class ChildStore {
   readonly #parent: KvStore;
   readonly #leaving: SplitHistory;
   readonly #fits: (memory: KvStoreMemory) => boolean;
-  /** Undefined once it was taken or given up. */
+  /** Undefined once it was taken or released. */
   #store: KvStore | undefined = new KvStore();
   /** The parent's contents when the copy began. */
   readonly #start: StoreContents;
@@ -36,7 +36,7 @@ export class ChildStore {
   #fork: ForkedContents | undefined;
   #complete: { readonly store: KvStore; readonly contents: StoreContents } | undefined;
 
-  /** @param fits Whether the node has room for a copy of this size. If not, the copy is given up. */
+  /** @param fits Whether the node has room for a copy of this size. If not, the copy is abandoned. */
   constructor(parent: KvStore, split: Split, fits: (memory: KvStoreMemory) => boolean) {
     this.child = split.child;
     this.#parent = parent;
@@ -59,7 +59,7 @@ export class ChildStore {
     this.#fork = contents;
   }
 
-  /** Takes one step. Returns false once the copy has caught up, is complete, or was given up. */
+  /** Takes one step. Returns false once the copy has caught up, is complete, or was abandoned. */
   copySome(): boolean {
     const store = this.#store;
     if (store === undefined || this.#complete !== undefined) return false;

@@ -6,8 +6,8 @@ import { expireLeases } from '../lease/lease-commands.js';
 import { encodeAnswer, encodeErrorAnswer } from '../protocol/answer-codec.js';
 import { checkCommand, invalidArgument } from '../protocol/command-check.js';
 import { decodeCommand, isKnownVersion, unknownCommandVersion } from '../protocol/command-codec.js';
-import { ChildStore } from '../split/child-store.js';
 import { checkOwnership } from '../split/ownership.js';
+import { StoreForks } from '../split/store-forks.js';
 import { executeCommand } from '../store/command-execution.js';
 import { vshardSizes } from '../split/vshard-sizes.js';
 import { KvStore, type KvStoreMemory } from '../store/kv-store.js';
@@ -19,8 +19,6 @@ import type { StoreContents } from '../store/store-contents.js';
 const COMPACTION_STEP = 1_024;
 /** Versions that may be dropped after a batch of commands, beyond twice those that it wrote. So drops outrun writes. */
 const BATCH_STEP = 64;
-
-const NO_BYTES = new Uint8Array(0);
 
 /** Observes a group's state. It is called from inside `apply` and `restore`, and must not throw. */
 export interface KvStateListener {
@@ -53,8 +51,15 @@ export interface StoreGuard {
 export class KvStateMachine implements StateMachine {
   readonly restoresInSlices = true;
   #store = new KvStore();
-  /** The copy for a split that has begun, until the fork. */
-  #childStore: ChildStore | undefined;
+  readonly #forks = new StoreForks({
+    fits: (memory) => this.#fits(memory),
+    pinned: (contents) => this.#pinned(contents),
+    // Any other child, also one from another copy of this package, is restored from the bytes.
+    receiverOf: (child) =>
+      #store in child
+        ? { replace: (store) => child.#replace(store), dropCompacted: () => child.dropCompacted() }
+        : undefined,
+  });
   readonly #listeners = new Set<KvStateListener>();
   readonly #guard: StoreGuard | undefined;
 
@@ -151,51 +156,13 @@ export class KvStateMachine implements StateMachine {
   }
 
   prepareFork(split: Split): boolean {
-    if (this.#store.splits.hasChild(split.child)) return false;
-    this.#childStore = this.#childStoreOf(split) ?? new ChildStore(this.#store, split, (copy) => this.#fits(copy));
-    return this.#childStore.copySome();
+    return this.#forks.prepare(this.#store, split);
   }
 
   fork(split: Split): ForkedState {
-    const copy = this.#childStoreOf(split);
-    this.#childStore = undefined;
-    const contents = this.#store.fork(split);
-    copy?.forked(contents);
+    const state = this.#forks.fork(this.#store, split);
     for (const listener of this.#listeners) listener.forked?.();
-    const pinned = this.#pinned(contents);
-    return copy === undefined ? pinned : KvStateMachine.#copied(copy, pinned);
-  }
-
-  /** A replica that lags may still hold the copy for another split. That one is given up. */
-  #childStoreOf({ child }: Split): ChildStore | undefined {
-    if (this.#childStore?.child === child) return this.#childStore;
-    this.#childStore?.release();
-    return undefined;
-  }
-
-  static #copied(copy: ChildStore, pinned: PinnedSnapshot): ForkedState {
-    let heir: KvStateMachine | undefined;
-    return {
-      async *read() {
-        // Empty chunks let the reader pace the rest of the copy.
-        while (copy.copySome()) yield NO_BYTES;
-        // The bytes are the same, but the copy has no keys to skip.
-        yield* copy.contents === undefined ? pinned.read() : encodeSnapshot(copy.contents);
-      },
-      handOver: (child) => {
-        if (!(child instanceof KvStateMachine)) return false;
-        const store = copy.take();
-        if (store === undefined) return false;
-        heir = child;
-        child.#replace(store);
-        return true;
-      },
-      release: () => {
-        copy.release();
-        pinned.release();
-        heir?.dropCompacted();
-      },
-    };
+    return state;
   }
 
   #pinned(contents: StoreContents): PinnedSnapshot {
@@ -222,7 +189,7 @@ export class KvStateMachine implements StateMachine {
 
   #replace(store: KvStore): void {
     this.#store = store;
-    this.#childStore = undefined;
+    this.#forks.reset();
     for (const listener of this.#listeners) listener.restored();
   }
 

@@ -21,7 +21,7 @@ export class Exclusive {
 }
 
 /** Runs a limited number of tasks at a time; the others wait in order. */
-export class Lanes {
+export class Semaphore {
   readonly #max: number;
   readonly #waiting: (() => void)[] = [];
   #running = 0;
@@ -35,7 +35,7 @@ export class Lanes {
     return this.#running >= this.#max;
   }
 
-  /** Runs `task` as soon as a lane is free. */
+  /** Runs `task` as soon as a slot is free. */
   async run<T>(task: () => Promise<T>): Promise<T> {
     if (this.isFull) await new Promise<void>((resolve) => this.#waiting.push(resolve));
     else this.#running++;

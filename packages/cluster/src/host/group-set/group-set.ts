@@ -1,10 +1,11 @@
 import { FlotillaError } from '@flotilla/errors';
 import { Role } from '@flotilla/raft-core';
+import type { GroupOptions } from '../group/group-core.js';
 import type { GroupLog, LogBytes } from '../group/group-log.js';
 import type { AppliedConfChange, GroupObserver, GroupTraceSink } from '../group/group-observer.js';
-import type { GroupHost, GroupOptions } from '../group/group-parts.js';
 import type { LeaderChange } from '../group/group-status.js';
-import { Group } from '../group/group.js';
+import { Group, type GroupOwner } from '../group/group.js';
+import type { HostState } from '../group/quiescence.js';
 import type { StateMachine } from '../state-machine.js';
 import { Observers } from './observers.js';
 
@@ -32,7 +33,7 @@ export interface GroupDriver {
   /** Something waits for a turn. */
   wake(): void;
   /** Writes the hard state even if only its commit index has changed. */
-  persistCommit(group: Group): void;
+  persistCommit(group: number): void;
   /** Drops what disk and snapshot store hold of the group; resolves when that is durable. */
   drop(group: Group): Promise<void>;
 }
@@ -50,7 +51,7 @@ export type GroupDefaults = Pick<
 export class GroupSet {
   readonly observers: Observers;
   readonly defaults: GroupDefaults;
-  readonly #host: GroupHost;
+  readonly #host: GroupOwner;
   readonly #trace: GroupTraceSink | undefined;
   readonly #groups = new Map<number, Group>();
   readonly #removing = new Set<number>();
@@ -77,7 +78,7 @@ export class GroupSet {
     this.observers = new Observers([own, ...observers]);
     this.#host = {
       wake: (group) => this.#wake(group),
-      clockChanged: (group) => this.#clockChanged(group),
+      quiescenceChanged: (group) => this.#quiescenceChanged(group),
       addressOf,
       proposalRefusal: () => this.#driver?.proposalRefusal(),
       nodeLogBytes: () => this.#logBytes.total,
@@ -126,16 +127,18 @@ export class GroupSet {
   /** Opens a replica over a recovered or an empty log; `machine` is in the state of the log's snapshot. */
   open(spec: GroupSpec, log: GroupLog, machine: StateMachine): Group {
     const trace = this.#trace;
-    const group = new Group({
-      ...this.defaults,
-      group: spec.group,
-      incarnation: spec.incarnation,
-      founders: spec.founders,
-      log,
-      machine,
-      host: this.#host,
-      trace: trace === undefined ? undefined : (event) => trace(spec.group, event),
-    });
+    const group = new Group(
+      {
+        ...this.defaults,
+        group: spec.group,
+        incarnation: spec.incarnation,
+        founders: spec.founders,
+        log,
+        machine,
+        trace: trace === undefined ? undefined : (event) => trace(spec.group, event),
+      },
+      this.#host,
+    );
     this.#groups.set(spec.group, group);
     log.countInto(this.#logBytes);
     this.#ticking.add(group);
@@ -202,19 +205,9 @@ export class GroupSet {
     for (const group of this.#ticking) group.tick();
   }
 
-  /** The connection to a host broke: idle groups that it has a part in run again. */
-  hostSuspected(node: number): void {
-    for (const group of this.#groups.values()) group.hostSuspected(node);
-  }
-
-  /** A host is known to be dead: groups that it has a part in act on it. */
-  hostDead(node: number): void {
-    for (const group of this.#groups.values()) group.hostDead(node);
-  }
-
-  /** A host is alive again: its groups act on it. */
-  hostAlive(node: number): void {
-    for (const group of this.#groups.values()) group.hostAlive(node);
+  /** Tells all groups of a change in the liveness of another node. */
+  hostChanged(node: number, state: HostState): void {
+    for (const group of this.#groups.values()) group.hostChanged(node, state);
   }
 
   /** Led groups with a learner. */
@@ -238,7 +231,7 @@ export class GroupSet {
     if (this.dirtyCount === 1) this.#driver?.wake();
   }
 
-  #clockChanged(group: Group): void {
+  #quiescenceChanged(group: Group): void {
     if (group.isQuiescent) this.#ticking.delete(group);
     else this.#ticking.add(group);
   }

@@ -19,7 +19,7 @@ import {
 } from '../group/group-options.js';
 import type { GroupLoad, GroupStatus, PeerProgress } from '../group/group-status.js';
 import type { Group } from '../group/group.js';
-import type { HostAliveness } from '../group/quiescence.js';
+import type { LivenessSource } from '../group/quiescence.js';
 import { wakingClock } from '../group/read-lease.js';
 import { KeptVotes } from '../log/recovery.js';
 import type { StateMachine } from '../state-machine.js';
@@ -40,11 +40,11 @@ export interface HostedGroupsOptions {
   readonly runtime: Runtime;
   /** A fresh, empty state machine for a group; called once each time the group is opened. */
   readonly stateMachine: (group: number) => StateMachine;
-  readonly timing?: Partial<GroupTiming>;
-  readonly rules?: Partial<GroupRules>;
-  readonly limits?: Partial<GroupLimits>;
+  readonly timing?: Partial<GroupTiming> | undefined;
+  readonly rules?: Partial<GroupRules> | undefined;
+  readonly limits?: Partial<GroupLimits> | undefined;
   /** Length of a tick (default 50 ms). */
-  readonly tickMs?: number;
+  readonly tickMs?: number | undefined;
   /** How many vShards a group holds, for its status (default 0). */
   readonly vshardCount?: (group: number) => number;
   /** Whether a replica with this last index answers vote requests (default: always). */
@@ -55,12 +55,12 @@ export interface HostedGroupsOptions {
   readonly addresses?: AddressBook;
   readonly observers?: readonly GroupObserver[];
   /** Without it, the cores create no trace events. */
-  readonly trace?: GroupTraceSink;
+  readonly trace?: GroupTraceSink | undefined;
   /**
    * Liveness of hosts. With it the clocks of idle groups stop, and the owner must call `hostSuspected`, `hostDead` and `hostAlive` at once.
    * Without it every group beats for itself, for ever. Not with lease reads, which live on the clocks.
    */
-  readonly hosts?: HostAliveness;
+  readonly hosts?: LivenessSource | undefined;
 }
 
 /** A conf change that was applied. */
@@ -282,7 +282,7 @@ export class HostedGroups {
   /** Resolves when `index` is applied on this node (`reached`), or the group was dropped (`gone`). Rejects with GroupNotFound, Aborted or Shutdown. */
   waitApplied(group: number, index: number, options: WaitOptions = {}): Promise<AppliedOutcome> {
     const held = this.set.get(group);
-    return held === undefined ? Promise.reject(groupNotFound(group)) : held.waitApplied(index, options.signal);
+    return held === undefined ? Promise.reject(groupNotFound(group)) : held.watermark.wait(index, options.signal);
   }
 
   /**
@@ -315,7 +315,7 @@ export class HostedGroups {
 
   /** The connection to a host broke, and it may be back in a moment: the clocks of idle groups that it has a part in run again. */
   hostSuspected(node: number): void {
-    this.set.hostSuspected(node);
+    this.set.hostChanged(node, 'suspected');
   }
 
   /**
@@ -323,22 +323,22 @@ export class HostedGroups {
    * without `hosts`.
    */
   hostDead(node: number): void {
-    this.set.hostDead(node);
+    this.set.hostChanged(node, 'dead');
   }
 
   /** A host has returned. Idle leaders of its groups wake up, since it may be behind. */
   hostAlive(node: number): void {
-    this.set.hostAlive(node);
+    this.set.hostChanged(node, 'alive');
   }
 
   /** Starts an election now, as if the timer had fired. Does nothing where this node leads or may not campaign. @throws GroupNotFound */
   campaign(group: number): void {
-    this.#held(group).campaign();
+    this.#held(group).elections.campaign();
   }
 
   /** `campaign` in every group: one forced tick. */
   campaignAll(): void {
-    for (const group of this.set.all()) group.campaign();
+    for (const group of this.set.all()) group.elections.campaign();
   }
 
   /** The state machine of a group on this node, for reads. @throws GroupNotFound */

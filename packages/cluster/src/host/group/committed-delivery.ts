@@ -17,21 +17,24 @@ import type { AppliedWatermark } from './applied-watermark.js';
 import { ApplyQueue, type Delivery } from './apply-queue.js';
 import type { GroupLog } from './group-log.js';
 import type { GroupObserver } from './group-observer.js';
+import type { GroupLimits } from './group-options.js';
 import type { GroupRequests } from './group-requests.js';
 import { applyChecked } from './machine-checks.js';
 
 const NONE: readonly Message[] = [];
+/** Entries that a turn applies before it first reads the clock. */
+const FIRST_RUN_ENTRIES = 128;
 
 /** What the delivery needs from its group. */
-export interface DeliveredGroup {
+interface DeliveredGroup {
   readonly id: number;
   readonly raw: RawNode;
   readonly log: GroupLog;
   readonly machine: StateMachine;
   readonly requests: GroupRequests;
   readonly watermark: AppliedWatermark;
-  readonly host: { readonly observer: Required<GroupObserver> };
-  persistCommit(): void;
+  readonly limits: GroupLimits;
+  readonly host: { readonly observer: Required<GroupObserver>; persistCommit(group: number): void };
 }
 
 /**
@@ -105,28 +108,35 @@ export class CommittedDelivery {
     return awaited;
   }
 
-  /** Delivers the next run of entries; undefined: it has to wait. */
-  next(entriesMax: number, bytesMax: number): Delivery | undefined {
-    const delivery = this.#queue.next(entriesMax, bytesMax);
-    invariant(delivery !== undefined, () => `group ${this.#group.id} has apply work without entries`);
-    if (!this.#mayDeliver(delivery)) return undefined;
-    this.#deliver(delivery);
-    return delivery;
-  }
-
-  /** The run that `next` delivered is dealt with: the messages that were to follow on it. */
-  done(delivery: Delivery): readonly Message[] {
-    return this.#queue.done(delivery)?.responses ?? NONE;
+  /**
+   * Delivers entries, at most `applyEntriesMax` and `applyBytesMax`, until `isOver`. The runs double in length, so a fast
+   * state machine gets few calls and a slow one cannot block the loop.
+   */
+  deliver(isOver: () => boolean): void {
+    const { id, raw, limits } = this.#group;
+    let entries = 0;
+    let bytes = 0;
+    while (this.isDue && entries < limits.applyEntriesMax && bytes < limits.applyBytesMax) {
+      if (entries > 0 && isOver()) return;
+      const runEntries = Math.min(Math.max(FIRST_RUN_ENTRIES, entries), limits.applyEntriesMax - entries);
+      const run = this.#queue.next(runEntries, limits.applyBytesMax - bytes);
+      invariant(run !== undefined, () => `group ${id} has apply work without entries`);
+      if (!this.#mayDeliver(run)) return;
+      this.#deliverRun(run);
+      entries += run.entries.length;
+      bytes += run.bytes;
+      for (const response of this.#queue.done(run)?.responses ?? NONE) raw.step(response);
+    }
   }
 
   #mayDeliver(delivery: Delivery): boolean {
     if (delivery.kind !== 'conf-change' || delivery.last <= this.#commitDurable) return true;
     this.#commitAwaited = delivery.last;
-    this.#group.persistCommit();
+    this.#group.host.persistCommit(this.#group.id);
     return false;
   }
 
-  #deliver(delivery: Delivery): void {
+  #deliverRun(delivery: Delivery): void {
     const { id: group, watermark } = this.#group;
     const { entries, last } = delivery;
     const first = entries[0]?.index ?? 0;

@@ -1,5 +1,34 @@
-import { RawNode } from '@flotilla/raft-core';
-import type { GroupOptions } from './group-parts.js';
+import { RawNode, type TraceSink } from '@flotilla/raft-core';
+import type { StateMachine } from '../state-machine.js';
+import type { GroupLog } from './group-log.js';
+import type { GroupLimits, GroupRules, GroupTiming } from './group-options.js';
+import type { LivenessSource } from './quiescence.js';
+
+/** Options for a `Group`. */
+export interface GroupOptions {
+  readonly group: number;
+  readonly incarnation: number;
+  readonly nodeId: number;
+  readonly log: GroupLog;
+  /** Restored from the log's snapshot, if there is one. */
+  readonly machine: StateMachine;
+  /** Voters of a group that starts with an empty log; undefined where the log, or the leader, knows. */
+  readonly founders: readonly number[] | undefined;
+  readonly timing: GroupTiming;
+  readonly rules: GroupRules;
+  readonly limits: GroupLimits;
+  /** Length of a tick, for the texts of errors. */
+  readonly tickMs: number;
+  /** Uniform in [0, 1). */
+  readonly random: () => number;
+  /** This node's monotonic clock, ms. */
+  readonly now: () => number;
+  /** Without it an idle group's clock never stops. */
+  readonly hosts: LivenessSource | undefined;
+  readonly mayVote: ((group: number, lastIndex: number) => boolean) | undefined;
+  /** Receives the core's trace events. Without it, none are created. */
+  readonly trace: TraceSink | undefined;
+}
 
 /**
  * The core of a group over its recovered log, as this host runs all of its cores: asynchronous writes, and proposals at

@@ -34,7 +34,7 @@ export interface RequestedGroup {
   readonly host: RequestsHost;
   refusal(): FlotillaError | undefined;
   wake(): void;
-  rouse(): void;
+  unquiesceAndWakeLeader(): void;
 }
 
 /** What they need from the node. */
@@ -153,7 +153,7 @@ export class GroupRequests {
 
   #unlessLeader(): FlotillaError | undefined {
     if (this.#group.raw.role === Role.Leader) return undefined;
-    this.#group.rouse();
+    this.#group.unquiesceAndWakeLeader();
     return this.notLeader();
   }
 

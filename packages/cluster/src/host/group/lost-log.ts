@@ -25,7 +25,7 @@ export class LostLog {
   /**
    * A heartbeat was stepped, with this result. What ends the group; undefined: all is well, or it is too early to tell.
    */
-  heartbeatTaken({ from, commit }: Message, result: StepResult): FlotillaError | undefined {
+  checkHeartbeat({ from, commit }: Message, result: StepResult): FlotillaError | undefined {
     if (result !== 'commit-beyond-log') {
       this.#beyondLog = 0;
       return undefined;

@@ -1,27 +1,33 @@
 import { createMessage, type Message, MessageType, type RawNode, Role } from '@flotilla/raft-core';
 import type { AppliedWatermark } from './applied-watermark.js';
+import type { GroupRules, GroupTiming } from './group-options.js';
 import type { GroupRequests } from './group-requests.js';
 
 /** Whether another node is alive, according to the host heartbeats. */
-export interface HostAliveness {
+export interface LivenessSource {
   isAlive(node: number): boolean;
 }
 
-/** What a clock needs from its group. */
-export interface ClockHost {
-  readonly group: number;
-  readonly electionTicks: number;
+/** `suspected`: the connection to the node broke, and it may be back in a moment. */
+export type HostState = 'alive' | 'suspected' | 'dead';
+
+/** The part of a group that quiescence uses. */
+interface QuiescingGroup {
+  readonly id: number;
   readonly raw: RawNode;
   readonly requests: GroupRequests;
-  /** Whether an active leader is safe from disruption: pre-vote and check-quorum are on, and lease reads are off. */
-  readonly isStable: boolean;
-  /** Undefined: hosts are not watched. Then a group needs its own heartbeats, and its clock never stops. */
-  readonly hosts: HostAliveness | undefined;
   readonly watermark: AppliedWatermark;
 }
 
-/** A leader's question to its followers, and who has yet to answer. */
-interface Question {
+interface QuiescenceOptions {
+  readonly timing: GroupTiming;
+  readonly rules: GroupRules;
+  /** Without it, the group needs its own heartbeats, and never quiesces. */
+  readonly hosts: LivenessSource | undefined;
+}
+
+/** A leader's request to its followers to quiesce, and the followers that have not confirmed. */
+interface QuiesceRound {
   readonly term: number;
   readonly commit: number;
   readonly asked: ReadonlySet<number>;
@@ -29,31 +35,35 @@ interface Question {
   ticksLeft: number;
 }
 
-/** Ticks that a leader waits for all answers before it beats again, far below any election timeout. */
-const QUESTION_TICKS = 2;
+/** Ticks that a leader waits for all confirmations before it sends heartbeats again; far below any election timeout. */
+const ROUND_TICKS = 2;
 
 /**
- * Stops the clock of an idle group, so that it costs no ticks or heartbeats.
+ * Quiesces an idle group, so that it costs no ticks or heartbeats.
  *
  * When all members are alive and caught up, an idle leader sends a heartbeat marked with `reject`. Absent learners are
- * ignored. A follower with the same term, leader and commit index and no pending work stops its clock, and confirms
- * with a marked response. The leader stops once all have confirmed. Otherwise its next heartbeats wake them again.
+ * ignored. A follower with the same term, leader and commit index and no pending work quiesces, and confirms with a
+ * marked response. The leader quiesces once all have confirmed. Otherwise its next heartbeats wake them again.
  *
- * Any message, proposal or read wakes a replica. A follower woken by someone else notifies the leader, which then sends
- * a heartbeat before the follower would campaign. While a group sleeps, host liveness replaces its heartbeats: see
- * `hostSuspected` and `hostDead`.
+ * Any message, proposal or read wakes a replica. A follower woken by another node notifies the leader, which then sends
+ * a heartbeat before the follower would campaign. While a group is quiescent, host liveness replaces its heartbeats:
+ * see `hostChanged`.
  */
-export class GroupClock {
-  readonly #host: ClockHost;
-  readonly #idleTicksMin: number;
+export class Quiescence {
+  readonly #group: QuiescingGroup;
+  readonly #hosts: LivenessSource | undefined;
+  readonly #electionTicks: number;
+  /** Whether an active leader is safe from disruption: pre-vote and check-quorum are on, and lease reads are off. */
+  readonly #isStable: boolean;
   #idleTicks = 0;
-  #question: Question | undefined;
+  #round: QuiesceRound | undefined;
   #outgoing: Message[] = [];
 
-  /** @param idleTicksMin Ticks without anything to do until a leader asks. */
-  constructor(host: ClockHost, idleTicksMin: number) {
-    this.#host = host;
-    this.#idleTicksMin = idleTicksMin;
+  constructor(group: QuiescingGroup, { timing, rules, hosts }: QuiescenceOptions) {
+    this.#group = group;
+    this.#hosts = hosts;
+    this.#electionTicks = timing.electionTicks;
+    this.#isStable = rules.preVote && rules.checkQuorum && !rules.leaseReads;
   }
 
   /** Whether there is anything to send. */
@@ -61,7 +71,7 @@ export class GroupClock {
     return this.#outgoing.length > 0;
   }
 
-  /** Questions and confirmations to be sent. */
+  /** Takes the messages to send. */
   takeOutgoing(): readonly Message[] {
     if (this.#outgoing.length === 0) return NOTHING;
     const outgoing = this.#outgoing;
@@ -69,28 +79,28 @@ export class GroupClock {
     return outgoing;
   }
 
-  /** One tick has passed: gives it to the core, unless the group is about to stop. */
+  /** Passes a tick to the core, unless the group is about to quiesce. */
   tick(): void {
-    const { raw } = this.#host;
-    if (this.#question === undefined) {
+    const { raw } = this.#group;
+    if (this.#round === undefined) {
       raw.tick();
-      if (raw.role === Role.Leader && this.#host.hosts !== undefined) this.#countIdle();
+      if (raw.role === Role.Leader && this.#hosts !== undefined) this.#countIdle();
       return;
     }
-    this.#question.ticksLeft--;
-    if (this.#question.ticksLeft > 0 && this.#stillIdle(this.#question)) return;
-    this.#question = undefined;
+    this.#round.ticksLeft--;
+    if (this.#round.ticksLeft > 0 && this.#stillIdle(this.#round)) return;
+    this.#round = undefined;
     this.#idleTicks = 0;
     raw.tick();
   }
 
   /**
-   * The core sends messages. After a question they wake the followers again, whose confirmations are then out of date:
-   * if the leader slept, they would campaign.
+   * Call it when the core sends messages. They wake the followers, whose confirmations are then stale: if the leader
+   * quiesced, they would campaign.
    */
-  coreSends(): void {
-    if (this.#question === undefined || this.hasOutgoing) return;
-    this.#question = undefined;
+  cancelRound(): void {
+    if (this.#round === undefined || this.hasOutgoing) return;
+    this.#round = undefined;
     this.#idleTicks = 0;
   }
 
@@ -100,181 +110,178 @@ export class GroupClock {
       return;
     }
     this.#idleTicks++;
-    if (this.#idleTicks >= this.#idleTicksMin) this.#ask();
+    if (this.#idleTicks >= 2 * this.#electionTicks) this.#startRound();
   }
 
   #isIdle(): boolean {
-    const { raw, requests } = this.#host;
+    const { raw, requests } = this.#group;
     return (
       requests.isIdle &&
       raw.commit === raw.lastIndex &&
-      this.#host.watermark.index === raw.commit &&
+      this.#group.watermark.index === raw.commit &&
       raw.transferee === 0 &&
       raw.configuration.votersOutgoing.length === 0
     );
   }
 
-  #stillIdle(question: Question): boolean {
-    const { raw } = this.#host;
-    if (raw.role !== Role.Leader || raw.term !== question.term || raw.commit !== question.commit) return false;
-    return this.#isIdle() && this.#covers(question);
+  #stillIdle(round: QuiesceRound): boolean {
+    const { raw } = this.#group;
+    if (raw.role !== Role.Leader || raw.term !== round.term || raw.commit !== round.commit) return false;
+    return this.#isIdle() && this.#askedAll(round);
   }
 
   /** Whether all required members were asked. A learner that returned meanwhile was not, and must catch up first. */
-  #covers({ asked }: Question): boolean {
-    const wanted = this.#wanted();
-    return wanted !== undefined && [...wanted].every((node) => asked.has(node));
+  #askedAll({ asked }: QuiesceRound): boolean {
+    const required = this.#requiredMembers();
+    return required !== undefined && [...required].every((node) => asked.has(node));
   }
 
-  #ask(): void {
-    const asked = this.#wanted();
+  #startRound(): void {
+    const asked = this.#requiredMembers();
     if (asked === undefined) {
       this.#idleTicks = 0;
       return;
     }
-    const { term, commit } = this.#host.raw;
-    this.#question = { term, commit, asked, unanswered: new Set(asked), ticksLeft: QUESTION_TICKS };
+    const { term, commit } = this.#group.raw;
+    this.#round = { term, commit, asked, unanswered: new Set(asked), ticksLeft: ROUND_TICKS };
     for (const to of asked) this.#send(MessageType.Heartbeat, to);
-    this.#stopWhenAnswered();
+    this.#quiesceIfConfirmed();
   }
 
   /** The members that must confirm: all others except absent learners. Undefined if one of them is absent or behind. */
-  #wanted(): ReadonlySet<number> | undefined {
-    const { raw, hosts } = this.#host;
+  #requiredMembers(): ReadonlySet<number> | undefined {
+    const { raw } = this.#group;
     const { voters, learners } = raw.configuration;
-    const wanted = new Set<number>();
+    const required = new Set<number>();
     for (const node of [...voters, ...learners]) {
       if (node === raw.id) continue;
-      const isAlive = hosts?.isAlive(node) === true;
+      const isAlive = this.#hosts?.isAlive(node) === true;
       if (!isAlive && learners.includes(node)) continue;
       if (raw.match(node) !== raw.lastIndex || !isAlive) return undefined;
-      wanted.add(node);
+      required.add(node);
     }
-    return wanted;
+    return required;
   }
 
   #send(type: MessageType, to: number): void {
-    const { id, term, commit } = this.#host.raw;
+    const { id, term, commit } = this.#group.raw;
     this.#outgoing.push(createMessage({ type, to, from: id, term, commit, reject: true }));
   }
 
-  /** Whether a message is a question or a confirmation of this protocol, and none of the core's. */
-  static concerns(message: Message): boolean {
-    return message.reject && (message.type === MessageType.Heartbeat || message.type === MessageType.HeartbeatResp);
-  }
-
-  /** Handles such a message. A declined question is returned as a plain heartbeat for the core. */
-  take(message: Message): Message | undefined {
+  /** Handles a quiesce message. A declined request is returned as a plain heartbeat for the core. */
+  receive(message: Message): Message | undefined {
     if (message.type === MessageType.HeartbeatResp) {
       this.#confirmed(message);
       return undefined;
     }
     const { type, to, from, term, commit } = message;
-    if (!this.#agrees(message)) return createMessage({ type, to, from, term, commit });
+    if (!this.#tryQuiesceFollower(message)) return createMessage({ type, to, from, term, commit });
     this.#send(MessageType.HeartbeatResp, from);
     return undefined;
   }
 
-  #agrees(question: Message): boolean {
-    const { raw, hosts } = this.#host;
+  #tryQuiesceFollower(request: Message): boolean {
+    const { raw } = this.#group;
     return (
-      hosts?.isAlive(question.from) === true &&
+      this.#hosts?.isAlive(request.from) === true &&
       raw.role === Role.Follower &&
-      raw.leader === question.from &&
-      raw.term === question.term &&
-      raw.commit === question.commit &&
+      raw.leader === request.from &&
+      raw.term === request.term &&
+      raw.commit === request.commit &&
       this.#isIdle() &&
       raw.quiesce()
     );
   }
 
   #confirmed(answer: Message): void {
-    const question = this.#question;
-    if (question === undefined || answer.term !== question.term || answer.commit !== question.commit) return;
-    question.unanswered.delete(answer.from);
-    this.#stopWhenAnswered();
+    const round = this.#round;
+    if (round === undefined || answer.term !== round.term || answer.commit !== round.commit) return;
+    round.unanswered.delete(answer.from);
+    this.#quiesceIfConfirmed();
   }
 
-  #stopWhenAnswered(): void {
-    const question = this.#question;
-    if (question === undefined || question.unanswered.size > 0 || !this.#stillIdle(question)) return;
-    if (!this.#host.raw.quiesce()) return;
-    this.#question = undefined;
+  #quiesceIfConfirmed(): void {
+    const round = this.#round;
+    if (round === undefined || round.unanswered.size > 0 || !this.#stillIdle(round)) return;
+    if (!this.#group.raw.quiesce()) return;
+    this.#round = undefined;
     this.#idleTicks = 0;
   }
 
   /**
-   * A message from `from`, or a local request, restarted the clock. A follower woken by another node notifies its
-   * leader, which may be asleep and would otherwise be deposed.
+   * A message from `from`, or a local request, woke the replica. A follower woken by another node notifies its
+   * leader, which may be quiescent and would otherwise be deposed.
    */
-  woken(from: number): void {
-    const { raw } = this.#host;
+  wokenBy(from: number): void {
+    const { raw } = this.#group;
     this.#idleTicks = 0;
     if (raw.quiesced || raw.role !== Role.Follower || raw.leader === 0 || raw.leader === from) return;
-    this.tell(raw.leader);
+    this.sendTerm(raw.leader);
   }
 
   /** Sends a message that only carries this replica's term. It wakes a leader, or deposes one of an older term. */
-  tell(to: number): void {
-    const { id, term } = this.#host.raw;
+  sendTerm(to: number): void {
+    const { id, term } = this.#group.raw;
     this.#outgoing.push(createMessage({ type: MessageType.HeartbeatResp, to, from: id, term }));
   }
 
   /** Whether `node` is this replica's leader, or one of its followers. */
-  #concerns(node: number): boolean {
-    const { raw } = this.#host;
+  #dependsOn(node: number): boolean {
+    const { raw } = this.#group;
     if (raw.role !== Role.Leader) return raw.leader === node;
     const { voters, learners } = raw.configuration;
     return voters.includes(node) || learners.includes(node);
   }
 
-  /**
-   * The host of `node` has returned. A leader wakes up, since that member may be behind. A learner without a leader
-   * wakes that node: it may be a sleeping leader that was only paused, and a learner never campaigns. Returns whether
-   * there is work.
-   */
-  hostAlive(node: number): boolean {
-    const { id, role, leader, configuration } = this.#host.raw;
-    if (role === Role.Leader) return this.hostSuspected(node);
-    if (leader !== 0 || !configuration.learners.includes(id) || !configuration.voters.includes(node)) return false;
-    this.tell(node);
-    return true;
+  /** Reacts to a change in the liveness of another node. Returns whether the group has work now. */
+  hostChanged(node: number, state: HostState): boolean {
+    if (state === 'alive') return this.#hostAlive(node);
+    return state === 'dead' ? this.#hostDead(node) : this.#hostSuspected(node);
   }
 
   /**
-   * Wakes the group after the connection to `node` broke, since its death would go unnoticed. Returns whether a clock
-   * was started.
+   * The host of `node` has returned. A leader wakes up, since that member may be behind. A learner without a leader
+   * wakes that node: it may be a quiescent leader that was only paused, and a learner never campaigns.
    */
-  hostSuspected(node: number): boolean {
-    const { raw } = this.#host;
-    if (!raw.quiesced || !this.#concerns(node)) return false;
+  #hostAlive(node: number): boolean {
+    const { id, role, leader, configuration } = this.#group.raw;
+    if (role === Role.Leader) return this.#hostSuspected(node);
+    if (leader !== 0 || !configuration.learners.includes(id) || !configuration.voters.includes(node)) return false;
+    this.sendTerm(node);
+    return true;
+  }
+
+  /** Wakes the group after the connection to `node` broke, since its death would go unnoticed. */
+  #hostSuspected(node: number): boolean {
+    const { raw } = this.#group;
+    if (!raw.quiesced || !this.#dependsOn(node)) return false;
     raw.wake();
     return true;
   }
 
   /**
    * The host of `node` died. Its followers campaign in turn, without the part of the election timeout that detects a
-   * death. If that could depose a living leader, they wait for the whole timeout. Returns whether anything changed.
+   * death. If that could depose a living leader, they wait for the whole timeout.
    */
-  hostDead(node: number): boolean {
-    const { raw, hosts, isStable } = this.#host;
-    if (hosts === undefined || !this.#concerns(node)) return false;
-    if (raw.role === Role.Leader) return this.hostSuspected(node);
-    if (isStable) raw.leaderDied(this.#successionTicks(node));
+  #hostDead(node: number): boolean {
+    const { raw } = this.#group;
+    if (this.#hosts === undefined || !this.#dependsOn(node)) return false;
+    if (raw.role === Role.Leader) return this.#hostSuspected(node);
+    if (this.#isStable) raw.leaderDied(this.#successionTicks(node));
     else raw.forgetLeader();
     return true;
   }
 
   #successionTicks(dead: number): number | undefined {
-    const { raw, group, electionTicks } = this.#host;
+    const { raw, id } = this.#group;
     const successors = raw.configuration.voters.filter((voter) => voter !== dead);
-    return successionTicks(raw.id, successors, group + raw.term, electionTicks);
+    return successionTicks(raw.id, successors, id + raw.term, this.#electionTicks);
   }
 
-  /** Wakes the sleeping followers of a leader that stops, as they would not notice otherwise. */
-  leave(): void {
-    const { raw, hosts } = this.#host;
-    if (hosts === undefined || raw.role !== Role.Leader) return;
+  /** Wakes the quiescent followers of a leader that stops, as they would not notice otherwise. */
+  wakeFollowers(): void {
+    const { raw } = this.#group;
+    if (this.#hosts === undefined || raw.role !== Role.Leader) return;
     const { id, term } = raw;
     const { voters, learners } = raw.configuration;
     for (const to of [...voters, ...learners]) {
@@ -282,11 +289,16 @@ export class GroupClock {
     }
   }
 
-  /** Something may be due after all: the clock runs again. */
-  start(): void {
+  /** Makes the core tick again. */
+  wake(): void {
     this.#idleTicks = 0;
-    this.#host.raw.wake();
+    this.#group.raw.wake();
   }
+}
+
+/** Whether a message is a request to quiesce or its confirmation. The core never sees those. */
+export function isQuiesceMessage({ type, reject }: Message): boolean {
+  return reject && (type === MessageType.Heartbeat || type === MessageType.HeartbeatResp);
 }
 
 const NOTHING: readonly Message[] = [];

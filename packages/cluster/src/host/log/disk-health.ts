@@ -1,10 +1,10 @@
 import type { FlotillaError } from '@flotilla/errors';
 
-export interface DiskSilenceParts {
+export interface DiskHealthParts {
   /** Whether the write in flight takes so long that the disk counts as hung. */
   isStalled(): boolean;
   /** Silence begins, for this reason. */
-  began(why: 'storage_stalled' | 'storage_full'): void;
+  silenced(why: 'storage_stalled' | 'storage_full'): void;
   /** The disk is full (`error`), or has room again (undefined). */
   room(error: FlotillaError | undefined): void;
 }
@@ -14,12 +14,12 @@ export interface DiskSilenceParts {
  * anything. Its peers elect another leader, and it steps down because it lacks a quorum. The next successful write ends
  * the silence.
  */
-export class DiskSilence {
-  readonly #parts: DiskSilenceParts;
+export class DiskHealth {
+  readonly #parts: DiskHealthParts;
   #silent = false;
   #noRoom: FlotillaError | undefined;
 
-  constructor(parts: DiskSilenceParts) {
+  constructor(parts: DiskHealthParts) {
     this.#parts = parts;
   }
 
@@ -32,10 +32,10 @@ export class DiskSilence {
     return this.#noRoom;
   }
 
-  /** A tick has passed: looks whether the disk hangs. */
-  watch(): void {
+  /** Checks whether the disk hangs. Called at each tick. */
+  check(): void {
     const stalls = this.#parts.isStalled();
-    if (stalls && !this.#silent) this.#parts.began('storage_stalled');
+    if (stalls && !this.#silent) this.#parts.silenced('storage_stalled');
     this.#silent = stalls;
   }
 
@@ -44,7 +44,7 @@ export class DiskSilence {
     if (this.#noRoom !== undefined) return;
     this.#noRoom = error;
     this.#silent = true;
-    this.#parts.began('storage_full');
+    this.#parts.silenced('storage_full');
     this.#parts.room(error);
   }
 

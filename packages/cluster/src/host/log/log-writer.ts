@@ -10,10 +10,7 @@ export interface LogWriterParts {
   readonly runtime: Runtime;
   /** A write that takes longer counts as hung. */
   readonly stallMs: number;
-  /** A batch is handed to the log. */
-  started(): void;
-  /** A batch became durable, after this many seconds. */
-  written(seconds: number): void;
+  readonly metrics: { logAppends: number; readonly logWrites: { add(seconds: number): void } };
   /** A batch is durable. */
   landed(batch: AppendBatch): void;
   /** The disk has no room for a batch. The batch is retried until there is room; later ones wait. */
@@ -71,7 +68,7 @@ export class LogWriter {
       this.#landed(batch);
       return;
     }
-    this.#parts.started();
+    this.#parts.metrics.logAppends++;
     this.#write(batch);
   }
 
@@ -82,7 +79,7 @@ export class LogWriter {
       () => {
         this.#writing = undefined;
         this.#stuck = undefined;
-        this.#parts.written((runtime.now() - this.#since) / 1_000);
+        this.#parts.metrics.logWrites.add((runtime.now() - this.#since) / 1_000);
         this.#landed(batch);
         // The disk does not wait for the next turn.
         this.start();
@@ -116,7 +113,19 @@ export class LogWriter {
     for (const waiter of batch.waiters) waiter.failed(error);
   }
 
-  /** Starts no more writes. What waits for room fails with `error`. */
+  /** Waits for a write, but not for a disk that hangs. `write` must not reject. */
+  unlessStalled(write: Promise<unknown> | undefined): Promise<void> {
+    if (write === undefined) return Promise.resolve();
+    return new Promise((resolve) => {
+      const timer = this.#parts.runtime.setTimer(this.#parts.stallMs, resolve);
+      void write.then(() => {
+        timer.cancel();
+        resolve();
+      });
+    });
+  }
+
+  /** Starts no more writes. A batch that waits for room fails with `error`. */
   end(error: FlotillaError): void {
     this.#ended = true;
     const stuck = this.#stuck;

@@ -58,10 +58,10 @@ export interface HostLivenessOptions {
   readonly beat: (node: number, heartbeat: HostHeartbeat) => void;
 }
 
-type HostState = 'alive' | 'suspected' | 'dead';
+type PeerState = 'alive' | 'suspected' | 'dead';
 
 interface Host {
-  state: HostState;
+  state: PeerState;
   hostEpoch: number;
   heardAtMs: number;
   /** When it last showed that it hears this node. */

@@ -40,6 +40,9 @@ export interface EpochMark {
   observe(epoch: number): void;
 }
 
+/** The epoch of nodes without a group 0. */
+export const NO_EPOCH: EpochMark = { current: () => 0, observe: () => undefined };
+
 export type PeerEvent =
   | { readonly name: 'peer.connected'; readonly peer: number; readonly address: string }
   | { readonly name: 'peer.broken'; readonly peer: number; readonly reason: string }

@@ -3,24 +3,23 @@ import { type AppendWork, type Message, MessageType, type Ready } from '@flotill
 import type { Runtime } from '@flotilla/runtime';
 import type { GroupSet } from '../group-set/group-set.js';
 import type { Group } from '../group/group.js';
-import type { AppendQueue } from '../log/append-queue.js';
-import type { LoopSnapshots } from '../snapshot/snapshots.js';
+import type { AppendQueue, Release } from '../log/append-queue.js';
+import type { Snapshots } from '../snapshot/snapshots.js';
 import type { ApplyRound } from './apply-round.js';
-import type { LearnerWatch } from './learner-promotion.js';
+import type { LearnerPromoter } from './learner-promotion.js';
 import type { LoopMetrics } from './loop-metrics.js';
 import type { Outbox } from './outbox.js';
 
 /** Where what is collected goes. */
 export interface CollectRoundParts {
-  readonly nodeId: number;
   readonly groups: GroupSet;
   readonly runtime: Runtime;
   readonly metrics: LoopMetrics;
   readonly outbox: Outbox;
   readonly appends: AppendQueue;
   readonly applies: ApplyRound;
-  readonly learners: LearnerWatch;
-  readonly snapshots: LoopSnapshots;
+  readonly learners: LearnerPromoter;
+  readonly snapshots: Snapshots;
 }
 
 /** Groups between two looks at the clock. */
@@ -33,6 +32,7 @@ const COLLECTED_AT_ONCE = 64;
 export class CollectRound {
   readonly #parts: CollectRoundParts;
   #backlog = false;
+  #releases: Release[] = [];
 
   constructor(parts: CollectRoundParts) {
     this.#parts = parts;
@@ -65,9 +65,9 @@ export class CollectRound {
     group.flushRequests();
     const ready = group.collect();
     if (ready !== undefined) this.#take(group, ready);
-    for (const message of group.takeClockMessages()) outbox.add(group, message);
-    if (ready !== undefined && ready.readStates.length > 0) snapshots.served();
-    if (group.log.takeSnapshotWanted()) snapshots.want(group);
+    for (const message of group.quiescence.takeOutgoing()) outbox.add(group, message);
+    if (ready !== undefined && ready.readStates.length > 0) snapshots.files.yieldToRequests();
+    if (group.log.takeSnapshotWanted()) snapshots.taker.request(group);
     if (group.hasApplies) applies.add(group);
   }
 
@@ -75,7 +75,7 @@ export class CollectRound {
     const { outbox, snapshots, appends, metrics } = this.#parts;
     let requests: Message[] | undefined;
     for (const message of ready.messages) {
-      if (message.type === MessageType.Snap) void snapshots.send(group, message);
+      if (message.type === MessageType.Snap) void snapshots.sender.send(group, message);
       else if (message.type === MessageType.Vote) (requests ??= []).push(message);
       else outbox.add(group, message, isCommitNotice(message));
     }
@@ -86,19 +86,46 @@ export class CollectRound {
       () => `group ${group.id} asks for votes without a vote of its own`,
     );
     if (append === undefined) return;
-    if (append.snapshot !== undefined) snapshots.accepted(group, append.snapshot);
+    if (append.snapshot !== undefined) snapshots.installer.accepted(group, append.snapshot);
     const leaving = appends.add(group.id, requests === undefined ? append : withRequests(append, requests));
-    if (leaving.length > 0) this.release(group, leaving, false);
+    if (leaving.length > 0) this.#release(group, leaving, false);
+  }
+
+  /** Whether durable writes wait for `takeReleases`. */
+  get hasReleases(): boolean {
+    return this.#releases.length > 0;
+  }
+
+  /** Queues the results of a durable batch for the next turn. */
+  addReleases(releases: readonly Release[]): void {
+    for (const release of releases) this.#releases.push(release);
+  }
+
+  /** Tells the groups that their writes are durable. */
+  takeReleases(): void {
+    if (this.#releases.length === 0) return;
+    const releases = this.#releases;
+    this.#releases = [];
+    for (const { group: id, commit, responses } of releases) {
+      const group = this.#parts.groups.get(id);
+      if (group === undefined) continue;
+      group.commitDurable(commit);
+      this.#release(group, responses, true);
+    }
+  }
+
+  clear(): void {
+    this.#releases = [];
   }
 
   /**
    * Delivers the messages that waited for the disk, to the core itself and to peers. An acknowledgement without a write
-   * only repeats an earlier one, so it may linger.
+   * only repeats an earlier one, so it may be delayed.
    */
-  release(group: Group, responses: readonly Message[], wasWritten: boolean = true): void {
-    const { nodeId, outbox } = this.#parts;
+  #release(group: Group, responses: readonly Message[], wasWritten: boolean): void {
+    const { outbox } = this.#parts;
     for (const response of responses) {
-      if (response.to === nodeId) group.step(response);
+      if (response.to === group.nodeId) group.step(response);
       else if (group.state === 'running') outbox.add(group, response, !wasWritten && isAcknowledgement(response));
     }
     if (responses.length > 0) group.wake();

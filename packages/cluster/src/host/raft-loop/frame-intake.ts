@@ -9,7 +9,6 @@ import type { LoopMetrics } from './loop-metrics.js';
 
 /** Options for a `FrameIntake`. */
 export interface FrameIntakeParts {
-  readonly nodeId: number;
   readonly groups: GroupSet;
   readonly runtime: Runtime;
   readonly epoch: EpochMark;
@@ -54,7 +53,7 @@ export class FrameIntake {
   }
 
   #stepFrame(node: number, frame: Uint8Array): void {
-    const { metrics, nodeId, epoch } = this.#parts;
+    const { metrics, epoch } = this.#parts;
     metrics.framesReceived++;
     metrics.bytesReceived += frame.length;
     let batch: RaftBatch;
@@ -65,7 +64,7 @@ export class FrameIntake {
       metrics.errors.malformed_frame++;
       return;
     }
-    if (batch.from !== node || batch.to !== nodeId) {
+    if (batch.from !== node || batch.to !== this.#parts.groups.defaults.nodeId) {
       metrics.errors.malformed_frame++;
       return;
     }

@@ -1,5 +1,6 @@
 import type { FlotillaError } from '@flotilla/errors';
 import type { ConfChange, ConfChangeV2, ConfState } from '@flotilla/raft-core';
+import type { GroupSet } from '../group-set/group-set.js';
 import type { Group } from '../group/group.js';
 
 /**
@@ -44,28 +45,34 @@ interface Watched {
  * A learner has caught up if it has all entries that were committed one tick ago. The leader must also have committed
  * in its own term, or its commit index may be far too low, as after a restart of all nodes.
  */
-export class LearnerWatch {
+export class LearnerPromoter {
+  readonly #groups: GroupSet;
   readonly #promotion: LearnerPromotion;
   readonly #watched = new Map<Group, Watched>();
   #progressed: Group[] = [];
 
-  constructor(promotion: LearnerPromotion) {
+  /** @param promotion Without it, learners stay learners */
+  constructor(groups: GroupSet, promotion: LearnerPromotion = { promote: () => undefined }) {
+    this.#groups = groups;
     this.#promotion = promotion;
+    const changed = ({ group }: { readonly group: number }): void => this.forget(groups.get(group));
+    groups.observers.add({ leaderChanged: changed, confChangeApplied: changed });
   }
 
-  /** Leadership or membership of the group changed: what was decided about its learners is void. */
-  forget(group: Group): void {
-    this.#watched.delete(group);
+  /** Forgets the decisions about a group's learners. */
+  forget(group: Group | undefined): void {
+    if (group !== undefined) this.#watched.delete(group);
   }
 
   /** Offers all learners again. */
   reconsider(): void {
     for (const watched of this.#watched.values()) watched.declined.clear();
+    for (const group of this.#groups.withLearners) group.unquiesce();
   }
 
-  /** A tick passed for these led groups with learners. */
-  ticked(groups: ReadonlySet<Group>): void {
-    for (const group of groups) {
+  /** Checks all led groups with learners. Called at each tick. */
+  ticked(): void {
+    for (const group of this.#groups.withLearners) {
       this.#consider(group);
       this.#watch(group).commitAtTick = group.raw.commit;
     }
@@ -76,19 +83,19 @@ export class LearnerWatch {
     this.#progressed.push(group);
   }
 
-  /** Promotes what may be, of the groups that made progress and are led with a learner. */
-  run(groups: ReadonlySet<Group>): void {
+  /** Checks the led groups with learners that made progress in this turn. */
+  run(): void {
     if (this.#progressed.length === 0) return;
     const progressed = this.#progressed;
     this.#progressed = [];
-    for (const group of progressed) if (groups.has(group)) this.#consider(group);
+    for (const group of progressed) if (this.#groups.withLearners.has(group)) this.#consider(group);
   }
 
   #consider(group: Group): void {
     const watched = this.#watch(group);
     const { commitAtTick } = watched;
     if (commitAtTick === undefined || !this.#mayChange(group)) return;
-    const isHeard = (node: number): boolean => group.isHeardOf(node);
+    const isHeard = (node: number): boolean => group.isRecentlyActive(node);
     const complete = group.confState.learners.filter((learner) => {
       const match = group.raw.match(learner);
       return match > 0 && match >= commitAtTick;
@@ -103,7 +110,7 @@ export class LearnerWatch {
       if (change === 'later') {
         // Asked again with whatever is heard next: at a tick, check-quorum may just have forgotten all. A group that
         // sleeps hears nothing.
-        group.startClock();
+        group.unquiesce();
         continue;
       }
       if (change === undefined) {

@@ -1,6 +1,7 @@
 import { isFlotillaError } from '@flotilla/errors';
 import type { Message } from '@flotilla/raft-core';
 import { RaftBatchEncoder } from '@flotilla/wire';
+import type { GroupSet } from '../group-set/group-set.js';
 import type { Observers } from '../group-set/observers.js';
 import type { Group } from '../group/group.js';
 import type { PeerNetwork } from '../peers/peer-network.js';
@@ -25,14 +26,14 @@ export class Outbox {
   readonly #peers: PeerNetwork;
   readonly #metrics: LoopMetrics;
   readonly #observers: Observers;
-  readonly #lingering: DelayedSend;
+  readonly #delayed: DelayedSend;
   readonly #batches = new Map<number, PeerBatch>();
   #filled: PeerBatch[] = [];
 
-  constructor(nodeId: number, peers: PeerNetwork, metrics: LoopMetrics, observers: Observers, lingering: DelayedSend) {
-    this.#lingering = lingering;
-    this.#observers = observers;
-    this.#nodeId = nodeId;
+  constructor(groups: GroupSet, peers: PeerNetwork, metrics: LoopMetrics, delayed: DelayedSend) {
+    this.#delayed = delayed;
+    this.#observers = groups.observers;
+    this.#nodeId = groups.defaults.nodeId;
     this.#peers = peers;
     this.#metrics = metrics;
   }
@@ -60,8 +61,8 @@ export class Outbox {
     if (this.#filled.length === 0) return;
     const filled = this.#filled;
     this.#filled = [];
-    if (filled.some(isUrgent)) this.#lingering.sent();
-    const mayWait = !filled.every(isUrgent) && this.#lingering.mayWait();
+    if (filled.some(isUrgent)) this.#delayed.sent();
+    const mayWait = !filled.every(isUrgent) && this.#delayed.mayWait();
     for (const batch of filled) {
       if (mayWait && !batch.isUrgent) this.#filled.push(batch);
       else this.#send(batch, epoch);
@@ -70,7 +71,7 @@ export class Outbox {
 
   /** Sends everything, including the messages that could wait. */
   drain(epoch: number): void {
-    this.#lingering.end();
+    this.#delayed.end();
     this.flush(epoch);
   }
 
@@ -93,7 +94,7 @@ export class Outbox {
 
   /** Forgets what was added and not sent. */
   clear(): void {
-    this.#lingering.end();
+    this.#delayed.end();
     for (const batch of this.#filled) {
       batch.encoder.reset();
       batch.isUrgent = false;

@@ -2,7 +2,8 @@ import type { Runtime, Timer } from '@flotilla/runtime';
 import { encodeSessionEnvelope, type ExpiredSession } from '@flotilla/wire';
 import type { HostedGroups } from '../group-set/hosted-groups.js';
 import type { ProposalSink } from '../group/completion-sink.js';
-import { SessionStateMachine } from './session-state-machine.js';
+import type { StateMachine } from '../state-machine.js';
+import type { SessionStateMachine } from './session-state-machine.js';
 
 /** Sessions that one proposal ends at most. */
 const EXPIRED_AT_ONCE_MAX = 1_000;
@@ -60,11 +61,11 @@ export class SessionExpiry implements Disposable {
 
   #scan(): void {
     for (const group of this.#groups.set.all()) {
-      if (group.isLeader && group.machine instanceof SessionStateMachine) this.#look(group.id, group.machine);
+      if (group.isLeader && hasSessions(group.machine)) this.#expireIdle(group.id, group.machine);
     }
   }
 
-  #look(group: number, machine: SessionStateMachine): void {
+  #expireIdle(group: number, machine: SessionStateMachine): void {
     const now = this.#runtime.now();
     const { sessions } = machine;
     const checkpoints = this.#checkpoints.get(group) ?? [];
@@ -107,4 +108,9 @@ function thinned(checkpoints: Checkpoint[], decidedMs: number): Checkpoint[] {
   const needed = checkpoints.findIndex(({ atMs }) => atMs > decidedMs);
   const kept = needed > 1 ? checkpoints.slice(needed - 1) : checkpoints;
   return kept.length > CHECKPOINTS_MAX ? kept.filter((_, at) => at % 2 === 1 || at === 0) : kept;
+}
+
+/** Checks members and not the class, because the machine may come from another copy of this package. */
+function hasSessions(machine: StateMachine): machine is SessionStateMachine {
+  return 'inner' in machine && typeof (machine as Partial<SessionStateMachine>).sessions?.all === 'function';
 }

@@ -1,8 +1,7 @@
 import { ByteReader, ByteWriter, concat, MalformedBytes } from '@flotilla/bytes';
 import { FlotillaError } from '@flotilla/errors';
-import { NO_SPLITS, SplitHistory } from '@flotilla/routing';
 import { CLIENT_ID_BYTES } from '@flotilla/wire';
-import { HeldFork } from '../split/held-fork.js';
+import { NEVER_SPLIT, pinSplits, readSplits, type SplitState } from '../split/group-splits.js';
 import type { PinnedSnapshot } from '../state-machine.js';
 import { type Session, type SessionLimits, SessionTable } from './session-table.js';
 
@@ -22,22 +21,21 @@ export interface SessionState {
   /** Index of the last command. */
   readonly lastIndex: number;
   readonly sessions: readonly Session[];
-  readonly splits: SplitHistory;
-  readonly fork: HeldFork | undefined;
+  readonly splits: SplitState;
 }
 
 /** Pins the state of a group with sessions. Releasing it releases `inner` too. */
 export function sessionSnapshot(state: SessionState, inner: PinnedSnapshot): PinnedSnapshot {
   const sessions = state.sessions.map(copyOf);
-  const fork = state.fork?.pin();
+  const splits = state.splits.history.isEmpty ? undefined : pinSplits(state.splits, RECORD_BYTES_MAX);
   return {
     async *read() {
-      yield* writeSessions({ ...state, sessions });
-      if (!state.splits.isEmpty) yield* writeSplits(state.splits, fork);
+      yield* writeSessions(splits === undefined ? FIRST_VERSION : SPLIT_VERSION, state.lastIndex, sessions);
+      for await (const record of splits?.read() ?? []) yield recordOf(record);
       yield* inner.read();
     },
     release: () => {
-      fork?.release();
+      splits?.release();
       inner.release();
     },
   };
@@ -48,18 +46,6 @@ function copyOf({ clientId, vshard, ttlMs, acknowledged, highest, results, bytes
   return { clientId, vshard, ttlMs, acknowledged, highest, results: new Map(results), bytes, touched };
 }
 
-/** A record with the splits, one for each chunk of the held fork, and an empty one. */
-async function* writeSplits(splits: SplitHistory, fork: PinnedSnapshot | undefined): AsyncIterable<Uint8Array> {
-  const writer = new ByteWriter(256);
-  splits.write(writer);
-  yield recordOf(writer.take());
-  for await (const chunk of fork?.read() ?? []) {
-    for (let at = 0; at < chunk.length; at += RECORD_BYTES_MAX)
-      yield recordOf(chunk.subarray(at, at + RECORD_BYTES_MAX));
-  }
-  yield recordOf(new Uint8Array(0));
-}
-
 function recordOf(bytes: Uint8Array): Uint8Array {
   const writer = new ByteWriter(PREFIX_BYTES + bytes.length);
   writer.u32(bytes.length);
@@ -68,13 +54,17 @@ function recordOf(bytes: Uint8Array): Uint8Array {
 }
 
 /** The header, then a record for each session, in order of use. */
-function* writeSessions(state: SessionState): Generator<Uint8Array, void, undefined> {
+function* writeSessions(
+  version: number,
+  lastIndex: number,
+  sessions: readonly Session[],
+): Generator<Uint8Array, void, undefined> {
   const writer = new ByteWriter(1_024);
   writer.raw(MAGIC);
-  writer.u8(state.splits.isEmpty ? FIRST_VERSION : SPLIT_VERSION);
-  writer.u64(state.lastIndex);
-  writer.u32(state.sessions.length);
-  for (const session of state.sessions) {
+  writer.u8(version);
+  writer.u64(lastIndex);
+  writer.u32(sessions.length);
+  for (const session of sessions) {
     if (writer.length >= CHUNK_BYTES) yield writer.take();
     const start = writer.length;
     writer.u32(0);
@@ -109,8 +99,12 @@ export async function readSessions(chunks: AsyncIterable<Uint8Array>, limits: Se
   const count = header.u32();
   const table = new SessionTable(limits);
   for (let at = 0; at < count; at++) table.restore(readRecord(await source.record()));
-  const splits = version === SPLIT_VERSION ? await readSplits(source) : { splits: NO_SPLITS, fork: undefined };
-  return { table, lastIndex, ...splits, rest: source.rest() };
+  try {
+    const splits = version === SPLIT_VERSION ? await readSplits(() => source.record()) : NEVER_SPLIT;
+    return { table, lastIndex, splits, rest: source.rest() };
+  } catch (error) {
+    throw error instanceof MalformedBytes ? malformed(error.message) : error;
+  }
 }
 
 function readVersion(header: ByteReader): number {
@@ -121,29 +115,6 @@ function readVersion(header: ByteReader): number {
     message: `the snapshot's sessions have form ${version}, and this version reads up to form ${SPLIT_VERSION}`,
     details: { ours: `${SPLIT_VERSION}`, theirs: `${version}` },
   });
-}
-
-async function readSplits(source: Source): Promise<Pick<SessionState, 'splits' | 'fork'>> {
-  const splits = readHistory(await source.record());
-  const chunks: Uint8Array[] = [];
-  for (let chunk = await source.record(); chunk.length > 0; chunk = await source.record()) chunks.push(chunk);
-  const last = splits.splits.at(-1);
-  if (last === undefined || chunks.length === 0) return { splits, fork: undefined };
-  const state: PinnedSnapshot = {
-    async *read() {
-      yield* chunks;
-    },
-    release: () => undefined,
-  };
-  return { splits, fork: new HeldFork(last.child, state) };
-}
-
-function readHistory(bytes: Uint8Array): SplitHistory {
-  try {
-    return SplitHistory.read(new ByteReader(bytes));
-  } catch (error) {
-    throw error instanceof MalformedBytes ? malformed(error.message) : error;
-  }
 }
 
 function readRecord(bytes: Uint8Array): Session {

@@ -1,11 +1,10 @@
 import { toHex } from '@flotilla/bytes';
 import { FlotillaError, isFlotillaError } from '@flotilla/errors';
-import { invalidArgument } from '@flotilla/errors/internal';
-import { NO_SPLITS, type Split, type SplitHistory } from '@flotilla/routing';
+import type { Split, SplitHistory } from '@flotilla/routing';
 import { decodeSessionEnvelope, type SessionCommand, type SessionEnvelope } from '@flotilla/wire';
 import { applyChecked } from '../group/machine-checks.js';
-import { HeldFork } from '../split/held-fork.js';
-import { decodeSplitCommand, type SplitCommand } from '../split/split-command.js';
+import { GroupSplits, HeldFork, NEVER_SPLIT } from '../split/group-splits.js';
+import { decodeSplitCommand } from '../split/split-command.js';
 import type { Command, ForkedState, PinnedSnapshot, StateMachine } from '../state-machine.js';
 import { EMPTY_RESULT, failedResult, okResult } from './session-result.js';
 import { readSessions, sessionSnapshot } from './session-snapshot.js';
@@ -42,14 +41,13 @@ interface Repeated {
  * A command whose session is unknown, or whose sequence was acknowledged, is answered with SessionExpired and never applied. The
  * sessions are part of the snapshot.
  *
- * It also applies the entries of a split. Sessions leave with their vShard, and their later commands get WrongOwner.
+ * The entries of a split go to `GroupSplits`. Sessions leave with their vShard, and their later commands get WrongOwner.
  */
 export class SessionStateMachine implements StateMachine {
   readonly inner: StateMachine;
   #table: SessionTable;
   #lastIndex = 0;
-  #splits = NO_SPLITS;
-  #fork: HeldFork | undefined;
+  readonly #splits: GroupSplits;
   #run: Command[] = [];
   #pending: Pending[] = [];
   #repeated: Repeated[] = [];
@@ -57,6 +55,7 @@ export class SessionStateMachine implements StateMachine {
   constructor(inner: StateMachine, limits: Partial<SessionLimits> = {}) {
     this.inner = inner;
     this.#table = new SessionTable({ ...DEFAULT_SESSION_LIMITS, ...limits });
+    this.#splits = new GroupSplits(inner, (split, forked) => this.#withSessions(split, forked));
   }
 
   /** The sessions, for observation. Not to be changed. */
@@ -82,21 +81,21 @@ export class SessionStateMachine implements StateMachine {
 
   /** The splits of this group, up to the applied index. */
   get splits(): SplitHistory {
-    return this.#splits;
+    return this.#splits.history;
   }
 
   /** The first state of the newest child; undefined once the child has it. */
   get heldFork(): Pick<HeldFork, 'child' | 'pin'> | undefined {
-    return this.#fork;
+    return this.#splits.held;
   }
 
   prepareFork(split: Split): boolean {
-    return !this.#splits.hasChild(split.child) && this.inner.prepareFork?.(split) === true;
+    return this.#splits.prepare(split);
   }
 
   refusal(command: Uint8Array): FlotillaError | undefined {
     try {
-      if (decodeSplitCommand(command) !== undefined) return canFork(this) ? undefined : cannotFork();
+      if (decodeSplitCommand(command) !== undefined) return this.#splits.refusal();
       const envelope = decodeSessionEnvelope(command);
       if (envelope.kind === 'bare') return this.inner.refusal?.(envelope.command);
       return envelope.kind === 'command' ? this.inner.refusal?.(envelope.command) : undefined;
@@ -113,8 +112,13 @@ export class SessionStateMachine implements StateMachine {
       if (command === undefined) continue;
       this.#trimAt(command.index, results);
       const split = decodeSplitCommand(command.data);
-      if (split === undefined) this.#take(command, at, results);
-      else this.#applySplit(split, results);
+      if (split === undefined) {
+        this.#take(command, at, results);
+      } else {
+        // A fork must include all earlier commands and their results.
+        this.#flush(results);
+        this.#splits.apply(split);
+      }
     }
     this.#flush(results);
     return results;
@@ -128,48 +132,29 @@ export class SessionStateMachine implements StateMachine {
     this.#table.trim();
   }
 
-  #applySplit(command: SplitCommand, results: Uint8Array[]): void {
-    // The fork must include all earlier commands and their results.
-    this.#flush(results);
-    if (command.kind === 'fork') {
-      if (!this.#splits.hasChild(command.split.child)) this.#forkOff(command.split);
-    } else if (this.#fork?.child === command.child) {
-      this.#hold(undefined);
-    }
-  }
-
-  #forkOff(split: Split): void {
-    if (this.inner.fork === undefined) throw cannotFork();
-    const sessions = this.#table.extract(new Set(split.vshards));
-    const state = { lastIndex: 0, sessions, splits: NO_SPLITS, fork: undefined };
-    this.#splits = this.#splits.with(split);
-    const inner = this.inner.fork(split);
-    const handOver = (child: StateMachine): boolean =>
-      child instanceof SessionStateMachine && child.#inherit(sessions, inner);
-    this.#hold(new HeldFork(split.child, { ...sessionSnapshot(state, inner), handOver }));
-  }
-
-  /** Takes the first state from the parent's memory. */
-  #inherit(sessions: readonly Session[], inner: ForkedState): boolean {
-    if (inner.handOver?.(this.inner) !== true) return false;
-    for (const session of sessions) this.#table.restore({ ...session, results: new Map(session.results), touched: 0 });
-    return true;
-  }
-
-  #hold(fork: HeldFork | undefined): void {
-    this.#fork?.release();
-    this.#fork = fork;
+  /** Moves the sessions of the vShards that leave into the child's first state. */
+  #withSessions({ vshards }: Split, inner: ForkedState): ForkedState {
+    const sessions = this.#table.extract(new Set(vshards));
+    return {
+      ...sessionSnapshot({ lastIndex: 0, sessions, splits: NEVER_SPLIT }, inner),
+      handOver: (child) => {
+        // Any other child, also one from another copy of this package, is restored from the bytes.
+        if (!(#table in child) || inner.handOver?.(child.inner) !== true) return false;
+        for (const each of sessions) child.#table.restore({ ...each, results: new Map(each.results), touched: 0 });
+        return true;
+      },
+    };
   }
 
   #take(command: Command, at: number, results: Uint8Array[]): void {
     const envelope = decode(command);
-    if (envelope instanceof FlotillaError) {
-      results[at] = failedResult(envelope);
+    if (envelope.kind === 'malformed') {
+      results[at] = failedResult(envelope.error);
       return;
     }
     // This refusal is not stored in the session: the retry at the new owner must be applied.
     const hasVshard = envelope.kind === 'command' || envelope.kind === 'register';
-    const moved = hasVshard ? this.#splits.refusal(envelope.vshard) : undefined;
+    const moved = hasVshard ? this.#splits.history.refusal(envelope.vshard) : undefined;
     if (moved !== undefined) {
       results[at] = failedResult(moved);
       return;
@@ -248,31 +233,16 @@ export class SessionStateMachine implements StateMachine {
 
   snapshot(): PinnedSnapshot {
     const sessions = [...this.#table.all()];
-    const state = { lastIndex: this.#lastIndex, sessions, splits: this.#splits, fork: this.#fork };
-    return sessionSnapshot(state, this.inner.snapshot());
+    return sessionSnapshot({ lastIndex: this.#lastIndex, sessions, splits: this.#splits }, this.inner.snapshot());
   }
 
   async restore(chunks: AsyncIterable<Uint8Array>): Promise<void> {
-    const { table, lastIndex, splits, fork, rest } = await readSessions(chunks, this.#table.limits);
+    const { table, lastIndex, splits, rest } = await readSessions(chunks, this.#table.limits);
     await this.inner.restore(rest);
     this.#table = table;
     this.#lastIndex = lastIndex;
-    this.#splits = splits;
-    this.#hold(fork);
+    this.#splits.restore(splits);
   }
-}
-
-/** Whether a group with this state machine can be split. */
-export function canFork(machine: StateMachine): machine is SessionStateMachine {
-  return machine instanceof SessionStateMachine && machine.inner.fork !== undefined;
-}
-
-/** The refusal to split a group whose state machine cannot fork. */
-export function cannotFork(): FlotillaError {
-  return invalidArgument(
-    'group',
-    'the group cannot be split: its state machine needs fork() and a SessionStateMachine',
-  );
 }
 
 /**
@@ -282,11 +252,12 @@ export function cannotFork(): FlotillaError {
  * @throws MalformedFrame for a form that this version does not know. Another replica may know it and apply it, so it must stop the
  * group here and never be skipped.
  */
-function decode(command: Command): SessionEnvelope | FlotillaError {
+function decode(command: Command): SessionEnvelope | { readonly kind: 'malformed'; readonly error: FlotillaError } {
   try {
     return decodeSessionEnvelope(command.data);
   } catch (error) {
-    if (isFlotillaError(error, 'MalformedFrame') && (command.data[0] ?? 0) <= FORM_MAX) return error;
+    if (isFlotillaError(error, 'MalformedFrame') && (command.data[0] ?? 0) <= FORM_MAX)
+      return { kind: 'malformed', error };
     throw error;
   }
 }

@@ -1,7 +1,8 @@
 import type { SnapshotMark, StoredSnapshot } from '@flotilla/storage';
-import type { GroupDriver, GroupSpec } from '../group-set/group-set.js';
-import { type OpeningPlaces, openPrepared, prepareOpening } from '../raft-loop/group-opening.js';
+import type { GroupSpec } from '../group-set/group-set.js';
 import type { ForkedState } from '../state-machine.js';
+import { openReplica, restoreReplica } from './restored-replica.js';
+import type { Snapshots } from './snapshots.js';
 
 /** The state with which a group starts. All its founders have the same. */
 export interface FirstSnapshot {
@@ -9,30 +10,29 @@ export interface FirstSnapshot {
   readonly state: ForkedState;
 }
 
-/** Options for `FirstSnapshots`. */
-export interface FirstSnapshotsOptions extends OpeningPlaces {
-  readonly loop: Pick<GroupDriver, 'refusal' | 'wake'>;
-}
-
 const NO_DATA = new Uint8Array(0);
 
 /** Starts a group from a snapshot while the loop runs, by the same steps as a restart. */
 export class FirstSnapshots {
-  readonly #options: FirstSnapshotsOptions;
+  readonly #snapshots: Snapshots;
 
-  constructor(options: FirstSnapshotsOptions) {
-    this.#options = options;
+  constructor(snapshots: Snapshots) {
+    this.#snapshots = snapshots;
   }
 
   /** Prepares a first state in the background: repeats a short step until it returns false. */
   prepare(step: () => boolean): Promise<void> {
-    return this.#options.snapshots.inBackground(step);
+    return this.#snapshots.files.inBackground(step);
   }
 
-  /** Resolves when the snapshot is durable. The caller releases the state. */
+  /** Writes the only snapshot of a group that is not open, and resolves when it is durable. The caller releases the state. */
   async write(group: number, { mark, state }: FirstSnapshot): Promise<StoredSnapshot> {
     this.#checkRunning();
-    return this.#options.snapshots.replace(group, mark, state);
+    const { files } = this.#snapshots;
+    return files.exclusive.run(group, async () => {
+      await files.removeAll(group);
+      return files.write(group, mark, state, 'urgent');
+    });
   }
 
   /**
@@ -41,29 +41,30 @@ export class FirstSnapshots {
    */
   async writeBeyondLog(group: number, { mark, state }: FirstSnapshot): Promise<StoredSnapshot> {
     this.#checkRunning();
-    return this.#options.snapshots.add(group, mark, state);
+    const { files } = this.#snapshots;
+    this.#snapshots.abortTransfers(group);
+    return files.exclusive.run(group, () => files.write(group, mark, state, 'urgent'));
   }
 
   /** Fills the state machine, makes the mark durable in the log, and opens the replica. `stored` holds `state`. */
   async open(spec: GroupSpec, stored: StoredSnapshot, state?: ForkedState): Promise<void> {
-    const { appends, groups, loop } = this.#options;
+    const { appends, groups, loop } = this.#snapshots.context;
     this.#checkRunning();
-    const opening = await prepareOpening(spec, groups.keptVotes?.logOf(spec.group), stored, this.#options, state);
+    const replica = await restoreReplica(this.#snapshots, spec, groups.keptVotes?.logOf(spec.group), stored, state);
     this.#checkRunning();
-    if (opening.plan !== undefined) {
+    if (replica.plan !== undefined) {
       const snapshot = { ...stored, data: NO_DATA };
-      appends.add(spec.group, { snapshot, hardState: opening.plan.hardState, entries: [], responses: [] });
+      appends.add(spec.group, { snapshot, hardState: replica.plan.hardState, entries: [], responses: [] });
       const durable = appends.untilDurable();
       loop.wake();
       await durable;
       this.#checkRunning();
     }
-    openPrepared(opening, this.#options);
-    if (opening.plan !== undefined) this.#options.snapshots.inUse(stored);
+    openReplica(this.#snapshots, replica);
   }
 
   #checkRunning(): void {
-    const refusal = this.#options.loop.refusal();
+    const refusal = this.#snapshots.context.loop.refusal();
     if (refusal !== undefined) throw refusal;
   }
 }

@@ -65,7 +65,7 @@ export class ShrunkStates {
   #check(group: Group, sizes: Sizes): void {
     const { peak } = sizes;
     const state = group.machine.bytes ?? 0;
-    const commands = group.bytesSinceSnapshot;
+    const commands = group.delivery.bytesSinceSnapshot;
     const isQuiet = Math.abs(state - sizes.state) < QUIET_BYTES && Math.abs(commands - sizes.commands) < QUIET_BYTES;
     sizes.state = state;
     sizes.commands = commands;

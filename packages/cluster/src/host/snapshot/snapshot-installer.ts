@@ -1,4 +1,5 @@
 import { encodeError, FlotillaError, toFlotillaError } from '@flotilla/errors';
+import { malformedFrame } from '@flotilla/errors/internal';
 import type { Message, Snapshot } from '@flotilla/raft-core';
 import type { StoredSnapshot } from '@flotilla/storage';
 import type { IncomingStream } from '@flotilla/transport';
@@ -8,39 +9,28 @@ import {
   type SnapshotStreamAnswer,
   type SnapshotStreamHeader,
 } from '@flotilla/wire';
-import { Exclusive, Lanes } from '../async/task-queues.js';
+import { Exclusive, Semaphore } from '../async/task-queues.js';
 import { overloaded } from '../errors.js';
-import type { GroupSet } from '../group-set/group-set.js';
 import type { Group } from '../group/group.js';
-import type { AppendQueue } from '../log/append-queue.js';
-import type { EpochMark } from '../peers/peer-network.js';
-import type { SnapshotKeeper } from './snapshot-files.js';
-
-/** Options for `SnapshotInstallation`. */
-export interface SnapshotInstallationOptions {
-  readonly groups: GroupSet;
-  readonly keeper: SnapshotKeeper;
-  readonly exclusive: Exclusive;
-  readonly appends: AppendQueue;
-  readonly epoch: EpochMark;
-  /** The snapshot is in use. */
-  readonly installed: (stored: StoredSnapshot) => void;
-}
+import type { SnapshotContext, SnapshotFiles } from './snapshot-files.js';
+import type { SnapshotReceiver } from './snapshot-receiver.js';
 
 const NO_ERROR = new Uint8Array(0);
 
 /**
  * Installs the snapshots that leaders send to followers that lag behind the log (paper, section 7). The order:
  *
- * 1. Receive: the content is written, verified and durable before the core hears of it.
+ * 1. Receive: the content is written, verified and durable before the core sees it.
  * 2. Step: the core steps the leader's MsgSnap, and accepts the snapshot or not. The leader gets its answer.
  * 3. Make durable: mark, hard state and the dropped log are one batch of the log.
  * 4. Restore: the state machine builds the new state aside and swaps it in.
  * 5. Confirm: the applied index moves to the snapshot's, and older snapshots are removed.
  */
-export class SnapshotInstallation {
-  readonly #options: SnapshotInstallationOptions;
-  readonly #lanes: Lanes;
+export class SnapshotInstaller {
+  readonly #context: SnapshotContext;
+  readonly #files: SnapshotFiles;
+  readonly #receiver: SnapshotReceiver;
+  readonly #slots: Semaphore;
   /**
    * The next snapshot can arrive during a restore. If the older one finished last, it would replace the newer state
    * while the applied index stays at the newer one.
@@ -49,9 +39,11 @@ export class SnapshotInstallation {
   /** Received and not yet accepted, by group. */
   readonly #received = new Map<Group, StoredSnapshot>();
 
-  constructor(options: SnapshotInstallationOptions) {
-    this.#options = options;
-    this.#lanes = new Lanes(options.keeper.options.receivesMax);
+  constructor(context: SnapshotContext, files: SnapshotFiles, receiver: SnapshotReceiver) {
+    this.#context = context;
+    this.#files = files;
+    this.#receiver = receiver;
+    this.#slots = new Semaphore(context.options.receivesMax);
   }
 
   /** Takes a stream that a peer opened, and answers or aborts it. */
@@ -63,24 +55,25 @@ export class SnapshotInstallation {
   }
 
   async #answer(node: number, stream: IncomingStream): Promise<SnapshotStreamAnswer> {
-    const { groups, epoch, keeper, exclusive } = this.#options;
+    const { groups, epoch, options } = this.#context;
     const header = decodeSnapshotStreamHeader(stream.header);
     if (header.message.from !== node) throw wrongSender(node, header.message.from);
     epoch.observe(header.clusterEpoch);
-    const group = groups.get(header.group);
+    const group = groups.set.get(header.group);
     if (group === undefined || group.incarnation !== header.incarnation) return refused(0, notHeld(header));
-    if (this.#lanes.isFull) {
-      return refused(group.raw.term, overloaded('snapshots being received', keeper.options.receivesMax));
+    if (this.#slots.isFull) {
+      return refused(group.raw.term, overloaded('snapshots being received', options.receivesMax));
     }
-    return this.#lanes.run(() => exclusive.run(group.id, () => this.#take(group, header, stream)));
+    return this.#slots.run(() => this.#files.exclusive.run(group.id, () => this.#store(group, header, stream)));
   }
 
-  async #take(group: Group, header: SnapshotStreamHeader, stream: IncomingStream): Promise<SnapshotStreamAnswer> {
+  async #store(group: Group, header: SnapshotStreamHeader, stream: IncomingStream): Promise<SnapshotStreamAnswer> {
     const { message } = header;
     const { snapshot } = message;
     const refusal = group.refusal();
     if (refusal !== undefined) return refused(group.raw.term, refusal);
-    if (snapshot === undefined || message.term < group.raw.term) return refused(group.raw.term, behind(group, message));
+    if (snapshot === undefined || message.term < group.raw.term)
+      return refused(group.raw.term, staleTerm(group, message));
     if (snapshot.index <= group.raw.commit) {
       // The snapshot is obsolete. The core tells the leader.
       group.step(message);
@@ -88,30 +81,26 @@ export class SnapshotInstallation {
       return { status: 'installed', term: group.raw.term, offset: 0, error: NO_ERROR };
     }
     const { index, term, confState } = snapshot;
-    const received = await this.#options.keeper.receive(header, { index, term, confState }, stream);
+    const received = await this.#receiver.receive(header, { index, term, confState }, stream);
     if (received.kind === 'complete') return this.#step(group, message, received.stored);
     return { status: 'resume', term: group.raw.term, offset: received.offset, error: NO_ERROR };
   }
 
   #step(group: Group, message: Message, stored: StoredSnapshot): SnapshotStreamAnswer {
+    this.#files.newest.set(group.id, stored);
     const refusal = group.refusal();
     if (refusal !== undefined) return refused(group.raw.term, refusal);
     this.#received.set(group, stored);
     const result = group.step(message);
     group.wake();
     if (result === 'ok') return { status: 'installed', term: group.raw.term, offset: 0, error: NO_ERROR };
-    return refused(
-      group.raw.term,
-      new FlotillaError('MalformedFrame', {
-        message: `the core of group ${group.id} refused the snapshot at ${stored.index}: ${result}`,
-        details: { reason: result },
-      }),
-    );
+    const reason = `the core of group ${group.id} refused the snapshot at ${stored.index}: ${result}`;
+    return refused(group.raw.term, malformedFrame(result, { message: reason }));
   }
 
   /**
-   * The core accepted a received snapshot, and this turn's batch has its mark: restores the state machine once that is
-   * durable.
+   * Call it when the core has accepted a received snapshot. Restores the state machine once this turn's batch, which
+   * holds the mark, is durable.
    */
   accepted(group: Group, snapshot: Snapshot): void {
     const stored = this.#received.get(group);
@@ -120,25 +109,24 @@ export class SnapshotInstallation {
       group.fail(new Error(`the core accepted a snapshot at ${snapshot.index}, but its content was not received`));
       return;
     }
-    this.#options.appends.whenDurable({
+    this.#context.appends.whenDurable({
       durable: () => void this.#restores.run(group.id, () => this.#restore(group, stored)),
       failed: () => undefined,
     });
   }
 
   async #restore(group: Group, stored: StoredSnapshot): Promise<void> {
-    const { keeper, installed } = this.#options;
     const { index, term, confState } = stored;
     const isWanted = (): boolean => group.state === 'running' && group.log.snapshotMark?.index === index;
     if (!isWanted()) return;
     try {
-      await keeper.restore(stored, group.machine, 'background');
+      await this.#files.restore(stored, group.machine, 'background');
       group.installed({ index, term, confState });
     } catch (error) {
       group.fail(error, 'restoring a snapshot');
       return;
     }
-    if (isWanted()) installed(stored);
+    if (isWanted()) this.#files.pruneBefore(stored);
   }
 }
 
@@ -147,10 +135,8 @@ function refused(term: number, error: unknown): SnapshotStreamAnswer {
 }
 
 function wrongSender(node: number, named: number): FlotillaError<'MalformedFrame'> {
-  return new FlotillaError('MalformedFrame', {
-    message: `node ${node} sent a snapshot that names node ${named} as its sender`,
-    details: { reason: 'sent in the name of another node' },
-  });
+  const message = `node ${node} sent a snapshot that names node ${named} as its sender`;
+  return malformedFrame('sent in the name of another node', { message });
 }
 
 function notHeld({ group, incarnation }: SnapshotStreamHeader): FlotillaError<'GroupNotFound'> {
@@ -160,7 +146,7 @@ function notHeld({ group, incarnation }: SnapshotStreamHeader): FlotillaError<'G
   });
 }
 
-function behind(group: Group, { term }: Message): FlotillaError<'NotLeader'> {
+function staleTerm(group: Group, { term }: Message): FlotillaError<'NotLeader'> {
   const { leader } = group.raw;
   return new FlotillaError('NotLeader', {
     message: `group ${group.id} is in term ${group.raw.term} here, and the snapshot comes from a leader of term ${term}`,

@@ -46,6 +46,14 @@ export function nodeLogBounds(
   };
 }
 
+/** Fills in the defaults for a process with this memory. */
+export function snapshotOptionsOf(
+  given: Partial<SnapshotOptions> | undefined,
+  memory: HostMemory | undefined,
+): SnapshotOptions {
+  return { ...DEFAULT_SNAPSHOT_OPTIONS, ...nodeLogBounds(memory), ...given };
+}
+
 /** Defaults of SnapshotOptions; see `nodeLogBounds`, too. */
 export const DEFAULT_SNAPSHOT_OPTIONS: SnapshotOptions = {
   policy: DEFAULT_SNAPSHOT_POLICY,

@@ -49,7 +49,7 @@ function shared(applied: number, kept: number, most: number): readonly [number, 
 /** Whether the group has applied so much since its newest snapshot that it is time for another. */
 export function isSnapshotDue(group: Group, policy: SnapshotPolicy): boolean {
   const since = group.appliedIndex - (group.log.snapshotMark?.index ?? 0);
-  return since >= policy.entriesMax || group.bytesSinceSnapshot >= policy.bytesMax;
+  return since >= policy.entriesMax || group.delivery.bytesSinceSnapshot >= policy.bytesMax;
 }
 
 /** Up to where the log may be cut once a snapshot at `index` is durable. */

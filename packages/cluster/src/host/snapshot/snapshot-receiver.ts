@@ -1,49 +1,40 @@
-import { FlotillaError } from '@flotilla/errors';
-import type { Runtime } from '@flotilla/runtime';
-import type { SnapshotMark, SnapshotStore, SnapshotWriter, StoredSnapshot } from '@flotilla/storage';
+import { malformedFrame } from '@flotilla/errors/internal';
+import type { SnapshotMark, SnapshotWriter, StoredSnapshot } from '@flotilla/storage';
 import type { IncomingStream } from '@flotilla/transport';
 import type { SnapshotStreamHeader } from '@flotilla/wire';
 import { readChunks } from './chunk-framing.js';
-import type { SnapshotOptions } from './snapshot-options.js';
-import { transferAborted, within } from './throttle.js';
+import type { SnapshotContext } from './snapshot-files.js';
+import { transferAborted, withStepTimeout } from './throttle.js';
 
 /** Larger chunks are refused, whatever the sender's setting. */
 const CHUNK_BYTES_MAX = 64 * 1024 * 1024;
 
-/** Options for a `SnapshotReceiver`. */
-export interface SnapshotReceiverParts {
-  readonly runtime: Runtime;
-  readonly store: SnapshotStore;
-  readonly options: SnapshotOptions;
-}
-
-/** What is on the disk after a transfer: all of the snapshot, verified and durable, or its first `offset` bytes. */
+/** The result of a transfer: all of the snapshot, verified and durable, or its first `offset` bytes. */
 export type Received =
   | { readonly kind: 'complete'; readonly stored: StoredSnapshot }
   | { readonly kind: 'partial'; readonly offset: number };
 
-/** What identifies the bytes of a kept partial. */
+/** Identifies the bytes of a partial file. */
 type PartialIdentity = Pick<SnapshotStreamHeader, 'size' | 'checksum'> & Pick<SnapshotMark, 'index' | 'term'>;
 
 /** Stores incoming snapshots. A broken transfer leaves a partial file, and the next one resumes at its end. */
 export class SnapshotReceiver {
-  readonly #parts: SnapshotReceiverParts;
+  readonly #context: SnapshotContext;
   readonly #partials = new Map<number, PartialIdentity>();
   /** Transfers in progress, by group. */
   readonly #running = new Map<number, AbortController>();
-  #stopped = false;
 
-  constructor(parts: SnapshotReceiverParts) {
-    this.#parts = parts;
+  constructor(context: SnapshotContext) {
+    this.#context = context;
   }
 
   /** Stores a stream, one per group at a time. Rejects with MalformedFrame, Timeout, Aborted or a storage error. */
   async receive(header: SnapshotStreamHeader, mark: SnapshotMark, stream: IncomingStream): Promise<Received> {
     const abort = new AbortController();
-    if (this.#stopped) abort.abort(transferAborted());
+    if (this.#context.signal.aborted) abort.abort(transferAborted());
     this.#running.set(header.group, abort);
     try {
-      return await this.#write(header, mark, this.#watched(stream, abort.signal));
+      return await this.#write(header, mark, this.#withStallTimeout(stream, abort.signal));
     } finally {
       this.#running.delete(header.group);
     }
@@ -67,20 +58,20 @@ export class SnapshotReceiver {
     return { kind: 'complete', stored };
   }
 
-  /** Goes on with the partial file of exactly these bytes, or begins again. */
+  /** Resumes the partial file of exactly these bytes, or starts a new one. */
   async #openWriter(mark: SnapshotMark, { group, size, checksum }: SnapshotStreamHeader): Promise<SnapshotWriter> {
     const kept = this.#partials.get(group);
     const isOther =
       kept !== undefined &&
       (kept.index !== mark.index || kept.term !== mark.term || kept.size !== size || kept.checksum !== checksum);
     this.#partials.set(group, { index: mark.index, term: mark.term, size, checksum });
-    const writer = await this.#parts.store.create(group, mark, { resume: !isOther });
+    const writer = await this.#context.store.create(group, mark, { resume: !isOther });
     if (writer.offset <= size) return writer;
     await writer.abort({ keep: false });
-    return this.#parts.store.create(group, mark, { resume: false });
+    return this.#context.store.create(group, mark, { resume: false });
   }
 
-  /** Writes what comes. Returns whether the content is then complete. */
+  /** Writes the incoming chunks. Returns whether the content is then complete. */
   async #fill(
     writer: SnapshotWriter,
     header: SnapshotStreamHeader,
@@ -92,10 +83,8 @@ export class SnapshotReceiver {
       const held = Math.min(chunk.length, Math.max(0, writer.offset - position));
       position += chunk.length;
       if (position > header.size) {
-        throw new FlotillaError('MalformedFrame', {
-          message: `a snapshot of ${header.size} bytes goes on beyond its end`,
-          details: { reason: 'longer than announced' },
-        });
+        const message = `a snapshot is longer than its announced ${header.size} bytes`;
+        throw malformedFrame('longer than announced', { message });
       }
       if (held < chunk.length) await writer.write(held === 0 ? chunk : chunk.subarray(held));
     }
@@ -103,11 +92,17 @@ export class SnapshotReceiver {
   }
 
   /** The stream's pieces. Throws Timeout if none comes for too long, and Aborted if the transfer is aborted. */
-  async *#watched(stream: IncomingStream, signal: AbortSignal): AsyncGenerator<Uint8Array, void, undefined> {
-    const { runtime, options } = this.#parts;
+  async *#withStallTimeout(stream: IncomingStream, signal: AbortSignal): AsyncGenerator<Uint8Array, void, undefined> {
+    const { runtime, options } = this.#context;
     const pieces = stream[Symbol.asyncIterator]();
     for (;;) {
-      const next = await within(runtime, 'receiving a snapshot', options.stallTimeoutMs, signal, pieces.next());
+      const next = await withStepTimeout(
+        runtime,
+        'receiving a snapshot',
+        options.stallTimeoutMs,
+        signal,
+        pieces.next(),
+      );
       if (next.done === true) return;
       yield next.value;
     }
@@ -121,7 +116,6 @@ export class SnapshotReceiver {
 
   /** Aborts all transfers. */
   stop(): void {
-    this.#stopped = true;
     for (const abort of this.#running.values()) abort.abort(transferAborted());
   }
 }

@@ -1,40 +1,28 @@
 import { decodeError, FlotillaError } from '@flotilla/errors';
-import { createMessage, type Message } from '@flotilla/raft-core';
-import { backoffMs, delay, type Runtime } from '@flotilla/runtime';
-import type { SnapshotStore, StoredSnapshot } from '@flotilla/storage';
+import { internalError, unexpectedResponse } from '@flotilla/errors/internal';
+import { createMessage, type Message, MessageType } from '@flotilla/raft-core';
+import { backoffMs, delay } from '@flotilla/runtime';
+import type { StoredSnapshot } from '@flotilla/storage';
 import {
   decodeSnapshotStreamAnswer,
   encodeSnapshotStreamHeader,
   type SnapshotStreamAnswer,
   type SnapshotStreamHeader,
 } from '@flotilla/wire';
-import { Lanes } from '../async/task-queues.js';
+import { Semaphore } from '../async/task-queues.js';
 import type { Group } from '../group/group.js';
-import type { PeerNetwork } from '../peers/peer-network.js';
 import { chunkHeader } from './chunk-framing.js';
-import type { SnapshotOptions } from './snapshot-options.js';
-import { Throttle, transferAborted, within } from './throttle.js';
+import type { SnapshotContext, SnapshotFiles } from './snapshot-files.js';
+import { Throttle, transferAborted, withStepTimeout } from './throttle.js';
 
-/** A leader's MsgSnap: its receiver needs a snapshot. */
-export interface SnapshotRequest {
-  readonly group: Pick<Group, 'id' | 'incarnation' | 'isLeader'>;
+/** A leader's MsgSnap, which asks for a snapshot to be sent. */
+interface SnapshotRequest {
+  readonly group: Group;
   readonly message: Message;
-  /** The cluster epoch; asked for each stream. */
-  readonly epoch: () => number;
-}
-
-/** Options for a `SnapshotSender`. */
-export interface SnapshotSenderParts {
-  readonly runtime: Runtime;
-  readonly store: SnapshotStore;
-  readonly peers: PeerNetwork;
-  readonly options: SnapshotOptions;
-  /** The newest complete snapshot of a group. */
-  newest(group: number): StoredSnapshot | undefined;
 }
 
 /** The result of a transfer. `peerTerm` is 0 if the peer did not answer. No error: the peer has the snapshot. */
-export interface TransferEnd {
+interface TransferEnd {
   readonly error: Error | undefined;
   readonly peerTerm: number;
 }
@@ -48,7 +36,7 @@ interface Running {
   index: number | undefined;
 }
 
-/** The longest pause, in pauses after a first failure. */
+/** The longest pause before a retry, as a multiple of the first. */
 const PAUSE_GROWTH_MAX = 64;
 
 /**
@@ -56,46 +44,56 @@ const PAUSE_GROWTH_MAX = 64;
  * core gets a report of success or failure for every MsgSnap.
  */
 export class SnapshotSender {
-  readonly #parts: SnapshotSenderParts;
-  readonly #lanes: Lanes;
+  readonly #context: SnapshotContext;
+  readonly #files: SnapshotFiles;
+  readonly #slots: Semaphore;
   readonly #throttle: Throttle;
   /**
-   * Consecutive failures by group and peer: they make the next attempt wait, and ask first what the peer holds already.
+   * Consecutive failures by group and peer. After one, the next attempt waits, and first asks for the peer's offset.
    */
   readonly #failures = new Map<string, number>();
   readonly #running = new Map<string, Running>();
   readonly #ended = new Set<Promise<TransferEnd>>();
 
-  constructor(parts: SnapshotSenderParts) {
-    this.#parts = parts;
-    this.#lanes = new Lanes(parts.options.sendsMax);
-    this.#throttle = new Throttle(parts.runtime, parts.options.bytesPerSecond);
+  constructor(context: SnapshotContext, files: SnapshotFiles) {
+    this.#context = context;
+    this.#files = files;
+    this.#slots = new Semaphore(context.options.sendsMax);
+    this.#throttle = new Throttle(context.runtime, context.options.bytesPerSecond);
   }
 
   /**
-   * Sends the snapshot that a MsgSnap names, or a newer one, and resolves when the transfer ends. Resolves to undefined
-   * if a transfer of the same term is already running, or if one of a later term replaces this one.
+   * Sends the snapshot that a MsgSnap names, or a newer one, and reports the result. Does nothing if a transfer of the
+   * same term is running. A transfer of an earlier term is aborted, and not reported.
    */
-  async send(request: SnapshotRequest): Promise<TransferEnd | undefined> {
-    const { group, message } = request;
+  async send(group: Group, message: Message): Promise<void> {
     const key = `${group.id}/${message.to}`;
     const before = this.#running.get(key);
-    if (before !== undefined && before.term === message.term) return undefined;
+    if (before !== undefined && before.term === message.term) return;
     before?.abort.abort(transferAborted());
     const running: Running = { group: group.id, term: message.term, abort: new AbortController(), index: undefined };
     this.#running.set(key, running);
-    const ended = this.#run(request, key, running);
+    const ended = this.#run({ group, message }, key, running);
     this.#ended.add(ended);
     const end = await ended;
     this.#ended.delete(ended);
-    if (this.#running.get(key) !== running) return undefined;
+    if (this.#running.get(key) !== running) return;
     this.#running.delete(key);
-    return end;
+    this.#report(group, message.to, end);
+  }
+
+  #report(group: Group, peer: number, { error, peerTerm }: TransferEnd): void {
+    if (peerTerm > group.raw.term) {
+      group.step(createMessage({ type: MessageType.HeartbeatResp, to: group.nodeId, from: peer, term: peerTerm }));
+    }
+    group.reportSnapshot(peer, error === undefined ? 'success' : 'failure');
+    if (error !== undefined) this.#context.failed();
+    this.#context.groups.set.observers.snapshotSent(group.id, peer, error);
   }
 
   /**
-   * Index of the oldest snapshot of the group that is being sent: neither its file nor the log behind it should go
-   * meanwhile.
+   * Index of the oldest snapshot of the group that is being sent; Infinity if none is. Its file, and the log after it,
+   * must be kept.
    */
   oldestSending(group: number): number {
     let oldest = Infinity;
@@ -109,8 +107,8 @@ export class SnapshotSender {
     const { signal } = running.abort;
     const failures = this.#failures.get(key) ?? 0;
     try {
-      if (failures > 0) await delay(this.#parts.runtime, this.#pauseMs(failures), signal);
-      const answer = await this.#lanes.run(() => this.#transfer(request, failures > 0, running));
+      if (failures > 0) await delay(this.#context.runtime, this.#pauseMs(failures), signal);
+      const answer = await this.#slots.run(() => this.#transfer(request, failures > 0, running));
       if (answer.status === 'installed') {
         this.#failures.delete(key);
         return { error: undefined, peerTerm: answer.term };
@@ -124,18 +122,17 @@ export class SnapshotSender {
   }
 
   #pauseMs(failures: number): number {
-    const { retryPauseMs } = this.#parts.options;
+    const { retryPauseMs } = this.#context.options;
     return backoffMs({ firstMs: retryPauseMs, maxMs: PAUSE_GROWTH_MAX * retryPauseMs }, failures);
   }
 
   async #transfer(request: SnapshotRequest, askFirst: boolean, running: Running): Promise<SnapshotStreamAnswer> {
     const { group, message } = request;
     const { signal } = running.abort;
-    const stored = this.#parts.newest(group.id);
+    const stored = this.#files.newest.get(group.id);
     if (stored === undefined || stored.index < (message.snapshot?.index ?? 0)) {
-      throw new FlotillaError('Internal', {
+      throw internalError('snapshot not stored', {
         message: `the snapshot of group ${group.id} that node ${message.to} needs is not stored`,
-        details: { reason: 'snapshot not stored' },
       });
     }
     running.index = stored.index;
@@ -151,8 +148,8 @@ export class SnapshotSender {
   }
 
   /**
-   * Opens a stream, sends the content from `offset` on (none of it where undefined, which asks what the peer holds),
-   * and gives the answer.
+   * Opens a stream, sends the content from `offset`, and returns the peer's answer. Without an offset it sends
+   * nothing, and only asks how much the peer has.
    */
   async #stream(
     request: SnapshotRequest,
@@ -160,17 +157,17 @@ export class SnapshotSender {
     offset: number | undefined,
     signal: AbortSignal,
   ): Promise<SnapshotStreamAnswer> {
-    const { peers, store, runtime, options } = this.#parts;
+    const { peers, store, runtime, options, epoch } = this.#context;
     const { group, message } = request;
-    const header = encodeSnapshotStreamHeader(headerOf(request, stored, offset ?? 0));
+    const header = encodeSnapshotStreamHeader(headerOf(request, stored, offset ?? 0, epoch.current()));
     const step = <T>(promise: Promise<T>): Promise<T> =>
-      within(runtime, 'transfer of a snapshot', options.stallTimeoutMs, signal, promise);
+      withStepTimeout(runtime, 'transfer of a snapshot', options.stallTimeoutMs, signal, promise);
     const stream = await step(peers.openSnapshotStream(message.to, header, signal));
     try {
       if (offset !== undefined) {
         for await (const piece of store.read(stored, { offset, reuse: true })) {
           for (let at = 0; at < piece.length; at += options.chunkBytes) {
-            if (!group.isLeader) throw notLeadingAnyMore(group.id);
+            if (!group.isLeader) throw lostLeadership(group.id);
             const chunk = piece.subarray(at, at + options.chunkBytes);
             await this.#throttle.take(chunk.length, signal);
             await step(Promise.all([stream.write(chunkHeader(chunk)), stream.write(chunk)]));
@@ -197,15 +194,16 @@ export class SnapshotSender {
 }
 
 function headerOf(
-  { group, message, epoch }: SnapshotRequest,
+  { group, message }: SnapshotRequest,
   stored: StoredSnapshot,
   offset: number,
+  clusterEpoch: number,
 ): SnapshotStreamHeader {
   const { index, term, confState, size, checksum } = stored;
   const { type, to, from } = message;
   const snapshot = { index, term, confState, data: new Uint8Array(0) };
   return {
-    clusterEpoch: epoch(),
+    clusterEpoch,
     group: group.id,
     incarnation: group.incarnation,
     message: createMessage({ type, to, from, term: message.term, snapshot }),
@@ -217,13 +215,10 @@ function headerOf(
 
 function refusalIn(answer: SnapshotStreamAnswer, peer: number): Error {
   if (answer.status === 'refused') return decodeError(answer.error);
-  return new FlotillaError('UnexpectedResponse', {
-    message: `node ${peer} repeatedly asked to resume the transfer of a snapshot`,
-    details: { from: `node ${peer}` },
-  });
+  return unexpectedResponse(`node ${peer}`, `node ${peer} repeatedly asked to resume the transfer of a snapshot`);
 }
 
-function notLeadingAnyMore(group: number): FlotillaError<'NotLeader'> {
+function lostLeadership(group: number): FlotillaError<'NotLeader'> {
   return new FlotillaError('NotLeader', {
     message: `this node no longer leads group ${group}; its snapshot transfer was aborted`,
     details: { group },

@@ -1,8 +1,8 @@
 import { delay } from '@flotilla/runtime';
 import { VirtualWorld } from '@flotilla/runtime/virtual';
 import { describe, expect, test } from 'vitest';
-import { Exclusive, Lanes } from '../async/task-queues.js';
-import { Throttle, transferAborted, within } from './throttle.js';
+import { Exclusive, Semaphore } from '../async/task-queues.js';
+import { Throttle, transferAborted, withStepTimeout } from './throttle.js';
 
 describe('Throttle', () => {
   test('lets through so many bytes a second, and saves up no more than a tenth of a second', async () => {
@@ -33,7 +33,7 @@ describe('Throttle', () => {
   });
 });
 
-describe('within', () => {
+describe('withStepTimeout', () => {
   test('gives what comes in time, Timeout for what does not, Aborted when given up', async () => {
     const world = new VirtualWorld();
     const runtime = world.createRuntime();
@@ -41,7 +41,7 @@ describe('within', () => {
     const { signal } = abort;
     expect(
       await world.settle(
-        within(
+        withStepTimeout(
           runtime,
           'x',
           100,
@@ -50,15 +50,19 @@ describe('within', () => {
         ),
       ),
     ).toBe(7);
-    const late = within(runtime, 'x', 100, signal, delay(runtime, 500, signal)).catch((error: unknown) => error);
+    const late = withStepTimeout(runtime, 'x', 100, signal, delay(runtime, 500, signal)).catch(
+      (error: unknown) => error,
+    );
     expect(await world.settle(late)).toMatchObject({ code: 'Timeout', details: { operation: 'x', ms: 100 } });
-    const given = within(runtime, 'x', 100, signal, new Promise(() => undefined)).catch((error: unknown) => error);
+    const given = withStepTimeout(runtime, 'x', 100, signal, new Promise(() => undefined)).catch(
+      (error: unknown) => error,
+    );
     abort.abort(transferAborted());
     expect(await given).toMatchObject({ code: 'Aborted' });
   });
 });
 
-describe('Exclusive and Lanes', () => {
+describe('Exclusive and Semaphore', () => {
   test('tasks of one key run one after the other, a failed one holds up nobody', async () => {
     const exclusive = new Exclusive();
     const order: string[] = [];
@@ -78,7 +82,7 @@ describe('Exclusive and Lanes', () => {
   });
 
   test('so many at a time, the others in order', async () => {
-    const lanes = new Lanes(2);
+    const lanes = new Semaphore(2);
     let running = 0;
     let most = 0;
     const order: number[] = [];
@@ -101,6 +105,6 @@ test('a step that fails after its transfer was aborted leaves no unhandled rejec
   const world = new VirtualWorld();
   const signal = AbortSignal.abort(new Error('aborted'));
   const step = Promise.reject(new Error('the connection broke'));
-  await expect(within(world.createRuntime(), 'a step', 10, signal, step)).rejects.toThrow('aborted');
+  await expect(withStepTimeout(world.createRuntime(), 'a step', 10, signal, step)).rejects.toThrow('aborted');
   await world.advance(10);
 });

@@ -4,7 +4,7 @@ import { delay, type Runtime, withDeadline } from '@flotilla/runtime';
 /**
  * Resolves as `step` does. Rejects with Timeout after `ms`, and as soon as the signal aborts. The step itself goes on.
  */
-export function within<T>(
+export function withStepTimeout<T>(
   runtime: Runtime,
   operation: string,
   ms: number,

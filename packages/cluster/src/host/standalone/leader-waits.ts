@@ -1,6 +1,6 @@
 import type { FlotillaError } from '@flotilla/errors';
 import { untilAborted } from '../async/waits.js';
-import { groupNotFound, shutdown } from '../errors.js';
+import { groupNotFound, shutdownBeforeAppend } from '../errors.js';
 import type { HostedGroups, WaitOptions } from '../group-set/hosted-groups.js';
 
 /** Options for `propose` and `read`. */
@@ -51,7 +51,7 @@ export class LeaderWaits {
   }
 
   /** The node stops, or has failed: all waits fail. */
-  close(reason: FlotillaError = shutdown('waiting for a leader')): void {
+  close(reason: FlotillaError = shutdownBeforeAppend('waiting for a leader')): void {
     this.#closed = reason;
     for (const { reject } of this.#waiters) reject(reason);
   }

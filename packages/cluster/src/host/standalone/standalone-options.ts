@@ -1,13 +1,37 @@
-import { record } from '@flotilla/errors';
-import { DEFAULT_GROUP_LIMITS, DEFAULT_GROUP_RULES, DEFAULT_GROUP_TIMING } from '../group/group-options.js';
+import { type FlotillaError, record } from '@flotilla/errors';
+import type { Runtime } from '@flotilla/runtime';
+import type { GroupObserver, GroupTraceSink } from '../group/group-observer.js';
+import {
+  DEFAULT_GROUP_LIMITS,
+  DEFAULT_GROUP_RULES,
+  DEFAULT_GROUP_TIMING,
+  type GroupLimits,
+  type GroupRules,
+  type GroupTiming,
+} from '../group/group-options.js';
 import { booleanOption, integerOption, knownOptions, refuseOption } from '../options/option-checks.js';
-import { DEFAULT_SNAPSHOT_OPTIONS } from '../snapshot/snapshot-options.js';
+import { DEFAULT_SNAPSHOT_OPTIONS, type SnapshotOptions } from '../snapshot/snapshot-options.js';
 import { DEFAULT_SNAPSHOT_POLICY } from '../snapshot/snapshot-policy.js';
-import type { StandaloneHostOptions } from './standalone-node.js';
 
-type Settings = Pick<StandaloneHostOptions, 'tickMs' | 'timing' | 'rules' | 'limits' | 'snapshotting'>;
+/** The options that RaftNode and MultiRaft share. */
+export interface StandaloneOptions {
+  /** This node: a key of `members`. */
+  readonly id: number;
+  readonly members: ReadonlyMap<number, string>;
+  /** Clock, timers and randomness (default: those of the machine). */
+  readonly runtime?: Runtime;
+  /** Length of a tick (default 50 ms); elections and heartbeats are counted in ticks. */
+  readonly tickMs?: number;
+  readonly timing?: Partial<GroupTiming>;
+  readonly rules?: Partial<GroupRules>;
+  readonly limits?: Partial<GroupLimits>;
+  readonly snapshotting?: Partial<SnapshotOptions>;
+  readonly observer?: GroupObserver;
+  /** Receives the trace events of the Raft cores, for tests and tools. The group of a RaftNode has the id 1. */
+  readonly trace?: GroupTraceSink;
+  readonly onFailed?: (error: FlotillaError) => void;
+}
 
-/** What RaftNode and MultiRaft both take. */
 const SHARED_OPTIONS: readonly string[] = [
   'id',
   'members',
@@ -32,15 +56,15 @@ const SHARED_OPTIONS: readonly string[] = [
  * @param more Options beside those that RaftNode and MultiRaft share
  * @throws InvalidConfig
  */
-export function checkStandaloneOptions(options: Settings, more: readonly string[]): void {
+export function checkStandaloneOptions(options: Partial<StandaloneOptions>, more: readonly string[]): void {
   knownOptions('', record('options', options), [...SHARED_OPTIONS, ...more]);
   const { tickMs, timing, rules, limits, snapshotting } = options;
   if (tickMs !== undefined) integerOption('tickMs', tickMs, 1);
   checkEach('timing.', timing, DEFAULT_GROUP_TIMING, (key, value) => integerOption(key, value, 1));
   checkEach('rules.', rules, DEFAULT_GROUP_RULES, booleanOption);
   checkEach('limits.', limits, DEFAULT_GROUP_LIMITS, (key, value) => integerOption(key, value, 1));
-  const { policy, ...carrying } = knownOptions('snapshotting.', snapshotting, Object.keys(DEFAULT_SNAPSHOT_OPTIONS));
-  checkEach('snapshotting.', carrying, DEFAULT_SNAPSHOT_OPTIONS, amount);
+  const { policy, ...transfers } = knownOptions('snapshotting.', snapshotting, Object.keys(DEFAULT_SNAPSHOT_OPTIONS));
+  checkEach('snapshotting.', transfers, DEFAULT_SNAPSHOT_OPTIONS, amount);
   checkEach('snapshotting.policy.', policy, DEFAULT_SNAPSHOT_POLICY, amount);
 }
 
@@ -54,7 +78,7 @@ function checkEach<T extends object>(
   for (const [key, value] of Object.entries(known)) check(`${path}${key}`, value);
 }
 
-/** Infinity is an amount too: no bound. */
+/** Infinity is allowed, and means no limit. */
 function amount(key: string, value: unknown): void {
   if (typeof value !== 'number' || !(value >= 0)) refuseOption(key, `must be a number ≥ 0, got ${String(value)}`);
 }

@@ -20,7 +20,7 @@ import { checkSplit, isAtRest, targetOf } from '../metadata/split-changes.js';
 import { type LeaderFinder, throughLeader } from '../leaders/through-leader.js';
 import type { ReplicaCommands } from '../placement/replica-commands.js';
 import type { WaitOptions } from '../../host/group-set/hosted-groups.js';
-import { cannotFork } from '../../host/session/session-state-machine.js';
+import { cannotFork } from '../../host/split/group-splits.js';
 import { untilSeen } from '../../host/async/waits.js';
 import type { LoadProvider } from '../rebalancer/load-provider.js';
 import { placementEntry } from '../rebalancer/move-dispatcher.js';

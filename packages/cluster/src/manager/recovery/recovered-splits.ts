@@ -1,9 +1,9 @@
 import { childrenOf, lineageOf, type RoutingTable, withChild, withSplitRouted } from '@flotilla/routing';
-import type { EntryPlace } from '../metadata/apply-metadata.js';
-import type { MetadataState } from '../metadata/metadata-state.js';
-import { canFork, type SessionStateMachine } from '../../host/session/session-state-machine.js';
+import { canFork, type SplittingMachine } from '../../host/split/group-splits.js';
 import { encodeSplitCommand } from '../../host/split/split-command.js';
 import type { PinnedSnapshot, StateMachine } from '../../host/state-machine.js';
+import type { EntryPlace } from '../metadata/apply-metadata.js';
+import type { MetadataState } from '../metadata/metadata-state.js';
 
 /**
  * Finishes all splits on a stopped node. Its replica of a parent may be behind or ahead of what it knows from group 0,
@@ -48,7 +48,7 @@ export class RecoveredSplits {
     }
   }
 
-  #takeFork(machine: SessionStateMachine, place: EntryPlace): void {
+  #takeFork(machine: SplittingMachine, place: EntryPlace): void {
     const fork = machine.heldFork;
     if (fork === undefined) return;
     this.#forks.set(fork.child, fork.pin());

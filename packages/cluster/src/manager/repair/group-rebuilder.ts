@@ -104,7 +104,7 @@ export class GroupRebuilder {
     if (replica?.state !== 'running') {
       throw notReady(`the replica of group ${group} does not run. Restart this server, or stop it and repair again`);
     }
-    if (replica.isInstalling) throw notReady(`group ${group} is still installing a snapshot`);
+    if (replica.delivery.isInstalling) throw notReady(`group ${group} is still installing a snapshot`);
     groups.set.close(group);
     for (const commands of unappliedCommands(replica)) replica.machine.apply(commands);
     return replica.machine;
@@ -125,7 +125,7 @@ export class GroupRebuilder {
     await this.#retried(group, async () => {
       await replicas.list(spec);
       await firstSnapshots.open(spec, stored);
-      groups.set.get(group)?.campaign();
+      groups.set.get(group)?.elections.campaign();
     });
   }
 

@@ -4,7 +4,7 @@ import type { Group } from '../../host/group/group.js';
 import { RequestId, type RequestKind } from '../../host/peers/peer-requests.js';
 import { IDS } from '../metadata/cluster-change.js';
 import type { HostedGroups } from '../../host/group-set/hosted-groups.js';
-import { canFork } from '../../host/session/session-state-machine.js';
+import { canFork } from '../../host/split/group-splits.js';
 import { decodeSplitCommand } from '../../host/split/split-command.js';
 
 /** What a node says about a replica that could continue its group: it runs, and has a log. */

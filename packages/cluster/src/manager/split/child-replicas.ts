@@ -1,6 +1,6 @@
 import { type GroupPlacement, parentOf } from '@flotilla/routing';
 import { delay } from '@flotilla/runtime';
-import { canFork } from '../../host/session/session-state-machine.js';
+import { canFork } from '../../host/split/group-splits.js';
 import type { FirstSnapshots } from '../../host/snapshot/first-snapshots.js';
 import type { ForkedState } from '../../host/state-machine.js';
 import type { ControlContext } from '../control/control-context.js';

@@ -3,7 +3,7 @@ import type { Pass } from '../control/reconcile-loop.js';
 import type { ReplicaCommands } from '../placement/replica-commands.js';
 import type { MetadataState, PendingSplit } from '../metadata/metadata-state.js';
 import { isRouted, type SplitEntry } from '../metadata/split-changes.js';
-import { canFork } from '../../host/session/session-state-machine.js';
+import { canFork } from '../../host/split/group-splits.js';
 import { encodeSplitCommand } from '../../host/split/split-command.js';
 import { ChildReplicas, type ChildReplicasOptions, type SplitStep } from './child-replicas.js';
 import { splitEvents } from './split-event.js';

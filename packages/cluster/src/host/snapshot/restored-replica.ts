@@ -1,0 +1,56 @@
+import type { RecoveredGroup, StoredSnapshot } from '@flotilla/storage';
+import type { GroupSpec } from '../group-set/group-set.js';
+import { EMPTY_LOG, GroupLog } from '../group/group-log.js';
+import { planRecovery, type RecoveryPlan } from '../log/recovery.js';
+import type { ForkedState, StateMachine } from '../state-machine.js';
+import type { Snapshots } from './snapshots.js';
+
+/** A replica whose state machine is restored, before it is opened. */
+export interface RestoredReplica {
+  readonly spec: GroupSpec;
+  /** Undefined if its stored state is damaged; `failure` says how. */
+  readonly plan: RecoveryPlan | undefined;
+  readonly machine: StateMachine;
+  readonly failure: unknown;
+}
+
+/**
+ * Creates a replica's state machine, and restores it from `stored`.
+ *
+ * @param forked The content of `stored`, if it is still in memory
+ * @throws Shutdown as soon as the loop stops
+ */
+export async function restoreReplica(
+  { context, files }: Snapshots,
+  spec: GroupSpec,
+  found: RecoveredGroup | undefined,
+  stored: StoredSnapshot | undefined,
+  forked?: ForkedState,
+): Promise<RestoredReplica> {
+  context.signal.throwIfAborted();
+  const machine = context.groups.newStateMachine(spec.group);
+  try {
+    const plan = planRecovery(spec.group, found, stored);
+    if (plan.restoreFrom !== undefined && forked?.handOver?.(machine) !== true) {
+      await files.restore(plan.restoreFrom, machine, 'urgent');
+    }
+    return { spec, plan, machine, failure: undefined };
+  } catch (failure) {
+    context.signal.throwIfAborted();
+    return { spec, plan: undefined, machine, failure };
+  }
+}
+
+/** Opens a restored replica; a damaged one as stopped. @throws Shutdown if the loop has stopped */
+export function openReplica({ context, files }: Snapshots, { spec, plan, machine, failure }: RestoredReplica): void {
+  const { groups, appends, signal } = context;
+  signal.throwIfAborted();
+  if (plan === undefined) {
+    const group = groups.set.open({ ...spec, founders: undefined }, new GroupLog(EMPTY_LOG), machine);
+    group.fail(failure, 'restoring its stored state');
+    return;
+  }
+  appends.recovered(spec.group, plan.hardState);
+  groups.set.open(spec, new GroupLog(plan.log), machine);
+  if (plan.restoreFrom !== undefined) files.pruneBefore(plan.restoreFrom);
+}

@@ -1,7 +1,7 @@
 import { utf8Encode } from '@flotilla/bytes';
 import { openStorage } from '@flotilla/storage';
 import { encodeSessionEnvelope } from '@flotilla/wire';
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { ClusterRecovery, SessionStateMachine, type StateMachine } from '../src/index.js';
 import { ClusterWorld, type ClusterWorldNode } from './world/cluster-world.js';
 import { RecordingMachine } from './world/recording-machine.js';
@@ -49,6 +49,16 @@ test('a state machine with fork is split, and every node reports it', async () =
     expectSplit(node);
     expect(node.eventsNamed('split.ended')).toEqual([{ name: 'split.ended', group: 1, child: 2, vshards: 512 }]);
   }
+});
+
+test('a SessionStateMachine from a second copy of the package is split too', async () => {
+  vi.resetModules();
+  const copy = await import('../src/host/session/session-state-machine.js');
+  expect(copy.SessionStateMachine).not.toBe(SessionStateMachine);
+  const { world, nodes } = await started((machine) => new copy.SessionStateMachine(machine));
+  await world.settle(nodes[2]!.node.split(1));
+  await world.virtual.advance(1_000);
+  nodes.forEach(expectSplit);
 });
 
 /** Takes three steps to prepare, and hands the child's state over from memory. */

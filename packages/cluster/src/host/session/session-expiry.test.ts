@@ -2,20 +2,22 @@ import { utf8Encode } from '@flotilla/bytes';
 import { VirtualWorld } from '@flotilla/runtime/virtual';
 import { MemoryLogEngine } from '@flotilla/storage/memory';
 import { encodeSessionEnvelope } from '@flotilla/wire';
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { MemorySnapshots } from '../../../test/world/disk.js';
 import { RecordingMachine } from '../../../test/world/recording-machine.js';
 import { HostedGroups } from '../group-set/hosted-groups.js';
 import { RaftLoop } from '../raft-loop/raft-loop.js';
 import { SessionExpiry } from './session-expiry.js';
-import { SessionStateMachine } from './session-state-machine.js';
 
 test('the leader ends sessions that were idle for their time, and keeps those in use', async () => {
+  // The machine comes from a second copy of the package, as it may in an application.
+  vi.resetModules();
+  const { SessionStateMachine } = await import('./session-state-machine.js');
   const world = new VirtualWorld();
   const runtime = world.createRuntime();
   const machine = new SessionStateMachine(new RecordingMachine());
   const groups = new HostedGroups({ nodeId: 1, runtime, stateMachine: () => machine });
-  const data = new RaftLoop({
+  const loop = new RaftLoop({
     groups,
     log: new MemoryLogEngine(),
     snapshots: new MemorySnapshots(),
@@ -27,7 +29,7 @@ test('the leader ends sessions that were idle for their time, and keeps those in
     },
     runtime,
   });
-  await world.settle(data.start([{ group: 1, incarnation: 0, founders: [1] }]));
+  await world.settle(loop.start([{ group: 1, incarnation: 0, founders: [1] }]));
   groups.campaign(1);
   await world.runUntil(() => groups.status(1).role === 'leader');
   using expiry = new SessionExpiry({ groups, runtime });
@@ -49,5 +51,5 @@ test('the leader ends sessions that were idle for their time, and keeps those in
   expect(open()).toEqual([3]);
   await world.advance(60_000);
   expect(open()).toEqual([]);
-  await data.stop();
+  await loop.stop();
 });

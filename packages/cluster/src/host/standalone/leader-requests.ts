@@ -17,7 +17,7 @@ const DEFAULT_TIMEOUT_MS = 10_000;
 const MISSING_SHOWN_MAX = 4;
 
 /** A command that a member forwards to the leader of its group; answered once it is applied there. */
-const PROPOSE_TO_GROUP: RequestKind<{ readonly group: number; readonly command: Uint8Array }, Proposed> = {
+export const PROPOSE_TO_GROUP: RequestKind<{ readonly group: number; readonly command: Uint8Array }, Proposed> = {
   id: RequestId.ProposeToGroup,
   name: 'propose to a group',
   fenced: false,

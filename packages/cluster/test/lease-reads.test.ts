@@ -1,7 +1,7 @@
 import { utf8Encode } from '@flotilla/bytes';
 import { decodeRaftBatch } from '@flotilla/wire';
 import { describe, expect, test } from 'vitest';
-import { ReadLease, wakingClock } from '../src/host/group/read-lease.js';
+import { ReadLease, suspendAwareClock } from '../src/host/group/read-lease.js';
 import { RaftWorld } from './world/raft-world.js';
 
 const RULES = { leaseReads: true };
@@ -39,7 +39,7 @@ describe('the lease clock', () => {
   /** A machine whose clocks the test moves: the monotonic one, and the one on the wall. */
   function machine() {
     const clocks = { now: 100, wall: 1_700_000_000_000 };
-    const clock = wakingClock({ now: () => clocks.now, wallClock: () => clocks.wall });
+    const clock = suspendAwareClock({ now: () => clocks.now, wallClock: () => clocks.wall });
     const pass = (ms: number, wallMs = ms): number => {
       clocks.now += ms;
       clocks.wall += wallMs;

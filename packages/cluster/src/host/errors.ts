@@ -1,5 +1,5 @@
 import { FlotillaError } from '@flotilla/errors';
-import { invalidArgument } from '@flotilla/errors/internal';
+import { aborted, internalError, invalidArgument, notReady, shutdown } from '@flotilla/errors/internal';
 
 /** An invalid argument. The message begins with its name. */
 export function argumentError(argument: string, reason: string): FlotillaError<'InvalidArgument'> {
@@ -8,16 +8,12 @@ export function argumentError(argument: string, reason: string): FlotillaError<'
 
 /** The node stops. */
 export function nodeStops(): FlotillaError<'Shutdown'> {
-  return new FlotillaError('Shutdown', { message: 'the node stops', details: {} });
+  return shutdown('the node stops');
 }
 
 /** The caller's signal aborted. `what` names the operation, and any work that continues. */
-export function aborted(what: string, signal: AbortSignal | undefined): FlotillaError<'Aborted'> {
-  return new FlotillaError('Aborted', {
-    message: `aborted by the caller: ${what}`,
-    details: {},
-    cause: signal?.reason,
-  });
+export function abortedByCaller(what: string, signal: AbortSignal | undefined): FlotillaError<'Aborted'> {
+  return aborted(`aborted by the caller: ${what}`, { cause: signal?.reason });
 }
 
 /** This node does not lead the group: nothing was appended. */
@@ -47,7 +43,7 @@ export function groupStopped(group: number, cause: Error | undefined, doing?: st
   });
 }
 
-/** A bound is reached: nothing was appended. */
+/** A limit is reached: nothing was appended. */
 export function overloaded(resource: string, limit: number): FlotillaError<'Overloaded'> {
   return new FlotillaError('Overloaded', {
     message: `${resource}: the limit of ${limit} is reached; back off and try again`,
@@ -86,37 +82,26 @@ export function groupNotFound(group: number): FlotillaError<'GroupNotFound'> {
   });
 }
 
-/** The node stops; what was asked of it never reached a log. */
+/** The node stops, and the request never reached a log. */
 export function shutdownBeforeAppend(what: string): FlotillaError<'Shutdown'> {
-  return new FlotillaError('Shutdown', {
-    message: `the node stops; ${what} was aborted before it reached a log`,
-    details: {},
-    outcome: 'definite',
-  });
+  return shutdown(`the node stops; ${what} was aborted before it reached a log`, { outcome: 'definite' });
 }
 
-/** A loop is started once. */
+/** The loop was already started. */
 export function loopStartedTwice(state: string): FlotillaError<'InvalidArgument'> {
-  return new FlotillaError('InvalidArgument', {
-    message: 'a loop is started once',
-    details: { argument: 'start', reason: state },
-  });
+  return invalidArgument('start', state, { message: 'a loop is started once' });
 }
 
-/** A turn threw: a bug of the loop itself, for groups contain theirs. */
+/** A turn threw. That is a bug in the loop itself, since groups catch their own errors. */
 export function turnThrew(cause: unknown): FlotillaError<'Internal'> {
   const reason = cause instanceof Error ? cause.message : String(cause);
-  return new FlotillaError('Internal', {
+  return internalError(reason, {
     message: `a turn of the loop threw: ${reason}; this node has left its groups`,
-    details: { reason },
     cause,
   });
 }
 
 /** The loop was not started, or is still recovering. */
 export function loopNotStarted(): FlotillaError<'NotReady'> {
-  return new FlotillaError('NotReady', {
-    message: 'the loop of these groups does not run yet: start it first',
-    details: { reason: 'loop not started' },
-  });
+  return notReady('loop not started', { message: 'the loop of these groups does not run yet: start it first' });
 }

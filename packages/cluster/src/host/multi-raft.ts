@@ -10,7 +10,7 @@ import { LogGuard } from './log/log-guard.js';
 import { checkProposal, checkWait, TIMED } from './options/argument-checks.js';
 import type { ProposeOptions } from './standalone/leader-waits.js';
 import { confChangeOf, type MemberChange } from './standalone/member-change.js';
-import { checkNodeId, hashed, ownAddress } from './standalone/members.js';
+import { checkNodeId, clusterIdFromText, ownAddress } from './standalone/members.js';
 import type { ReplicaList } from './standalone/replica-list.js';
 import { claimFolder } from './standalone/standalone-catalog.js';
 import { type NodeSetup, StandaloneNode } from './standalone/standalone-node.js';
@@ -19,11 +19,14 @@ import type { StateMachine } from './state-machine.js';
 
 /** Options for a MultiRaft. `stop` closes `storage` and `transports`. */
 export interface MultiRaftOptions extends StandaloneOptions {
-  /** All nodes that share groups with this one, itself included, with the URLs at which they listen. `setMembers` replaces the list. */
+  /**
+   * All nodes that share groups with this one, itself included, with the URLs at which they listen. `setMembers`
+   * replaces the list.
+   */
   readonly members: ReadonlyMap<number, string>;
   /** Log, snapshots and catalog of this node alone. Closed by `stop`. */
   readonly storage: NodeStorage;
-  /** Carriers for the members' URLs. Closed by `stop`. */
+  /** Transports for the members' URLs. Closed by `stop`. */
   readonly transports: readonly Transport[];
   /** Makes an empty state machine for a group; called each time the group is opened. */
   readonly stateMachine: (group: number) => StateMachine;
@@ -46,17 +49,20 @@ interface MultiRaftSetup extends NodeSetup {
 export type MultiRaftStatus = Omit<GroupStatus, 'vshardCount' | 'incarnation'>;
 
 /**
- * Many Raft groups on one node. The caller decides where each group lives; there is no group 0, no join and no rebalancing. All groups share
- * one log, one durable write and one connection to each peer. Idle groups sleep.
+ * Many Raft groups on one node. The caller decides where each group lives; there is no group 0, no join and no
+ * rebalancing. All groups share one log, one durable write and one connection to each peer. Idle groups quiesce.
  *
- * The catalog remembers the groups of this node: `start` reopens them. A node whose disk was lost must not come back under its id: it may have
- * voted. (A ClusterNode finds that out by itself.)
+ * The catalog remembers the groups of this node: `start` reopens them. A node whose disk was lost must not come back
+ * under its id: it may have voted. (A ClusterNode finds that out by itself.)
  */
 export class MultiRaft extends StandaloneNode<MultiRaftSetup> {
   readonly #options: MultiRaftOptions;
   readonly #members: Map<number, string>;
 
-  /** @throws InvalidArgument if `id` is not a member, or an id is not a positive safe integer; InvalidConfig for an unknown option or an impossible value */
+  /**
+   * @throws InvalidArgument if `id` is not a member, or an id is not a positive safe integer; InvalidConfig for an
+   * unknown option or an impossible value
+   */
   constructor(options: MultiRaftOptions) {
     super(options, ['groupOfVshard']);
     record('storage', options.storage);
@@ -72,10 +78,11 @@ export class MultiRaft extends StandaloneNode<MultiRaftSetup> {
     const specs = replicas.all;
     return {
       isSingleGroup: false,
-      clusterId: clusterId ?? hashed('MultiRaft'),
+      clusterId: clusterId ?? clusterIdFromText('MultiRaft'),
       members: this.#members,
       transports,
-      // With an empty catalog, a log that holds groups is another node's. Otherwise an unlisted group was being removed.
+      // With an empty catalog, a log that holds groups is another node's. Otherwise an unlisted group was being
+      // removed.
       log: new LogGuard(await storage.log(0), replicas.withLog, specs.length === 0 ? [] : undefined),
       snapshots: storage.snapshots,
       stateMachine,
@@ -84,7 +91,10 @@ export class MultiRaft extends StandaloneNode<MultiRaftSetup> {
     };
   }
 
-  /** Replaces the list of nodes: connects to new ones and disconnects from those that are missing. @throws InvalidArgument if this node is missing */
+  /**
+   * Replaces the list of nodes: connects to new ones and disconnects from those that are missing.
+   * @throws InvalidArgument if this node is missing
+   */
   setMembers(members: ReadonlyMap<number, string>): void {
     const own = ownAddress(this.id, members);
     if (own !== this.#members.get(this.id)) throw argumentError('members', 'the own address is fixed at start');
@@ -95,7 +105,8 @@ export class MultiRaft extends StandaloneNode<MultiRaftSetup> {
   }
 
   /**
-   * Founds a group on this node. Call it on each of the first `voters` with the same list. Does nothing if the group is held.
+   * Founds a group on this node. Call it on each of the first `voters` with the same list. Does nothing if the group is
+   * held.
    *
    * Rejects with InvalidArgument for bad ids or a list without this node, and with StorageFailed.
    */
@@ -110,8 +121,8 @@ export class MultiRaft extends StandaloneNode<MultiRaftSetup> {
   }
 
   /**
-   * Opens an empty replica of a group that exists on other nodes. It fills once the group's leader adds this node (`changeMembers`). Does nothing
-   * if the group is held.
+   * Opens an empty replica of a group that exists on other nodes. It fills once the group's leader adds this node
+   * (`changeMembers`). Does nothing if the group is held.
    *
    * If this node was a voter of the group before, all members must have applied its removal. A member that missed it
    * could be elected by the empty replica.
@@ -122,14 +133,18 @@ export class MultiRaft extends StandaloneNode<MultiRaftSetup> {
     await setup.replicas.add(group, undefined, () => groups.addGroupAsLearner(group, [], [this.id]));
   }
 
-  /** Deletes this node's replica of a group with its data. Remove the node from the group first (`changeMembers`), or the quorum misses a member. */
+  /**
+   * Deletes this node's replica of a group with its data. Remove the node from the group first (`changeMembers`), or
+   * the quorum misses a member.
+   */
   async removeGroup(group: number): Promise<void> {
     const { groups, setup } = this.runningParts();
     await setup.replicas.remove(group, () => groups.removeGroup(group));
   }
 
   /**
-   * Changes the members of a group that this node leads, and resolves once the change is applied. Several changes take effect together.
+   * Changes the members of a group that this node leads, and resolves once the change is applied. Several changes take
+   * effect together.
    *
    * Rejects with NotLeader, ConfChangeInProgress, ConfChangeInvalid (all definite), or as `propose`.
    */
@@ -144,17 +159,21 @@ export class MultiRaft extends StandaloneNode<MultiRaftSetup> {
   }
 
   /**
-   * Proposes a command to a group that this node holds: waits until a leader is known, forwards the command to it and resolves once the leader
-   * applied it. A refusal that is certain is retried until `timeoutMs`; an unknown outcome never is.
+   * Proposes a command to a group that this node holds: waits until a leader is known, forwards the command to it and
+   * resolves once the leader applied it. A definite refusal is retried until `timeoutMs`; an unknown outcome never is.
    *
-   * Rejects with GroupNotFound, Timeout, Overloaded, LimitExceeded, InvalidArgument, ProposalOutcomeUnknown, ConnectionClosed, Aborted or Shutdown.
+   * Rejects with GroupNotFound, Timeout, Overloaded, LimitExceeded, InvalidArgument, ProposalOutcomeUnknown,
+   * ConnectionClosed, Aborted or Shutdown.
    */
   async propose(group: number, command: Uint8Array, options: ProposeOptions = {}): Promise<Proposed> {
     checkProposal(command, options, TIMED);
     return await this.runningParts().leader.propose(group, command, options);
   }
 
-  /** Proposes a command to the group that holds a vShard, by `groupOfVshard`. Rejects with VShardNotMapped, or as `propose`. */
+  /**
+   * Proposes a command to the group that holds a vShard, by `groupOfVshard`. Rejects with VShardNotMapped, or as
+   * `propose`.
+   */
   async proposeToVshard(vshard: number, command: Uint8Array, options: ProposeOptions = {}): Promise<Proposed> {
     const group = this.#options.groupOfVshard?.(vshard);
     if (group === undefined)
@@ -166,21 +185,27 @@ export class MultiRaft extends StandaloneNode<MultiRaftSetup> {
   }
 
   /**
-   * Resolves once a read of this node's state machine is linearizable: it shows all that was acknowledged before the call. Works on followers too,
-   * and waits for a leader as `propose` does.
+   * Resolves once a read of this node's state machine is linearizable: it shows all that was acknowledged before the
+   * call. Works on followers too, and waits for a leader as `propose` does.
    */
   async read(group: number, options: ProposeOptions = {}): Promise<number> {
     checkWait(options, TIMED);
     return this.runningParts().leader.read(group, options);
   }
 
-  /** Resolves with the id of the group's leader once this node knows one. Rejects with GroupNotFound, GroupStopped, Aborted, Shutdown, or Timeout if `timeoutMs` is given. */
+  /**
+   * Resolves with the id of the group's leader once this node knows one. Rejects with GroupNotFound, GroupStopped,
+   * Aborted, Shutdown, or Timeout if `timeoutMs` is given.
+   */
   async whenLeader(group: number, options: ProposeOptions = {}): Promise<number> {
     checkWait(options, TIMED);
     return this.runningParts().leader.whenLeader(group, options);
   }
 
-  /** Hands the leadership of a group, which this node must have, to another voter. Rejects with NotLeader, Timeout or InvalidArgument. */
+  /**
+   * Hands the leadership of a group, which this node must have, to another voter. Rejects with NotLeader, Timeout or
+   * InvalidArgument.
+   */
   async transferLeadership(group: number, to: number, options: WaitOptions = {}): Promise<void> {
     checkWait(options);
     await this.runningParts().groups.transferLeadership(group, to, options);
@@ -206,7 +231,7 @@ export class MultiRaft extends StandaloneNode<MultiRaftSetup> {
     return this.groupIds().map((group) => this.status(group));
   }
 
-  /** How far each member of a led group is, by id; undefined if this node does not lead the group. */
+  /** The replication progress of each member, by id; undefined if this node does not lead the group. */
   progress(group: number): ReadonlyMap<number, PeerProgress> | undefined {
     return this.runningParts().groups.progress(group);
   }

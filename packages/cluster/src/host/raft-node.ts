@@ -26,7 +26,7 @@ export interface RaftNodeOptions extends StandaloneOptions {
   readonly members: ReadonlyMap<number, string>;
   /** Log and snapshots of this node alone. Closed by `stop`. */
   readonly storage?: NodeStorage;
-  /** Carriers for the members' URLs. Closed by `stop`. */
+  /** Transports for the members' URLs. Closed by `stop`. */
   readonly transports?: readonly Transport[];
   /** Instead of `transports`; its owner closes it. */
   readonly transport?: Transport;
@@ -39,8 +39,9 @@ export interface RaftNodeOptions extends StandaloneOptions {
   /** 32 lower-case hexadecimal digits that tell groups of the same ids apart (default: made from the ids). */
   readonly clusterId?: string;
   /**
-   * The node takes no part any more: its disk failed, its state machine made a mistake (GroupStopped, with the `cause`),
-   * or its folder is not the one that the others know. Default: the error goes to the console.
+   * The node takes no part any more: its disk failed, its state machine threw or returned an invalid result
+   * (GroupStopped, with the `cause`), or its folder is not the one that the others know. Default: the error goes to the
+   * console.
    */
   readonly onFailed?: (error: FlotillaError) => void;
 }
@@ -53,14 +54,15 @@ export interface Submitted {
   readonly result: Uint8Array;
 }
 
-/** Status of the group on this node, without what only many groups have. */
+/** Status of the group on this node, without the fields that only matter with many groups. */
 export type RaftNodeStatus = Omit<GroupStatus, 'group' | 'vshardCount' | 'incarnation'>;
 
 /**
  * A single Raft group with fixed members: no group 0, routing or join.
  *
  * With `storage`, the folder records its member and the group's members, and `start` refuses others. A member that lost
- * its disk must not return under its id, since it may have voted: it stops when it meets one that knew its former folder.
+ * its disk must not return under its id, since it may have voted: it stops when it connects to a member that knew its
+ * former folder.
  */
 export class RaftNode extends StandaloneNode {
   readonly #options: RaftNodeOptions;
@@ -97,7 +99,7 @@ export class RaftNode extends StandaloneNode {
 
   /**
    * Proposes a command from any member: waits until a leader is known, forwards the command to it and resolves once the
-   * leader applied it. A refusal that is certain is retried until `timeoutMs`; an unknown outcome never is.
+   * leader applied it. A definite refusal is retried until `timeoutMs`; an unknown outcome never is.
    *
    * Rejects with Timeout, Overloaded, LimitExceeded, InvalidArgument, ProposalOutcomeUnknown, ConnectionClosed,
    * GroupStopped, Aborted or Shutdown; `outcome` says whether the command may still be applied.
@@ -160,7 +162,7 @@ export class RaftNode extends StandaloneNode {
   }
 }
 
-/** Each part comes once: storage by `storage` or by `log` and `snapshots`, transport by `transports` or `transport`. */
+/** Requires either `storage` or `log` and `snapshots`, and either `transports` or `transport`. */
 function checkParts({ storage, log, snapshots, transport, transports }: RaftNodeOptions): void {
   const hasOld = log !== undefined && snapshots !== undefined;
   const hasAnyOld = log !== undefined || snapshots !== undefined;

@@ -43,7 +43,9 @@ export interface StateMachine {
    * each proposal. It must not depend on the state; such checks belong in `apply`.
    */
   refusal?(command: Uint8Array): FlotillaError | undefined;
-  /** Bytes that the state takes in memory. Optional. Small groups are moved first, and one that shrinks frees its disk. */
+  /**
+   * Bytes that the state takes in memory. Optional. Small groups are moved first, and one that shrinks frees its disk.
+   */
   readonly bytes?: number;
   /**
    * Measures the state by vShard, in short steps; commands are applied between them. Each step gives bytes by vShard,
@@ -73,7 +75,9 @@ export interface StateMachine {
    * @param wallClockMs The time on that replica, in ms since 1970
    */
   repaired?(wallClockMs: number): void;
-  /** Builds the state of a snapshot aside and swaps it in when the stream has ended; a throw leaves the old state. */
+  /**
+   * Builds a new state from a snapshot, and swaps it in when the stream has ended. A throw must leave the old state.
+   */
   restore(chunks: AsyncIterable<Uint8Array>): Promise<void>;
   /**
    * Set it if `restore` decodes each chunk as it arrives. It then gets chunks that take it about a millisecond, so that

@@ -114,7 +114,7 @@ export class ClusterMember {
         topologyVersion: view.state.topology.version,
         routingVersion: view.state.routing.version,
       }),
-      isMute: () => this.data.isSilent,
+      isSilent: () => this.data.isSilent,
       suspected: (node) => {
         this.data.groups.hostSuspected(node);
         this.control.loop.wake({ kind: 'peer-suspected', node });

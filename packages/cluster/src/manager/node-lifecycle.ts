@@ -303,7 +303,7 @@ export class NodeLife {
       }),
       serve: (from, body, signal) => this.#requests.serve(from, body, signal),
       control: (node, frame) => this.#control(node, frame),
-      stranger: (request) => this.#learnFrom(request),
+      fetchTopology: (request) => this.#learnFrom(request),
       client: (connection) => this.#client(connection),
       epochSeen: (epoch) => this.epoch.observe(epoch),
       connected: (node, hostEpoch) => this.#member?.peerConnected(node, hostEpoch),
@@ -311,7 +311,7 @@ export class NodeLife {
       broken: (node, why) => this.#member?.peerBroken(node, why),
       unreachable: (node) => this.#member?.liveness.unreachable(node),
       heard: (node) => this.#member?.liveness.heard(node),
-      disowned: (error) => void this.#fail(error),
+      evicted: (error) => void this.#fail(error),
       onEvent: (event) => this.#tell(event),
     });
   }

@@ -26,7 +26,7 @@ export class LinkNode {
   readonly strangers: string[] = [];
   readonly dials: string[] = [];
   readonly epochs: number[] = [];
-  disowned: FlotillaError | undefined;
+  evicted: FlotillaError | undefined;
   unreachable: ((node: number) => void) | undefined;
   clusterId: string | undefined = CLUSTER;
   hostEpoch: number;
@@ -67,7 +67,7 @@ export class LinkNode {
       }),
       serve: async ({ node }, body) => utf8Encode(`${utf8Decode(body)} from ${node}`),
       control: (_, frame) => this.control.push(frame),
-      stranger: async (request) => {
+      fetchTopology: async (request) => {
         this.strangers.push(utf8Decode(await request(utf8Encode('who are you'), new AbortController().signal)));
         world.learned?.();
         this.links.setPeers([...world.directory.values()].filter((info) => info.id !== id));
@@ -77,7 +77,7 @@ export class LinkNode {
       connected: (node) => this.states.push(`+${node}`),
       broken: (node) => this.states.push(`-${node}`),
       reconnected: (node) => this.states.push(`=${node}`),
-      disowned: (error) => (this.disowned = error),
+      evicted: (error) => (this.evicted = error),
       unreachable: (node) => this.unreachable?.(node),
       onEvent: (event) => this.events.push(event),
     });

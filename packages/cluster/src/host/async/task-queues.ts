@@ -1,4 +1,4 @@
-/** Runs tasks of one key one after the other, and tasks of different keys side by side. */
+/** Runs the tasks of one key in order, and tasks of different keys concurrently. */
 export class Exclusive {
   readonly #tails = new Map<number, Promise<unknown>>();
 

@@ -1,22 +1,22 @@
 import type { FlotillaError } from '@flotilla/errors';
 import { onAbort } from '@flotilla/runtime';
-import { aborted } from '../errors.js';
+import { abortedByCaller } from '../errors.js';
 
-/** Options for `untilSeen`. */
-export interface Sight<T> {
+/** Options for `waitUntil`. */
+export interface WaitUntilOptions<T> {
   /** Calls the listener after each change, until the returned function is called. */
   readonly watch: (listener: () => void) => () => void;
   /** Checks the current state. Returns undefined to keep waiting; throws to reject. */
-  readonly look: () => T | undefined;
+  readonly check: () => T | undefined;
   readonly signal?: AbortSignal | undefined;
   /** The error if the signal aborts. */
   readonly aborted: () => Error;
 }
 
-/** Resolves as soon as `look` sees something: now, or after one of the changes. */
-export function untilSeen<T>({ watch, look, signal, aborted }: Sight<T>): Promise<T> {
+/** Resolves with the first value that `check` returns. It checks now, and after each change. */
+export function waitUntil<T>({ watch, check, signal, aborted }: WaitUntilOptions<T>): Promise<T> {
   return new Promise((resolve, reject) => {
-    const first = look();
+    const first = check();
     if (first !== undefined) return resolve(first);
     if (signal?.aborted === true) return reject(aborted());
     const end = (settle: () => void): void => {
@@ -26,8 +26,8 @@ export function untilSeen<T>({ watch, look, signal, aborted }: Sight<T>): Promis
     };
     const unwatch = watch(() => {
       try {
-        const seen = look();
-        if (seen !== undefined) end(() => resolve(seen));
+        const found = check();
+        if (found !== undefined) end(() => resolve(found));
       } catch (error) {
         end(() => reject(error));
       }
@@ -36,16 +36,16 @@ export function untilSeen<T>({ watch, look, signal, aborted }: Sight<T>): Promis
   });
 }
 
-/** Waits for what `start` completes, until the signal aborts. */
+/** Waits until `start` resolves or rejects, or the signal aborts. `what` names the operation in the error. */
 export function untilAborted<T>(
   what: string,
   signal: AbortSignal | undefined,
   start: (resolve: (value: T) => void, reject: (error: unknown) => void) => void,
 ): Promise<T> {
   if (signal === undefined) return new Promise(start);
-  if (signal.aborted) return Promise.reject(gaveUp(what, signal));
+  if (signal.aborted) return Promise.reject(waitAborted(what, signal));
   return new Promise((resolve, reject) => {
-    const unwatch = onAbort(signal, () => reject(gaveUp(what, signal)));
+    const unwatch = onAbort(signal, () => reject(waitAborted(what, signal)));
     start(
       (value) => {
         unwatch();
@@ -59,8 +59,8 @@ export function untilAborted<T>(
   });
 }
 
-function gaveUp(what: string, signal: AbortSignal): FlotillaError<'Aborted'> {
-  return aborted(`${what} that was sent may still take effect`, signal);
+function waitAborted(what: string, signal: AbortSignal): FlotillaError<'Aborted'> {
+  return abortedByCaller(`${what} that was sent may still take effect`, signal);
 }
 
 /** Settles as `work` does, but rejects with the signal's reason as soon as it aborts. Then `work` does not begin. */
@@ -73,7 +73,7 @@ export function abortable<T>(signal: AbortSignal, work: () => Promise<T>): Promi
   });
 }
 
-/** Closes everything, whatever of it fails; then throws the first failure. */
+/** Closes all parts, then throws the first error. */
 export async function closeAll(parts: readonly { close(): Promise<void> }[]): Promise<void> {
   const outcomes = await Promise.allSettled(parts.map((part) => part.close()));
   const failed = outcomes.find((outcome) => outcome.status === 'rejected');

@@ -26,7 +26,7 @@ export interface HeldGroup {
   readonly incarnation: number;
   /** The initial voters if this node founded the group; undefined if it joined. */
   readonly founders: readonly number[] | undefined;
-  /** The log has held something: if it is ever found empty, it was lost. */
+  /** The log has held a record. If it is ever found empty, it was lost. */
   readonly established: boolean;
   /** The index of group 0 at which the replica was wanted here. An older view must not drop it. */
   readonly openedAt?: number;
@@ -37,7 +37,7 @@ export interface StandaloneMember {
   readonly id: number;
   /** Undefined: none was configured. */
   readonly clusterId: string | undefined;
-  /** The random ids of its own folder and of those of the members that it has met. */
+  /** The random id of each known member's folder, its own included. */
   readonly folders: ReadonlyMap<number, string>;
 }
 
@@ -118,7 +118,7 @@ const MEMBER = struct<StandaloneMember>({
 
 export const CLUSTER_ID: CatalogKey<string> = new CatalogKey('cluster-id', hex(CLUSTER_ID_BYTES));
 const GROUPS = new CatalogKey('groups', firstVersion('the list of groups', list(HELD_GROUP)));
-/** Apart from the list of groups, so that older releases can still read that. */
+/** Stored apart from the list of groups, so that older releases can still read the list. */
 const OPENED_AT = new CatalogKey('opened-at', pairsToEnd(varint, varint));
 const STANDALONE = new CatalogKey('standalone-member', firstVersion('the member', MEMBER));
 

@@ -14,7 +14,6 @@ function votersOf(conf: ConfState): readonly number[] {
   return [...new Set([...conf.voters, ...conf.votersOutgoing])].sort((a, b) => a - b);
 }
 
-/** The role in words. */
 function roleName(role: Role, isLearner: boolean): RoleName {
   switch (role) {
     case Role.Leader:

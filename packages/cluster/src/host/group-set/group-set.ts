@@ -9,10 +9,7 @@ import type { HostState } from '../group/quiescence.js';
 import type { StateMachine } from '../state-machine.js';
 import { Observers } from './observers.js';
 
-/**
- * A group that this node holds, as its catalog lists it. What the log knows wins over `founders`, which only starts an
- * empty log.
- */
+/** A group that this node holds, as its catalog lists it. `founders` is used only if the log is empty. */
 export interface GroupSpec {
   readonly group: number;
   /** As in the routing table. Frames of another incarnation are refused. */
@@ -24,17 +21,17 @@ export interface GroupSpec {
   readonly founders: readonly number[] | undefined;
 }
 
-/** The loop that drives the groups, as they see it. */
+/** The groups' interface to the loop that drives them. */
 export interface GroupDriver {
-  /** Why no group can be opened; undefined while the loop runs. */
+  /** The error for opening a group; undefined while the loop runs. */
   refusal(): FlotillaError | undefined;
-  /** Why nothing may be proposed to any group; undefined while the disk has room. */
+  /** The error for all proposals while the disk is full; undefined while the disk has room. */
   proposalRefusal(): FlotillaError | undefined;
-  /** Something waits for a turn. */
+  /** Schedules a turn. */
   wake(): void;
   /** Writes the hard state even if only its commit index has changed. */
   persistCommit(group: number): void;
-  /** Drops what disk and snapshot store hold of the group; resolves when that is durable. */
+  /** Deletes the group's log and snapshots; resolves when that is durable. */
   drop(group: Group): Promise<void>;
 }
 
@@ -45,8 +42,8 @@ export type GroupDefaults = Pick<
 >;
 
 /**
- * The replicas of this node, as the loop sees them: which have work, which tick, which it leads with a learner. The
- * sets are kept as things change; nothing here scans all groups in a turn.
+ * The replicas of this node, with the subsets that the loop needs: groups with work, ticking groups, and led groups
+ * with a learner. The subsets are updated incrementally, so a turn never scans all groups.
  */
 export class GroupSet {
   readonly observers: Observers;
@@ -110,7 +107,7 @@ export class GroupSet {
     return this.#groups.values();
   }
 
-  /** Gives the groups the loop that drives them. */
+  /** Connects the groups to their loop. */
   attach(driver: GroupDriver): void {
     this.#driver = driver;
   }
@@ -147,7 +144,7 @@ export class GroupSet {
     return group;
   }
 
-  /** Closes a replica, and leaves its data on the disk. Undefined: it was not open. */
+  /** Closes a replica, and leaves its data on the disk. Returns undefined if it was not open. */
   close(id: number): Group | undefined {
     const group = this.#groups.get(id);
     if (group === undefined) return undefined;
@@ -160,7 +157,7 @@ export class GroupSet {
     return group;
   }
 
-  /** Closes a replica and drops it from the disk; resolves when the disk has it. */
+  /** Closes a replica and drops it from the disk; resolves when the removal is durable. */
   async remove(id: number): Promise<void> {
     const group = this.close(id);
     if (group === undefined) return;
@@ -172,12 +169,12 @@ export class GroupSet {
     }
   }
 
-  /** Groups with work. */
+  /** The number of groups with work. */
   get dirtyCount(): number {
     return this.#dirty.length - this.#dirtyHead;
   }
 
-  /** Takes the group off that has had work for longest. */
+  /** Dequeues the group that has had work for the longest time. */
   nextDirty(): Group | undefined {
     const group = this.#dirty[this.#dirtyHead];
     if (group === undefined) return undefined;
@@ -195,12 +192,12 @@ export class GroupSet {
     return this.dirtyCount > 0;
   }
 
-  /** Groups whose clock runs. */
+  /** The number of groups that are not quiescent. */
   get tickingCount(): number {
     return this.#ticking.size;
   }
 
-  /** One tick for every group whose clock runs. */
+  /** Ticks every group that is not quiescent. */
   tick(): void {
     for (const group of this.#ticking) group.tick();
   }
@@ -238,15 +235,15 @@ export class GroupSet {
 
   #leaderChanged(change: LeaderChange): void {
     const group = this.#groups.get(change.group);
-    if (group !== undefined) this.#noteLearners(group, change.role === Role.Leader);
+    if (group !== undefined) this.#trackLearners(group, change.role === Role.Leader);
   }
 
   #confChangeApplied(change: AppliedConfChange): void {
     const group = this.#groups.get(change.group);
-    if (group !== undefined) this.#noteLearners(group, group.isLeader);
+    if (group !== undefined) this.#trackLearners(group, group.isLeader);
   }
 
-  #noteLearners(group: Group, leads: boolean): void {
+  #trackLearners(group: Group, leads: boolean): void {
     if (leads && group.confState.learners.length > 0) this.#withLearners.add(group);
     else this.#withLearners.delete(group);
   }

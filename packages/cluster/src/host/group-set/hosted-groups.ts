@@ -1,4 +1,4 @@
-import { FlotillaError } from '@flotilla/errors';
+import { invalidArgument, notReady } from '@flotilla/errors/internal';
 import type { ConfChange, ConfChangeV2, ConfState } from '@flotilla/raft-core';
 import type { Runtime } from '@flotilla/runtime';
 import type { SnapshotMark } from '@flotilla/storage';
@@ -20,14 +20,14 @@ import {
 import type { GroupLoad, GroupStatus, PeerProgress } from '../group/group-status.js';
 import type { Group } from '../group/group.js';
 import type { LivenessSource } from '../group/quiescence.js';
-import { wakingClock } from '../group/read-lease.js';
+import { suspendAwareClock } from '../group/read-lease.js';
 import { KeptVotes } from '../log/recovery.js';
 import type { StateMachine } from '../state-machine.js';
 import { groupLoadOf, groupStatusOf, progressOf } from './group-reports.js';
 import { GroupSet, type GroupSpec } from './group-set.js';
 import { ProposalPromises, ReadPromises } from './promise-sinks.js';
 
-/** Where nodes can be dialled, for redirects. */
+/** The addresses of nodes, for redirects. */
 export interface AddressBook {
   /** The advertised address of a node; undefined when unknown, or reachable only over connections that it opened. */
   addressOf(node: number): string | undefined;
@@ -57,8 +57,8 @@ export interface HostedGroupsOptions {
   /** Without it, the cores create no trace events. */
   readonly trace?: GroupTraceSink | undefined;
   /**
-   * Liveness of hosts. With it the clocks of idle groups stop, and the owner must call `hostSuspected`, `hostDead` and `hostAlive` at once.
-   * Without it every group beats for itself, for ever. Not with lease reads, which live on the clocks.
+   * Liveness of other nodes. With it idle groups quiesce, and the owner must call `hostSuspected`, `hostDead` and
+   * `hostAlive` without delay. Without it, or with lease reads, every group keeps sending its own heartbeats.
    */
   readonly hosts?: LivenessSource | undefined;
 }
@@ -80,16 +80,16 @@ export interface WaitOptions {
 /**
  * All Raft groups of this node. It does no I/O: the loop drives it.
  *
- * Every method may be called at any time; work is done in the next turn of the loop. After `stop` of the loop all waiting
- * calls fail with Shutdown.
+ * Every method may be called at any time; work is done in the next turn of the loop. After `stop` of the loop all
+ * waiting calls fail with Shutdown.
  */
 export class HostedGroups {
   readonly nodeId: number;
-  /** The replicas, as the loop and the chapters below see them. */
+  /** The replicas, for the loop and other internal users. */
   readonly set: GroupSet;
   readonly keptVotes: KeptVotes | undefined;
   readonly #options: HostedGroupsOptions;
-  /** What status shows of a joining replica until it has a configuration. */
+  /** The configuration that a joining replica's status shows until it has its own. */
   readonly #expected = new Map<number, ConfState>();
   readonly #proposals = new ProposalPromises();
   readonly #reads = new ReadPromises();
@@ -108,7 +108,7 @@ export class HostedGroups {
         tickMs: options.tickMs ?? DEFAULT_TICK_MS,
         mayVote: options.mayVote,
         random: () => options.runtime.random(),
-        now: options.rules?.leaseReads === true ? wakingClock(options.runtime) : () => options.runtime.now(),
+        now: options.rules?.leaseReads === true ? suspendAwareClock(options.runtime) : () => options.runtime.now(),
         // Followers forget a leader that seems dead, and a stopped clock cannot time a lease.
         hosts: options.rules?.leaseReads === true ? undefined : options.hosts,
       },
@@ -118,7 +118,7 @@ export class HostedGroups {
     );
   }
 
-  /** Groups held. */
+  /** The number of groups on this node. */
   get groupCount(): number {
     return this.set.size;
   }
@@ -134,26 +134,27 @@ export class HostedGroups {
   }
 
   /**
-   * Founds a group: `voters` are its first configuration, the same list on all of them. Does nothing when the group is held.
+   * Founds a group: `voters` are its first configuration, the same list on all of them. Does nothing when the group is
+   * held.
    *
-   * @throws InvalidArgument for ids that are not safe integers (nodes from 1, groups from 0), an empty list, or one without this node;
-   * NotReady while the loop does not run, or while a former replica of the group is being dropped.
+   * @throws InvalidArgument for ids that are not safe integers (nodes from 1, groups from 0), an empty list, or one
+   * without this node; NotReady while the loop does not run, or while a former replica of the group is being dropped.
    */
   addGroup(group: number, voters: readonly number[], options: { readonly incarnation?: number } = {}): void {
     checkId('group', group, 0);
     for (const voter of voters) checkId('voters', voter, 1);
     if (!voters.includes(this.nodeId)) {
-      throw new FlotillaError('InvalidArgument', {
+      throw invalidArgument('voters', 'this node is not among them', {
         message: `node ${this.nodeId} is not among the founders [${voters.join(', ')}] of group ${group}`,
-        details: { argument: 'voters', reason: 'this node is not among them' },
       });
     }
     this.#add({ group, incarnation: options.incarnation ?? 0, founders: voters });
   }
 
   /**
-   * Opens a replica of an existing group on this node, with an empty log and an empty configuration; both come from the leader,
-   * once this node is learner there. `voters` and `learners` are what status shows until then. Does nothing when the group is held.
+   * Opens a replica of an existing group, with an empty log and configuration. Both come from the leader once it has
+   * added this node as a learner. Until then the status shows `voters` and `learners`. Does nothing if the group is
+   * held.
    *
    * @throws as `addGroup`
    */
@@ -183,9 +184,8 @@ export class HostedGroups {
     const refusal = driver === undefined ? loopNotStarted() : driver.refusal();
     if (refusal !== undefined) throw refusal;
     if (this.set.isRemoving(spec.group)) {
-      throw new FlotillaError('NotReady', {
+      throw notReady('group is being removed', {
         message: `a former replica of group ${spec.group} is still being dropped: await removeGroup first`,
-        details: { reason: 'group is being removed' },
       });
     }
     const { hardState } = this.keptVotes?.logOf(spec.group) ?? EMPTY_LOG;
@@ -194,8 +194,8 @@ export class HostedGroups {
   }
 
   /**
-   * Drops a group with its log and snapshots: watchers close with `gone`, waiting calls fail. Resolves when the disk has it. Does
-   * nothing when the group is not held.
+   * Drops a group with its log and snapshots: watchers close with `gone`, waiting calls fail. Resolves when the removal
+   * is durable. Does nothing when the group is not held.
    */
   removeGroup(group: number): Promise<void> {
     this.#expected.delete(group);
@@ -231,7 +231,10 @@ export class HostedGroups {
     return groupStatusOf(group, this.#expected.get(group.id), this.#options.vshardCount?.(group.id) ?? 0);
   }
 
-  /** The highest index that `peer` is known to hold durably; undefined where this node does not lead the group or has no such peer. */
+  /**
+   * The highest index that `peer` is known to hold durably; undefined where this node does not lead the group or has no
+   * such peer.
+   */
   matchIndex(group: number, peer: number): number | undefined {
     const held = this.set.get(group);
     if (held?.isLeader !== true) return undefined;
@@ -250,7 +253,7 @@ export class HostedGroups {
     return this.set.get(group)?.log.snapshotMark;
   }
 
-  /** Proposes a command; its outcome goes to `sink`, also when it is refused, which may be within the call. */
+  /** Proposes a command; its outcome goes to `sink`. A refusal may arrive before the call returns. */
   submit(group: number, command: Uint8Array, sink: ProposalSink, slot: number): void {
     const held = this.set.get(group);
     if (held === undefined) sink.failed(slot, groupNotFound(group));
@@ -260,35 +263,41 @@ export class HostedGroups {
   /**
    * Proposes a command and resolves after it was applied on this node.
    *
-   * Rejects with GroupNotFound, NotLeader, Overloaded, LimitExceeded, InvalidArgument, ProposalDropped, GroupStopped (definite: never applied), or
-   * with ProposalOutcomeUnknown, Aborted or Shutdown (unknown).
+   * Rejects with GroupNotFound, NotLeader, Overloaded, LimitExceeded, InvalidArgument, ProposalDropped, GroupStopped
+   * (definite: never applied), or with ProposalOutcomeUnknown, Aborted or Shutdown (unknown).
    */
   proposeToGroup(group: number, command: Uint8Array, options: WaitOptions = {}): Promise<Proposed> {
     return this.#proposals.wait(options.signal, (slot) => this.submit(group, command, this.#proposals, slot));
   }
 
-  /** Asks for a linearizable read; its outcome goes to `sink`. Reads of one turn share one ReadIndex. Works on followers too. */
+  /**
+   * Asks for a linearizable read; its outcome goes to `sink`. Reads of one turn share one ReadIndex. Works on followers
+   * too.
+   */
   submitRead(group: number, sink: ReadSink, slot: number): void {
     const held = this.set.get(group);
     if (held === undefined) sink.failed(slot, groupNotFound(group));
     else held.requests.addRead(sink, slot);
   }
 
-  /** Resolves with the read index once this node has applied it: what its state machine then shows is linearizable. */
+  /** Resolves with the read index once this node has applied it. A read of its state machine is then linearizable. */
   readIndex(group: number, options: WaitOptions = {}): Promise<number> {
     return this.#reads.wait(options.signal, (slot) => this.submitRead(group, this.#reads, slot));
   }
 
-  /** Resolves when `index` is applied on this node (`reached`), or the group was dropped (`gone`). Rejects with GroupNotFound, Aborted or Shutdown. */
+  /**
+   * Resolves when `index` is applied on this node (`reached`), or the group was dropped (`gone`). Rejects with
+   * GroupNotFound, Aborted or Shutdown.
+   */
   waitApplied(group: number, index: number, options: WaitOptions = {}): Promise<AppliedOutcome> {
     const held = this.set.get(group);
     return held === undefined ? Promise.reject(groupNotFound(group)) : held.watermark.wait(index, options.signal);
   }
 
   /**
-   * Proposes a membership change and resolves after it was applied on this node.
-   * Rejects with ConfChangeInProgress when another one is in flight, ConfChangeInvalid when the configuration does not allow it (both
-   * definite), or as `proposeToGroup`.
+   * Proposes a membership change and resolves after it was applied on this node. Rejects with ConfChangeInProgress when
+   * another one is in flight, ConfChangeInvalid when the configuration does not allow it (both definite), or as
+   * `proposeToGroup`.
    */
   proposeConfChange(group: number, change: ConfChange | ConfChangeV2, options: WaitOptions = {}): Promise<ConfChanged> {
     const held = this.set.get(group);
@@ -313,7 +322,7 @@ export class HostedGroups {
     );
   }
 
-  /** The connection to a host broke, and it may be back in a moment: the clocks of idle groups that it has a part in run again. */
+  /** The connection to a host broke. Wakes the quiescent groups that depend on it. */
   hostSuspected(node: number): void {
     this.set.hostChanged(node, 'suspected');
   }
@@ -331,12 +340,15 @@ export class HostedGroups {
     this.set.hostChanged(node, 'alive');
   }
 
-  /** Starts an election now, as if the timer had fired. Does nothing where this node leads or may not campaign. @throws GroupNotFound */
+  /**
+   * Starts an election now, as if the timer had fired. Does nothing where this node leads or may not campaign.
+   * @throws GroupNotFound
+   */
   campaign(group: number): void {
     this.#held(group).elections.campaign();
   }
 
-  /** `campaign` in every group: one forced tick. */
+  /** Calls `campaign` for every group. */
   campaignAll(): void {
     for (const group of this.set.all()) group.elections.campaign();
   }
@@ -346,7 +358,7 @@ export class HostedGroups {
     return this.#held(group).machine;
   }
 
-  /** Adds an observer; the returned function takes it away. */
+  /** Adds an observer. The returned function removes it. */
   observe(observer: GroupObserver): () => void {
     return this.set.observers.add(observer);
   }
@@ -360,8 +372,7 @@ export class HostedGroups {
 
 function checkId(argument: string, id: number, least: number): void {
   if (Number.isSafeInteger(id) && id >= least) return;
-  throw new FlotillaError('InvalidArgument', {
+  throw invalidArgument(argument, 'not a valid id', {
     message: `${argument} is ${String(id)}: it must be a safe integer of at least ${least}`,
-    details: { argument, reason: 'not a valid id' },
   });
 }

@@ -13,7 +13,7 @@ export class Observers implements Required<GroupObserver> {
     this.#observers = observers;
   }
 
-  /** Adds one; the returned function takes it away. */
+  /** Adds an observer. The returned function removes it. */
   add(observer: GroupObserver): () => void {
     this.#observers = [...this.#observers, observer];
     return () => {
@@ -22,49 +22,49 @@ export class Observers implements Required<GroupObserver> {
   }
 
   /** Whether any observer subscribes to messages. */
-  get hearMessages(): boolean {
+  get wantMessages(): boolean {
     for (const observer of this.#observers) {
-      if (observer instanceof Observers ? observer.hearMessages : observer.messageLeaves !== undefined) return true;
+      if (observer instanceof Observers ? observer.wantMessages : observer.messageLeaves !== undefined) return true;
     }
     return false;
   }
 
   leaderChanged(change: LeaderChange): void {
-    for (const observer of this.#observers) loudly(() => observer.leaderChanged?.(change));
+    for (const observer of this.#observers) callObserver(() => observer.leaderChanged?.(change));
   }
 
   confChangeApplied(change: AppliedConfChange): void {
-    for (const observer of this.#observers) loudly(() => observer.confChangeApplied?.(change));
+    for (const observer of this.#observers) callObserver(() => observer.confChangeApplied?.(change));
   }
 
   appliedTo(group: number, index: number): void {
     for (const observer of this.#observers) {
-      if (observer.appliedTo !== undefined) loudly(() => observer.appliedTo?.(group, index));
+      if (observer.appliedTo !== undefined) callObserver(() => observer.appliedTo?.(group, index));
     }
   }
 
   groupStopped(group: number, error: Error): void {
-    for (const observer of this.#observers) loudly(() => observer.groupStopped?.(group, error));
+    for (const observer of this.#observers) callObserver(() => observer.groupStopped?.(group, error));
   }
 
   groupAdded(group: number): void {
-    for (const observer of this.#observers) loudly(() => observer.groupAdded?.(group));
+    for (const observer of this.#observers) callObserver(() => observer.groupAdded?.(group));
   }
 
   groupRemoved(group: number): void {
-    for (const observer of this.#observers) loudly(() => observer.groupRemoved?.(group));
+    for (const observer of this.#observers) callObserver(() => observer.groupRemoved?.(group));
   }
 
   messageLeaves(group: number, message: Message): void {
-    for (const observer of this.#observers) loudly(() => observer.messageLeaves?.(group, message));
+    for (const observer of this.#observers) callObserver(() => observer.messageLeaves?.(group, message));
   }
 
   snapshotSent(group: number, peer: number, error: Error | undefined): void {
-    for (const observer of this.#observers) loudly(() => observer.snapshotSent?.(group, peer, error));
+    for (const observer of this.#observers) callObserver(() => observer.snapshotSent?.(group, peer, error));
   }
 }
 
-function loudly(call: () => void): void {
+function callObserver(call: () => void): void {
   try {
     call();
   } catch (error) {

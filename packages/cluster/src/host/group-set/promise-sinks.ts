@@ -3,8 +3,8 @@ import { untilAborted } from '../async/waits.js';
 import type { ProposalSink, Proposed, ReadSink } from '../group/completion-sink.js';
 
 /**
- * Slots of promises: the promise API as a thin wrapper over the sinks, one promise a request. A slot is free again when
- * its request is completed; giving up waiting rejects the promise and leaves the slot to its request.
+ * The promises of pending requests, by slot. A slot is freed when its request completes. An abort rejects the promise,
+ * but the request keeps its slot.
  */
 class PromiseSlots<T> {
   readonly #resolve: ((value: T) => void)[] = [];
@@ -36,14 +36,14 @@ class PromiseSlots<T> {
 }
 
 function ignore(): void {
-  // The slot is free: nobody waits.
+  // A free slot has no caller.
 }
 
-/** The sink of proposals made by promise. */
+/** Turns the outcomes of proposals into promises. */
 export class ProposalPromises implements ProposalSink {
   readonly #slots = new PromiseSlots<Proposed>();
 
-  /** Opens a slot, hands it to `submit`, and gives the promise of its outcome. */
+  /** Opens a slot, passes it to `submit`, and returns the promise of its outcome. */
   wait(signal: AbortSignal | undefined, submit: (slot: number) => void): Promise<Proposed> {
     return untilAborted('a proposal', signal, (resolve, reject) => submit(this.#slots.open(resolve, reject)));
   }
@@ -57,11 +57,11 @@ export class ProposalPromises implements ProposalSink {
   }
 }
 
-/** The sink of reads made by promise. */
+/** Turns the outcomes of reads into promises. */
 export class ReadPromises implements ReadSink {
   readonly #slots = new PromiseSlots<number>();
 
-  /** Opens a slot, hands it to `submit`, and gives the promise of the read index. */
+  /** Opens a slot, passes it to `submit`, and returns the promise of the read index. */
   wait(signal: AbortSignal | undefined, submit: (slot: number) => void): Promise<number> {
     return untilAborted('a read', signal, (resolve, reject) => submit(this.#slots.open(resolve, reject)));
   }

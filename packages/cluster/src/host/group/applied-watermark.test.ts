@@ -3,7 +3,7 @@ import { describe, expect, test } from 'vitest';
 import { AppliedWatermark } from './applied-watermark.js';
 
 describe('AppliedWatermark', () => {
-  test('wakes those whose index is reached, and no others', async () => {
+  test('wakes only the waiters whose index is reached', async () => {
     const mark = new AppliedWatermark(3);
     expect(await mark.wait(3)).toBe('reached');
     const woken: number[] = [];
@@ -14,12 +14,12 @@ describe('AppliedWatermark', () => {
     expect(mark.watching).toBe(1);
   });
 
-  test('never falls', () => {
+  test('never decreases', () => {
     const mark = new AppliedWatermark(3);
     expect(() => mark.advance(2)).toThrowError(/would fall from 3 to 2/);
   });
 
-  test('gone closes the watchers, those that come later too', async () => {
+  test('after the group is dropped, current and later waiters get gone', async () => {
     const mark = new AppliedWatermark(0);
     const waiting = mark.wait(1);
     mark.gone();
@@ -27,7 +27,7 @@ describe('AppliedWatermark', () => {
     expect(await mark.wait(0)).toBe('gone');
   });
 
-  test('a signal ends waiting; an aborted one does not begin it', async () => {
+  test('an abort rejects the wait, also if it came first', async () => {
     const mark = new AppliedWatermark(0);
     const abort = new AbortController();
     const waiting = mark.wait(1, abort.signal);
@@ -38,7 +38,7 @@ describe('AppliedWatermark', () => {
     expect(mark.watching).toBe(0);
   });
 
-  test('shutdown fails the watchers', async () => {
+  test('shutdown fails the waiters', async () => {
     const mark = new AppliedWatermark(2);
     const waiting = mark.wait(3);
     mark.shutdown(() => new FlotillaError('Shutdown', { message: '', details: {} }));

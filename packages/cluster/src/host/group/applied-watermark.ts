@@ -1,6 +1,6 @@
 import { type FlotillaError, invariant } from '@flotilla/errors';
 import { onAbort } from '@flotilla/runtime';
-import { aborted } from '../errors.js';
+import { abortedByCaller } from '../errors.js';
 
 /** How a wait for an index ended: its effects are visible, or the group was dropped from this node. */
 export type AppliedOutcome = 'reached' | 'gone';
@@ -29,7 +29,7 @@ export class AppliedWatermark {
     return this.#index;
   }
 
-  /** How many wait. */
+  /** The number of waiters. */
   get watching(): number {
     return this.#watchers.length;
   }
@@ -46,13 +46,13 @@ export class AppliedWatermark {
     }
   }
 
-  /** The group leaves this node: all who wait learn that it is gone. */
+  /** Resolves all waiters with `gone`, because the group was dropped from this node. */
   gone(): void {
     this.#ended = 'gone';
     for (const watcher of this.#takeAll()) watcher.resolve('gone');
   }
 
-  /** The node stops: all who wait are failed. */
+  /** Fails all waiters, because the node stops. */
   shutdown(error: () => FlotillaError): void {
     this.#ended = error;
     for (const watcher of this.#takeAll()) watcher.reject(error());
@@ -69,7 +69,7 @@ export class AppliedWatermark {
     if (this.#ended === 'gone') return Promise.resolve('gone');
     if (this.#index >= index) return Promise.resolve('reached');
     if (this.#ended !== 'no') return Promise.reject(this.#ended());
-    if (signal?.aborted === true) return Promise.reject(aborted(`waiting for index ${index}`, signal));
+    if (signal?.aborted === true) return Promise.reject(abortedByCaller(`waiting for index ${index}`, signal));
     return new Promise((resolve, reject) => {
       const watcher: Watcher = {
         index,
@@ -86,7 +86,7 @@ export class AppliedWatermark {
         signal &&
         onAbort(signal, () => {
           this.#watchers = this.#watchers.filter((other) => other !== watcher);
-          reject(aborted(`waiting for index ${index}`, signal));
+          reject(abortedByCaller(`waiting for index ${index}`, signal));
         });
       this.#insert(watcher);
     });

@@ -23,7 +23,7 @@ function drain(queue: ApplyQueue, entriesMax: number, bytesMax: number): string[
 }
 
 describe('ApplyQueue', () => {
-  test('commands together, empty entries together, each conf change alone between its neighbours', () => {
+  test('commands and empty entries are batched, and each conf change is delivered alone', () => {
     const queue = new ApplyQueue();
     queue.push({ entries: entries(1, 'exxcjxxe'), responses: [] });
     queue.push({ entries: entries(9, 'xx'), responses: [] });
@@ -39,7 +39,7 @@ describe('ApplyQueue', () => {
     expect(queue.isEmpty).toBe(true);
   });
 
-  test('runs are bounded by entries and by bytes, but hold one at least', () => {
+  test('a run is limited by entries and by bytes, but has at least one entry', () => {
     const queue = new ApplyQueue();
     queue.push({ entries: entries(1, 'xxxxx'), responses: [] });
     expect(drain(queue, 2, 1_000)).toEqual(['commands 1,2', 'commands 3,4', 'commands 5 end']);
@@ -47,7 +47,7 @@ describe('ApplyQueue', () => {
     expect(drain(queue, 100, 5)).toEqual(['commands 6', 'commands 7', 'commands 8 end']);
   });
 
-  test('a whole work of commands is handed on without a copy', () => {
+  test('a batch that holds only commands is delivered without a copy', () => {
     const queue = new ApplyQueue();
     const work = { entries: entries(1, 'xxx'), responses: [] };
     queue.push(work);

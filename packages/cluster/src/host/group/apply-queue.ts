@@ -1,6 +1,6 @@
 import { type ApplyWork, type Entry, EntryType } from '@flotilla/raft-core';
 
-/** A run of committed entries of one kind, to be delivered in one go. */
+/** A run of committed entries of one kind, delivered in one call. */
 export interface Delivery {
   readonly kind: 'commands' | 'empty' | 'conf-change';
   readonly entries: readonly Entry[];
@@ -53,7 +53,7 @@ export class ApplyQueue {
     return { kind, entries: run, last: last.index, lastTerm: last.term, bytes };
   }
 
-  /** The run that `next` gave was applied. Returns the work when it was its last. */
+  /** Marks a run from `next` as applied. Returns its work if that is now complete. */
   done(delivery: Delivery): ApplyWork | undefined {
     const work = this.#works[0];
     this.#position += delivery.entries.length;

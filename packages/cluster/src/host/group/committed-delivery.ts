@@ -25,7 +25,7 @@ const NONE: readonly Message[] = [];
 /** Entries that a turn applies before it first reads the clock. */
 const FIRST_RUN_ENTRIES = 128;
 
-/** What the delivery needs from its group. */
+/** The part of a group that the delivery uses. */
 interface DeliveredGroup {
   readonly id: number;
   readonly raw: RawNode;
@@ -51,7 +51,7 @@ export class CommittedDelivery {
   readonly #queue = new ApplyQueue();
   #confState: ConfState;
   #installing: SnapshotMark | undefined;
-  /** Commit index that the disk knows, and the one that a membership change waits for. */
+  /** The durable commit index, and the one that a membership change waits for. */
   #commitDurable: number;
   #commitAwaited = 0;
 
@@ -70,7 +70,7 @@ export class CommittedDelivery {
     return this.#installing !== undefined;
   }
 
-  /** Whether entries wait that may be delivered now. */
+  /** Whether entries can be delivered now. */
   get isDue(): boolean {
     return this.#installing === undefined && this.#commitAwaited <= this.#commitDurable && !this.#queue.isEmpty;
   }
@@ -79,12 +79,12 @@ export class CommittedDelivery {
     this.#queue.push(work);
   }
 
-  /** Nothing more is delivered. */
+  /** Drops the entries that wait for delivery. */
   clear(): void {
     this.#queue.takeAll();
   }
 
-  /** A snapshot takes the place of what waits; the messages that were to follow on that. */
+  /** Replaces the waiting entries with a snapshot. Returns their responses to the core. */
   install(mark: SnapshotMark): readonly Message[] {
     this.#installing = mark;
     return this.#queue.takeAll().flatMap(({ responses }) => responses);
@@ -100,7 +100,7 @@ export class CommittedDelivery {
     return true;
   }
 
-  /** A hard state with this commit index is durable. Whether a membership change waited for that. */
+  /** A hard state with this commit index is durable. Returns whether a membership change waited for it. */
   commitDurable(commit: number): boolean {
     if (commit <= this.#commitDurable) return false;
     const awaited = this.#commitAwaited > this.#commitDurable;
@@ -109,8 +109,8 @@ export class CommittedDelivery {
   }
 
   /**
-   * Delivers entries, at most `applyEntriesMax` and `applyBytesMax`, until `isOver`. The runs double in length, so a fast
-   * state machine gets few calls and a slow one cannot block the loop.
+   * Delivers entries, at most `applyEntriesMax` and `applyBytesMax`, until `isOver`. The runs double in length, so a
+   * fast state machine gets few calls and a slow one cannot block the loop.
    */
   deliver(isOver: () => boolean): void {
     const { id, raw, limits } = this.#group;
@@ -150,7 +150,7 @@ export class CommittedDelivery {
         return;
       case 'empty':
         this.#visible(last);
-        for (const entry of entries) this.#passed(entry.index, entry.term, undefined);
+        for (const entry of entries) this.#skipped(entry.index, entry.term, undefined);
     }
   }
 
@@ -180,12 +180,12 @@ export class CommittedDelivery {
     requests.lease.end();
     log.confChanged(last);
     this.#visible(last);
-    this.#passed(last, lastTerm, this.#confState);
+    this.#skipped(last, lastTerm, this.#confState);
     host.observer.confChangeApplied({
       group,
       index: last,
       type: entry.type,
-      targets: namedBy(change),
+      targets: targetsOf(change),
       context: change.context,
       before,
       after: this.#confState,
@@ -197,18 +197,18 @@ export class CommittedDelivery {
     this.#group.requests.reads.appliedTo(index);
   }
 
-  #passed(index: number, term: number, confState: ConfState | undefined): void {
+  #skipped(index: number, term: number, confState: ConfState | undefined): void {
     const { table, confChanges } = this.#group.requests;
-    if (table.size > 0) table.passed(index, term);
+    if (table.size > 0) table.skipped(index, term);
     confChanges.applied(index, term, confState);
   }
 }
 
 /**
- * The membership change that an entry holds.
+ * Decodes the membership change in an entry.
  *
- * @throws InvariantViolation for bytes that are none: a committed entry that cannot be read stops its group, it is
- * never skipped.
+ * @throws InvariantViolation for invalid bytes. A committed entry that cannot be read stops its group; it is never
+ * skipped.
  */
 function readConfChange(entry: Entry): ConfChange | ConfChangeV2 {
   const change = entry.type === EntryType.ConfChange ? decodeConfChange(entry.data) : decodeConfChangeV2(entry.data);
@@ -221,6 +221,6 @@ function readConfChange(entry: Entry): ConfChange | ConfChangeV2 {
 }
 
 /** The nodes that a change names, in its order. */
-function namedBy(change: ConfChange | ConfChangeV2): readonly number[] {
+function targetsOf(change: ConfChange | ConfChangeV2): readonly number[] {
   return change.kind === 'v1' ? [change.nodeId] : change.changes.map((single) => single.nodeId);
 }

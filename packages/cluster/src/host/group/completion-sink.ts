@@ -1,8 +1,8 @@
 import type { FlotillaError } from '@flotilla/errors';
 
 /**
- * Where outcomes of proposals go: numbers and one result, no promise and no closure for each of them. The caller gives
- * each proposal a slot of its own choosing; a slot is completed exactly once.
+ * Receives the outcomes of proposals, without a promise or closure for each. The caller chooses a slot number for each
+ * proposal, and each slot is completed exactly once.
  *
  * Calls come from inside a turn of the loop: they must not throw and must not call back into the group.
  */
@@ -13,10 +13,11 @@ export interface ProposalSink {
   failed(slot: number, error: FlotillaError): void;
 }
 
-/** Where outcomes of reads go. The same rules as for proposals. */
+/** Receives the outcomes of reads. The rules of `ProposalSink` apply. */
 export interface ReadSink {
   /**
-   * The state machine of this node now shows all that was acknowledged before the read began. `index`: the read index.
+   * The state machine of this node now includes every write that was acknowledged before the read began. `index` is the
+   * read index.
    */
   ready(slot: number, group: number, index: number): void;
   failed(slot: number, error: FlotillaError): void;

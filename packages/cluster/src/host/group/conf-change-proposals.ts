@@ -2,7 +2,7 @@ import type { FlotillaError } from '@flotilla/errors';
 import type { ConfState } from '@flotilla/raft-core';
 import { proposalDropped } from '../errors.js';
 
-/** Where the outcome of one membership change goes. */
+/** Receives the outcome of a membership change. */
 export interface ConfChangeSink {
   applied(index: number, term: number, confState: ConfState): void;
   failed(error: FlotillaError): void;
@@ -31,7 +31,7 @@ export class ConfChangeProposals {
     this.#waiting.push({ index, term, sink });
   }
 
-  /** The entry at (index, term) was applied; `confState` is undefined when it was no membership change. */
+  /** The entry at (index, term) was applied; `confState` is undefined unless it was a membership change. */
   applied(index: number, term: number, confState: ConfState | undefined): void {
     if (this.#waiting.length === 0) return;
     const decided = this.#waiting.filter((waiting) => waiting.index <= index);

@@ -38,8 +38,8 @@ export class Elections {
   }
 
   /**
-   * Starts an election as if its timer had fired. If committed entries wait to be applied, it starts after them: one may
-   * be a membership change, and the core would refuse to campaign.
+   * Starts an election as if its timer had fired. If committed entries wait to be applied, it starts after them: one
+   * may be a membership change, and the core would refuse to campaign.
    */
   campaign(): void {
     const group = this.#group;

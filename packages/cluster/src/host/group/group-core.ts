@@ -12,18 +12,18 @@ export interface GroupOptions {
   readonly log: GroupLog;
   /** Restored from the log's snapshot, if there is one. */
   readonly machine: StateMachine;
-  /** Voters of a group that starts with an empty log; undefined where the log, or the leader, knows. */
+  /** Voters of a group that starts with an empty log; undefined if they come from the log or the leader. */
   readonly founders: readonly number[] | undefined;
   readonly timing: GroupTiming;
   readonly rules: GroupRules;
   readonly limits: GroupLimits;
-  /** Length of a tick, for the texts of errors. */
+  /** Length of a tick, in ms. */
   readonly tickMs: number;
   /** Uniform in [0, 1). */
   readonly random: () => number;
   /** This node's monotonic clock, ms. */
   readonly now: () => number;
-  /** Without it an idle group's clock never stops. */
+  /** Without it, an idle group never quiesces. */
   readonly hosts: LivenessSource | undefined;
   readonly mayVote: ((group: number, lastIndex: number) => boolean) | undefined;
   /** Receives the core's trace events. Without it, none are created. */
@@ -31,8 +31,7 @@ export interface GroupOptions {
 }
 
 /**
- * The core of a group over its recovered log, as this host runs all of its cores: asynchronous writes, and proposals at
- * the leader only.
+ * Creates the Raft core of a group over its recovered log, with asynchronous writes and without proposal forwarding.
  */
 export function groupCore(options: GroupOptions): RawNode {
   const { log, limits, timing, rules, random } = options;

@@ -26,14 +26,14 @@ describe('GroupLog', () => {
     expect(log.snapshot()).toBe('unavailable');
   });
 
-  test('a lower first index replaces the suffix, and bytes follow', () => {
+  test('an append at a lower index replaces the suffix, and updates the byte count', () => {
     const log = new GroupLog();
     log.append(entries(1, 5, 1));
     log.append([entry(3, 2, 10)]);
     expect([log.lastIndex(), log.term(2), log.term(3), log.term(4), log.bytes]).toEqual([3, 1, 2, 'unavailable', 12]);
   });
 
-  test('a gap, and an append below the first index, are bugs', () => {
+  test('a gap, or an append below the first index, violates an invariant', () => {
     const log = new GroupLog();
     log.append(entries(1, 3, 1));
     expect(() => log.append([entry(5, 1)])).toThrowError(/append at 5/);
@@ -83,7 +83,7 @@ describe('GroupLog', () => {
     expect(log.snapshot()).toMatchObject({ index: 7 });
   });
 
-  test('recovery: entries behind a snapshot, entries that reach below it, none at all', () => {
+  test('recovers with entries after the snapshot, overlapping it, or with none', () => {
     const hardState = { term: 3, vote: 1, commit: 5 };
     const behind = new GroupLog({ hardState, snapshot: mark(4, 2), entries: entries(5, 8, 3) });
     expect([behind.firstIndex(), behind.lastIndex(), behind.term(4)]).toEqual([5, 8, 2]);
@@ -98,7 +98,7 @@ describe('GroupLog', () => {
     expect(none.initialState().confState).toEqual(CONF);
   });
 
-  test('recovery of what cannot be is refused: a gap, a commit beyond the end', () => {
+  test('recovery refuses a gap, and a commit index beyond the last entry', () => {
     const hardState = { term: 3, vote: 1, commit: 5 };
     expect(() => new GroupLog({ hardState, snapshot: mark(4, 2), entries: entries(6, 8, 3) })).toThrowError(
       /begins at 6/,
@@ -109,16 +109,16 @@ describe('GroupLog', () => {
     );
   });
 
-  test('where to cut so that so many entries and bytes stay', () => {
+  test('the compaction index keeps the given number of entries and bytes', () => {
     const log = new GroupLog();
     log.append([entry(1, 1, 10), entry(2, 1, 10), entry(3, 1, 10), entry(4, 1, 10)]);
-    expect(log.cutKeeping(2, Infinity)).toBe(2);
-    expect(log.cutKeeping(Infinity, 25)).toBe(2);
-    expect(log.cutKeeping(100, 1_000)).toBe(0);
-    expect(log.cutKeeping(0, 1_000)).toBe(4);
+    expect(log.compactionIndexKeeping(2, Infinity)).toBe(2);
+    expect(log.compactionIndexKeeping(Infinity, 25)).toBe(2);
+    expect(log.compactionIndexKeeping(100, 1_000)).toBe(0);
+    expect(log.compactionIndexKeeping(0, 1_000)).toBe(4);
   });
 
-  test('is a plain array of entries with a moving base, whatever is done to it', () => {
+  test('matches a plain array of entries under random operations', () => {
     const step = fc.oneof(
       fc.record({ kind: fc.constant('append' as const), back: fc.nat(5), count: fc.integer({ min: 1, max: 6 }) }),
       fc.record({ kind: fc.constant('compact' as const), keep: fc.nat(8) }),

@@ -13,10 +13,10 @@ import type { SnapshotMark } from '@flotilla/storage';
 import { PackedEntries } from '@flotilla/storage/engine';
 
 const NO_BYTES = new Uint8Array(0);
-/** A read creates an object for each entry. So few stay in the processor's cache until they are used. */
+/** A read creates an object for each entry. This many stay in the processor's cache until they are used. */
 const READ_ENTRIES_MAX = 2_048;
 
-/** What recovery found of one group, or what a fresh group begins with. */
+/** The initial content of a group's log: recovered, or empty. */
 export interface GroupLogStart {
   readonly hardState: HardState;
   /** The newest complete snapshot, whose state the state machine begins with; undefined: none. */
@@ -32,26 +32,23 @@ export const EMPTY_LOG: GroupLogStart = {
   entries: [],
 };
 
-/** Adds up the bytes of the logs that count into it. */
+/** The total bytes of several logs. */
 export interface LogBytes {
   total: number;
 }
 
 /**
- * The log of one group as its core reads it: all retained entries in memory, and the place of the newest snapshot.
- *
- * It holds what was handed to the disk, in the order in which it was handed over, durable or not: the core itself
- * knows, by the acknowledgements that it is given, what is durable.
- *
- * Invariants: entries are contiguous from `firstIndex`; `firstIndex` is at most one past the newest snapshot, so that a
- * peer can always be brought up by the snapshot and the entries.
+ * The log of one group as its core reads it: all retained entries in memory, and the mark of the newest snapshot. It
+ * includes entries whose write is still in flight; the core tracks what is durable. Invariants: entries are contiguous
+ * from `firstIndex`, and `firstIndex` is at most one past the newest snapshot, so that the snapshot and the entries can
+ * always catch a peer up.
  */
 export class GroupLog implements Storage {
   /** Index and term of the entry before the first one; (0, 0) for a log that begins at 1. */
   #baseIndex = 0;
   #baseTerm = 0;
   readonly #entries: PackedEntries;
-  /** The bytes that `#counted` knows of. */
+  /** The bytes that are included in `#counted`. */
   #bytes = 0;
   #counted: LogBytes | undefined;
   #hardState: HardState;
@@ -148,7 +145,7 @@ export class GroupLog implements Storage {
     return this.#hardState;
   }
 
-  /** Place of the newest durable snapshot. */
+  /** The mark of the newest durable snapshot. */
   get snapshotMark(): SnapshotMark | undefined {
     return this.#snapshot;
   }
@@ -170,7 +167,7 @@ export class GroupLog implements Storage {
     return wanted;
   }
 
-  /** A snapshot is wanted for another reason: the log must become shorter. */
+  /** Requests a snapshot, so that the log can be compacted. */
   wantSnapshot(): void {
     this.#snapshotWanted = true;
   }
@@ -233,11 +230,8 @@ export class GroupLog implements Storage {
     this.#baseTerm = last.term;
   }
 
-  /**
-   * The highest index such that the entries after it are at most `entriesMax` and `bytesMax`: where a compaction that
-   * keeps this many would cut.
-   */
-  cutKeeping(entriesMax: number, bytesMax: number): number {
+  /** The index up to which to compact, so that at most `entriesMax` entries and `bytesMax` bytes remain. */
+  compactionIndexKeeping(entriesMax: number, bytesMax: number): number {
     let bytes = 0;
     let at = this.#entries.length;
     while (at > 0 && this.#entries.length - at < entriesMax) {

@@ -15,8 +15,8 @@ export interface AppliedConfChange {
 }
 
 /**
- * Takes what happens in the cores of a node, as it happens. Called in the middle of a step: it must not call a node
- * back, and a throw would stop the group.
+ * Receives the trace events of a node's Raft cores. It is called in the middle of a step: it must not call into the
+ * node, and a throw would stop the group.
  */
 export type GroupTraceSink = (group: number, event: TraceEvent) => void;
 
@@ -29,7 +29,10 @@ export interface GroupObserver {
   leaderChanged?(change: LeaderChange): void;
   /** A membership change took effect (configuration takes effect when applied). */
   confChangeApplied?(change: AppliedConfChange): void;
-  /** All up to `index` is visible on this node: after each applied batch, and after a snapshot was installed. */
+  /**
+   * Entries up to `index` are applied on this node. Called after each applied batch, and after a snapshot was
+   * installed.
+   */
   appliedTo?(group: number, index: number): void;
   /** An error of the state machine or a violated invariant stopped this group. Other groups keep running. */
   groupStopped?(group: number, error: Error): void;
@@ -38,10 +41,10 @@ export interface GroupObserver {
   /** The group was dropped from this node. */
   groupRemoved?(group: number): void;
   /**
-   * Called when a message other than a snapshot is added to the outgoing batch, and what it promises is durable.
-   * Optional, so that it costs nothing when unused.
+   * Called when a message other than a snapshot is added to the outgoing batch, and the state that it depends on is
+   * durable. Optional, so that it costs nothing when unused.
    */
   messageLeaves?(group: number, message: Message): void;
-  /** A snapshot that this node sent to `peer` was taken there, or the transfer failed. */
+  /** A snapshot that this node sent to `peer` was accepted, or the transfer failed. */
   snapshotSent?(group: number, peer: number, error: Error | undefined): void;
 }

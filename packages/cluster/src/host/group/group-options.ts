@@ -2,7 +2,7 @@ import { defaultsOf, integer, type SettingsFor } from '../options/config-setting
 
 /** Timing of elections, in ticks of the loop. */
 export interface GroupTiming {
-  /** Ticks without a word from the leader until an election; randomised over [T, 2T). */
+  /** Ticks without a message from the leader until an election; randomised over [T, 2T). */
   readonly electionTicks: number;
   readonly heartbeatTicks: number;
 }
@@ -11,7 +11,10 @@ export interface GroupTiming {
 export interface GroupRules {
   readonly preVote: boolean;
   readonly checkQuorum: boolean;
-  /** Reads are served under the leader's lease rather than by a round of heartbeats each: only where clocks can be trusted. See ReadLease. */
+  /**
+   * Reads are served under the leader's lease instead of a round of heartbeats each. Use it only if clocks can be
+   * trusted; see `ReadLease`.
+   */
   readonly leaseReads: boolean;
 }
 
@@ -24,15 +27,15 @@ export const DEFAULT_GROUP_TIMING: GroupTiming = { electionTicks: 10, heartbeatT
 /** Length of a tick, unless an option sets it. */
 export const DEFAULT_TICK_MS = 50;
 
-/** Bounds of one group. What would exceed them is refused with `Overloaded` or `LimitExceeded`. */
+/** Limits of one group. A request that would exceed them is refused with `Overloaded` or `LimitExceeded`. */
 export interface GroupLimits {
   /** Bytes of one command. */
   readonly proposalBytesMax: number;
-  /** Proposals that were accepted and have no outcome. */
+  /** Pending proposals. */
   readonly proposalsPendingMax: number;
   /** Bytes of proposals that wait for the next turn. */
   readonly proposalBytesQueuedMax: number;
-  /** Reads without an outcome. */
+  /** The number of pending reads. */
   readonly readsPendingMax: number;
   /** Bytes of log entries a leader accepts beyond what is committed. */
   readonly uncommittedBytesMax: number;
@@ -51,16 +54,13 @@ export interface GroupLimits {
    * enough to stay below half of it. Commands that arrive faster than that are refused.
    */
   readonly nodeLogBytesMax: number;
-  /** Ticks until a read index that went to another leader is asked for again. */
+  /** Ticks until a follower retries a ReadIndex request. */
   readonly readRetryTicks: number;
 }
 
 const MIB = 1024 * 1024;
 
-/**
- * A setting for each limit. Without one, a node with little memory keeps less of its logs there than `nodeLogBytesMax`
- * says.
- */
+/** A setting for each limit. If `nodeLogBytesMax` is not set, a node with little memory uses less than its default. */
 export const GROUP_LIMITS: SettingsFor<GroupLimits> = {
   proposalBytesMax: integer('largest command, in bytes', { min: 1, default: 4 * MIB }),
   proposalsPendingMax: integer('commands in flight in a group', { min: 1, default: 16_384 }),

@@ -1,4 +1,5 @@
 import { badArgument, BYTES, FlotillaError } from '@flotilla/errors';
+import { invalidArgument, limitExceeded } from '@flotilla/errors/internal';
 import {
   type ConfChange,
   type ConfChangeRefusal,
@@ -20,11 +21,11 @@ import { ProposalTable } from './proposal-table.js';
 import type { ReadLease } from './read-lease.js';
 import { ReadQueue } from './read-queue.js';
 
-/** Small enough that the numbers of reads stay small integers for the engine. */
+/** Low enough that read contexts stay small integers for the JavaScript engine. */
 const FIRST_CONTEXT_MAX = 2 ** 29;
 
-/** What the requests of a group need from it. */
-export interface RequestedGroup {
+/** The part of a group that its requests use. */
+export interface RequestingGroup {
   readonly id: number;
   readonly raw: RawNode;
   readonly log: GroupLog;
@@ -37,10 +38,10 @@ export interface RequestedGroup {
   unquiesceAndWakeLeader(): void;
 }
 
-/** What they need from the node. */
+/** The part of the node that the requests of a group use. */
 export interface RequestsHost {
   addressOf(node: number): string | undefined;
-  /** Why nothing may be proposed to any group of this node. */
+  /** The error for all proposals on this node, if there is one. */
   proposalRefusal(): FlotillaError | undefined;
   /** Bytes that the logs of all groups of this node hold. */
   nodeLogBytes(): number;
@@ -57,13 +58,13 @@ export class GroupRequests {
   readonly transfers: LeadershipTransfers;
   readonly lease: ReadLease;
   readonly #queue = new ProposalQueue();
-  readonly #group: RequestedGroup;
+  readonly #group: RequestingGroup;
   readonly #now: () => number;
   readonly #random: () => number;
   #queuedConfChanges: { readonly change: ConfChange | ConfChangeV2; readonly sink: ConfChangeSink }[] = [];
   #readContext = 0;
 
-  constructor(group: RequestedGroup, lease: ReadLease, { now, random }: Record<'now' | 'random', () => number>) {
+  constructor(group: RequestingGroup, lease: ReadLease, { now, random }: Record<'now' | 'random', () => number>) {
     this.#group = group;
     this.#now = now;
     this.#random = random;
@@ -74,7 +75,7 @@ export class GroupRequests {
     this.transfers = new LeadershipTransfers(group.id);
   }
 
-  /** Whether anything waits for an outcome. */
+  /** Whether no request is pending. */
   get isIdle(): boolean {
     return (
       this.table.size === 0 &&
@@ -86,17 +87,17 @@ export class GroupRequests {
     );
   }
 
-  /** Proposals without an outcome. */
+  /** The number of pending proposals. */
   get proposalsPending(): number {
     return this.table.size + this.#queue.size;
   }
 
-  /** Membership changes without an outcome. */
+  /** The number of pending membership changes. */
   get confChangesInFlight(): number {
     return this.confChanges.size + this.#queuedConfChanges.length;
   }
 
-  /** Takes a command for the next turn, or fails it. */
+  /** Queues a command for the next turn, or fails it. */
   addProposal(command: Uint8Array, sink: ProposalSink, slot: number): void {
     const refusal = this.#refuseProposal(command);
     if (refusal !== undefined) {
@@ -110,23 +111,24 @@ export class GroupRequests {
   #refuseProposal(command: Uint8Array): FlotillaError | undefined {
     const refusal =
       this.#group.refusal() ??
-      (this.#isHandingOver ? undefined : this.#unlessLeader()) ??
+      (this.#isTransferring ? undefined : this.#refuseUnlessLeader()) ??
       this.#group.host.proposalRefusal();
     if (refusal !== undefined) return refusal;
     const limits = this.#group.limits;
     // The log would refuse it, and that would stop the whole node.
     if (!BYTES.holds(command)) return badArgument('command', BYTES.must, command);
     if (command.length === 0) {
-      return new FlotillaError('InvalidArgument', {
+      return invalidArgument('command', 'empty', {
         message: "a command must have at least one byte: empty entries are the leader's own",
-        details: { argument: 'command', reason: 'empty' },
       });
     }
     if (command.length > limits.proposalBytesMax) {
-      return new FlotillaError('LimitExceeded', {
-        message: `the command has ${command.length} bytes, and ${limits.proposalBytesMax} are allowed`,
-        details: { limit: 'proposalBytesMax', maximum: limits.proposalBytesMax, actual: command.length },
-      });
+      return limitExceeded(
+        'proposalBytesMax',
+        limits.proposalBytesMax,
+        command.length,
+        `the command has ${command.length} bytes, and ${limits.proposalBytesMax} are allowed`,
+      );
     }
     if (this.proposalsPending >= limits.proposalsPendingMax) {
       return overloaded(`proposals pending in group ${this.#group.id}`, limits.proposalsPendingMax);
@@ -146,12 +148,12 @@ export class GroupRequests {
    * Proposals stay queued during a transfer, until the next leader is known. Their refusal then names it, so that
    * clients need no back-off. If the transfer fails, they are proposed here.
    */
-  get #isHandingOver(): boolean {
+  get #isTransferring(): boolean {
     const { raw } = this.#group;
     return this.transfers.size > 0 && (raw.transferee !== 0 || raw.leader === 0);
   }
 
-  #unlessLeader(): FlotillaError | undefined {
+  #refuseUnlessLeader(): FlotillaError | undefined {
     if (this.#group.raw.role === Role.Leader) return undefined;
     this.#group.unquiesceAndWakeLeader();
     return this.notLeader();
@@ -163,7 +165,7 @@ export class GroupRequests {
     return notLeader(this.#group.id, leader, leader === 0 ? undefined : this.#group.host.addressOf(leader));
   }
 
-  /** Takes a linearizable read for the next turn, or fails it. Followers ask the leader for the index. */
+  /** Queues a linearizable read for the next turn, or fails it. Followers ask the leader for the index. */
   addRead(sink: ReadSink, slot: number): void {
     const refusal = this.#group.refusal() ?? this.#refuseRead();
     if (refusal !== undefined) {
@@ -183,9 +185,9 @@ export class GroupRequests {
     return undefined;
   }
 
-  /** Takes a membership change for the next turn, or fails it. */
+  /** Queues a membership change for the next turn, or fails it. */
   addConfChange(change: ConfChange | ConfChangeV2, sink: ConfChangeSink): void {
-    const refusal = this.#group.refusal() ?? this.#unlessLeader() ?? this.#group.host.proposalRefusal();
+    const refusal = this.#group.refusal() ?? this.#refuseUnlessLeader() ?? this.#group.host.proposalRefusal();
     if (refusal !== undefined) {
       sink.failed(refusal);
       return;
@@ -197,7 +199,7 @@ export class GroupRequests {
   /** Asks the core to hand leadership to `to`. */
   addTransfer(to: number, sink: TransferSink): void {
     const { raw } = this.#group;
-    const refusal = this.#group.refusal() ?? this.#unlessLeader() ?? this.#refuseTransfer(to);
+    const refusal = this.#group.refusal() ?? this.#refuseUnlessLeader() ?? this.#refuseTransfer(to);
     if (refusal !== undefined) {
       sink.failed(refusal);
       return;
@@ -215,35 +217,34 @@ export class GroupRequests {
   #refuseTransfer(to: number): FlotillaError | undefined {
     const { voters, votersOutgoing } = this.#group.raw.configuration;
     if (voters.includes(to) || votersOutgoing.includes(to)) return undefined;
-    return new FlotillaError('InvalidArgument', {
+    return invalidArgument('to', 'not a voter', {
       message: `node ${to} is not a voter of group ${this.#group.id} and cannot lead it`,
-      details: { argument: 'to', reason: 'not a voter' },
     });
   }
 
-  /** Hands the core what was taken since the last turn. */
+  /** Passes the queued requests to the core. */
   flush(): void {
-    if (this.#queue.size > 0 && !this.#isHandingOver) this.#propose();
+    if (this.#queue.size > 0 && !this.#isTransferring) this.#propose();
     if (this.#queuedConfChanges.length > 0) this.#proposeConfChanges();
-    if (this.reads.hasNew) this.#askReads();
+    if (this.reads.hasNew) this.#requestReadIndex();
   }
 
-  #askReads(): void {
+  #requestReadIndex(): void {
     const { raw } = this.#group;
     this.reads.ask(this.#nextContext(), this.#group.ticks, this.#now());
-    // A lease was confirmed in this term, so that all that is committed is known here.
+    // A lease was confirmed in this term, so the commit index here is up to date.
     if (raw.role === Role.Leader && this.lease.isHeld(raw.term)) this.reads.confirmed(this.#readContext, raw.commit);
     else raw.readIndex(this.#readContext);
   }
 
-  /** The core confirmed a question at an index: on a leader, by a round of heartbeats that a quorum has answered. */
+  /** The core confirmed a ReadIndex request. On a leader, a quorum has then answered a round of heartbeats. */
   readConfirmed(context: number, index: number): void {
     const { raw } = this.#group;
     const askedMs = this.reads.confirmed(context, index);
     if (askedMs !== undefined && raw.role === Role.Leader) this.lease.confirmed(raw.term, askedMs);
   }
 
-  /** The first number is random, because the leader may still answer a question from before this replica's restart. */
+  /** The first number is random, because the leader may still answer a request from before this replica's restart. */
   #nextContext(): number {
     this.#readContext ||= Math.floor(this.#random() * FIRST_CONTEXT_MAX);
     this.#readContext++;
@@ -309,16 +310,16 @@ export class GroupRequests {
     });
   }
 
-  /** Whether anything waits that the passing of time may end. */
-  get isTimed(): boolean {
+  /** Whether a pending request may need a retry or time out. */
+  get needsTicks(): boolean {
     return this.reads.pending > 0 || this.transfers.size > 0;
   }
 
-  /** A tick of the group: asks again for reads that a message loss may have swallowed, and fails late transfers. */
+  /** Called at each tick. Retries ReadIndex requests that may have been lost, and fails expired transfers. */
   ticked(electionTicks: number, tickMs: number): void {
     const { raw } = this.#group;
     const tick = this.#group.ticks;
-    this.transfers.failAskedBy(tick - 2 * electionTicks, 2 * electionTicks * tickMs);
+    this.transfers.failExpired(tick - 2 * electionTicks, 2 * electionTicks * tickMs);
     if (this.#queue.size > 0) this.#group.wake();
     if (raw.role !== Role.Leader && this.reads.hasOverdue(tick - this.#group.limits.readRetryTicks)) {
       this.reads.askAgain(this.#nextContext(), tick);
@@ -333,10 +334,10 @@ export class GroupRequests {
     this.table.failAll(unknown);
     this.confChanges.failAll(unknown);
     this.reads.failUnconfirmed(() => this.notLeader());
-    if (raw.leader !== 0 && raw.leader !== raw.id) this.transfers.ledBy(raw.leader);
+    if (raw.leader !== 0 && raw.leader !== raw.id) this.transfers.completeAll(raw.leader);
   }
 
-  /** Nothing more will be answered. `definite` is for what never reached a log, `unknown` for what did. */
+  /** Fails all requests: with `definite` if they never reached the log, and with `unknown` otherwise. */
   failAll(definite: () => FlotillaError, unknown: (index: number) => FlotillaError): void {
     this.#queue.failAll(definite);
     const queued = this.#queuedConfChanges;

@@ -1,9 +1,9 @@
 import type { ConfState, Role } from '@flotilla/raft-core';
 
-/** A role in words, for status, metrics and events. A learner is a follower that does not vote. */
+/** The name of a role, for status, metrics and events. A learner is a follower that does not vote. */
 export type RoleName = 'follower' | 'pre-candidate' | 'candidate' | 'leader' | 'learner';
 
-/** What one group of this node looks like now. */
+/** The current status of one group on this node. */
 export interface GroupStatus {
   readonly group: number;
   readonly role: RoleName;
@@ -14,7 +14,7 @@ export interface GroupStatus {
   readonly commitIndex: number;
   /** Highest index whose effects are visible on this node. */
   readonly appliedIndex: number;
-  /** First index still in the log; what is older is in the snapshot. */
+  /** First index still in the log; older entries are in the snapshot. */
   readonly firstIndex: number;
   readonly lastIndex: number;
   /** Voters as of the applied index, ascending; both halves of a joint configuration. */
@@ -25,7 +25,7 @@ export interface GroupStatus {
   readonly vshardCount: number;
   /** The group's incarnation: group 0's index of its creation, 0 at bootstrap. */
   readonly incarnation: number;
-  /** Ticks have stopped: idle, and all its followers have confirmed so. */
+  /** Whether the group is idle and gets no ticks. */
   readonly quiescent: boolean;
   /** Why the group stopped: its state machine threw, or an invariant was violated. Undefined while it runs. */
   readonly stopped: string | undefined;
@@ -33,7 +33,7 @@ export interface GroupStatus {
   readonly confState: ConfState;
 }
 
-/** How far a leader has brought one peer. */
+/** A leader's replication progress for one peer. */
 export interface PeerProgress {
   readonly match: number;
   readonly next: number;
@@ -63,13 +63,13 @@ export const LOG_ENTRY_BYTES = 200;
 /** The queue and log sizes of one replica. The configured limits bound all of them. */
 export interface GroupLoad {
   readonly group: number;
-  /** Proposals without an outcome. */
+  /** The number of pending proposals. */
   readonly proposals: number;
-  /** Reads without an outcome. */
+  /** The number of pending reads. */
   readonly reads: number;
   /** Reads since the group was opened on this node. */
   readonly readsTotal: number;
-  /** Membership changes without an outcome. */
+  /** The number of pending membership changes. */
   readonly confChanges: number;
   readonly logEntries: number;
   /** Bytes of the commands in those entries. */

@@ -179,7 +179,7 @@ export class Group {
     try {
       this.#tick++;
       this.quiescence.tick();
-      if (this.requests.isTimed) this.requests.ticked(this.#timing.electionTicks, this.#tickMs);
+      if (this.requests.needsTicks) this.requests.ticked(this.#timing.electionTicks, this.#tickMs);
       if (this.raw.hasReady() || this.quiescence.hasOutgoing || this.raw.quiesced !== this.#wasQuiescent) this.wake();
     } catch (error) {
       this.fail(error);

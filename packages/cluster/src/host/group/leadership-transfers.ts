@@ -1,6 +1,7 @@
-import { FlotillaError } from '@flotilla/errors';
+import type { FlotillaError } from '@flotilla/errors';
+import { timedOut } from '@flotilla/errors/internal';
 
-/** Where the outcome of one leadership transfer goes. */
+/** Receives the outcome of a leadership transfer. */
 export interface TransferSink {
   /** Another node leads. */
   done(leader: number): void;
@@ -26,22 +27,19 @@ export class LeadershipTransfers {
     return this.#waiting.length;
   }
 
-  /** A transfer to `to` was asked of the core at `tick`. */
+  /** Adds a transfer that began at `tick`. */
   add(to: number, tick: number, sink: TransferSink): void {
     this.#waiting.push({ to, askedAt: tick, sink });
   }
 
-  /** A leader other than this node is known. */
-  ledBy(leader: number): void {
+  /** Completes all transfers, because another node leads. */
+  completeAll(leader: number): void {
     const waiting = this.#take();
     for (const { sink } of waiting) sink.done(leader);
   }
 
-  /**
-   * Transfers asked at or before `tick` have failed: the core gives them up after an election timeout, and leadership
-   * stays.
-   */
-  failAskedBy(tick: number, waitedMs: number): void {
+  /** Fails the transfers that began at or before `tick`. The core aborts a transfer after an election timeout. */
+  failExpired(tick: number, waitedMs: number): void {
     if (this.#waiting.length === 0) return;
     const late = this.#waiting.filter((transfer) => transfer.askedAt <= tick);
     this.#waiting = this.#waiting.filter((transfer) => transfer.askedAt > tick);
@@ -59,9 +57,8 @@ export class LeadershipTransfers {
   }
 
   #timedOut(to: number, ms: number): FlotillaError {
-    return new FlotillaError('Timeout', {
+    return timedOut('transfer leadership', ms, {
       message: `leadership of group ${this.#group} did not move to node ${to} in time: it may be down, or too far behind`,
-      details: { operation: 'transfer leadership', ms },
       outcome: 'unknown',
     });
   }

@@ -13,7 +13,7 @@ export class LostLog {
   readonly #group: number;
   readonly #raw: RawNode;
   readonly #timing: GroupTiming;
-  /** Heartbeats in a row that named more than this replica holds. */
+  /** Consecutive heartbeats with a commit index beyond this replica's log. */
   #beyondLog = 0;
 
   constructor(group: number, raw: RawNode, timing: GroupTiming) {
@@ -22,9 +22,7 @@ export class LostLog {
     this.#timing = timing;
   }
 
-  /**
-   * A heartbeat was stepped, with this result. What ends the group; undefined: all is well, or it is too early to tell.
-   */
+  /** Checks the result of stepping a heartbeat. Returns the error that stops the group once the loss is certain. */
   checkHeartbeat({ from, commit }: Message, result: StepResult): FlotillaError | undefined {
     if (result !== 'commit-beyond-log') {
       this.#beyondLog = 0;

@@ -1,19 +1,20 @@
-import { FlotillaError, isBytes, isFlotillaError, shown } from '@flotilla/errors';
+import { type FlotillaError, isBytes, isFlotillaError, shown } from '@flotilla/errors';
+import { invalidArgument } from '@flotilla/errors/internal';
 import type { Command, PinnedSnapshot, StateMachine } from '../state-machine.js';
 
 /**
- * Applies commands, and checks the results on every replica: only one of them answers the caller, and the others must
- * not go on without it.
+ * Applies commands, and checks the results on every replica: only one of them answers the caller, but all must stop
+ * alike.
  *
  * @throws what `apply` throws, or a TypeError that says what it must return
  */
 export function applyChecked(machine: StateMachine, commands: readonly Command[]): readonly Uint8Array[] {
   const results = machine.apply(commands);
-  const mistake = (what: string): TypeError =>
+  const badResult = (what: string): TypeError =>
     new TypeError(`apply must return an array with one Uint8Array for each command, and returned ${what}`);
-  if (!(Array.isArray(results) as boolean)) throw mistake(shown(results));
-  if (results.length !== commands.length) throw mistake(`${results.length} results for ${commands.length} commands`);
-  for (const result of results) if (!isBytes(result)) throw mistake(`one with ${shown(result)}`);
+  if (!(Array.isArray(results) as boolean)) throw badResult(shown(results));
+  if (results.length !== commands.length) throw badResult(`${results.length} results for ${commands.length} commands`);
+  for (const result of results) if (!isBytes(result)) throw badResult(`one with ${shown(result)}`);
   return results;
 }
 
@@ -28,14 +29,10 @@ export function refusalOf(machine: StateMachine, command: Uint8Array): FlotillaE
   }
   if (isFlotillaError(cause)) return cause;
   const reason = cause instanceof Error ? cause.message : shown(cause);
-  return new FlotillaError('InvalidArgument', {
-    message: `the state machine refused the command: ${reason}`,
-    details: { argument: 'command', reason },
-    cause,
-  });
+  return invalidArgument('command', reason, { message: `the state machine refused the command: ${reason}`, cause });
 }
 
-/** Pins a state. `failed` gets each mistake of the state machine, which is then thrown on; errors of the disk it does not get. */
+/** Pins a state. Each error of the state machine goes to `failed` and is rethrown. Disk errors do not go there. */
 export function pinChecked(machine: StateMachine, failed: (error: unknown) => void): PinnedSnapshot {
   const reported = <T>(call: () => T): T => {
     try {

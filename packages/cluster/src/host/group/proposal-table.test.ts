@@ -28,7 +28,7 @@ describe('ProposalTable', () => {
     table.add(7, 2, outcomes, 70);
     table.applied(4, 2, RESULT);
     table.applied(5, 2, RESULT);
-    table.passed(6, 2);
+    table.skipped(6, 2);
     table.applied(7, 2, RESULT);
     expect(outcomes.list).toEqual(['50 applied 2/5', '70 applied 2/7']);
     expect(table.size).toBe(0);
@@ -39,11 +39,11 @@ describe('ProposalTable', () => {
     const outcomes = new Outcomes();
     for (const index of [5, 6]) table.add(index, 2, outcomes, index);
     table.applied(5, 3, RESULT);
-    table.passed(6, 3);
+    table.skipped(6, 3);
     expect(outcomes.list).toEqual(['5 ProposalDropped definite', '6 ProposalDropped definite']);
   });
 
-  test('leadership lost before is an unknown outcome, for all that wait', () => {
+  test('losing leadership fails all pending proposals with an unknown outcome', () => {
     const table = new ProposalTable(1);
     const outcomes = new Outcomes();
     for (const index of [5, 6]) table.add(index, 2, outcomes, index);
@@ -53,7 +53,7 @@ describe('ProposalTable', () => {
     expect(outcomes.list).toHaveLength(2);
   });
 
-  test('order is kept over many more than fit at first, added and completed in turns', () => {
+  test('proposals stay in order while the ring buffer grows and wraps', () => {
     const table = new ProposalTable(1);
     const outcomes = new Outcomes();
     let next = 1;
@@ -66,7 +66,7 @@ describe('ProposalTable', () => {
     expect(outcomes.list).toEqual(Array.from({ length: next - 1 }, (_, at) => `${at + 1} applied 1/${at + 1}`));
   });
 
-  test('an index out of order is a bug', () => {
+  test('an index out of order violates an invariant', () => {
     const table = new ProposalTable(1);
     const outcomes = new Outcomes();
     table.add(5, 1, outcomes, 0);

@@ -5,8 +5,8 @@ const FIRST_CAPACITY = 16;
 const NOTHING = new Float64Array(0);
 
 /**
- * The proposals of one group that were appended to its log and have no outcome, in ascending order of index, as the
- * leader hands indexes out: a ring of columns, allocated with the first proposal.
+ * The pending proposals in one group's log, in index order. They are stored in ring buffers, one per field, which are
+ * allocated with the first proposal.
  *
  * The term is part of the key: an entry of another term at a proposal's index is another leader's, and the proposal can
  * never be applied (Raft paper, section 5.3: an entry is identified by index and term).
@@ -24,7 +24,7 @@ export class ProposalTable {
     this.#group = group;
   }
 
-  /** Proposals without an outcome. */
+  /** The number of pending proposals. */
   get size(): number {
     return this.#size;
   }
@@ -57,7 +57,7 @@ export class ProposalTable {
   }
 
   /** An empty entry or a conf change was applied at (index, term), so no proposal can be applied there. */
-  passed(index: number, term: number): void {
+  skipped(index: number, term: number): void {
     const at = this.#takeAt(index);
     if (at >= 0) this.#sinkOf(at).failed(this.#slots[at] as number, this.#replaced(index, term));
   }
@@ -71,7 +71,7 @@ export class ProposalTable {
     }
   }
 
-  /** Takes the head off when it was made for `index`; its position, or -1. */
+  /** Removes the oldest proposal if it has this index. Returns its position, or -1. */
   #takeAt(index: number): number {
     if (this.#size === 0) return -1;
     const at = this.#head;

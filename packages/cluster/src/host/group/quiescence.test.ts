@@ -10,6 +10,6 @@ test('successors wait for different times within one election timeout, and take 
   expect(waits([1, 2, 4, 5], 0)).toEqual([2, 4, 6, 8]);
 });
 
-test('a node that does not vote has no turn', () => {
+test('a non-voter is not a successor', () => {
   expect(successionTicks(2, [1, 3], 0, 10)).toBeUndefined();
 });

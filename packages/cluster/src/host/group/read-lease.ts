@@ -5,7 +5,7 @@ const LEASE_PART = 0.9;
 
 /** Options for a `ReadLease`. */
 export interface ReadLeaseOptions {
-  /** Off: never held. */
+  /** If false, the lease is never held. */
   readonly enabled: boolean;
   readonly electionTicks: number;
   readonly tickMs: number;
@@ -40,14 +40,14 @@ export class ReadLease {
     return this.#enabled && term === this.#term && term !== this.#forbiddenTerm && this.#now() < this.#untilMs;
   }
 
-  /** A quorum has answered the leader of `term` a round that was asked for at `askedMs`. */
+  /** Extends the lease: a quorum has answered a round of heartbeats that was requested at `askedMs`. */
   confirmed(term: number, askedMs: number): void {
     const untilMs = askedMs + this.#lengthMs;
     this.#untilMs = term === this.#term ? Math.max(this.#untilMs, untilMs) : untilMs;
     this.#term = term;
   }
 
-  /** The members changed: another quorum counts. */
+  /** Ends the lease after a membership change, since another quorum counts now. */
   end(): void {
     this.#untilMs = 0;
   }
@@ -63,7 +63,7 @@ export class ReadLease {
  * still meanwhile (clock_gettime(2)), and the wall clock shows it. A wall clock that is set forward looks the same; one
  * that is set back is not followed.
  */
-export function wakingClock(runtime: Pick<Runtime, 'now' | 'wallClock'>): () => number {
+export function suspendAwareClock(runtime: Pick<Runtime, 'now' | 'wallClock'>): () => number {
   let seenMs = runtime.now();
   let seenWallMs = runtime.wallClock();
   let addedMs = 0;

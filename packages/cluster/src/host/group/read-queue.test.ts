@@ -18,7 +18,7 @@ class Outcomes implements ReadSink {
 const notLeader = (): FlotillaError => new FlotillaError('NotLeader', { message: '', details: { group: 1 } });
 
 describe('ReadQueue', () => {
-  test('reads of one question are served together once the index is applied', () => {
+  test('reads that share a ReadIndex are served once its index is applied', () => {
     const queue = new ReadQueue(1);
     const outcomes = new Outcomes();
     queue.add(outcomes, 1);
@@ -32,7 +32,7 @@ describe('ReadQueue', () => {
     expect([outcomes.list, queue.pending]).toEqual([['1 at 7', '2 at 7'], 1]);
   });
 
-  test('a confirmed index stays right when the leader changes; an unconfirmed one fails', () => {
+  test('a leader change keeps confirmed reads, and fails unconfirmed ones', () => {
     const queue = new ReadQueue(1);
     const outcomes = new Outcomes();
     for (const slot of [1, 2, 3]) {
@@ -47,7 +47,7 @@ describe('ReadQueue', () => {
     expect(queue.pending).toBe(0);
   });
 
-  test('an answer counts for the reads before its question, also after a retry, and never for later ones', () => {
+  test('a ReadIndex response confirms earlier reads, also after a retry, but never later ones', () => {
     const queue = new ReadQueue(1);
     const outcomes = new Outcomes();
     for (const slot of [1, 2, 3]) {
@@ -67,7 +67,7 @@ describe('ReadQueue', () => {
     expect(outcomes.list).toEqual(['1 at 7', '2 at 8', '3 at 8']);
   });
 
-  test('an answer to a question that was never asked is ignored', () => {
+  test('a response with an unknown context is ignored', () => {
     const queue = new ReadQueue(1);
     const outcomes = new Outcomes();
     queue.add(outcomes, 1);
@@ -77,7 +77,7 @@ describe('ReadQueue', () => {
     expect(outcomes.list).toEqual([]);
   });
 
-  test('all fail when the node stops', () => {
+  test('all reads fail when the node stops', () => {
     const queue = new ReadQueue(1);
     const outcomes = new Outcomes();
     queue.add(outcomes, 1);

@@ -3,11 +3,11 @@ import type { ReadSink } from './completion-sink.js';
 
 /** Reads that share one ReadIndex. */
 interface ReadBatch {
-  /** The number of the first question that was asked after these reads arrived. */
+  /** The context of the first ReadIndex request after these reads arrived. */
   readonly context: number;
-  /** Tick of the group at which it was asked. */
+  /** The group's tick at that request. */
   readonly askedAt: number;
-  /** When it was asked, ms of this node's clock. */
+  /** This node's clock at that request (ms). */
   readonly askedMs: number;
   /** The confirmed read index; undefined until then. */
   index: number | undefined;
@@ -19,7 +19,7 @@ interface ReadBatch {
  * Linearizable reads of one group (thesis, section 6.4). All reads of a turn share one ReadIndex, which the leader
  * confirms by a round of heartbeats; a read is served once this node has applied up to it.
  *
- * A confirmed index stays right whatever happens to the leader; an unconfirmed one is failed when term or role changes.
+ * A confirmed index stays valid if the leader changes. Unconfirmed reads fail when the term or role changes.
  */
 export class ReadQueue {
   readonly #group: number;
@@ -28,22 +28,22 @@ export class ReadQueue {
   #unconfirmed: ReadBatch[] = [];
   #confirmed: ReadBatch[] = [];
   #pending = 0;
-  /** The number of the newest question. Numbers ascend. */
+  /** The context of the newest ReadIndex request. Contexts ascend. */
   #lastContext = 0;
   #askedAgainAt = 0;
-  /** Reads that were ever added. */
+  /** The number of reads since the group was opened. */
   total = 0;
 
   constructor(group: number) {
     this.#group = group;
   }
 
-  /** Reads without an outcome. */
+  /** The number of pending reads. */
   get pending(): number {
     return this.#pending;
   }
 
-  /** Whether reads were added since the last `take`. */
+  /** Whether reads were added since the last `ask`. */
   get hasNew(): boolean {
     return this.#sinks.length > 0;
   }
@@ -71,8 +71,8 @@ export class ReadQueue {
   }
 
   /**
-   * The core confirmed `context` at `index`. That answers all reads that arrived before this question, but no later ones.
-   * Returns when the last of them was asked, by this node's clock; undefined if none was waiting.
+   * The core confirmed `context` at `index`. That answers all reads that arrived before this request, but no later
+   * ones. Returns when the last of them was asked, by this node's clock; undefined if none was waiting.
    */
   confirmed(context: number, index: number): number | undefined {
     if (context > this.#lastContext) return undefined;
@@ -100,15 +100,15 @@ export class ReadQueue {
     }
   }
 
-  /** Whether a question asked at or before `tick` is still open. */
+  /** Whether a request from `tick` or earlier is still unanswered. */
   hasOverdue(tick: number): boolean {
     const oldest = this.#unconfirmed[0];
     return oldest !== undefined && Math.max(oldest.askedAt, this.#askedAgainAt) <= tick;
   }
 
   /**
-   * Notes another question for all unconfirmed reads. The answers to earlier ones still count: otherwise no read would
-   * ever end on a link whose round trip is longer than the retry interval.
+   * Records a retry for all unconfirmed reads. The answers to earlier ones still count: otherwise no read would ever
+   * end on a link whose round trip is longer than the retry interval.
    */
   askAgain(context: number, tick: number): void {
     this.#lastContext = context;

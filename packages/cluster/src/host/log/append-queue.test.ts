@@ -43,7 +43,7 @@ describe('queued appends merge in order', () => {
     ]);
   });
 
-  test('entries below all that is queued replace it, and the core’s own array is never changed', () => {
+  test('entries below all queued ones replace them, and the core’s array is never changed', () => {
     const queue = new AppendQueue();
     const first = entries(5, 6, 1);
     queue.add(1, work({ entries: first }));
@@ -53,7 +53,7 @@ describe('queued appends merge in order', () => {
     expect(shape(queue)).toEqual([{ group: 1, entries: ['2/3', '2/4'] }]);
   });
 
-  test('a gap is a bug', () => {
+  test('a gap violates an invariant', () => {
     const queue = new AppendQueue();
     queue.add(1, work({ entries: entries(1, 2, 1) }));
     expect(() => queue.add(1, work({ entries: entries(4, 4, 1) }))).toThrowError(/leave a gap/);
@@ -86,7 +86,7 @@ describe('queued appends merge in order', () => {
     ]);
   });
 
-  test('a removal voids what was queued; what comes after belongs to a new life', () => {
+  test('a removal discards the queued writes, and later ones belong to a new replica', () => {
     const queue = new AppendQueue();
     queue.add(1, work({ entries: entries(1, 4, 1), hardState: hard(5, 1, 4), responses: [response(4)] }));
     queue.addRemoval(1);
@@ -104,8 +104,8 @@ describe('queued appends merge in order', () => {
   });
 });
 
-describe('a commit index alone never causes a write', () => {
-  test('it rides on the next write of its group', () => {
+describe('a commit index alone causes no write', () => {
+  test('it joins the next write of its group', () => {
     const queue = new AppendQueue();
     queue.recovered(1, hard(1, 1, 2));
     queue.add(1, work({ hardState: hard(1, 1, 3) }));
@@ -115,7 +115,7 @@ describe('a commit index alone never causes a write', () => {
     expect(shape(queue)).toEqual([{ group: 1, hardState: hard(1, 1, 4), entries: ['1/5'] }]);
   });
 
-  test('unless it is asked for', () => {
+  test('it is written when that is forced', () => {
     const queue = new AppendQueue();
     queue.recovered(1, hard(1, 1, 2));
     queue.addCommit(1);
@@ -125,7 +125,7 @@ describe('a commit index alone never causes a write', () => {
     expect(shape(queue)).toEqual([{ group: 1, hardState: hard(1, 1, 3) }]);
   });
 
-  test('a new term or vote does', () => {
+  test('a new term or vote causes a write', () => {
     const queue = new AppendQueue();
     queue.recovered(1, hard(1, 1, 2));
     queue.add(1, work({ hardState: hard(1, 2, 2) }));
@@ -133,15 +133,15 @@ describe('a commit index alone never causes a write', () => {
   });
 });
 
-describe('responses leave when all before them is durable', () => {
-  test('at once where nothing of the group is on its way to the disk', () => {
+describe('responses wait for all earlier writes of their group', () => {
+  test('they leave at once if the group has no write queued or in flight', () => {
     const queue = new AppendQueue();
     queue.recovered(1, hard(1, 1, 2));
     queue.add(2, work({ entries: entries(1, 1, 1) }));
     expect(queue.add(1, work({ responses: [response(2)] }))).toEqual([response(2)]);
   });
 
-  test('behind the write in flight, or the one that is queued', () => {
+  test('they wait for the write in flight, or for the queued one', () => {
     const queue = new AppendQueue();
     queue.add(1, work({ entries: entries(1, 1, 1), responses: [response(1)] }));
     const first = queue.take();
@@ -149,9 +149,9 @@ describe('responses leave when all before them is durable', () => {
     expect(first.releases).toEqual([{ group: 1, commit: 0, responses: [response(1), response(10)] }]);
     queue.add(1, work({ entries: entries(2, 2, 1), responses: [response(2)] }));
     expect(queue.add(1, work({ responses: [response(20)] }))).toEqual([]);
-    queue.landed();
+    queue.batchDurable();
     expect(queue.take().releases).toEqual([{ group: 1, commit: 0, responses: [response(2), response(20)] }]);
-    queue.landed();
+    queue.batchDurable();
     expect(queue.add(1, work({ responses: [response(30)] }))).toEqual([response(30)]);
   });
 });

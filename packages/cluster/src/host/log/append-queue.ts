@@ -2,9 +2,7 @@ import { invariant } from '@flotilla/errors';
 import type { AppendWork, Entry, HardState, Message } from '@flotilla/raft-core';
 import type { GroupWrite, LogBatch, SnapshotMark } from '@flotilla/storage';
 
-/**
- * What the durability of a batch means for one group: messages to release, and the commit index that the disk knows.
- */
+/** The result of a durable batch for one group: the messages to release, and the durable commit index. */
 export interface Release {
   readonly group: number;
   /** 0: the batch held no hard state of the group. */
@@ -12,14 +10,14 @@ export interface Release {
   readonly responses: readonly Message[];
 }
 
-/** What goes to the disk together, and what its durability releases. */
+/** Writes that go to the disk together, and what they release once they are durable. */
 export interface AppendBatch {
   readonly writes: LogBatch;
   readonly releases: readonly Release[];
   readonly waiters: readonly DurabilityWaiter[];
 }
 
-/** Who waits for a batch. */
+/** Waits for a batch to become durable. */
 export interface DurabilityWaiter {
   durable(): void;
   failed(error: Error): void;
@@ -37,14 +35,14 @@ interface PendingWrite {
   compactTo: number;
 }
 
-/** What the disk has, or will have, of one group. */
+/** The queued and in-flight writes of one group. */
 interface GroupQueue {
   readonly group: number;
-  /** Term and vote as last handed over: what differs from them must be written. */
+  /** The last queued term and vote. A hard state that differs in them must be written. */
   term: number;
   vote: number;
-  /** A newer commit index that waits for a write to ride on. */
-  late: HardState | undefined;
+  /** A newer commit index, deferred until the group's next write. */
+  deferred: HardState | undefined;
   pending: PendingWrite | undefined;
   pendingResponses: Message[];
   inFlight: boolean;
@@ -55,8 +53,8 @@ interface GroupQueue {
  * Gathers the writes of all groups while one is in flight, and merges them in order: the last hard state wins, entries
  * with a lower first index replace the suffix, an installed snapshot replaces what came before it.
  *
- * A hard state that moves nothing but the commit index causes no write; it rides on the group's next one. Responses
- * leave when all earlier writes of their group are durable.
+ * A hard state that only advances the commit index causes no write; it joins the group's next one. Responses leave when
+ * all earlier writes of their group are durable.
  */
 export class AppendQueue {
   readonly #groups = new Map<number, GroupQueue>();
@@ -64,7 +62,7 @@ export class AppendQueue {
   #inFlight: GroupQueue[] = [];
   #waiters: DurabilityWaiter[] = [];
 
-  /** Tells what the disk holds of a group that was recovered. */
+  /** Records the stored hard state of a recovered group. */
   recovered(group: number, hardState: HardState): void {
     const queue = this.#queue(group);
     queue.term = hardState.term;
@@ -77,8 +75,8 @@ export class AppendQueue {
   }
 
   /**
-   * Queues a work of a group's core. Returns the responses that may leave at once, because nothing of the group is on
-   * its way to the disk.
+   * Queues the append work of a group's core. Returns the responses that may be sent at once, because the group has no
+   * queued or in-flight write.
    */
   add(group: number, work: AppendWork): readonly Message[] {
     const queue = this.#queue(group);
@@ -104,7 +102,7 @@ export class AppendQueue {
     responses: readonly Message[],
   ): readonly Message[] {
     if (hardState !== undefined) {
-      if (queue.pending === undefined) queue.late = hardState;
+      if (queue.pending === undefined) queue.deferred = hardState;
       else queue.pending.hardState = hardState;
     }
     const waiting =
@@ -114,10 +112,10 @@ export class AppendQueue {
     return NOTHING;
   }
 
-  /** Has a commit index written that would otherwise wait for the group's next write. */
+  /** Forces the write of a deferred commit index. */
   addCommit(group: number): void {
     const queue = this.#queue(group);
-    if (queue.late !== undefined) this.#writeOf(queue);
+    if (queue.deferred !== undefined) this.#writeOf(queue);
   }
 
   /** Queues the mark of a snapshot that this node took, and the compaction up to `compactTo` that it allows. */
@@ -126,7 +124,7 @@ export class AppendQueue {
     if (write.snapshotMark !== undefined && write.snapshotMark.index >= mark.index) return;
     write.snapshotMark = mark;
     if (write.resetLog) {
-      // The mark of an installed snapshot is passed over: what lies between the two marks need not be written at all.
+      // This mark supersedes that of an installed snapshot, so the entries between the two need not be written.
       write.entries = write.entries.filter((entry) => entry.index > mark.index);
       write.own = undefined;
       return;
@@ -140,7 +138,7 @@ export class AppendQueue {
     Object.assign(this.#writeOf(queue), emptyWrite(), { removed: true, hardState: kept });
     queue.pendingResponses = [];
     queue.inFlightResponses.length = 0;
-    queue.late = undefined;
+    queue.deferred = undefined;
     queue.term = 0;
     queue.vote = 0;
   }
@@ -164,7 +162,7 @@ export class AppendQueue {
     for (const waiter of waiters) waiter.failed(error);
   }
 
-  /** Takes all queued writes as one batch, which is in flight until `landed`. */
+  /** Takes all queued writes as one batch, which is in flight until `batchDurable`. */
   take(): AppendBatch {
     invariant(this.#inFlight.length === 0, 'one write is in flight at a time');
     const queues = this.#pending;
@@ -188,7 +186,7 @@ export class AppendQueue {
   }
 
   /** The batch in flight is durable. */
-  landed(): void {
+  batchDurable(): void {
     for (const queue of this.#inFlight) {
       queue.inFlight = false;
       queue.inFlightResponses = [];
@@ -209,7 +207,7 @@ export class AppendQueue {
         group,
         term: 0,
         vote: 0,
-        late: undefined,
+        deferred: undefined,
         pending: undefined,
         pendingResponses: [],
         inFlight: false,
@@ -223,8 +221,8 @@ export class AppendQueue {
   #writeOf(queue: GroupQueue): PendingWrite {
     if (queue.pending === undefined) {
       queue.pending = emptyWrite();
-      queue.pending.hardState = queue.late;
-      queue.late = undefined;
+      queue.pending.hardState = queue.deferred;
+      queue.deferred = undefined;
       this.#pending.push(queue);
     }
     return queue.pending;

@@ -3,7 +3,7 @@ import type { FlotillaError } from '@flotilla/errors';
 export interface DiskHealthParts {
   /** Whether the write in flight takes so long that the disk counts as hung. */
   isStalled(): boolean;
-  /** Silence begins, for this reason. */
+  /** The node has become silent. */
   silenced(why: 'storage_stalled' | 'storage_full'): void;
   /** The disk is full (`error`), or has room again (undefined). */
   room(error: FlotillaError | undefined): void;
@@ -27,7 +27,7 @@ export class DiskHealth {
     return this.#silent;
   }
 
-  /** Why nothing that needs room on the disk is taken; undefined while there is. */
+  /** The error for requests that need disk space; undefined while there is room. */
   get noRoom(): FlotillaError | undefined {
     return this.#noRoom;
   }
@@ -39,7 +39,7 @@ export class DiskHealth {
     this.#silent = stalls;
   }
 
-  /** A write found no room. */
+  /** A write failed because the disk is full. */
   full(error: FlotillaError): void {
     if (this.#noRoom !== undefined) return;
     this.#noRoom = error;
@@ -48,8 +48,8 @@ export class DiskHealth {
     this.#parts.room(error);
   }
 
-  /** A write landed. */
-  landed(): void {
+  /** A write became durable. */
+  batchDurable(): void {
     this.#silent = false;
     if (this.#noRoom === undefined) return;
     this.#noRoom = undefined;

@@ -1,4 +1,5 @@
 import { FlotillaError } from '@flotilla/errors';
+import { invalidConfig } from '@flotilla/errors/internal';
 import type { LogBatch, LogEngine, LogEngineStats, RecoveredGroup } from '@flotilla/storage';
 
 /**
@@ -43,9 +44,8 @@ export class LogGuard implements LogEngine {
     const foreign = recovered.filter(({ group }) => this.#claimed?.has(group) === false).map(({ group }) => group);
     if (foreign.length === 0) return;
     const reason = `the log holds groups ${foreign.slice(0, 8).join(', ')}, which this node does not know`;
-    throw new FlotillaError('InvalidConfig', {
+    throw invalidConfig('storage', reason, {
       message: `storage: ${reason}. The folder belongs to another kind of node; nothing was changed`,
-      details: { key: 'storage', reason },
     });
   }
 

@@ -12,7 +12,7 @@ export interface LogWriterParts {
   readonly stallMs: number;
   readonly metrics: { logAppends: number; readonly logWrites: { add(seconds: number): void } };
   /** A batch is durable. */
-  landed(batch: AppendBatch): void;
+  batchDurable(batch: AppendBatch): void;
   /** The disk has no room for a batch. The batch is retried until there is room; later ones wait. */
   full(error: FlotillaError): void;
   /** The log failed: nothing more will be written. */
@@ -23,12 +23,10 @@ export interface LogWriterParts {
 const ROOM_RETRY_MS = 500;
 
 /**
- * Writes what the append queue gathers: one batch in flight at a time, all groups together, the next one as soon as it
- * has landed. Nobody waits for it.
+ * Writes the batches of the append queue, one at a time, without blocking the loop.
  *
- * A batch that the log has no room for is not done at all (`LogEngine`), and stays in flight: to the groups it is a
- * write that takes long. The very same batch is tried again until it lands; what comes later gathers behind it, and
- * never overtakes.
+ * If the disk is full, the log writes nothing of a batch (see `LogEngine`). The same batch is retried until it is
+ * durable, and later writes queue behind it. To the groups it is a slow write.
  */
 export class LogWriter {
   readonly #parts: LogWriterParts;
@@ -36,7 +34,7 @@ export class LogWriter {
   #since = 0;
   #ended = false;
   /** The batch that the disk has no room for. */
-  #stuck: AppendBatch | undefined;
+  #awaitingRoom: AppendBatch | undefined;
   #retry: Timer | undefined;
 
   constructor(parts: LogWriterParts) {
@@ -56,16 +54,16 @@ export class LogWriter {
 
   /** Whether a batch waits for room. */
   get isFull(): boolean {
-    return this.#stuck !== undefined;
+    return this.#awaitingRoom !== undefined;
   }
 
-  /** Writes what is queued, unless a write is in flight: then it goes with the next. */
+  /** Starts to write the queued appends, unless a write is in flight. */
   start(): void {
     const { appends } = this.#parts;
-    if (this.#ended || this.#writing !== undefined || this.#stuck !== undefined || !appends.hasPending) return;
+    if (this.#ended || this.#writing !== undefined || this.#awaitingRoom !== undefined || !appends.hasPending) return;
     const batch = appends.take();
     if (batch.writes.length === 0) {
-      this.#landed(batch);
+      this.#batchDurable(batch);
       return;
     }
     this.#parts.metrics.logAppends++;
@@ -78,9 +76,9 @@ export class LogWriter {
     this.#writing = log.append(batch.writes).then(
       () => {
         this.#writing = undefined;
-        this.#stuck = undefined;
+        this.#awaitingRoom = undefined;
         this.#parts.metrics.logWrites.add((runtime.now() - this.#since) / 1_000);
-        this.#landed(batch);
+        this.#batchDurable(batch);
         // The disk does not wait for the next turn.
         this.start();
       },
@@ -93,7 +91,7 @@ export class LogWriter {
   }
 
   #waitForRoom(batch: AppendBatch, error: FlotillaError): void {
-    this.#stuck = batch;
+    this.#awaitingRoom = batch;
     this.#retry = this.#parts.runtime.setTimer(ROOM_RETRY_MS, () => {
       this.#retry = undefined;
       this.#write(batch);
@@ -101,14 +99,14 @@ export class LogWriter {
     this.#parts.full(error);
   }
 
-  #landed(batch: AppendBatch): void {
-    this.#parts.appends.landed();
-    if (!this.#ended) this.#parts.landed(batch);
+  #batchDurable(batch: AppendBatch): void {
+    this.#parts.appends.batchDurable();
+    if (!this.#ended) this.#parts.batchDurable(batch);
     for (const waiter of batch.waiters) waiter.durable();
   }
 
   #failed(batch: AppendBatch, error: FlotillaError): void {
-    this.#stuck = undefined;
+    this.#awaitingRoom = undefined;
     if (!this.#ended) this.#parts.failed(error);
     for (const waiter of batch.waiters) waiter.failed(error);
   }
@@ -128,7 +126,7 @@ export class LogWriter {
   /** Starts no more writes. A batch that waits for room fails with `error`. */
   end(error: FlotillaError): void {
     this.#ended = true;
-    const stuck = this.#stuck;
+    const stuck = this.#awaitingRoom;
     if (stuck === undefined || this.#writing !== undefined) return;
     this.#retry?.cancel();
     this.#failed(stuck, error);

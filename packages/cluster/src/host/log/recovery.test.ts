@@ -26,12 +26,12 @@ function mark(index: number, term: number) {
   return { index, term, confState: CONF };
 }
 
-describe('recovery fits log and snapshots together', () => {
-  test('nothing at all: a fresh group', () => {
+describe('recovery reconciles log and snapshot', () => {
+  test('a group without log or snapshot starts empty', () => {
     expect(planRecovery(1, undefined, undefined)).toMatchObject({ restoreFrom: undefined, repair: undefined });
   });
 
-  test('a mark with its snapshot: delivery begins behind it', () => {
+  test('delivery begins after the snapshot that the log marks', () => {
     const plan = planRecovery(1, found({ snapshotMark: mark(5, 2), entries: entries(6, 8, 3) }), stored(5, 2));
     expect(plan).toMatchObject({ restoreFrom: { index: 5 }, repair: undefined });
     expect(plan.log.hardState.commit).toBe(5);
@@ -43,29 +43,29 @@ describe('recovery fits log and snapshots together', () => {
     expect([plan.log.hardState.commit, plan.log.entries.length]).toEqual([8, 6]);
   });
 
-  test('a snapshot beyond the log was received: its installation is finished', () => {
+  test('the installation of a snapshot beyond the log is completed', () => {
     const plan = planRecovery(1, found({ snapshotMark: mark(5, 2), entries: entries(6, 8, 3) }), stored(20, 7));
     const hardState = { term: 7, vote: 0, commit: 20 };
     expect(plan.repair).toEqual({ group: 1, snapshotMark: mark(20, 7), resetLog: true, hardState });
     expect(plan.log).toMatchObject({ hardState, entries: [] });
   });
 
-  test('a vote of the same term survives that', () => {
+  test('completing an installation keeps a vote of the same term', () => {
     const plan = planRecovery(1, found({ entries: entries(1, 8, 3) }), stored(20, 3));
     expect(plan.log.hardState).toEqual({ term: 3, vote: 2, commit: 20 });
   });
 
-  test('a snapshot in conflict with the log was received too', () => {
+  test('a snapshot that conflicts with the log replaces it', () => {
     const plan = planRecovery(1, found({ entries: entries(1, 8, 3) }), stored(6, 4));
     expect(plan.repair).toMatchObject({ resetLog: true });
     expect(plan.log.entries).toEqual([]);
   });
 
-  test('a snapshot of a group whose log was never written', () => {
+  test('a snapshot without any log is installed', () => {
     expect(planRecovery(1, undefined, stored(6, 4)).repair).toMatchObject({ resetLog: true });
   });
 
-  test('a log that was cut under a snapshot that is gone, or older, is corrupt', () => {
+  test('a compacted log is corrupt if its snapshot is missing or too old', () => {
     const cut = found({ snapshotMark: mark(5, 2), entries: entries(6, 8, 3) });
     expect(() => planRecovery(1, cut, undefined)).toThrowError(/StorageCorrupt/);
     expect(() => planRecovery(1, cut, stored(4, 2))).toThrowError(/StorageCorrupt/);

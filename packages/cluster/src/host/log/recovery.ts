@@ -3,26 +3,29 @@ import type { HardState } from '@flotilla/raft-core';
 import type { GroupWrite, RecoveredGroup, SnapshotMark, StoredSnapshot } from '@flotilla/storage';
 import { EMPTY_LOG, type GroupLogStart } from '../group/group-log.js';
 
-/** How a group starts from what was found on disk. */
+/** How a group starts from its stored log and snapshot. */
 export interface RecoveryPlan {
   readonly log: GroupLogStart;
-  /** What the state machine is restored from before anything is delivered; undefined: it starts empty. */
+  /** The snapshot to restore the state machine from; undefined if it starts empty. */
   readonly restoreFrom: StoredSnapshot | undefined;
-  /** What must be written first: the end of an interrupted installation. */
+  /** A write that completes an interrupted installation. It must be durable first. */
   readonly repair: GroupWrite | undefined;
   /** The hard state as the disk has it once `repair` is written. */
   readonly hardState: HardState;
 }
 
 /**
- * Fits together what the log and the snapshot store hold of one group.
+ * Reconciles the log of a group with its newest snapshot.
  *
- * - The state machine begins with the newest complete snapshot, and delivery just behind it.
- * - A snapshot that is newer than the log's mark, and within the log, was taken here, and its mark was lost with the crash.
- * - A snapshot beyond the log, or in conflict with it, was received from a leader and verified, and the crash came before the
- *   log was dropped for it: the installation is finished now. Its content is committed, so nothing is lost by that.
+ * - The state machine begins with the newest complete snapshot, and delivery begins just after it.
+ * - A snapshot that is newer than the log's mark, and within the log, was taken here, and its mark was lost with the
+ *   crash.
+ * - A snapshot beyond the log, or in conflict with it, was received from a leader and verified, and the crash came
+ *   before the log was dropped for it: the installation is finished now. Its content is committed, so nothing is lost
+ *   by that.
  *
- * @throws StorageCorrupt when the log was compacted under a snapshot that is not there, or claims more to be committed than it holds.
+ * @throws StorageCorrupt when the log was compacted under a snapshot that is not there, or claims more to be committed
+ * than it holds.
  */
 export function planRecovery(
   group: number,

@@ -13,7 +13,7 @@ export interface ConfigSetting<T = unknown> {
   readonly default: T | undefined;
   /**
    * @param key the setting's name, for errors
-   * @param canonical the canonical form of an address; throws for what is not an address
+   * @param canonical the canonical form of an address; throws if it is invalid
    * @throws InvalidConfig
    */
   readonly check: (key: string, value: unknown, canonical: (address: string) => string) => T;
@@ -26,12 +26,12 @@ export type SettingsFor<C> = {
     : SettingsFor<NonNullable<C[K]>>;
 };
 
-/** Settings by name, whatever they configure. */
+/** Settings by name. */
 export interface ConfigSettings {
   readonly [name: string]: ConfigSetting | ConfigSettings;
 }
 
-/** Whether this is one setting, and not several under one name. */
+/** Whether the entry is a setting, and not a section of settings. */
 export function isSetting(entry: ConfigSetting | ConfigSettings): entry is ConfigSetting {
   return typeof entry.kind === 'string';
 }
@@ -68,7 +68,7 @@ export function defaultsOf(settings: ConfigSettings): object {
   return Object.fromEntries(defaults.filter(([, value]) => value !== undefined));
 }
 
-/** The same settings, of which what is not given stays so: its default depends on more than the configuration. */
+/** The same settings without defaults, for values whose default depends on more than the configuration. */
 export function withoutDefaults<C>(settings: SettingsFor<C>): SettingsFor<C> {
   const entries = Object.entries<ConfigSetting>(settings as Readonly<Record<string, ConfigSetting>>);
   return Object.fromEntries(entries.map(([name, entry]) => [name, { ...entry, default: undefined }])) as SettingsFor<C>;
@@ -121,7 +121,9 @@ const LABELS_MAX = 8;
 /** As in Kubernetes, a name may have a prefix. A whole label fits the 256 bytes that nodes read of one. */
 const LABEL = /^(?:[\w.-]{1,120}\/)?[\w.-]{1,63}=[\w.-]{1,63}$/;
 
-/** At most 8 labels, such as `zone=a`, with one value each. Sorted and deduplicated, so that equal sets compare equal. */
+/**
+ * At most 8 labels, such as `zone=a`, with one value each. Sorted and deduplicated, so that equal sets compare equal.
+ */
 export function labels(description: string): ConfigSetting<readonly string[]> {
   const check = (key: string, value: unknown): readonly string[] => {
     const given = listOf(key, value);

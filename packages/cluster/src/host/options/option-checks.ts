@@ -1,8 +1,9 @@
-import { FlotillaError, shown } from '@flotilla/errors';
+import { shown } from '@flotilla/errors';
+import { invalidConfig } from '@flotilla/errors/internal';
 
 /** @throws InvalidConfig naming the option and what is wrong with it */
 export function refuseOption(key: string, reason: string): never {
-  throw new FlotillaError('InvalidConfig', { message: `${key}: ${reason}`, details: { key, reason } });
+  throw invalidConfig(key, reason);
 }
 
 /**

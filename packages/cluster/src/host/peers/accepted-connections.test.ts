@@ -4,8 +4,8 @@ import { describe, expect, test } from 'vitest';
 import { addressOf, CLUSTER, LinkWorld } from '../../../test/world/link-world.js';
 import { DEFAULT_LINK_TIMING } from './peer-links-options.js';
 
-describe('what a node accepts', () => {
-  test('a member that is not known here is asked what it knows, and let in once it is known', async () => {
+describe('accepted connections', () => {
+  test('an unknown peer is asked for its topology, and admitted once it is a known member', async () => {
     const world = new LinkWorld(1);
     const one = await world.start(1);
     const two = await world.start(2);
@@ -18,7 +18,7 @@ describe('what a node accepts', () => {
     await world.virtual.runUntil(() => one.frames.length === 1);
   });
 
-  test('a stranger that does not become known is not let in, and nothing that it sends is taken', async () => {
+  test('a peer that stays unknown is refused, and its frames are dropped', async () => {
     const world = new LinkWorld(1);
     const one = await world.start(1);
     const two = await world.start(2);
@@ -31,7 +31,7 @@ describe('what a node accepts', () => {
     expect(one.frames).toEqual([]);
   });
 
-  test('a stranger is held to what became known of it after its hello and before it was let in', async () => {
+  test('an unknown peer is validated against a topology that arrives after its hello', async () => {
     for (let ms = 0; ms < 20; ms++) {
       const world = new LinkWorld(1);
       const one = await world.start(1);
@@ -45,7 +45,7 @@ describe('what a node accepts', () => {
     }
   });
 
-  test('links that were closed while a stranger was asked dial nobody', async () => {
+  test('links that close while a topology is fetched do not dial again', async () => {
     const world = new LinkWorld(1);
     const one = await world.start(1);
     const two = await world.start(2);
@@ -64,7 +64,7 @@ describe('what a node accepts', () => {
     expect(one.links.report()).toEqual([]);
   });
 
-  test('clients are handed over; a joiner may ask and nothing else', async () => {
+  test('clients are handed over, and a joining node may only send requests', async () => {
     const world = new LinkWorld(1);
     const one = await world.start(1);
     const runtime = world.virtual.createRuntime();

@@ -7,17 +7,17 @@ import type { PeerHellos } from './peer-hellos.js';
 import type { PeerLinksOptions } from './peer-links-options.js';
 
 /** Receives the accepted connections. */
-export interface AcceptedConnectionsHost extends Pick<PeerLinksOptions, 'serve' | 'stranger' | 'client'> {
+export interface AcceptedConnectionsHost extends Pick<PeerLinksOptions, 'serve' | 'fetchTopology' | 'client'> {
   readonly hellos: PeerHellos;
-  /** Attaches to a connection whose node calls itself a member. */
+  /** Attaches to the connection of a node that claims to be a member. */
   attach(connection: Connection, hello: Hello): MemberConnection;
-  /** It is one. */
+  /** Registers a verified member. */
   adopt(member: MemberConnection): void;
 }
 
 /**
- * Sorts what listeners accept, whose hellos are judged: clients, nodes that want to join, members, and strangers that
- * may be members.
+ * Routes accepted connections by role: clients, nodes that want to join, members, and unknown peers that may be
+ * members.
  */
 export class AcceptedConnections {
   readonly #host: AcceptedConnectionsHost;
@@ -30,14 +30,14 @@ export class AcceptedConnections {
     const hello = decodeHello(connection.remoteHello);
     if (hello.role === 'client') this.#host.client(connection);
     else if (hello.clusterId === undefined) this.#serveJoiner(connection, hello);
-    else if (this.#host.hellos.isStranger(hello)) void this.#meet(this.#host.attach(connection, hello));
+    else if (this.#host.hellos.isUnknownPeer(hello)) void this.#admitUnknownPeer(this.#host.attach(connection, hello));
     else this.#admit(connection, hello);
   }
 
   /** Validates the peer again, because the topology may have changed since its hello. */
   #admit(connection: Connection, hello: Hello): void {
     try {
-      this.#host.hellos.judge(hello, connection.remote);
+      this.#host.hellos.validate(hello, connection.remote);
     } catch (error) {
       connection.destroy(toFlotillaError(error));
       return;
@@ -45,11 +45,11 @@ export class AcceptedConnections {
     this.#host.adopt(this.#host.attach(connection, hello));
   }
 
-  async #meet(member: MemberConnection): Promise<void> {
+  async #admitUnknownPeer(member: MemberConnection): Promise<void> {
     const { connection, hello } = member;
     try {
-      await this.#host.stranger?.((body, signal) => connection.request(body, { signal }));
-      this.#host.hellos.judge(hello, connection.remote);
+      await this.#host.fetchTopology?.((body, signal) => connection.request(body, { signal }));
+      this.#host.hellos.validate(hello, connection.remote);
       this.#host.adopt(member);
     } catch {
       // The refusal was already reported as an event. A real member will dial again.

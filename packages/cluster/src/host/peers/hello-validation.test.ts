@@ -4,7 +4,7 @@ import type { RemoteIdentity } from '@flotilla/transport';
 import { type Hello, nextIncarnation } from '@flotilla/wire';
 import { describe, expect, test } from 'vitest';
 import {
-  leftBehind,
+  excludedByRecovery,
   type LocalIdentity,
   validateCertificate,
   validateClient,
@@ -69,7 +69,7 @@ describe('the hello of a member', () => {
     expect(verdict({ capabilities: [3] }, {}, { clusterLevel: 2 })).toBe('accepted');
   });
 
-  test('keys on record are held against what is shown; where the platform judged it and shows none, by the host, there is nothing to hold', () => {
+  test('pinned keys are checked, unless a browser verified the host and hides the key', () => {
     const four = { nodeId: 4, incarnation: '4'.repeat(16) };
     const shown = (byte: number): Partial<RemoteIdentity> => ({
       tls: { spkiSha256: new Uint8Array(32).fill(byte), names: [] },
@@ -94,16 +94,16 @@ describe('the hello of a member', () => {
     expect(verdict(changes)).toBe(expected);
   });
 
-  test('while this node belongs to no cluster it takes nobody', () => {
+  test('a node without a cluster refuses all members', () => {
     expect(verdict({}, {}, { clusterId: undefined })).toBe('NotReady');
   });
 
-  test('behind a dialled address the expected node must answer', () => {
+  test('a dial is refused if another node answers', () => {
     expect(verdict({}, {}, {}, 2)).toBe('accepted');
     expect(verdict({}, {}, {}, 5)).toBe('UnexpectedResponse');
   });
 
-  test('a recorded key must be shown', () => {
+  test('a node with a pinned key must present it', () => {
     const four = { nodeId: 4, incarnation: '4'.repeat(16) };
     const tls = (byte: number) => ({ tls: { spkiSha256: new Uint8Array(32).fill(byte), names: [] } });
     expect(verdict(four)).toBe('Unauthorized');
@@ -112,14 +112,14 @@ describe('the hello of a member', () => {
   });
 });
 
-describe('the certificate of who says hello', () => {
+describe('the certificate of a peer', () => {
   const showing = (...names: string[]): RemoteIdentity => ({
     ...remote,
     tls: { spkiSha256: new Uint8Array(32), names },
   });
-  const judged = (judge: () => void): string => {
+  const judged = (validate: () => void): string => {
     try {
-      judge();
+      validate();
       return 'accepted';
     } catch (error) {
       return isFlotillaError(error) ? `${error.code}: ${error.message}` : String(error);
@@ -140,12 +140,12 @@ describe('the certificate of who says hello', () => {
     expect(judged(() => validateCertificate({ ...hello, ...changes }, showing(...names)))).toMatch(expected);
   });
 
-  test('without TLS there is nothing to judge', () => {
+  test('is not checked without TLS', () => {
     expect(judged(() => validateCertificate(hello, remote))).toBe('accepted');
     expect(judged(() => validateRequestedId(5, remote))).toBe('accepted');
   });
 
-  test('a joiner becomes the node that its certificate names, or none', () => {
+  test('limits a joining node to the id that it names', () => {
     const three = showing('node.flotilla', 'node-3.node.flotilla');
     expect(judged(() => validateRequestedId(3, three))).toBe('accepted');
     expect(judged(() => validateRequestedId(4, three))).toMatch(/^Unauthorized: .* node 4, .* node 3\b/);
@@ -155,14 +155,14 @@ describe('the certificate of who says hello', () => {
 });
 
 describe('the hello of a client', () => {
-  test('may not know the cluster, and must not take it for another', () => {
+  test('may omit the cluster id, but must not name another cluster', () => {
     const client: Hello = { ...hello, role: 'client', nodeId: 0, incarnation: undefined };
     expect(() => validateClient({ ...client, clusterId: undefined }, remote, local)).not.toThrow();
     expect(() => validateClient(client, remote, local)).not.toThrow();
     expect(() => validateClient({ ...client, clusterId: 'ff'.repeat(16) }, remote, local)).toThrow(/WrongCluster/);
   });
 
-  test('may know the cluster from before it was recovered', () => {
+  test('may name the cluster id from before a recovery', () => {
     const client: Hello = { ...hello, role: 'client', nodeId: 0, incarnation: undefined };
     const recovered = { ...local, clusterId: nextIncarnation(local.clusterId!, (length) => new Uint8Array(length)) };
     expect(() => validateClient(client, remote, recovered)).not.toThrow();
@@ -182,20 +182,20 @@ describe('a cluster that was recovered without some of its members', () => {
   test.each([
     ['refuses them', { clusterId: former }, { clusterId: present }, 'the node at ws://127.0.0.1:7002'],
     ['is told apart by them', { clusterId: present }, { clusterId: former }, 'this node'],
-  ])('%s, with a word on what to do', (_, theirs, ours, who) => {
+  ])('%s, and the error says what to do', (_, theirs, ours, who) => {
     expect(() => validateMember({ ...hello, ...theirs }, remote, { ...local, ...ours }, directory)).toThrow(
       `${who} belongs to cluster ${former}, which was recovered without it and is now ${present}`,
     );
   });
 
-  test('only the member of the former incarnation is left behind', () => {
+  test('only a member of the former cluster is told to stop', () => {
     const refusal = (ours: string, theirs: string): FlotillaError<'WrongCluster'> =>
       new FlotillaError('WrongCluster', { message: 'x', details: { ours, theirs } });
     for (const error of [refusal(former, present), refusal(present, former)]) {
-      expect(leftBehind(error, former)?.message).toContain(`this node belongs to cluster ${former}`);
-      expect(leftBehind(error, present)).toBeUndefined();
-      expect(leftBehind(error, undefined)).toBeUndefined();
+      expect(excludedByRecovery(error, former)?.message).toContain(`this node belongs to cluster ${former}`);
+      expect(excludedByRecovery(error, present)).toBeUndefined();
+      expect(excludedByRecovery(error, undefined)).toBeUndefined();
     }
-    expect(leftBehind(refusal(former, 'ff'.repeat(16)), former)).toBeUndefined();
+    expect(excludedByRecovery(refusal(former, 'ff'.repeat(16)), former)).toBeUndefined();
   });
 });

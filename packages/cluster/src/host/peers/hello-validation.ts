@@ -1,6 +1,6 @@
 import { toHex } from '@flotilla/bytes';
 import { FlotillaError } from '@flotilla/errors';
-import { notReady } from '@flotilla/errors/internal';
+import { incompatibleVersion, notReady, unauthorized, unexpectedResponse } from '@flotilla/errors/internal';
 import type { NodeInfo } from '@flotilla/routing';
 import { certificateClaims, type RemoteIdentity } from '@flotilla/transport';
 import { type Hello, isLaterIncarnation, understoodLevel } from '@flotilla/wire';
@@ -10,8 +10,8 @@ export interface LocalIdentity {
   /** Undefined until the node belongs to a cluster. */
   readonly clusterId: string | undefined;
   /**
-   * Of a cluster that this node is about to found: shown to nodes that dial it, so that no two of them found one at the
-   * same time.
+   * The id of a cluster that this node is about to found. Nodes that dial it see the id, so that no two found a cluster
+   * at the same time.
    */
   readonly foundingId?: string | undefined;
   /** Why clients are refused: a restored node may never serve, and its node id may be that of a rival. */
@@ -56,10 +56,7 @@ export function validateMember(
   if (known.state === 'decommissioned') throw removedFromCluster(nodeId);
   if (known.incarnation !== incarnation) throw unknownIncarnation(nodeId, known.incarnation, incarnation);
   if (expected !== undefined && expected !== nodeId) {
-    throw new FlotillaError('UnexpectedResponse', {
-      message: `${remote.address} answers as node ${nodeId}, not as node ${expected}`,
-      details: { from: remote.address },
-    });
+    throw unexpectedResponse(remote.address, `${remote.address} answers as node ${nodeId}, not as node ${expected}`);
   }
   validatePin(known, remote);
   validateLevel(understoodLevel(hello), nodeId, local);
@@ -84,9 +81,9 @@ export function validateCertificate(hello: Hello, remote: RemoteIdentity): void 
 }
 
 /**
- * Judges whether a node understands what the cluster writes.
+ * Checks that a node supports the cluster's level.
  *
- * @param node 0: one that joins
+ * @param node 0 for a node that joins
  * @throws IncompatibleVersion
  */
 export function validateLevel(
@@ -105,16 +102,16 @@ export function belowLevel(
   understood: number,
 ): FlotillaError<'IncompatibleVersion'> {
   const who = node === 0 ? 'the node that asks to join' : `node ${node}`;
-  return new FlotillaError('IncompatibleVersion', {
-    message:
-      `the cluster is at level ${clusterLevel}, and ${who} takes part up to level ${understood}. ` +
+  return incompatibleVersion(
+    `cluster level ${clusterLevel}`,
+    `cluster level ${understood}`,
+    `the cluster is at level ${clusterLevel}, and ${who} takes part up to level ${understood}. ` +
       'Run it with the release of the other nodes, and without a lower maxClusterLevel',
-    details: { ours: `cluster level ${clusterLevel}`, theirs: `cluster level ${understood}` },
-  });
+  );
 }
 
 /**
- * Judges whether a joiner's certificate is one of the node that it asks to become.
+ * Checks that a joining node's certificate allows the id that it requests.
  * @param id 0: any
  * @throws Unauthorized
  */
@@ -124,7 +121,7 @@ export function validateRequestedId(id: number, remote: RemoteIdentity): void {
   throw otherNode(remote.address, id, claims.nodeIds);
 }
 
-/** Judges whether a connection shows a key that is on record for its node. @throws Unauthorized */
+/** Checks that a connection presents a key that is pinned for its node. @throws Unauthorized */
 export function validatePin(known: NodeInfo, remote: RemoteIdentity): void {
   // A browser verifies the dialled host itself, and does not expose the key.
   if (known.spkiPins.length === 0 || remote.tlsUnseen === true) return;
@@ -136,7 +133,7 @@ export function validatePin(known: NodeInfo, remote: RemoteIdentity): void {
 }
 
 /** Whether an unknown node claims to be a member. It may have joined while this node was away, or it may be lying. */
-export function isStranger(hello: Hello, local: LocalIdentity, directory: NodeDirectory): boolean {
+export function isUnknownPeer(hello: Hello, local: LocalIdentity, directory: NodeDirectory): boolean {
   const { clusterId, nodeId, incarnation } = hello;
   if (clusterId === undefined || clusterId !== local.clusterId || incarnation === undefined) return false;
   return nodeId > 0 && nodeId !== local.nodeId && directory(nodeId) === undefined;
@@ -180,7 +177,7 @@ function recoveredWithout(node: string, former: string, present: string): string
  *
  * @param clusterId This node's cluster
  */
-export function leftBehind(
+export function excludedByRecovery(
   { details, cause }: FlotillaError<'WrongCluster'>,
   clusterId: string | undefined,
 ): FlotillaError<'WrongCluster'> | undefined {
@@ -198,11 +195,7 @@ function otherNode(address: string, claimed: number, named: readonly number[]): 
   );
 }
 
-function unauthorized(reason: string): FlotillaError<'Unauthorized'> {
-  return new FlotillaError('Unauthorized', { message: reason, details: { reason } });
-}
-
-/** The refusal of a node whose disk is not the one that the cluster knows it by. */
+/** The refusal of a node whose disk differs from the one that the cluster has recorded. */
 function unknownIncarnation(node: number, known: string, shown: string | undefined): FlotillaError {
   return new FlotillaError('UnknownIncarnation', {
     message:
@@ -212,18 +205,18 @@ function unknownIncarnation(node: number, known: string, shown: string | undefin
   });
 }
 
-/** The refusal of a process whose node was started again since: only a copy of its data folder makes that possible. */
+/** The refusal of a process whose node was started again meanwhile, from a copy of its data folder. */
 export function startedElsewhere(node: number, where: string | undefined): FlotillaError {
-  const place = where === undefined ? '' : `, reached at ${where}`;
+  const suffix = where === undefined ? '' : `, reached at ${where}`;
   return new FlotillaError('UnknownIncarnation', {
     message:
-      `node ${node} runs twice: another process was started later with a copy of this data folder${place}. Two processes must not vote as one ` +
+      `node ${node} runs twice: another process was started later with a copy of this data folder${suffix}. Two processes must not vote as one ` +
       'node. Stop one of them, remove its data folder, and start the other again',
     details: { node },
   });
 }
 
-/** The refusal of a node that was taken out of the cluster. */
+/** The refusal of a node that was removed from the cluster. */
 export function removedFromCluster(node: number): FlotillaError {
   return new FlotillaError('UnknownIncarnation', {
     message: `node ${node} was taken out of the cluster; its id is not used again. Start it with an empty data folder and --existing-cluster to join again`,
@@ -233,10 +226,7 @@ export function removedFromCluster(node: number): FlotillaError {
 
 function ownId(node: number, address: string, itself: boolean): FlotillaError {
   if (itself) {
-    return new FlotillaError('UnexpectedResponse', {
-      message: `${address} leads back to this node itself`,
-      details: { from: address },
-    });
+    return unexpectedResponse(address, `${address} leads back to this node itself`);
   }
   return new FlotillaError('NodeIdCollision', {
     message: `the node at ${address} calls itself node ${node}, which is this node's id`,

@@ -48,7 +48,7 @@ class Watched {
         },
         breakLink: (_node, error) => this.broken.push(error.message),
       },
-      isMute: () => this.mute,
+      isSilent: () => this.mute,
       facts: () => ({ hostEpoch: 3, clusterEpoch: 0, topologyVersion: 0, routingVersion: 0 }),
       suspected: (node) => this.told.push(`${this.virtual.now()} suspected ${node}`),
       dead: (node) => this.told.push(`${this.virtual.now()} dead ${node}`),
@@ -102,7 +102,7 @@ describe('liveness of hosts', () => {
     expect(world.sent).toBe(2);
   });
 
-  test('a node that is silent is dead, then its connection is broken; when it is heard it is alive again', async () => {
+  test('a silent node is marked dead and later disconnected; a heartbeat makes it alive again', async () => {
     const world = new Watched();
     world.liveness.connected(2, 7);
     await world.virtual.advance(1_000);
@@ -118,7 +118,7 @@ describe('liveness of hosts', () => {
     expect(world.broken[0]).toMatch(/node 2 was silent for 5\d{3} ms/);
   });
 
-  test('any frame of a node shows that it lives', async () => {
+  test('any frame from a node keeps it alive', async () => {
     const world = new Watched();
     world.liveness.connected(2, 7);
     world.beats = false;
@@ -129,7 +129,7 @@ describe('liveness of hosts', () => {
     expect(world.take()).toEqual(['0 alive 2']);
   });
 
-  test('where timers come late, as in a page in the background, what arrives beats in their place', async () => {
+  test('incoming frames trigger heartbeats when timers are throttled, as in a background page', async () => {
     const world = new Watched(60_000);
     world.liveness.connected(2, 7);
     for (let at = 0; at < 600; at++) {
@@ -141,7 +141,7 @@ describe('liveness of hosts', () => {
     expect([world.take(), world.broken]).toEqual([['0 alive 2'], []]);
   });
 
-  test('a node that is heard and does not hear is dead: a link that carries one way only is no link', async () => {
+  test('a node that sends but does not receive is marked dead', async () => {
     const world = new Watched();
     world.liveness.connected(2, 7);
     await world.virtual.advance(2_000);
@@ -154,7 +154,7 @@ describe('liveness of hosts', () => {
     expect(world.take()).toEqual(['12050 alive 2']);
   });
 
-  test('a connection that breaks makes a node suspected; back with the same host epoch it was never dead', async () => {
+  test('a broken connection makes a node suspected, and a reconnect with the same host epoch clears that', async () => {
     const world = new Watched();
     world.liveness.connected(2, 7);
     await world.virtual.advance(1_010);
@@ -166,7 +166,7 @@ describe('liveness of hosts', () => {
     expect(world.take()).toEqual(['1060 alive 2']);
   });
 
-  test('nobody at the address of a suspected node answers what a timeout would ask', async () => {
+  test('a refused dial marks a suspected node dead without a timeout', async () => {
     const world = new Watched();
     world.liveness.connected(2, 7);
     await world.virtual.advance(1_010);
@@ -177,7 +177,7 @@ describe('liveness of hosts', () => {
     expect(world.take()).toEqual([]);
   });
 
-  test('a dial that fails says nothing of a node that is connected', () => {
+  test('a failed dial does not affect a connected node', () => {
     const world = new Watched();
     world.liveness.connected(2, 7);
     world.liveness.unreachable(2);
@@ -193,7 +193,7 @@ describe('liveness of hosts', () => {
     expect(world.take()).toEqual(['0 alive 2', '1010 suspected 2', '1200 dead 2']);
   });
 
-  test('a node that comes back with another host epoch has died in between, whether its connection was seen to break or not', async () => {
+  test('a node that returns with another host epoch is reported dead first, even without a broken connection', async () => {
     for (const seen of [true, false]) {
       const world = new Watched();
       world.liveness.connected(2, 7);
@@ -210,7 +210,7 @@ describe('liveness of hosts', () => {
     }
   });
 
-  test('a node whose disk is mute does not beat, and holds nobody for deaf that answers nothing', async () => {
+  test('a node with a hung disk sends no heartbeats, and does not blame its peers for missing echoes', async () => {
     const world = new Watched();
     world.liveness.connected(2, 7);
     await world.virtual.advance(1_010);
@@ -223,14 +223,14 @@ describe('liveness of hosts', () => {
     expect([world.sent, world.take(), world.broken]).toEqual([sent + 10, [], []]);
   });
 
-  test('a node that is a member no more is dead', () => {
+  test('a removed member is marked dead', () => {
     const world = new Watched();
     world.liveness.connected(2, 7);
     world.liveness.forget(2);
     expect([world.take(), world.liveness.isAlive(2)]).toEqual([['0 alive 2', '0 dead 2'], false]);
   });
 
-  test('what passes while this node stands still is nobody’s silence', async () => {
+  test('a pause of this node does not count as silence of its peers', async () => {
     const world = new Watched();
     world.liveness.connected(2, 7);
     await world.virtual.advance(1_010);

@@ -8,7 +8,7 @@ export interface HeartbeatCarrier {
 }
 
 /** The payload of a heartbeat. */
-export interface HeartbeatFacts {
+export interface HeartbeatPayload {
   readonly hostEpoch: number;
   readonly clusterEpoch: number;
   readonly topologyVersion: number;
@@ -18,7 +18,9 @@ export interface HeartbeatFacts {
 /** When a silent host is suspected or dead (ms). */
 export interface LivenessTiming {
   readonly heartbeatMs: number;
-  /** A node whose connection broke, and that does not reconnect, counts as dead at the first heartbeat after this time. */
+  /**
+   * A node whose connection broke, and that does not reconnect, counts as dead at the first heartbeat after this time.
+   */
   readonly suspectMs: number;
   /** A connected node that was not heard for this long counts as dead. */
   readonly deadAfterMs: number;
@@ -33,7 +35,7 @@ export function livenessTiming(heartbeatMs: number, electionTimeoutMs: number): 
   return {
     heartbeatMs: Math.max(heartbeatMs, Math.floor(electionTimeoutMs / 4)),
     suspectMs: electionTimeoutMs / 4,
-    // The fixed part of an election timeout. A sleeping group must not wait for it a second time.
+    // The fixed part of an election timeout. A quiescent group must not wait for it a second time.
     deadAfterMs: electionTimeoutMs,
     deafAfterMs: 2 * electionTimeoutMs,
     breakAfterMs: 10 * electionTimeoutMs,
@@ -45,11 +47,11 @@ export interface HostLivenessOptions {
   readonly runtime: Runtime;
   readonly carrier: HeartbeatCarrier;
   readonly timing: LivenessTiming;
-  /** Asked for each round. */
-  readonly facts: () => HeartbeatFacts;
-  /** Whether this node must not look alive, since its disk is mute. */
-  readonly isMute: () => boolean;
-  /** Its connection broke, and it is not known why: it may be back in a moment. `dead` or `alive` follows. */
+  /** Called for each round of heartbeats. */
+  readonly facts: () => HeartbeatPayload;
+  /** Whether this node must not send heartbeats, because its disk hangs or is full. */
+  readonly isSilent: () => boolean;
+  /** The node's connection broke for an unknown reason, and it may be back in a moment. `dead` or `alive` follows. */
   readonly suspected: (node: number) => void;
   /** The process is considered dead. For a restarted one, this is called right before `alive`. */
   readonly dead: (node: number) => void;
@@ -91,9 +93,9 @@ export class HostLiveness {
     this.#options = options;
   }
 
-  /** Begins to beat. */
+  /** Starts sending heartbeats. */
   start(): void {
-    if (this.#timer === undefined) this.#beatLater();
+    if (this.#timer === undefined) this.#scheduleHeartbeat();
   }
 
   stop(): void {
@@ -111,7 +113,7 @@ export class HostLiveness {
     const { runtime, alive } = this.#options;
     const before = this.#hosts.get(node);
     if (before?.state === 'alive' && before.hostEpoch === hostEpoch) return;
-    if (before !== undefined && before.hostEpoch !== hostEpoch) this.#died(node, before);
+    if (before !== undefined && before.hostEpoch !== hostEpoch) this.#markDead(node, before);
     const nowMs = runtime.now();
     this.#hosts.set(node, {
       state: 'alive',
@@ -143,7 +145,7 @@ export class HostLiveness {
     const host = this.#hosts.get(node);
     if (host?.state !== 'suspected') return;
     this.#hosts.delete(node);
-    this.#died(node, host);
+    this.#markDead(node, host);
   }
 
   /** Stops tracking a node. */
@@ -151,28 +153,29 @@ export class HostLiveness {
     const host = this.#hosts.get(node);
     if (host === undefined) return;
     this.#hosts.delete(node);
-    this.#died(node, host);
+    this.#markDead(node, host);
   }
 
-  #died(node: number, host: Host): void {
+  #markDead(node: number, host: Host): void {
     if (host.state === 'dead') return;
     host.state = 'dead';
     this.#options.dead(node);
   }
 
-  /** Frames of any kind arrived: their sender lives. */
+  /** Frames of any kind arrived, so their sender is alive. */
   heard(node: number): void {
     const nowMs = this.#options.runtime.now();
     const host = this.#hosts.get(node);
     if (host !== undefined) host.heardAtMs = nowMs;
-    // Browsers throttle the timers of background pages, but not their messages. So a message triggers a late beat.
-    if (nowMs >= this.#dueAtMs + this.#options.timing.heartbeatMs / 2) this.#beatNow();
+    // Browsers throttle the timers of background pages, but not their messages. So a message triggers an overdue
+    // heartbeat.
+    if (nowMs >= this.#dueAtMs + this.#options.timing.heartbeatMs / 2) this.#heartbeatNow();
   }
 
-  #beatNow(): void {
+  #heartbeatNow(): void {
     if (this.#timer === undefined) return;
     this.#timer.cancel();
-    this.#beat();
+    this.#heartbeat();
   }
 
   /** A heartbeat frame arrived. @throws MalformedFrame, IncompatibleVersion */
@@ -194,54 +197,54 @@ export class HostLiveness {
       this.#options.alive(node);
     }
     this.#options.beat(node, heartbeat);
-    // The nodes fall into step, so an idle one wakes once per round, not once per peer.
-    if (nowMs > this.#dueAtMs - this.#options.timing.heartbeatMs / 2) this.#beatNow();
+    // This aligns the nodes' heartbeats, so an idle one wakes once per round, not once per peer.
+    if (nowMs > this.#dueAtMs - this.#options.timing.heartbeatMs / 2) this.#heartbeatNow();
   }
 
-  #beatLater(): void {
+  #scheduleHeartbeat(): void {
     const { runtime, timing } = this.#options;
     this.#dueAtMs = runtime.now() + timing.heartbeatMs;
-    this.#timer = runtime.setTimer(timing.heartbeatMs, () => this.#beat());
+    this.#timer = runtime.setTimer(timing.heartbeatMs, () => this.#heartbeat());
   }
 
-  #beat(): void {
+  #heartbeat(): void {
     const { runtime, timing, facts } = this.#options;
     const nowMs = runtime.now();
-    const sleptMs = nowMs - this.#dueAtMs;
-    this.#beatLater();
-    if (sleptMs > timing.heartbeatMs) this.#excuse(sleptMs, nowMs);
-    const said = facts();
+    const pausedMs = nowMs - this.#dueAtMs;
+    this.#scheduleHeartbeat();
+    if (pausedMs > timing.heartbeatMs) this.#discountPause(pausedMs, nowMs);
+    const payload = facts();
     for (const [node, host] of this.#hosts) {
       if (host.state === 'suspected') {
         if (nowMs - host.brokenAtMs >= timing.suspectMs) this.unreachable(node);
         continue;
       }
-      this.#judge(node, host, nowMs, said);
+      this.#checkHost(node, host, nowMs, payload);
     }
   }
 
-  #judge(node: number, host: Host, nowMs: number, said: HeartbeatFacts): void {
-    const { carrier, timing, isMute } = this.#options;
-    if (isMute()) {
+  #checkHost(node: number, host: Host, nowMs: number, payload: HeartbeatPayload): void {
+    const { carrier, timing, isSilent } = this.#options;
+    if (isSilent()) {
       host.echoedAtMs = nowMs;
     } else {
       host.sent += 1;
-      carrier.sendControl(node, encodeHostHeartbeat({ ...said, sequence: host.sent, echo: host.received }));
+      carrier.sendControl(node, encodeHostHeartbeat({ ...payload, sequence: host.sent, echo: host.received }));
     }
     const silentMs = nowMs - host.heardAtMs;
     const deafMs = nowMs - host.echoedAtMs;
-    if (silentMs >= timing.deadAfterMs || deafMs >= timing.deafAfterMs) this.#died(node, host);
-    const uselessMs = Math.max(silentMs, deafMs);
-    if (uselessMs < timing.breakAfterMs) return;
+    if (silentMs >= timing.deadAfterMs || deafMs >= timing.deafAfterMs) this.#markDead(node, host);
+    const downMs = Math.max(silentMs, deafMs);
+    if (downMs < timing.breakAfterMs) return;
     const what = silentMs < deafMs ? 'did not hear this node' : 'was silent';
-    carrier.breakLink(node, new Error(`node ${node} ${what} for ${Math.round(uselessMs)} ms`));
+    carrier.breakLink(node, new Error(`node ${node} ${what} for ${Math.round(downMs)} ms`));
   }
 
   /** Discounts a pause of this node, since messages from that time are still unread. */
-  #excuse(sleptMs: number, nowMs: number): void {
+  #discountPause(pausedMs: number, nowMs: number): void {
     for (const host of this.#hosts.values()) {
-      host.heardAtMs = Math.min(nowMs, host.heardAtMs + sleptMs);
-      host.echoedAtMs = Math.min(nowMs, host.echoedAtMs + sleptMs);
+      host.heardAtMs = Math.min(nowMs, host.heardAtMs + pausedMs);
+      host.echoedAtMs = Math.min(nowMs, host.echoedAtMs + pausedMs);
     }
   }
 }

@@ -1,11 +1,11 @@
 import type { IncomingStream } from '@flotilla/transport';
 import { FrameKind } from '@flotilla/wire';
-import { takesNoSnapshots } from './link-errors.js';
+import { notReadyForSnapshots } from './link-errors.js';
 import type { PeerEvents } from './peer-network.js';
 
 /**
- * Passes on what arrives from other nodes: Raft batches and snapshots to the loop once it is attached, all other frames
- * to `control`.
+ * Routes the traffic from other nodes: Raft batches and snapshots to the loop once it is attached, all other frames to
+ * `control`.
  */
 export class InboundTraffic {
   readonly #control: (node: number, frame: Uint8Array) => void;
@@ -42,7 +42,7 @@ export class InboundTraffic {
   }
 
   snapshotStream(node: number, stream: IncomingStream): void {
-    if (this.#loop === undefined) stream.abort(takesNoSnapshots());
+    if (this.#loop === undefined) stream.abort(notReadyForSnapshots());
     else this.#loop.snapshotStream(node, stream);
   }
 }

@@ -4,7 +4,7 @@ import { unexpected } from './link-errors.js';
 import type { PeerHellos } from './peer-hellos.js';
 import type { PeerTransports } from './peer-transports.js';
 
-/** A connection that is good for join requests only. */
+/** A connection for join requests only. */
 export interface JoinLink {
   readonly address: string;
   readonly hello: Hello;

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { addressOf, CLUSTER, type LinkNode, LinkWorld } from '../../../test/world/link-world.js';
 
-describe('who dials whom', () => {
+describe('dialling', () => {
   test('a node without an address is reached over the connection that it opened', async () => {
     const world = new LinkWorld(1, 2);
     world.know(2, { addresses: [] });
@@ -14,7 +14,7 @@ describe('who dials whom', () => {
     expect(two.frames).toEqual(['1:found']);
   });
 
-  test('a node that listens nowhere dials at once, whatever its id, and both sides send over what it dialled', async () => {
+  test('a node without a listener dials at once, whatever its id, and both sides use that connection', async () => {
     const world = new LinkWorld(1, 2);
     const one = await world.start(1);
     const page = world.startPage(9);
@@ -27,7 +27,7 @@ describe('who dials whom', () => {
     expect(one.dials.filter((address) => address !== addressOf(2))).toEqual([]);
   });
 
-  test('nobody looks for a learner that listens nowhere: not at the seeds either, nor do two of them for each other', async () => {
+  test('a learner without an address is never dialled, and does not cause dials to the seeds', async () => {
     const world = new LinkWorld(1);
     const one = await world.start(1);
     const page = world.startPage(8);
@@ -44,7 +44,7 @@ describe('who dials whom', () => {
     expect(one.links.report().find(({ node }) => node === 8)).toMatchObject({ connected: false });
   });
 
-  test('members that moved are found behind the seeds, whoever answers there', async () => {
+  test('members that moved are found through the seeds', async () => {
     const world = new LinkWorld(1, 2, 3);
     world.know(2, { addresses: ['mem://elsewhere:9'] });
     world.know(3, { addresses: ['mem://n2:1'] });
@@ -60,7 +60,7 @@ describe('who dials whom', () => {
     await world.virtual.runUntil(() => one.links.isConnected(2) && one.links.isConnected(3));
   });
 
-  test('a seed that leads to a member which is linked leaves its connection alone', async () => {
+  test('a dial to a seed does not replace an existing link to that member', async () => {
     const world = new LinkWorld(1, 2, 3);
     const one = await world.start(1);
     const two = await world.start(2);
@@ -86,7 +86,7 @@ describe('a node with several addresses', () => {
     return { world, one, two };
   }
 
-  test('is dialled at each that this node speaks, and told to be gone only when nobody is at any', async () => {
+  test('is dialled at each supported address, and is unreachable only if all fail', async () => {
     const { world, one, two } = await start();
     const gone: number[] = [];
     one.unreachable = (node) => gone.push(node);
@@ -101,7 +101,7 @@ describe('a node with several addresses', () => {
     expect(new Set(gone)).toEqual(new Set([2]));
   });
 
-  test('is not looked for at the next where it answers that it is not ready', async () => {
+  test('is not dialled at its next address after it answered NotReady', async () => {
     const world = new LinkWorld(1, 2);
     const one = await world.start(1);
     const two = await world.start(2);
@@ -115,7 +115,7 @@ describe('a node with several addresses', () => {
     expect(new Set(one.dials)).toEqual(new Set([addressOf(2)]));
   });
 
-  test('an address that this node has no transport for is one where nobody can be found, also to join', async () => {
+  test('an address without a transport is unreachable, also for a join', async () => {
     const { world, one } = await start();
     const dialled = one.links
       .dialForJoin('other://n2:9', new AbortController().signal)

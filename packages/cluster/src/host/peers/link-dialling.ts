@@ -2,7 +2,7 @@ import { type FlotillaError, isFlotillaError, toFlotillaError } from '@flotilla/
 import type { Backoff, Runtime } from '@flotilla/runtime';
 import type { Connection } from '@flotilla/transport';
 import { decodeHello, type Hello } from '@flotilla/wire';
-import { leftBehind, type LocalIdentity } from './hello-validation.js';
+import { excludedByRecovery, type LocalIdentity } from './hello-validation.js';
 import { unexpected } from './link-errors.js';
 import type { PeerHellos } from './peer-hellos.js';
 import type { PeerLink } from './peer-link.js';
@@ -17,16 +17,16 @@ export interface LinkDiallingOptions {
   readonly identity: () => LocalIdentity;
   readonly transports: PeerTransports;
   readonly hellos: PeerHellos;
-  /** The links by node: those that are wanted now. */
+  /** The current links, by node. */
   readonly links: ReadonlyMap<number, PeerLink>;
   /** Ends all dials. */
   readonly signal: AbortSignal;
-  /** A member answered, and is who was dialled. */
+  /** The expected member answered a dial. */
   readonly admit: (connection: Connection, hello: Hello) => void;
   /** None of the node's addresses accepts connections. */
   readonly unreachable?: ((node: number) => void) | undefined;
-  /** The cluster does not know this node any more: a member refused it, or the cluster was recovered without it. */
-  readonly disowned?: ((error: FlotillaError) => void) | undefined;
+  /** This node is no longer in the cluster: a member refused it, or the cluster was recovered without it. */
+  readonly evicted?: ((error: FlotillaError) => void) | undefined;
 }
 
 /**
@@ -47,39 +47,39 @@ export class LinkDialling {
     return { firstMs: redialFirstMs, maxMs: redialMaxMs };
   }
 
-  /** Whether this node has the lower id of the two, whose dials win. */
+  /** Whether this node has the lower id, so that its dial wins. */
   isLowerThan(node: number): boolean {
     return this.#options.identity().nodeId < node;
   }
 
-  /** A node needs a link. */
+  /** Starts dialling for a new link. */
   begin(link: PeerLink): void {
     link.dialIn(this.#dialsFirst(link.node) ? 0 : this.#options.timing.higherIdWaitsMs);
   }
 
   /** Starts dialling again after a link was lost. A refused dial starts the fail-over, so neither side waits long. */
-  beginAgain(link: PeerLink): void {
+  restart(link: PeerLink): void {
     link.dialIn(this.#dialsFirst(link.node) ? 0 : this.#options.timing.redialFirstMs / 5);
-    for (const redial of this.#seeds.values()) redial.hurry();
+    for (const redial of this.#seeds.values()) redial.dialNow();
   }
 
   /** Adds addresses to dial while any link is missing. */
   addSeeds(addresses: readonly string[]): void {
     const { runtime, timing, transports } = this.#options;
     for (const address of addresses) {
-      if (this.#seeds.has(address) || !transports.carries(address)) continue;
+      if (this.#seeds.has(address) || !transports.supports(address)) continue;
       const redial = new Redial(runtime, this.delays, () => this.#dialSeed(address));
       this.#seeds.set(address, redial);
       redial.start(timing.higherIdWaitsMs);
     }
   }
 
-  /** Stops dialling seeds. The owner of the links stops those. */
+  /** Stops dialling seeds. `PeerLinks` stops the dials of the links. */
   stop(): void {
     for (const redial of this.#seeds.values()) redial.stop();
   }
 
-  /** A node without an address must always dial, since nobody can dial it. */
+  /** A node without an address must always dial, since it cannot be dialled. */
   #dialsFirst(node: number): boolean {
     return this.isLowerThan(node) || this.#options.identity().addresses.length === 0;
   }
@@ -91,42 +91,42 @@ export class LinkDialling {
   async dialPeer(link: PeerLink): Promise<void> {
     const addresses = link.dialAddresses;
     const { links, unreachable } = this.#options;
-    let isNobodyThere = addresses.length > 0;
+    let allUnreachable = addresses.length > 0;
     for (const turn of addresses.keys()) {
-      const place = (link.firstPlace + turn) % addresses.length;
-      const address = addresses[place];
+      const index = (link.firstAddressIndex + turn) % addresses.length;
+      const address = addresses[index];
       if (address === undefined || link.connection !== undefined || links.get(link.node) !== link) return;
       const failure = await this.#dialMember(address, link);
       if (failure === undefined) {
-        link.workedAt(place);
+        link.preferAddress(index);
         return;
       }
       // A node that is not ready gives the same answer at all its addresses, so retry later.
       if (isFlotillaError(failure, 'NotReady')) return;
-      if (!isFlotillaError(failure, 'Unreachable')) isNobodyThere = false;
+      if (!isFlotillaError(failure, 'Unreachable')) allUnreachable = false;
     }
-    if (isNobodyThere && link.connection === undefined) unreachable?.(link.node);
+    if (allUnreachable && link.connection === undefined) unreachable?.(link.node);
   }
 
   async #dialSeed(address: string): Promise<void> {
     const links = [...this.#options.links.values()];
     const missing = links.some((link) => link.isMissing);
-    const onRecord = links.some((link) => link.hasAddress(address));
-    if (!missing || onRecord || this.#options.identity().addresses.includes(address)) return;
+    const isKnown = links.some((link) => link.hasAddress(address));
+    if (!missing || isKnown || this.#options.identity().addresses.includes(address)) return;
     await this.#dialMember(address, undefined);
   }
 
   /**
-   * Dials a node of the cluster: the one of `link`, or whichever is behind the address. Resolves with why it failed;
-   * never rejects.
+   * Dials the node of `link`, or without a link any member at the address. Resolves to the error if it fails; never
+   * rejects.
    */
   async #dialMember(address: string, link: PeerLink | undefined): Promise<FlotillaError | undefined> {
-    const { transports, hellos, links, signal, admit, identity, disowned } = this.#options;
+    const { transports, hellos, links, signal, admit, identity, evicted } = this.#options;
     let answered = 0;
     const handshake = hellos.dialling((hello, remote) => {
       answered = hello.nodeId;
-      hellos.judge(hello, remote, link?.node);
-      if (link === undefined) this.#mustBeMissing(hello, remote.address);
+      hellos.validate(hello, remote, link?.node);
+      if (link === undefined) this.#refuseIfLinked(hello, remote.address);
     });
     try {
       const connection = await transports.dial(address, signal, handshake);
@@ -134,17 +134,17 @@ export class LinkDialling {
       return undefined;
     } catch (cause) {
       const error = toFlotillaError(cause);
-      const reason = disownedBy(error, identity());
-      if (reason !== undefined) disowned?.(reason);
+      const reason = evictionIn(error, identity());
+      if (reason !== undefined) evicted?.(reason);
       if (link !== undefined) link.error = error.message;
       const other = link === undefined ? undefined : links.get(answered);
-      if (other !== undefined && other !== link) other.metAt(address);
+      if (other !== undefined && other !== link) other.learnAddress(address);
       return error;
     }
   }
 
   /** Keeps an existing link to the node behind a seed. Otherwise every dial would replace it and end its streams. */
-  #mustBeMissing({ nodeId, hostEpoch }: Hello, address: string): void {
+  #refuseIfLinked({ nodeId, hostEpoch }: Hello, address: string): void {
     const link = this.#options.links.get(nodeId);
     if (link?.connection === undefined || link.hostEpoch < hostEpoch) return;
     throw unexpected(address, `leads to node ${nodeId}, which is linked already`);
@@ -152,7 +152,7 @@ export class LinkDialling {
 }
 
 /** The reason why this node is no longer a member, if the error gives one. */
-function disownedBy(error: FlotillaError, { nodeId, clusterId }: LocalIdentity): FlotillaError | undefined {
-  if (isFlotillaError(error, 'WrongCluster')) return leftBehind(error, clusterId);
+function evictionIn(error: FlotillaError, { nodeId, clusterId }: LocalIdentity): FlotillaError | undefined {
+  if (isFlotillaError(error, 'WrongCluster')) return excludedByRecovery(error, clusterId);
   return isFlotillaError(error, 'UnknownIncarnation') && error.details.node === nodeId ? error : undefined;
 }

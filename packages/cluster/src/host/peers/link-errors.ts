@@ -1,45 +1,35 @@
-import { FlotillaError } from '@flotilla/errors';
-import { notReady } from '@flotilla/errors/internal';
+import type { FlotillaError } from '@flotilla/errors';
+import { invalidConfig, notReady, timedOut, unexpectedResponse, unreachable } from '@flotilla/errors/internal';
 
 /** Nothing was sent, because there is no link to the node. */
 export function notConnected(node: number): FlotillaError<'Unreachable'> {
-  return new FlotillaError('Unreachable', {
-    message: `there is no connection to node ${node}`,
-    details: { address: `node ${node}` },
-    outcome: 'definite',
-  });
+  return unreachable(`node ${node}`, `there is no connection to node ${node}`, { outcome: 'definite' });
 }
 
 /** The peer violated the protocol or is not the expected one. */
 export function unexpected(address: string, what: string): FlotillaError<'UnexpectedResponse'> {
-  return new FlotillaError('UnexpectedResponse', { message: `${address} ${what}`, details: { from: address } });
+  return unexpectedResponse(address, `${address} ${what}`);
 }
 
-/** Others may be there that this node can speak to: not a mistake in itself, where a cluster has several transports. */
+/** No transport supports the address. That is normal in a cluster with several transports. */
 export function cannotDial(address: string): FlotillaError<'Unreachable'> {
-  return new FlotillaError('Unreachable', {
-    message: `${address} cannot be dialled: this node has no transport for it`,
-    details: { address },
+  return unreachable(address, `${address} cannot be dialled: this node has no transport for it`, {
     outcome: 'definite',
   });
 }
 
-/** Nobody answered at the address in time. */
+/** A dial got no answer in time. */
 export function dialTimeout(address: string, ms: number): FlotillaError<'Timeout'> {
-  return new FlotillaError('Timeout', {
-    message: `${address} did not answer a dial within ${ms} ms`,
-    details: { operation: 'dial', ms },
-    outcome: 'definite',
-  });
+  return timedOut('dial', ms, { message: `${address} did not answer a dial within ${ms} ms`, outcome: 'definite' });
 }
 
 /** No transport supports a listen address. */
 export function noTransport(address: string): FlotillaError<'InvalidConfig'> {
   const reason = `no transport carries ${address}`;
-  return new FlotillaError('InvalidConfig', { message: reason, details: { key: 'transports', reason } });
+  return invalidConfig('transports', reason, { message: reason });
 }
 
 /** A snapshot stream has no receiver, or its sender is not admitted. */
-export function takesNoSnapshots(): FlotillaError<'NotReady'> {
+export function notReadyForSnapshots(): FlotillaError<'NotReady'> {
   return notReady('this node does not take snapshots yet');
 }

@@ -1,9 +1,9 @@
 import type { Connection, IncomingStream } from '@flotilla/transport';
 import type { Hello } from '@flotilla/wire';
-import { takesNoSnapshots } from './link-errors.js';
+import { notReadyForSnapshots } from './link-errors.js';
 import type { RequestSender } from './peer-requests.js';
 
-/** Where what arrives on a connection goes. */
+/** Receives the traffic of a member's connection. */
 export interface MemberConnectionHost {
   frames(node: number, frames: readonly Uint8Array[]): void;
   serve(from: RequestSender, body: Uint8Array, signal: AbortSignal): Promise<Uint8Array>;
@@ -12,8 +12,8 @@ export interface MemberConnectionHost {
 }
 
 /**
- * A connection with a node that calls itself a member. Until it is admitted its frames are dropped, as if they were
- * lost, and it may ask what a node may that has not joined.
+ * A connection with a node that claims to be a member. Until it is admitted, its frames are dropped, and it may only
+ * send the requests of a node that has not joined.
  */
 export class MemberConnection {
   readonly connection: Connection;
@@ -34,7 +34,7 @@ export class MemberConnection {
       request: (body, signal) => host.serve({ node: this.#admitted ? node : 0, hello, remote }, body, signal),
       stream: (stream) => {
         if (this.#admitted) host.snapshotStream(node, stream);
-        else stream.abort(takesNoSnapshots());
+        else stream.abort(notReadyForSnapshots());
       },
       drained: () => undefined,
       closed: (reason) => {
@@ -45,7 +45,7 @@ export class MemberConnection {
     });
   }
 
-  /** The node that it calls itself. */
+  /** The id that the node claims. */
   get node(): number {
     return this.hello.nodeId;
   }

@@ -16,7 +16,7 @@ describe('hellos between nodes', () => {
     world.know(2, { incarnation: 'f'.repeat(16) });
     await world.virtual.advance(3_000);
     expect(one.links.isConnected(2)).toBe(false);
-    expect(two.disowned).toMatchObject({ code: 'UnknownIncarnation', details: { node: 2 } });
+    expect(two.evicted).toMatchObject({ code: 'UnknownIncarnation', details: { node: 2 } });
   });
 });
 
@@ -38,7 +38,7 @@ describe('links between nodes with certificates', () => {
       false,
     ],
     ["a client's", certificate(1, 'node.flotilla'), certificate(2, 'ann', 'client.flotilla'), false],
-  ])('are there with certificates of %s or not at all', async (_, ofOne, ofTwo, linked) => {
+  ])('connect only if both certificates are valid: %s', async (_, ofOne, ofTwo, linked) => {
     const world = new LinkWorld(1, 2);
     const one = await world.start(1, 1, ofOne);
     const two = await world.start(2, 1, ofTwo);
@@ -51,7 +51,7 @@ describe('links between nodes with certificates', () => {
     if (!linked) expect(link?.error).toContain('certificate');
   });
 
-  test('a key off the record is refused on both sides, until it is put on it; one that is taken off breaks the link', async () => {
+  test('both sides refuse a key until it is pinned, and unpinning it breaks the link', async () => {
     const world = new LinkWorld();
     world.know(1, { spkiPins: [pin(1)] });
     world.know(2, { spkiPins: [pin(9)] });

@@ -10,7 +10,7 @@ import {
   WIRE_VERSIONS,
 } from '@flotilla/wire';
 import {
-  isStranger,
+  isUnknownPeer,
   type LocalIdentity,
   type NodeDirectory,
   startedElsewhere,
@@ -23,16 +23,16 @@ import {
 import type { PeerEvent } from './peer-network.js';
 
 export interface PeerHellosOptions {
-  /** Asked for each hello. */
+  /** Called for each hello. */
   readonly identity: () => LocalIdentity;
   readonly directory: NodeDirectory;
   /** Whether an unknown node may connect, so that its metadata can be pulled. */
-  readonly asksStrangers: boolean;
-  /** The latest start of a node that was connected here, and where; undefined where starts may be numbered again. */
+  readonly acceptsUnknownPeers: boolean;
+  /** The highest host epoch seen of a node, and its address then; undefined if host epochs are not compared. */
   readonly latestStart: (
     node: number,
   ) => { readonly hostEpoch: number; readonly address: string | undefined } | undefined;
-  /** Why all hellos are refused; undefined while they are judged. */
+  /** The error for all hellos after the links were closed; undefined before. */
   readonly closed: () => FlotillaError | undefined;
   readonly checkMember?: ((hello: Hello) => void) | undefined;
   readonly onEvent?: ((event: PeerEvent) => void) | undefined;
@@ -46,48 +46,54 @@ export class PeerHellos {
     this.#options = options;
   }
 
-  /** For a dial. @param judge Throws what the other side's hello is refused with */
-  dialling(judge: (hello: Hello, remote: RemoteIdentity) => void): Handshake {
-    return this.#handshake(() => this.#own(), judge);
+  /** The handshake of a dial. @param validate Throws to refuse the other side's hello */
+  dialling(validate: (hello: Hello, remote: RemoteIdentity) => void): Handshake {
+    return this.#handshake(() => this.#ownHello(), validate);
   }
 
-  /** For a dial that asks a node of any cluster what it is, or to be let in. */
-  probing(judge: (hello: Hello, remote: RemoteIdentity) => void): Handshake {
-    return this.#handshake(() => ({ ...this.#own(), clusterId: undefined }), judge);
+  /** The handshake of a dial that probes a node of any cluster, or asks to join. */
+  probing(validate: (hello: Hello, remote: RemoteIdentity) => void): Handshake {
+    return this.#handshake(() => ({ ...this.#ownHello(), clusterId: undefined }), validate);
   }
 
-  #handshake(own: () => Hello, judge: (hello: Hello, remote: RemoteIdentity) => void): Handshake {
+  #handshake(own: () => Hello, validate: (hello: Hello, remote: RemoteIdentity) => void): Handshake {
     return {
       hello: () => encodeHello(own()),
       verify: (bytes, remote) => {
         const closed = this.#options.closed();
         if (closed !== undefined) throw closed;
         const hello = decodeHello(bytes);
-        this.#told(hello.nodeId, remote.address, () => validateCertificate(hello, remote));
-        judge(hello, remote);
+        this.#reportingRefusal(hello.nodeId, remote.address, () => validateCertificate(hello, remote));
+        validate(hello, remote);
       },
       refusal: (error) => encodeRefusal(error),
       refused: (bytes) => decodeRefusal(bytes),
     };
   }
 
-  /** For a listener: lets in clients, nodes that want to join, members, and strangers who may be members. */
+  /**
+   * The handshake of a listener. It accepts clients, nodes that want to join, members, and unknown peers that may be
+   * members.
+   */
   accepting(): Handshake {
     const own = (): Hello => {
       const { clusterId, foundingId } = this.#options.identity();
-      return { ...this.#own(), clusterId: clusterId ?? foundingId };
+      return { ...this.#ownHello(), clusterId: clusterId ?? foundingId };
     };
     return this.#handshake(own, (hello, remote) => {
       if (hello.role === 'client') validateClient(hello, remote, this.#options.identity());
-      else if (hello.clusterId === undefined || this.isStranger(hello)) return;
-      else this.judge(hello, remote);
+      else if (hello.clusterId === undefined || this.isUnknownPeer(hello)) return;
+      else this.validate(hello, remote);
     });
   }
 
-  /** Judges the hello of a member; see `validateMember`. @param expected The node that was dialled; undefined: any */
-  judge(hello: Hello, remote: RemoteIdentity, expected?: number): void {
+  /**
+   * Validates the hello of a member; see `validateMember`.
+   * @param expected The node that was dialled; undefined: any
+   */
+  validate(hello: Hello, remote: RemoteIdentity, expected?: number): void {
     const { identity, directory, latestStart } = this.#options;
-    this.#told(hello.nodeId, remote.address, () => {
+    this.#reportingRefusal(hello.nodeId, remote.address, () => {
       validateMember(hello, remote, identity(), directory, expected);
       this.#options.checkMember?.(hello);
       const latest = latestStart(hello.nodeId);
@@ -97,27 +103,26 @@ export class PeerHellos {
   }
 
   /**
-   * Judges a connected node again, after the cluster changed: whether the key that it showed is on record for it, and
-   * whether it understands the cluster's level.
+   * Validates a connected node's key and level again, after the cluster changed.
    * @throws Unauthorized, IncompatibleVersion
    */
-  judgeAgain(node: number, understood: number, remote: RemoteIdentity): void {
+  revalidate(node: number, understood: number, remote: RemoteIdentity): void {
     const { directory, identity } = this.#options;
     const known = directory(node);
     if (known === undefined) return;
-    this.#told(node, remote.address, () => {
+    this.#reportingRefusal(node, remote.address, () => {
       validatePin(known, remote);
       validateLevel(understood, node, identity());
     });
   }
 
   /** Whether an unknown node claims to be a member, so that its metadata should be pulled. */
-  isStranger(hello: Hello): boolean {
-    const { asksStrangers, identity, directory } = this.#options;
-    return asksStrangers && isStranger(hello, identity(), directory);
+  isUnknownPeer(hello: Hello): boolean {
+    const { acceptsUnknownPeers, identity, directory } = this.#options;
+    return acceptsUnknownPeers && isUnknownPeer(hello, identity(), directory);
   }
 
-  #own(): Hello {
+  #ownHello(): Hello {
     const { clusterId, nodeId, incarnation, clusterEpoch, hostEpoch, addresses, levelMax, folders } =
       this.#options.identity();
     return {
@@ -134,10 +139,10 @@ export class PeerHellos {
     };
   }
 
-  /** Tells of a refusal and passes it on. */
-  #told(peer: number, address: string, judge: () => void): void {
+  /** Runs a validation. A refusal is reported as an event, and rethrown. */
+  #reportingRefusal(peer: number, address: string, validate: () => void): void {
     try {
-      judge();
+      validate();
     } catch (error) {
       // A seed may spell the own address in another way.
       const isItself = isFlotillaError(error, 'UnexpectedResponse') && peer === this.#options.identity().nodeId;

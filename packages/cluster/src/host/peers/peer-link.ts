@@ -6,7 +6,7 @@ import { Redial } from './redial.js';
 /** A node to be linked to. */
 export interface LinkedNode {
   readonly id: number;
-  /** Where it can be dialled; empty: only it dials. */
+  /** Its addresses; empty if it cannot be dialled. */
   readonly addresses: readonly string[];
   /**
    * Whether it may vote (default true). A non-voter without an address is never dialled, and may disconnect at any
@@ -25,32 +25,32 @@ export interface LinkReport {
   readonly error: string | undefined;
 }
 
-/** How a link finds its node. */
+/** Options for a `PeerLink`. */
 export interface PeerLinkOptions {
   readonly runtime: Runtime;
   readonly delays: Backoff;
   /** Whether this node can dial the address at all. */
-  readonly carries: (address: string) => boolean;
+  readonly supports: (address: string) => boolean;
   /** Dials the node once; must not reject. */
   readonly dial: (link: PeerLink) => Promise<void>;
 }
 
 /** Maximum number of remembered addresses that are not in the topology. */
-const MET_MAX = 4;
+const LEARNED_MAX = 4;
 
-/** The link to one node: where it can be dialled, and the connection to it, or why there is none. */
+/** The link to one node: its addresses, and its connection or the last error. */
 export class PeerLink {
   readonly node: number;
   isVoter: boolean;
   /** Why the last connection ended, or could not be made. */
   error: string | undefined;
-  readonly #carries: (address: string) => boolean;
+  readonly #supports: (address: string) => boolean;
   readonly #redial: Redial;
   #addresses: readonly string[];
-  /** Where else the node was met: it moved, and the topology does not know yet. */
-  readonly #met = new Set<string>();
-  /** The place among its addresses at which dialling begins. */
-  #firstPlace = 0;
+  /** Further addresses at which the node was found. It has moved, and the topology is stale. */
+  readonly #learned = new Set<string>();
+  /** The index of the address that is dialled first. */
+  #firstAddressIndex = 0;
   #connection: Connection | undefined;
   #hostEpoch = 0;
   #understoodLevel = 1;
@@ -60,7 +60,7 @@ export class PeerLink {
     this.node = id;
     this.isVoter = voter;
     this.#addresses = addresses;
-    this.#carries = options.carries;
+    this.#supports = options.supports;
     this.#redial = new Redial(options.runtime, options.delays, () => options.dial(this));
   }
 
@@ -68,12 +68,12 @@ export class PeerLink {
     return this.#connection;
   }
 
-  /** The life that the node is in, or was when it was last connected; 0: it never was. */
+  /** The node's host epoch at its last connection; 0 if it never connected. */
   get hostEpoch(): number {
     return this.#hostEpoch;
   }
 
-  /** Where the node said that it can be dialled when it was last connected. */
+  /** The address that the node advertised at its last connection. */
   get advertised(): string | undefined {
     return this.#advertised;
   }
@@ -83,7 +83,7 @@ export class PeerLink {
     return this.#understoodLevel;
   }
 
-  /** Whether the node is not there and should be. */
+  /** Whether the node should be connected and is not. */
   get isMissing(): boolean {
     return this.#connection === undefined && (this.isVoter || this.#addresses.length > 0);
   }
@@ -98,43 +98,43 @@ export class PeerLink {
     };
   }
 
-  // Where it can be dialled
+  // Addresses
 
-  /** Where the node can be dialled from here. Empty: it can only be waited for. */
+  /** The addresses that this node can dial. If there are none, the other node must dial. */
   get dialAddresses(): readonly string[] {
-    return [...this.#addresses, ...this.#met].filter((address) => this.#carries(address));
+    return [...this.#addresses, ...this.#learned].filter((address) => this.#supports(address));
   }
 
-  /** The place among `dialAddresses` at which dialling begins: the one that worked last. */
-  get firstPlace(): number {
-    return this.#firstPlace;
+  /** The index in `dialAddresses` of the address that worked last. It is dialled first. */
+  get firstAddressIndex(): number {
+    return this.#firstAddressIndex;
   }
 
-  /** The address at this place of `dialAddresses` worked. */
-  workedAt(place: number): void {
-    this.#firstPlace = place;
+  /** Records that the address at this index of `dialAddresses` worked. */
+  preferAddress(index: number): void {
+    this.#firstAddressIndex = index;
   }
 
-  /** Whether the address is the node's, on record or met. */
+  /** Whether the address is the node's, from the topology or learned. */
   hasAddress(address: string): boolean {
-    return this.#addresses.includes(address) || this.#met.has(address);
+    return this.#addresses.includes(address) || this.#learned.has(address);
   }
 
-  /** The addresses on record are these. */
+  /** Sets the addresses from the topology. */
   setAddresses(addresses: readonly string[]): void {
     if (sameList(this.#addresses, addresses)) return;
     this.#addresses = addresses;
-    this.#firstPlace = 0;
+    this.#firstAddressIndex = 0;
     if (this.dialAddresses.length === 0) this.#redial.stop();
-    else this.#lookFor();
+    else this.#dialIfDisconnected();
   }
 
-  /** The node was met at an address, or says that it is there. */
-  metAt(address: string): void {
-    if (this.hasAddress(address) || !this.#carries(address)) return;
-    if (this.#met.size >= MET_MAX) this.#met.clear();
-    this.#met.add(address);
-    this.#lookFor();
+  /** Adds an address at which the node answered, or that it advertises. */
+  learnAddress(address: string): void {
+    if (this.hasAddress(address) || !this.#supports(address)) return;
+    if (this.#learned.size >= LEARNED_MAX) this.#learned.clear();
+    this.#learned.add(address);
+    this.#dialIfDisconnected();
   }
 
   // Dialling
@@ -148,16 +148,16 @@ export class PeerLink {
     this.#redial.stop();
   }
 
-  /** There is news of where the node can be dialled. */
-  #lookFor(): void {
+  /** Dials at once after the addresses changed, unless the node is connected. */
+  #dialIfDisconnected(): void {
     if (this.#connection !== undefined) return;
     this.#redial.start(0);
-    this.#redial.hurry();
+    this.#redial.dialNow();
   }
 
   // The connection
 
-  /** The node, in this of its lives, is reached by this connection now. */
+  /** Makes this the node's connection. */
   connected(connection: Connection, hello: Hello): void {
     this.#connection = connection;
     this.#hostEpoch = hello.hostEpoch;
@@ -175,5 +175,5 @@ export class PeerLink {
 }
 
 function sameList(a: readonly string[], b: readonly string[]): boolean {
-  return a.length === b.length && a.every((value, place) => value === b[place]);
+  return a.length === b.length && a.every((value, index) => value === b[index]);
 }

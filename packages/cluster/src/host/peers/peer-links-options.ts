@@ -4,14 +4,14 @@ import type { Connection, Transport } from '@flotilla/transport';
 import type { Hello } from '@flotilla/wire';
 import type { LocalIdentity, NodeDirectory } from './hello-validation.js';
 import type { PeerEvent } from './peer-network.js';
-import type { RequestSender } from './peer-requests.js';
+import type { RequestCarrier, RequestSender } from './peer-requests.js';
 
 /** Options for `PeerLinks`. */
 export interface PeerLinksOptions {
   readonly runtime: Runtime;
   readonly transports: readonly Transport[];
   readonly directory: NodeDirectory;
-  /** Asked for each hello. */
+  /** Called for each hello. */
   readonly identity: () => LocalIdentity;
   /** Answers a request of another node; a rejection travels as an error. */
   readonly serve: (from: RequestSender, body: Uint8Array, signal: AbortSignal) => Promise<Uint8Array>;
@@ -21,25 +21,23 @@ export interface PeerLinksOptions {
    * Fetches the topology from an unknown node that claims to be a member. The node is then validated again. Without
    * this callback, such nodes are refused.
    */
-  readonly stranger?: (request: (body: Uint8Array, signal: AbortSignal) => Promise<Uint8Array>) => Promise<void>;
+  readonly fetchTopology?: ((request: RequestCarrier['request']) => Promise<void>) | undefined;
   /** A client connection, not yet attached. */
   readonly client: (connection: Connection) => void;
   /** Another node's hello carries this cluster epoch. */
   readonly epochSeen: (epoch: number) => void;
   /** A link to the node has become usable. Called before the loop is notified. */
   readonly connected?: (node: number, hostEpoch: number) => void;
-  /**
-   * The connection to the node was exchanged for another one to the same life of it, without one being missing here.
-   */
+  /** The connection was replaced by another one to the same process, without a gap. */
   readonly reconnected?: (node: number) => void;
   /** The last usable connection to the node is gone. `dropped`: the node is no longer a member. */
   readonly broken?: (node: number, why: BreakKind) => void;
-  /** A dial of the node found nobody at its address. */
+  /** No process listens at the node's addresses. */
   readonly unreachable?: (node: number) => void;
-  /** Frames of the node arrived, of whatever kind. */
+  /** Frames of any kind arrived from the node. */
   readonly heard?: (node: number) => void;
-  /** A member refused this node as one that the cluster does not know any more. */
-  readonly disowned?: (error: FlotillaError) => void;
+  /** A member refused this node because it is no longer in the cluster. */
+  readonly evicted?: (error: FlotillaError) => void;
   /** A further check of a member's hello. It throws to refuse the member. */
   readonly checkMember?: (hello: Hello) => void;
   readonly onEvent?: (event: PeerEvent) => void;
@@ -54,7 +52,7 @@ export interface LinkTiming {
   readonly redialFirstMs: number;
   readonly redialMaxMs: number;
   /**
-   * The node with the higher id leaves the lower one this long to dial first; after a break, a fifth of
+   * How long the node with the higher id waits for the other to dial first. After a break it waits a fifth of
    * `redialFirstMs`.
    */
   readonly higherIdWaitsMs: number;

@@ -18,7 +18,7 @@ describe('links between nodes', () => {
     expect(one.epochs).toContain(12);
   });
 
-  test('when both dials cross, nobody loses the other', async () => {
+  test('crossing dials leave both nodes connected', async () => {
     for (const ms of [0, 1, 2, 3, 4, 5]) {
       const world = new LinkWorld(1, 2);
       const one = await world.start(1);
@@ -37,7 +37,7 @@ describe('links between nodes', () => {
     }
   });
 
-  test('a broken connection is told at once and dialled again', async () => {
+  test('a broken connection is reported at once and redialled', async () => {
     const world = new LinkWorld(1, 2);
     const one = await world.start(1);
     const two = await world.start(2);
@@ -50,7 +50,7 @@ describe('links between nodes', () => {
     expect(one.links.report()).toMatchObject([{ node: 2, connected: true, error: undefined }]);
   });
 
-  test('a peer that started again is linked anew, also where its old connection seems to live', async () => {
+  test('a restarted peer is linked again, even if its old connection is half-open', async () => {
     const world = new LinkWorld(1, 2);
     const one = await world.start(1);
     const two = await world.start(2);
@@ -68,7 +68,7 @@ describe('links between nodes', () => {
     expect(again.frames).toEqual(['1:hello again']);
   });
 
-  test('a page that is reloaded wins over its own half-open connection', async () => {
+  test('the connection of a reloaded page replaces its half-open one', async () => {
     const world = new LinkWorld(1);
     const one = await world.start(1);
     const page = world.startPage(9);
@@ -114,7 +114,7 @@ describe('links between nodes', () => {
     expect(await world.virtual.settle(sent)).toBe('1 sent all of it');
   });
 
-  test('frames that are no Raft batches go elsewhere, and the order of batches stays', async () => {
+  test('control frames bypass the loop, and Raft batches keep their order', async () => {
     const world = new LinkWorld(1, 2);
     const one = await world.start(1);
     const two = await world.start(2);
@@ -128,7 +128,7 @@ describe('links between nodes', () => {
     expect(two.control).toEqual([new Uint8Array([FrameKind.HostHeartbeat, 1])]);
   });
 
-  test('a node that is no longer named loses its link, and is not dialled again', async () => {
+  test('a node that is no longer listed is disconnected and not redialled', async () => {
     const world = new LinkWorld(1, 2);
     const one = await world.start(1);
     const two = await world.start(2);
@@ -142,7 +142,7 @@ describe('links between nodes', () => {
     expect(two.links.isConnected(1)).toBe(false);
   });
 
-  test('after the disk failed all links break, and nobody gets in any more', async () => {
+  test('after a disk failure all links break, and new connections are refused', async () => {
     const world = new LinkWorld(1, 2);
     const one = await world.start(1);
     const two = await world.start(2);

@@ -15,9 +15,8 @@ import type { PeerNetwork } from './peer-network.js';
 import { PeerTransports } from './peer-transports.js';
 
 /**
- * One connection to each known node of the cluster, kept alive: dialled by both sides, and where both dials meet, the
- * one dialled by the lower node id stays. Implements what the loops need of the network, and carries requests between
- * nodes.
+ * Keeps one connection to each known node. Both sides dial; if the dials cross, the connection dialled by the lower id
+ * stays. It carries the loop's traffic and the requests between nodes.
  */
 export class PeerLinks {
   readonly #options: PeerLinksOptions;
@@ -33,16 +32,16 @@ export class PeerLinks {
   #closing: Promise<void> | undefined;
 
   constructor(options: PeerLinksOptions) {
-    const { runtime, identity, directory, stranger, onEvent } = options;
+    const { runtime, identity, directory, fetchTopology, onEvent } = options;
     const timing = { ...DEFAULT_LINK_TIMING, ...options.timing };
     this.#options = options;
     this.#transports = new PeerTransports(runtime, options.transports, timing.dialTimeoutMs);
     this.#hellos = new PeerHellos({
       identity,
       directory,
-      asksStrangers: stranger !== undefined,
+      acceptsUnknownPeers: fetchTopology !== undefined,
       latestStart: (node) => {
-        const link = options.disowned === undefined ? undefined : this.#links.get(node);
+        const link = options.evicted === undefined ? undefined : this.#links.get(node);
         return link && { hostEpoch: link.hostEpoch, address: link.advertised };
       },
       closed: () => this.#closed,
@@ -59,20 +58,23 @@ export class PeerLinks {
       signal: this.#abort.signal,
       admit: (connection, hello) => this.#adopt(this.#attach(connection, hello)),
       unreachable: options.unreachable,
-      disowned: options.disowned,
+      evicted: options.evicted,
     });
     this.#accepted = new AcceptedConnections({
       hellos: this.#hellos,
       serve: options.serve,
       client: options.client,
-      ...(stranger === undefined ? {} : { stranger }),
+      fetchTopology,
       attach: (connection, hello) => this.#attach(connection, hello),
       adopt: (member) => this.#adopt(member),
     });
     this.#inbound = new InboundTraffic(options.control);
   }
 
-  /** Listens on an address and resolves with its canonical form, port resolved. @throws AddressInUse, InvalidConfig, Shutdown */
+  /**
+   * Listens on an address and resolves with its canonical form, port resolved.
+   * @throws AddressInUse, InvalidConfig, Shutdown
+   */
   async listen(address: string): Promise<string> {
     const listener = await this.#transports.listen(address, {
       handshake: this.#hellos.accepting(),
@@ -97,8 +99,7 @@ export class PeerLinks {
   }
 
   /**
-   * The nodes to be linked to, this one not among them. Links to nodes that are no longer named are closed, and those
-   * to nodes that would not be let in any more.
+   * Sets the other nodes to link to. Closes the links to nodes that are no longer listed, or that would now be refused.
    */
   setPeers(nodes: readonly LinkedNode[]): void {
     if (this.#closed !== undefined) return;
@@ -113,7 +114,7 @@ export class PeerLinks {
         link.setAddresses(node.addresses);
       }
     }
-    this.#judgeAgain();
+    this.#revalidate();
   }
 
   /** Sets the addresses to dial while any link is missing, in case members have moved. */
@@ -123,14 +124,14 @@ export class PeerLinks {
 
   /** Whether there is a transport for the address. */
   canDial(address: string): boolean {
-    return this.#transports.carries(address);
+    return this.#transports.supports(address);
   }
 
   isConnected(node: number): boolean {
     return this.#links.get(node)?.connection !== undefined;
   }
 
-  /** The life that a connected node is in; undefined without a connection. */
+  /** The host epoch of a connected node; undefined without a connection. */
   hostEpochOf(node: number): number | undefined {
     const link = this.#links.get(node);
     return link?.connection === undefined ? undefined : link.hostEpoch;
@@ -165,7 +166,7 @@ export class PeerLinks {
 
   /**
    * Dials an address whose node need not be known; see `openJoinLink`.
-   * @throws Unreachable, Timeout, Aborted, or what its refusal says
+   * @throws Unreachable, Timeout, Aborted, or the node's refusal
    */
   dialForJoin(address: string, signal: AbortSignal): Promise<JoinLink> {
     return openJoinLink(address, signal, { transports: this.#transports, hellos: this.#hellos });
@@ -208,13 +209,13 @@ export class PeerLinks {
     return connection.openStream(header, { signal });
   }
 
-  // Which nodes are linked to
+  // Adding and dropping links
 
   #add(node: LinkedNode): PeerLink {
     const link = new PeerLink(node, {
       runtime: this.#options.runtime,
       delays: this.#dialling.delays,
-      carries: (address) => this.#transports.carries(address),
+      supports: (address) => this.#transports.supports(address),
       dial: (dialled) => this.#dialling.dialPeer(dialled),
     });
     this.#links.set(node.id, link);
@@ -226,25 +227,25 @@ export class PeerLinks {
     link.stopDialling();
     const { connection, node } = link;
     if (connection !== undefined) {
-      this.#lost(link, 'the node is no longer a member', 'dropped');
+      this.#disconnected(link, 'the node is no longer a member', 'dropped');
       void connection.close();
     }
     this.#links.delete(node);
   }
 
-  /** Breaks the connections of nodes that would not be let in any more. */
-  #judgeAgain(): void {
+  /** Breaks the connections of nodes that would now be refused. */
+  #revalidate(): void {
     for (const { node, understoodLevel, connection } of this.#links.values()) {
       if (connection === undefined) continue;
       try {
-        this.#hellos.judgeAgain(node, understoodLevel, connection.remote);
+        this.#hellos.revalidate(node, understoodLevel, connection.remote);
       } catch (error) {
         connection.destroy(toFlotillaError(error));
       }
     }
   }
 
-  // Which connection is a node's
+  // Choosing a node's connection
 
   readonly #memberHost: MemberConnectionHost = {
     frames: (node, frames) => {
@@ -255,7 +256,7 @@ export class PeerLinks {
     snapshotStream: (node, stream) => this.#inbound.snapshotStream(node, stream),
     closed: ({ node, connection }, reason) => {
       const link = this.#links.get(node);
-      if (link?.connection === connection) this.#lost(link, reason, 'reset');
+      if (link?.connection === connection) this.#disconnected(link, reason, 'reset');
     },
   };
 
@@ -263,7 +264,7 @@ export class PeerLinks {
     return new MemberConnection(connection, hello, this.#memberHost);
   }
 
-  /** A member is connected. Of two connections to one node, one stays. */
+  /** Registers a verified member's connection. Of two connections to one node, only one stays. */
   #adopt(member: MemberConnection): void {
     const { node, connection, hello } = member;
     const known = this.#closed === undefined ? this.#options.directory(node) : undefined;
@@ -275,22 +276,22 @@ export class PeerLinks {
       return;
     }
     this.#options.epochSeen(hello.clusterEpoch);
-    for (const address of hello.addresses) link.metAt(address);
+    for (const address of hello.addresses) link.learnAddress(address);
     const before = link.connection;
     if (before !== undefined && !this.#replaces(member, link, before)) {
       void connection.close();
       return;
     }
-    const isSameLife = hello.hostEpoch === link.hostEpoch;
+    const isSameProcess = hello.hostEpoch === link.hostEpoch;
     link.connected(connection, hello);
     if (before !== undefined) {
       void before.close();
-      if (isSameLife) {
+      if (isSameProcess) {
         this.#options.reconnected?.(node);
         return;
       }
       // The node has restarted, so everything in flight to its previous process is lost.
-      this.#tellBroken(node, 'the node was started anew', 'reset');
+      this.#emitBroken(node, 'the node was started anew', 'reset');
     }
     this.#options.onEvent?.({ name: 'peer.connected', peer: node, address: connection.remote.address });
     this.#options.connected?.(node, hello.hostEpoch);
@@ -298,8 +299,8 @@ export class PeerLinks {
   }
 
   /**
-   * Of two connections to one node, the one dialled by the lower id stays; but one of a later start of that node wins
-   * over any older.
+   * Whether a new connection replaces the current one. A later host epoch wins; otherwise the one dialled by the lower
+   * id.
    */
   #replaces({ connection, hello }: MemberConnection, link: PeerLink, before: Connection): boolean {
     if (hello.hostEpoch !== link.hostEpoch) return hello.hostEpoch > link.hostEpoch;
@@ -307,13 +308,13 @@ export class PeerLinks {
     return connection.dialled === this.#dialling.isLowerThan(link.node);
   }
 
-  #lost(link: PeerLink, reason: string, why: BreakKind): void {
+  #disconnected(link: PeerLink, reason: string, why: BreakKind): void {
     link.lost(reason);
-    this.#tellBroken(link.node, reason, why);
-    if (this.#closed === undefined && why !== 'dropped') this.#dialling.beginAgain(link);
+    this.#emitBroken(link.node, reason, why);
+    if (this.#closed === undefined && why !== 'dropped') this.#dialling.restart(link);
   }
 
-  #tellBroken(node: number, reason: string, why: BreakKind): void {
+  #emitBroken(node: number, reason: string, why: BreakKind): void {
     this.#options.onEvent?.({ name: 'peer.broken', peer: node, reason });
     this.#options.broken?.(node, why);
     this.#inbound.broken(node);

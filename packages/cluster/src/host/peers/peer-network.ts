@@ -4,7 +4,7 @@ import type { IncomingStream, OutgoingStream } from '@flotilla/transport';
  * The connections to other nodes, as the loop uses them. Best effort: frames of one connection arrive in order or not
  * at all.
  *
- * There is at most one usable connection a peer; which one, and when to dial again, is not the loop's business.
+ * Each peer has at most one usable connection. `PeerLinks` chooses it, and redials.
  */
 export interface PeerNetwork {
   /** Called once, before anything is delivered. */
@@ -20,7 +20,7 @@ export interface PeerNetwork {
   breakAll(error: Error): void;
 }
 
-/** What the network calls back, in order of arrival, never from inside a call of the loop. */
+/** The network's callbacks. They come in order of arrival, and never during a call from the loop. */
 export interface PeerEvents {
   /** Raft frames of one turn. The bytes may be kept; they are not reused. */
   frames(node: number, frames: readonly Uint8Array[]): void;
@@ -32,7 +32,7 @@ export interface PeerEvents {
   snapshotStream(node: number, stream: IncomingStream): void;
 }
 
-/** The cluster epoch: carried with every batch; a higher one raises the local mark. */
+/** The highest cluster epoch that this node has seen. Every batch carries its sender's. */
 export interface EpochMark {
   /** The highest epoch seen by this node. */
   current(): number;

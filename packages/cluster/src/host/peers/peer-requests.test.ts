@@ -73,13 +73,13 @@ function pair() {
 const wait = { timeoutMs: 1_000 };
 
 describe('requests between nodes', () => {
-  test('an answer comes back typed', async () => {
+  test('a call returns the decoded answer', async () => {
     const { server, client } = pair();
     server.handle(DOUBLE, async (value) => value * 2);
     expect(await client.call(2, DOUBLE, 21, wait)).toBe(42);
   });
 
-  test('an error comes back typed, with its details and outcome, and is told as an event', async () => {
+  test('an error keeps its code, details and outcome, and is reported as an event', async () => {
     const { server, client, events } = pair();
     server.handle(DOUBLE, () =>
       Promise.reject(new FlotillaError('NotLeader', { message: 'elsewhere', details: { group: 3, leader: 2 } })),
@@ -97,7 +97,7 @@ describe('requests between nodes', () => {
     await expect(client.call(2, DOUBLE, 1, wait)).rejects.toMatchObject({ code: 'MalformedFrame' });
   });
 
-  test('any bytes at all are answered', async () => {
+  test('a request of arbitrary bytes gets a response', async () => {
     const { server } = pair();
     server.handle(DOUBLE, async (value) => value);
     const { signal } = new AbortController();
@@ -107,7 +107,7 @@ describe('requests between nodes', () => {
     }
   });
 
-  test('an answer that is none is UnexpectedResponse', async () => {
+  test('a malformed answer is UnexpectedResponse', async () => {
     const { server, client, mangle } = pair();
     server.handle(DOUBLE, async (value) => value);
     for (const bytes of [[], [1], [2, 0, 5], [1, 7, 5], [1, 0], [1, 0, 5, 5]]) {
@@ -116,7 +116,7 @@ describe('requests between nodes', () => {
     }
   });
 
-  test('a fenced command of a lower epoch is refused; a higher one raises the mark; others pass', async () => {
+  test('a fenced request of a lower epoch is refused, a higher epoch is adopted, and unfenced requests pass', async () => {
     const { server, client, epochs } = pair();
     server.handle(DOUBLE, async (value) => value);
     server.handle(FENCED, async (value) => value);
@@ -131,7 +131,7 @@ describe('requests between nodes', () => {
     expect(epochs[1]).toBe(9);
   });
 
-  test('a node that is no member may ask what is open to all, and nothing else', async () => {
+  test('a non-member may send only open requests', async () => {
     const { server, client, as } = pair();
     server.handle(DOUBLE, async (value) => value);
     server.handle(OPEN, async (value) => value);

@@ -1,12 +1,19 @@
 import { ByteReader, ByteWriter, MalformedBytes } from '@flotilla/bytes';
 import type { Codec } from '@flotilla/bytes/internal';
 import { decodeError, encodeError, FlotillaError, toFlotillaError } from '@flotilla/errors';
+import {
+  incompatibleVersion,
+  malformedFrame,
+  timedOut,
+  unauthorized,
+  unexpectedResponse,
+} from '@flotilla/errors/internal';
 import { type Runtime, withDeadline } from '@flotilla/runtime';
 import type { RemoteIdentity } from '@flotilla/transport';
 import type { Hello } from '@flotilla/wire';
 import type { EpochMark, PeerEvent } from './peer-network.js';
 
-/** Numbers of the kinds of request between nodes, on the wire: stable, and never used again. */
+/** Numbers of the kinds of request between nodes, on the wire: stable, and never reused. */
 export const RequestId = {
   Join: 1,
   MetadataPropose: 2,
@@ -38,16 +45,13 @@ export interface RequestSender {
   readonly remote: RemoteIdentity;
 }
 
-/**
- * One kind of request between nodes: its number on the wire, which is stable, and the byte forms of question and
- * answer.
- */
+/** One kind of request between nodes: its stable number on the wire, and the codecs of its question and answer. */
 export interface RequestKind<Q, A> {
   /** 1 to 255; a retired one is not used again. */
   readonly id: number;
-  /** For people: errors and events name it. */
+  /** The name in errors and events. */
   readonly name: string;
-  /** A command outside Raft: refused where its epoch is below the receiver's mark. */
+  /** Whether the request is refused if its cluster epoch is below the receiver's. For commands outside Raft. */
   readonly fenced: boolean;
   /** Whether a node that is not a member may ask it. */
   readonly open: boolean;
@@ -58,12 +62,12 @@ export interface RequestKind<Q, A> {
 /** Answers one kind of request. A rejection travels as a typed error. */
 export type RequestHandler<Q, A> = (question: Q, from: RequestSender, signal: AbortSignal) => Promise<A>;
 
-/** How requests leave. */
+/** Sends encoded requests. */
 export interface RequestCarrier {
   request(body: Uint8Array, signal: AbortSignal): Promise<Uint8Array>;
 }
 
-/** What bounds a call. */
+/** Options for `call` and `ask`. */
 export interface CallOptions {
   readonly timeoutMs: number;
   readonly signal?: AbortSignal | undefined;
@@ -77,9 +81,8 @@ const FAILED = 1;
 const ANSWER_BYTES_MIN = 2;
 
 /**
- * Typed requests over the request lane: a version, the kind, the sender's cluster epoch, the body; and back a status,
- * then an answer or a typed error. Requests of an unknown kind, and bodies that are not what they should be, are
- * answered with a typed error too.
+ * Typed requests between nodes. A request has a version, its kind, the sender's cluster epoch and a body. A response
+ * has a version, a status, and the answer or a typed error. Unknown kinds and malformed bodies get a typed error too.
  */
 export class PeerRequests {
   readonly #runtime: Runtime;
@@ -148,10 +151,7 @@ export class PeerRequests {
     kind.question.write(writer, question);
     const ms = options.timeoutMs;
     const expired = (): Error =>
-      new FlotillaError('Timeout', {
-        message: `${name} did not answer '${kind.name}' within ${ms} ms`,
-        details: { operation: kind.name, ms },
-      });
+      timedOut(kind.name, ms, { message: `${name} did not answer '${kind.name}' within ${ms} ms` });
     const bytes = await withDeadline(this.#runtime, { ms, signal: options.signal, expired }, (signal) =>
       carrier.request(writer.take(), signal),
     );
@@ -167,10 +167,10 @@ export class PeerRequests {
       const kind = reader.u8();
       const epoch = reader.varint();
       const handler = this.#handlers.get(kind);
-      if (handler === undefined) throw malformed(`a request of unknown kind ${kind}`);
+      if (handler === undefined) throw malformedFrame(`a request of unknown kind ${kind}`);
       return await handler(reader, epoch, from, signal);
     } catch (error) {
-      const encoded = encodeError(error instanceof MalformedBytes ? malformed(error.message) : error);
+      const encoded = encodeError(error instanceof MalformedBytes ? malformedFrame(error.message) : error);
       const answer = new Uint8Array(ANSWER_BYTES_MIN + encoded.length);
       answer[0] = VERSION;
       answer[1] = FAILED;
@@ -208,25 +208,18 @@ function readAnswer<Q, A>(bytes: Uint8Array, name: string, kind: RequestKind<Q, 
 }
 
 function unexpected(name: string, kind: string, reason: string, cause?: unknown): FlotillaError {
-  return new FlotillaError('UnexpectedResponse', {
-    message: `${name} answered '${kind}' with ${reason}`,
-    details: { from: name },
-    cause,
-  });
-}
-
-function malformed(reason: string): FlotillaError {
-  return new FlotillaError('MalformedFrame', { message: reason, details: { reason } });
+  return unexpectedResponse(name, `${name} answered '${kind}' with ${reason}`, { cause });
 }
 
 function incompatible(version: number): FlotillaError {
-  return new FlotillaError('IncompatibleVersion', {
-    message: `a request of format version ${version}, this build reads ${VERSION}. Upgrade the older side`,
-    details: { ours: String(VERSION), theirs: String(version) },
-  });
+  return incompatibleVersion(
+    String(VERSION),
+    String(version),
+    `a request of format version ${version}, this build reads ${VERSION}. Upgrade the older side`,
+  );
 }
 
 function notMember(address: string, kind: string): FlotillaError {
   const reason = `${address} is not a member of the cluster and must not ask '${kind}'`;
-  return new FlotillaError('Unauthorized', { message: reason, details: { reason } });
+  return unauthorized(reason);
 }

@@ -2,7 +2,7 @@ import { type Runtime, withDeadline } from '@flotilla/runtime';
 import type { Connection, Handshake, Listener, Transport } from '@flotilla/transport';
 import { cannotDial, dialTimeout, noTransport } from './link-errors.js';
 
-/** The transports of this node: an address is carried by the one that has its scheme. */
+/** The transports of this node. The scheme of an address selects one. */
 export class PeerTransports {
   readonly #runtime: Runtime;
   readonly #dialTimeoutMs: number;
@@ -17,7 +17,7 @@ export class PeerTransports {
   }
 
   /** Whether there is a transport for the address. */
-  carries(address: string): boolean {
+  supports(address: string): boolean {
     return this.#transportFor(address) !== undefined;
   }
 
@@ -32,7 +32,7 @@ export class PeerTransports {
 
   /**
    * Dials an address, for no longer than `dialTimeoutMs`.
-   * @throws Unreachable, Timeout, Aborted, or what either side's handshake says
+   * @throws Unreachable, Timeout, Aborted, or the refusal of either side's handshake
    */
   dial(address: string, signal: AbortSignal, handshake: Handshake): Promise<Connection> {
     const transport = this.#transportFor(address);

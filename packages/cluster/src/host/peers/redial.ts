@@ -1,8 +1,8 @@
 import { type Backoff, backoffMs, type Runtime, type Timer } from '@flotilla/runtime';
 
 /**
- * Dials again and again until stopped, with waits that double up to a bound. Each wait is drawn from its upper half, so
- * that nodes which lost each other at one moment do not meet again at one moment.
+ * Redials until it is stopped, with exponential backoff. The waits have jitter, so that nodes that lost each other at
+ * the same time do not redial at the same time.
  */
 export class Redial {
   readonly #runtime: Runtime;
@@ -29,7 +29,7 @@ export class Redial {
   }
 
   /** Dials now and resets the backoff, unless a dial is in flight or not needed. */
-  hurry(): void {
+  dialNow(): void {
     if (this.#stopped || this.#dialling) return;
     this.#failures = 0;
     this.#timer?.cancel();

@@ -16,7 +16,7 @@ export class ApplyRound {
   }
 
   /**
-   * Delivers until all had their share or `isOver`; calls `applying` before each group, and `applied` after it if it
+   * Applies once for each group, or until `isOver`. Calls `applying` before each group, and `applied` after it if it
    * applied entries. Those with more left come last in the next round.
    */
   run(isOver: () => boolean, applying: (group: Group) => void, applied: (group: Group, entries: number) => void): void {

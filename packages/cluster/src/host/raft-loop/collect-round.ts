@@ -10,7 +10,7 @@ import type { LearnerPromoter } from './learner-promotion.js';
 import type { LoopMetrics } from './loop-metrics.js';
 import type { Outbox } from './outbox.js';
 
-/** Where what is collected goes. */
+/** Options for a `CollectRound`. */
 export interface CollectRoundParts {
   readonly groups: GroupSet;
   readonly runtime: Runtime;
@@ -22,7 +22,7 @@ export interface CollectRoundParts {
   readonly snapshots: Snapshots;
 }
 
-/** Groups between two looks at the clock. */
+/** Groups that are collected between two reads of the clock. */
 const COLLECTED_AT_ONCE = 64;
 
 /**
@@ -38,12 +38,14 @@ export class CollectRound {
     this.#parts = parts;
   }
 
-  /** Groups with work were left over by the last round. */
+  /** Whether the last round left groups with work. */
   get hasBacklog(): boolean {
     return this.#backlog;
   }
 
-  /** Collects from the groups that have work now, until the deadline, but from some in any case; the others come first in the next round. */
+  /**
+   * Collects from the groups with work until the deadline, but always from some. The rest come first in the next round.
+   */
   run(deadline: number): void {
     const { groups, runtime, learners } = this.#parts;
     const count = groups.dirtyCount;

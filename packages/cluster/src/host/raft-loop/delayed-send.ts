@@ -6,31 +6,31 @@ export const SEND_DELAY_MS = 5;
 export const BUSY_SENDS = 32;
 
 /**
- * Decides whether messages that no proposal waits for may wait for the next frame to their peer. Alone, they would
- * double the frames of a put. They wait only on a busy node, where that frame is about to follow.
+ * Delays messages that no proposal waits for, until the next frame to their peer. Sent alone, they would double the
+ * frames of a put. They wait only on a busy node, where that frame is about to follow.
  */
 export class DelayedSend {
   readonly #runtime: Runtime;
-  readonly #fellDue: () => void;
+  readonly #onDue: () => void;
   #timer: Timer | undefined;
   #isDue = false;
   #sentAt = 0;
   #sends = 0;
 
-  /** @param fellDue Must bring about a call of `mayWait`. */
-  constructor(runtime: Runtime, fellDue: () => void) {
+  /** @param onDue Must cause a call of `mayWait`. */
+  constructor(runtime: Runtime, onDue: () => void) {
     this.#runtime = runtime;
-    this.#fellDue = fellDue;
+    this.#onDue = onDue;
   }
 
-  /** Something was sent that could not wait. */
+  /** Records an urgent send. */
   sent(): void {
     const now = this.#runtime.now();
     this.#sends = now - this.#sentAt <= SEND_DELAY_MS ? Math.min(this.#sends + 1, BUSY_SENDS) : 1;
     this.#sentAt = now;
   }
 
-  /** Whether the messages that can wait stay. If so, `fellDue` follows within `SEND_DELAY_MS`. */
+  /** Whether to hold back the messages that can wait. If so, `onDue` follows within `SEND_DELAY_MS`. */
   mayWait(): boolean {
     const wasDue = this.#isDue;
     this.#isDue = false;
@@ -38,12 +38,12 @@ export class DelayedSend {
     this.#timer ??= this.#runtime.setTimer(SEND_DELAY_MS, () => {
       this.#timer = undefined;
       this.#isDue = true;
-      this.#fellDue();
+      this.#onDue();
     });
     return true;
   }
 
-  /** Nothing waits until the node is busy again. */
+  /** Stops delaying messages until the node is busy again. */
   end(): void {
     this.#timer?.cancel();
     this.#timer = undefined;

@@ -15,7 +15,7 @@ export class DurationHistogram {
     numbers[BOUNDS.length + 1] = (numbers[BOUNDS.length + 1] ?? 0) + seconds;
   }
 
-  /** Of all durations, in seconds. */
+  /** The sum of all durations, in seconds. */
   get sum(): number {
     return this.#numbers[BOUNDS.length + 1] ?? 0;
   }
@@ -25,7 +25,7 @@ export class DurationHistogram {
     return this.buckets.at(-1)?.count ?? 0;
   }
 
-  /** How many durations are at most as long as each bound; the last bound is infinite. */
+  /** The cumulative count for each upper bound; the last bound is infinite. */
   get buckets(): readonly { readonly bound: number; readonly count: number }[] {
     let count = 0;
     return [...BOUNDS, Number.POSITIVE_INFINITY].map((bound, bucket) => {

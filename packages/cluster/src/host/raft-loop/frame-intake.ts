@@ -18,8 +18,9 @@ export interface FrameIntakeParts {
 }
 
 /**
- * Frames of other nodes on their way into the groups' cores. Nothing that a peer sends does more than count: malformed
- * frames, messages to unknown groups or former incarnations, in the name of a third node, or that the core refuses.
+ * Queues the frames of other nodes, and steps their messages in the groups' cores. Bad input is only counted: malformed
+ * frames, messages for unknown groups or former incarnations, messages in another node's name, and those that the core
+ * refuses.
  */
 export class FrameIntake {
   readonly #parts: FrameIntakeParts;
@@ -35,7 +36,7 @@ export class FrameIntake {
     return this.#inbox.isEmpty;
   }
 
-  /** Takes the frames of a node in order; those beyond the bound are dropped. */
+  /** Queues the frames of a node in order. Frames beyond the limit are dropped. */
   push(node: number, frames: readonly Uint8Array[]): void {
     for (const frame of frames) if (!this.#inbox.push(node, frame)) this.#parts.metrics.errors.inbox_full++;
   }
@@ -44,7 +45,7 @@ export class FrameIntake {
     this.#inbox.clear();
   }
 
-  /** Steps what waits, frame by frame, until the deadline, but one frame in any case. */
+  /** Steps the queued frames until the deadline, but at least one. */
   stepUntil(deadline: number): void {
     for (let next = this.#inbox.shift(); next !== undefined; next = this.#inbox.shift()) {
       this.#stepFrame(next.node, next.frame);

@@ -1,6 +1,6 @@
 /**
- * Frames that arrived and wait for a turn, in order of arrival. Bounded by bytes: what comes beyond is dropped, which
- * is a message loss like any other.
+ * Frames that arrived and wait for a turn, in order of arrival. Frames beyond a limit in bytes are dropped, which Raft
+ * treats as message loss.
  */
 export class Inbox {
   readonly #bytesMax: number;

@@ -13,14 +13,14 @@ export interface LearnerPromotion {
    * Returns the change to propose. After undefined, the loop asks again at the next conf change, leader change or
    * `reconsider`. After `later`, it asks again at the next tick or message.
    *
-   * @param isHeard Whether a member is active according to check-quorum; true for the leader
+   * @param isActive Whether a member is active according to check-quorum; true for the leader
    * @param caughtUp All active learners that have caught up; a new one makes the loop ask again
    */
   promote(
     group: number,
     learner: number,
     conf: ConfState,
-    isHeard: (node: number) => boolean,
+    isActive: (node: number) => boolean,
     caughtUp: readonly number[],
   ): ConfChange | ConfChangeV2 | 'later' | undefined;
   /** The change was proposed (`error` undefined) at `index`, or could not be, and is tried again on a later turn. */
@@ -33,7 +33,7 @@ interface Watched {
    * again a tick later.
    */
   commitAtTick: number | undefined;
-  /** Learners that should not be promoted, as far as is known. */
+  /** Learners whose promotion was declined. */
   readonly declined: Set<number>;
   /** Learners that were caught up and active at the last check. */
   caughtUp: ReadonlySet<number>;
@@ -95,21 +95,21 @@ export class LearnerPromoter {
     const watched = this.#watch(group);
     const { commitAtTick } = watched;
     if (commitAtTick === undefined || !this.#mayChange(group)) return;
-    const isHeard = (node: number): boolean => group.isRecentlyActive(node);
+    const isActive = (node: number): boolean => group.isRecentlyActive(node);
     const complete = group.confState.learners.filter((learner) => {
       const match = group.raw.match(learner);
       return match > 0 && match >= commitAtTick;
     });
-    const caughtUp = complete.filter(isHeard);
+    const caughtUp = complete.filter(isActive);
     // A learner that was declined alone may be promoted together with another.
     if (caughtUp.some((learner) => !watched.caughtUp.has(learner))) watched.declined.clear();
     watched.caughtUp = new Set(caughtUp);
     for (const learner of complete) {
       if (watched.declined.has(learner)) continue;
-      const change = this.#promotion.promote(group.id, learner, group.confState, isHeard, caughtUp);
+      const change = this.#promotion.promote(group.id, learner, group.confState, isActive, caughtUp);
       if (change === 'later') {
-        // Asked again with whatever is heard next: at a tick, check-quorum may just have forgotten all. A group that
-        // sleeps hears nothing.
+        // Retried at the next message: at a tick, check-quorum may just have marked all peers inactive. A quiescent
+        // group gets no messages.
         group.unquiesce();
         continue;
       }
@@ -120,8 +120,8 @@ export class LearnerPromoter {
       group.requests.addConfChange(change, {
         applied: (index) => this.#promotion.proposed?.(group.id, learner, index, undefined),
         failed: (error: FlotillaError) => {
-          // Refused at once, as during a transfer of leadership, it would be proposed again in this very instant, for
-          // ever.
+          // Waits for the next tick. After an immediate refusal, as during a leadership transfer, it would retry in a
+          // loop.
           watched.commitAtTick = undefined;
           this.#promotion.proposed?.(group.id, learner, 0, error);
         },

@@ -1,9 +1,6 @@
 import { DurationHistogram } from './duration-histogram.js';
 
-/**
- * What may go wrong in a turn without stopping the loop, but for `storage` and `internal`, which do. A bounded set:
- * labels of a metric.
- */
+/** The kinds of error that the loop counts, as labels of a metric. Only `storage` and `internal` stop the loop. */
 export const LOOP_ERROR_KINDS = [
   'malformed_frame',
   'inbox_full',
@@ -21,7 +18,7 @@ export const LOOP_ERROR_KINDS = [
 /** A kind of error of the loop. */
 export type LoopErrorKind = (typeof LOOP_ERROR_KINDS)[number];
 
-/** Counters of the loop: plain numbers that only grow, but for those called gauges. */
+/** Counters of the loop: plain numbers that only grow, except for the gauges. */
 export interface LoopMetrics {
   /** Turns taken. */
   iterations: number;
@@ -40,7 +37,7 @@ export interface LoopMetrics {
   bytesSent: number;
   messagesReceived: number;
   messagesSent: number;
-  /** Frames that no connection took. */
+  /** Frames that were dropped because no connection accepted them. */
   framesRefused: number;
   /** Batches given to the log. */
   logAppends: number;
@@ -50,7 +47,6 @@ export interface LoopMetrics {
   budgetExhausted: number;
 }
 
-/** All at zero. */
 export function newLoopMetrics(): LoopMetrics {
   return {
     iterations: 0,

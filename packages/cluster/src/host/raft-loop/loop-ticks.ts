@@ -1,23 +1,23 @@
 import type { Runtime, Timer } from '@flotilla/runtime';
 
-/** How many ticks late a tick may come while the loop lags behind its input. */
+/** The longest delay of a tick while the loop lags behind its input, in ticks. */
 const TICKS_LATE_MAX = 4;
 
-/** The one timer of a loop, for the clocks of all its groups. Missed ticks are not made up. */
+/** The one timer that ticks all groups of a loop. Missed ticks are skipped. */
 export class LoopTicks {
   readonly #runtime: Runtime;
   readonly #tickMs: number;
-  readonly #fellDue: () => void;
+  readonly #onDue: () => void;
   #timer: Timer | undefined;
   #dueAt: number | undefined;
 
-  constructor(runtime: Runtime, tickMs: number, fellDue: () => void) {
+  constructor(runtime: Runtime, tickMs: number, onDue: () => void) {
     this.#runtime = runtime;
     this.#tickMs = tickMs;
-    this.#fellDue = fellDue;
+    this.#onDue = onDue;
   }
 
-  /** Whether a tick fell due and was not taken. */
+  /** Whether a tick is due and was not taken yet. */
   get isDue(): boolean {
     return this.#dueAt !== undefined;
   }
@@ -28,13 +28,13 @@ export class LoopTicks {
     this.#timer = this.#runtime.setTimer(this.#tickMs, () => {
       this.#timer = undefined;
       this.#dueAt = this.#runtime.now();
-      this.#fellDue();
+      this.#onDue();
     });
   }
 
   /**
-   * Takes the tick that is due. Where the loop lags behind its input, messages that would keep an election from
-   * happening may be waiting: then the tick waits until they are taken, but no longer than some ticks.
+   * Takes the tick that is due. If the loop lags behind its input, unread messages may prevent an election. The tick
+   * then waits for them, for at most `TICKS_LATE_MAX` ticks.
    */
   take(lags: boolean): boolean {
     if (this.#dueAt === undefined) return false;
@@ -43,7 +43,7 @@ export class LoopTicks {
     return true;
   }
 
-  /** Ticks no more, until it is armed again. */
+  /** Stops ticking until the next `arm`. */
   cancel(): void {
     this.#timer?.cancel();
     this.#timer = undefined;

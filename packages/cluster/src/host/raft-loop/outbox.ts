@@ -38,7 +38,7 @@ export class Outbox {
     this.#metrics = metrics;
   }
 
-  /** Puts a message into the batch of its addressee. One that `canWait` may stay there for a moment: see `DelayedSend`. */
+  /** Adds a message to the batch for its peer. With `canWait` it may be delayed: see `DelayedSend`. */
   add(group: Group, message: Message, canWait: boolean = false): void {
     const batch = this.#batchFor(message.to);
     try {
@@ -53,10 +53,10 @@ export class Outbox {
     batch.groups.push(group);
     if (!canWait) batch.isUrgent = true;
     this.#metrics.messagesSent++;
-    if (this.#observers.hearMessages) this.#observers.messageLeaves(group.id, message);
+    if (this.#observers.wantMessages) this.#observers.messageLeaves(group.id, message);
   }
 
-  /** Sends what was added since the last time. */
+  /** Sends the batches, except those that may be delayed. */
   flush(epoch: number): void {
     if (this.#filled.length === 0) return;
     const filled = this.#filled;
@@ -92,7 +92,7 @@ export class Outbox {
     if (refused) for (const group of groups) if (group.isLeader) group.reportUnreachable(batch.node);
   }
 
-  /** Forgets what was added and not sent. */
+  /** Drops all unsent messages. */
   clear(): void {
     this.#delayed.end();
     for (const batch of this.#filled) {

@@ -88,7 +88,7 @@ export class RaftLoop implements AsyncDisposable {
       runtime,
       stallMs: options.diskStallMs ?? 5_000,
       metrics: this.#metrics,
-      landed: (batch) => this.#landed(batch),
+      batchDurable: (batch) => this.#batchDurable(batch),
       full: (error) => this.#disk.full(error),
       failed: (error) => this.#fail(error),
     });
@@ -331,8 +331,8 @@ export class RaftLoop implements AsyncDisposable {
 
   // The disk
 
-  #landed(batch: AppendBatch): void {
-    this.#disk.landed();
+  #batchDurable(batch: AppendBatch): void {
+    this.#disk.batchDurable();
     this.#collecting.addReleases(batch.releases);
     if (this.#collecting.hasReleases) this.#wake();
   }

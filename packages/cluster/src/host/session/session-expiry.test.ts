@@ -9,7 +9,7 @@ import { HostedGroups } from '../group-set/hosted-groups.js';
 import { RaftLoop } from '../raft-loop/raft-loop.js';
 import { SessionExpiry } from './session-expiry.js';
 
-test('the leader ends sessions that were idle for their time, and keeps those in use', async () => {
+test('the leader expires sessions that were idle for their TTL, and keeps those in use', async () => {
   // The machine comes from a second copy of the package, as it may in an application.
   vi.resetModules();
   const { SessionStateMachine } = await import('./session-state-machine.js');

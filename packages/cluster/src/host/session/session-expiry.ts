@@ -5,9 +5,9 @@ import type { ProposalSink } from '../group/completion-sink.js';
 import type { StateMachine } from '../state-machine.js';
 import type { SessionStateMachine } from './session-state-machine.js';
 
-/** Sessions that one proposal ends at most. */
+/** The most sessions that one proposal expires. */
 const EXPIRED_AT_ONCE_MAX = 1_000;
-/** Times at which a group's count of changes is remembered. */
+/** The most checkpoints that are kept for a group. */
 const CHECKPOINTS_MAX = 1_000;
 
 /** Options for `SessionExpiry`. */
@@ -18,7 +18,7 @@ export interface SessionExpiryOptions {
   readonly scanMs?: number;
 }
 
-/** How far a group's count of changes had come at a time. */
+/** A group's count of session changes at a point in time. */
 interface Checkpoint {
   readonly changes: number;
   readonly atMs: number;
@@ -49,13 +49,13 @@ export class SessionExpiry implements Disposable {
         this.#checkpoints.delete(group);
       },
     });
-    this.#scanLater();
+    this.#scheduleScan();
   }
 
-  #scanLater(): void {
+  #scheduleScan(): void {
     this.#timer = this.#runtime.setTimer(this.#scanMs, () => {
       this.#scan();
-      this.#scanLater();
+      this.#scheduleScan();
     });
   }
 
@@ -90,7 +90,7 @@ export class SessionExpiry implements Disposable {
       expired.push({ clientId: session.clientId, vshard: session.vshard, sequence: session.highest });
       if (expired.length === EXPIRED_AT_ONCE_MAX) break;
     }
-    this.#checkpoints.set(group, thinned(checkpoints, now - longestMs));
+    this.#checkpoints.set(group, pruneCheckpoints(checkpoints, now - longestMs));
     if (expired.length === 0) return;
     this.#groups.submit(group, encodeSessionEnvelope({ kind: 'expire', sessions: expired }), this.#sink, 0);
   }
@@ -101,10 +101,8 @@ export class SessionExpiry implements Disposable {
   }
 }
 
-/**
- * Drops checkpoints that decide nothing any more, and every second one of too many: sessions then live a little longer.
- */
-function thinned(checkpoints: Checkpoint[], decidedMs: number): Checkpoint[] {
+/** Drops obsolete checkpoints. If too many remain, it drops every second one, and sessions live a little longer. */
+function pruneCheckpoints(checkpoints: Checkpoint[], decidedMs: number): Checkpoint[] {
   const needed = checkpoints.findIndex(({ atMs }) => atMs > decidedMs);
   const kept = needed > 1 ? checkpoints.slice(needed - 1) : checkpoints;
   return kept.length > CHECKPOINTS_MAX ? kept.filter((_, at) => at % 2 === 1 || at === 0) : kept;

@@ -1,4 +1,5 @@
-import { decodeError, encodeError, FlotillaError } from '@flotilla/errors';
+import { decodeError, encodeError, type FlotillaError } from '@flotilla/errors';
+import { unexpectedResponse } from '@flotilla/errors/internal';
 
 const OK = 0;
 const FAILED = 1;
@@ -11,7 +12,7 @@ export function okResult(inner: Uint8Array): Uint8Array {
   return bytes;
 }
 
-/** The result of an entry that gives none, such as one that opens a session. */
+/** The result of an entry without a result of its own, such as one that opens a session. */
 export const EMPTY_RESULT: Uint8Array = new Uint8Array([OK]);
 
 /** The bytes of a refusal: a leading 1, then the error in its wire form. */
@@ -35,9 +36,6 @@ export function decodeSessionResult(bytes: Uint8Array): Uint8Array {
     case FAILED:
       throw decodeError(bytes.subarray(1));
     default:
-      throw new FlotillaError('UnexpectedResponse', {
-        message: 'the result is not from a group with sessions',
-        details: { from: 'state machine' },
-      });
+      throw unexpectedResponse('state machine', 'the result is not from a group with sessions');
   }
 }

@@ -1,14 +1,15 @@
 import { ByteReader, ByteWriter, concat, MalformedBytes } from '@flotilla/bytes';
-import { FlotillaError } from '@flotilla/errors';
+import type { FlotillaError } from '@flotilla/errors';
+import { incompatibleVersion, malformedFrame } from '@flotilla/errors/internal';
 import { CLIENT_ID_BYTES } from '@flotilla/wire';
 import { NEVER_SPLIT, pinSplits, readSplits, type SplitState } from '../split/group-splits.js';
 import type { PinnedSnapshot } from '../state-machine.js';
 import { type Session, type SessionLimits, SessionTable } from './session-table.js';
 
-/** First bytes of a snapshot of a group with sessions. The version of the form follows. */
+/** First bytes of a snapshot of a group with sessions. The format version follows. */
 const MAGIC = new Uint8Array([0x66, 0x6c, 0x73]);
 const FIRST_VERSION = 1;
-/** The form of a group that was split: its splits and the held fork follow the sessions. */
+/** The format for a group that was split: its splits and the held fork follow the sessions. */
 const SPLIT_VERSION = 2;
 /** A larger session record counts as damage. */
 const RECORD_BYTES_MAX = 256 * 1024 * 1024;
@@ -16,7 +17,7 @@ const PREFIX_BYTES = 4;
 /** Sessions are gathered into chunks of this size, since each chunk is one write to the disk. */
 const CHUNK_BYTES = 131_072;
 
-/** What a snapshot holds beside the state of the wrapped machine. */
+/** The part of a snapshot that precedes the state of the wrapped machine. */
 export interface SessionState {
   /** Index of the last command. */
   readonly lastIndex: number;
@@ -83,7 +84,7 @@ function* writeSessions(
   yield writer.take();
 }
 
-/** Sessions read from the front of a snapshot, and what follows them. */
+/** The sessions at the start of a snapshot, and the remaining bytes. */
 export interface ReadSessions extends Omit<SessionState, 'sessions'> {
   readonly table: SessionTable;
   /** The wrapped machine's own bytes. */
@@ -92,7 +93,7 @@ export interface ReadSessions extends Omit<SessionState, 'sessions'> {
 
 /** Reads what `sessionSnapshot` wrote. @throws MalformedFrame, IncompatibleVersion */
 export async function readSessions(chunks: AsyncIterable<Uint8Array>, limits: SessionLimits): Promise<ReadSessions> {
-  const source = new Source(chunks[Symbol.asyncIterator]());
+  const source = new ChunkReader(chunks[Symbol.asyncIterator]());
   const header = new ByteReader(await source.take(MAGIC.length + 13));
   const version = readVersion(header);
   const lastIndex = header.u64();
@@ -111,10 +112,11 @@ function readVersion(header: ByteReader): number {
   if (!header.raw(MAGIC.length).every((byte, at) => byte === MAGIC[at])) throw malformed('it begins with other bytes');
   const version = header.u8();
   if (version === FIRST_VERSION || version === SPLIT_VERSION) return version;
-  throw new FlotillaError('IncompatibleVersion', {
-    message: `the snapshot's sessions have form ${version}, and this version reads up to form ${SPLIT_VERSION}`,
-    details: { ours: `${SPLIT_VERSION}`, theirs: `${version}` },
-  });
+  throw incompatibleVersion(
+    `${SPLIT_VERSION}`,
+    `${version}`,
+    `the snapshot's sessions have form ${version}, and this version reads up to form ${SPLIT_VERSION}`,
+  );
 }
 
 function readRecord(bytes: Uint8Array): Session {
@@ -141,14 +143,11 @@ function readRecord(bytes: Uint8Array): Session {
 }
 
 function malformed(reason: string): FlotillaError<'MalformedFrame'> {
-  return new FlotillaError('MalformedFrame', {
-    message: `the snapshot is not from a group with sessions: ${reason}`,
-    details: { reason },
-  });
+  return malformedFrame(reason, { message: `the snapshot is not from a group with sessions: ${reason}` });
 }
 
-/** Takes exact counts of bytes off a stream of chunks. */
-class Source {
+/** Reads exact numbers of bytes from a stream of chunks. */
+class ChunkReader {
   readonly #chunks: AsyncIterator<Uint8Array>;
   #held: Uint8Array[] = [];
   #bytes = 0;

@@ -103,7 +103,7 @@ describe('exactly once (thesis, section 6.3)', () => {
     expect(log.inner.applied).toEqual(['a', 'b']);
   });
 
-  test('a retry in the same batch as its first attempt', () => {
+  test('a retry in the same batch as its first attempt is applied once', () => {
     const log = new Log();
     expect(log.apply(register(1), command(1, 1, 'a'), command(1, 1, 'a'), command(1, 1, 'a'))).toEqual([
       '',
@@ -125,7 +125,7 @@ describe('exactly once (thesis, section 6.3)', () => {
     expect(log.apply(command(1, 1, 'a'), command(1, 3, 'c'))).toEqual(['a=2', 'c=1']);
   });
 
-  test('what was acknowledged is not kept, and a retry of it is SessionExpired, never a second application', () => {
+  test('an acknowledged result is dropped, and its retry gets SessionExpired without being applied', () => {
     const log = new Log();
     log.apply(register(1), command(1, 1, 'a'), command(1, 2, 'b'), command(1, 3, 'c', 2));
     expect(log.apply(command(1, 1, 'a'), command(1, 2, 'b'), command(1, 3, 'c'))).toEqual([
@@ -136,7 +136,7 @@ describe('exactly once (thesis, section 6.3)', () => {
     expect(log.inner.count).toBe(3);
   });
 
-  test('without a session: SessionExpired, definite, and nothing is applied', () => {
+  test('a command without a session gets a definite SessionExpired, and is not applied', () => {
     const log = new Log();
     const [result] = log.machine.apply([{ index: 1, term: 1, data: encodeSessionEnvelope(command(9, 1, 'x')) }]);
     expect(() => decodeSessionResult(result as Uint8Array)).toThrowError(
@@ -145,7 +145,7 @@ describe('exactly once (thesis, section 6.3)', () => {
     expect(log.inner.count).toBe(0);
   });
 
-  test('a second register keeps the session; sessions of two vShards are two', () => {
+  test('registering twice keeps the session, and each vShard has its own', () => {
     const log = new Log();
     log.apply(register(1), command(1, 1, 'a'), register(1), register(1, 8));
     expect(log.apply(command(1, 1, 'a'), command(1, 1, 'other', 0, 8))).toEqual(['a=1', 'other=2']);
@@ -158,7 +158,7 @@ describe('exactly once (thesis, section 6.3)', () => {
     expect(log.inner.batches).toEqual([2]);
   });
 
-  test('commands go to the wrapped machine in one array where no session interferes', () => {
+  test('consecutive commands reach the wrapped machine in one call', () => {
     const log = new Log();
     log.apply(
       register(1),
@@ -173,7 +173,7 @@ describe('exactly once (thesis, section 6.3)', () => {
 });
 
 describe('expiry is decided by the log', () => {
-  test('a session that moved on since it was seen idle is kept', () => {
+  test('a session that was used after its expiry was proposed is kept', () => {
     const log = new Log();
     log.apply(register(1), command(1, 1, 'a'));
     const sessions = [{ clientId: clientId(1), vshard: 7, sequence: 1 }];
@@ -184,7 +184,7 @@ describe('expiry is decided by the log', () => {
     expect(log.inner.count).toBe(3);
   });
 
-  test('beyond the cap the session that was used least recently ends', () => {
+  test('the least recently used session is evicted at the limit', () => {
     const log = new Log({ sessionsMax: 2 });
     log.apply(register(1), register(2), command(1, 1, 'a'), register(3));
     expect(log.apply(command(2, 1, 'x'), command(1, 2, 'b'), command(3, 1, 'c'))).toEqual([
@@ -194,7 +194,7 @@ describe('expiry is decided by the log', () => {
     ]);
   });
 
-  test('results beyond their count go, oldest first', () => {
+  test('results beyond the limit are evicted, oldest first', () => {
     const log = new Log({ resultsPerSessionMax: 2 });
     log.apply(register(1), command(1, 1, 'a'), command(1, 2, 'b'), command(1, 3, 'c'));
     expect(log.apply(command(1, 1, 'a'), command(1, 2, 'b'), command(1, 3, 'c'))).toEqual([
@@ -215,7 +215,7 @@ describe('expiry is decided by the log', () => {
 });
 
 describe('snapshots', () => {
-  test('sessions, results and order of use survive', async () => {
+  test('sessions, results and their order of use survive a snapshot', async () => {
     const limits = { sessionsMax: 2 };
     const log = new Log(limits);
     log.apply(register(1), command(1, 1, 'a'), register(2), command(2, 5, 'e'), command(1, 2, 'b', 1));
@@ -229,7 +229,7 @@ describe('snapshots', () => {
     expect(again(command(3, 1, 'y'))).toBe('y=4');
   });
 
-  test('a pin is not changed by later commands', async () => {
+  test('later commands do not change a pinned snapshot', async () => {
     const log = new Log();
     log.apply(register(1), command(1, 1, 'a'));
     const pinned = log.machine.snapshot();
@@ -267,8 +267,8 @@ describe('snapshots', () => {
   });
 });
 
-describe('bytes that are no envelope', () => {
-  test('malformed bytes of a known form are an error of that command alone; an unknown form stops the group', () => {
+describe('invalid envelopes', () => {
+  test('malformed bytes of a known format fail only their command; an unknown format stops the group', () => {
     const log = new Log();
     const results = log.machine.apply([
       { index: 1, term: 1, data: new Uint8Array([1, 2, 3]) },

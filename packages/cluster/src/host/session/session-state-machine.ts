@@ -11,23 +11,23 @@ import { readSessions, sessionSnapshot } from './session-snapshot.js';
 import { DEFAULT_SESSION_LIMITS, type Session, type SessionLimits, SessionTable } from './session-table.js';
 
 /**
- * Bytes of results are brought below their bounds where an index passes a multiple of it: a place that the log decides, and not the
- * size of a batch, which differs from replica to replica.
+ * Results are trimmed whenever the index passes a multiple of this. The log decides that point; the end of a batch
+ * would differ between replicas.
  */
 const TRIM_EVERY = 64;
 
-/** Leading bytes of the envelopes that this version knows: see wire's session envelope. */
-const FORM_MAX = 3;
+/** The highest first byte of a session envelope that this version knows. */
+const FORMAT_MAX = 3;
 
 /** How to handle the pending result of a wrapped command. */
 interface Pending {
-  /** Place in the answer. */
+  /** Position in the array of results. */
   readonly at: number;
   readonly session: Session | undefined;
   readonly sequence: number;
 }
 
-/** A retry of a command whose result is not there yet: it is in the same run. */
+/** A retry of a command in the same run, whose result is not known yet. */
 interface Repeated {
   readonly at: number;
   readonly session: Session;
@@ -35,13 +35,15 @@ interface Repeated {
 }
 
 /**
- * Wraps a state machine so that each command of a session is applied exactly once, however often it stands in the log (thesis,
- * section 6.3). Commands are wire's session envelopes; results begin with the byte that `decodeSessionResult` reads.
+ * Wraps a state machine so that each command of a session is applied exactly once, however often it appears in the log
+ * (thesis, section 6.3). Commands are wire's session envelopes; results begin with the byte that `decodeSessionResult`
+ * reads.
  *
- * A command whose session is unknown, or whose sequence was acknowledged, is answered with SessionExpired and never applied. The
- * sessions are part of the snapshot.
+ * A command whose session is unknown, or whose sequence was acknowledged, is answered with SessionExpired and never
+ * applied. The sessions are part of the snapshot.
  *
- * The entries of a split go to `GroupSplits`. Sessions leave with their vShard, and their later commands get WrongOwner.
+ * The entries of a split go to `GroupSplits`. Sessions leave with their vShard, and their later commands get
+ * WrongOwner.
  */
 export class SessionStateMachine implements StateMachine {
   readonly inner: StateMachine;
@@ -58,7 +60,7 @@ export class SessionStateMachine implements StateMachine {
     this.#splits = new GroupSplits(inner, (split, forked) => this.#withSessions(split, forked));
   }
 
-  /** The sessions, for observation. Not to be changed. */
+  /** The sessions, read-only. */
   get sessions(): Readonly<Pick<SessionTable, 'size' | 'bytes' | 'changes' | 'all'>> {
     return this.#table;
   }
@@ -165,7 +167,7 @@ export class SessionStateMachine implements StateMachine {
         this.#run.push({ index: command.index, term: command.term, data: envelope.command });
         return;
       case 'command':
-        this.#takeOnce(command, envelope, at, results);
+        this.#takeSessionCommand(command, envelope, at, results);
         return;
       case 'register':
         this.#table.open(envelope.clientId, envelope.vshard, envelope.ttlMs);
@@ -175,7 +177,7 @@ export class SessionStateMachine implements StateMachine {
     }
   }
 
-  #takeOnce(command: Command, envelope: SessionCommand, at: number, results: Uint8Array[]): void {
+  #takeSessionCommand(command: Command, envelope: SessionCommand, at: number, results: Uint8Array[]): void {
     const { clientId, vshard, sequence } = envelope;
     const session = this.#table.use(clientId, vshard);
     if (session === undefined) {
@@ -198,7 +200,7 @@ export class SessionStateMachine implements StateMachine {
     this.#run.push({ index: command.index, term: command.term, data: envelope.command });
   }
 
-  /** Hands the gathered commands to the wrapped machine, all in one array. */
+  /** Applies the gathered commands to the wrapped machine in one call. */
   #flush(results: Uint8Array[]): void {
     if (this.#run.length === 0) return;
     const run = this.#run;
@@ -246,17 +248,17 @@ export class SessionStateMachine implements StateMachine {
 }
 
 /**
- * The envelope of a command, or the error that is its result: bytes of a known form that are malformed are refused alike by every
- * replica and version.
+ * Decodes the envelope of a command. Malformed bytes of a known format give the same error on every replica and
+ * version.
  *
- * @throws MalformedFrame for a form that this version does not know. Another replica may know it and apply it, so it must stop the
- * group here and never be skipped.
+ * @throws MalformedFrame for a format that this version does not know. Another replica may know it and apply it, so it
+ * must stop the group here and never be skipped.
  */
 function decode(command: Command): SessionEnvelope | { readonly kind: 'malformed'; readonly error: FlotillaError } {
   try {
     return decodeSessionEnvelope(command.data);
   } catch (error) {
-    if (isFlotillaError(error, 'MalformedFrame') && (command.data[0] ?? 0) <= FORM_MAX)
+    if (isFlotillaError(error, 'MalformedFrame') && (command.data[0] ?? 0) <= FORMAT_MAX)
       return { kind: 'malformed', error };
     throw error;
   }

@@ -1,9 +1,9 @@
 /** One client's session with one vShard (thesis, section 6.3). */
 export interface Session {
   readonly clientId: Uint8Array;
-  /** What its commands belong to; the record moves with the vShard. */
+  /** The vShard of its commands. In a split, the session moves with it. */
   readonly vshard: number;
-  /** How long it is kept without a command, in ms; measured by the leader, who proposes the end. */
+  /** How long an idle session is kept (ms). The leader measures it and proposes the expiry. */
   readonly ttlMs: number;
   /** Results up to and including this sequence are not kept; a command with such a sequence is never applied again. */
   acknowledged: number;
@@ -17,15 +17,15 @@ export interface Session {
   touched: number;
 }
 
-/** Bounds of a table. They are part of the group's rules: all replicas must have the same. */
+/** Limits of a session table. They affect the replicated state, so all replicas must have the same. */
 export interface SessionLimits {
-  /** Sessions of a group; beyond it the one that was used least recently ends. */
+  /** Sessions per group. Beyond it, the least recently used one is evicted. */
   readonly sessionsMax: number;
-  /** Results kept of a session; beyond it the oldest go, as if they had been acknowledged. */
+  /** Results per session. Beyond it, the oldest are evicted as if they had been acknowledged. */
   readonly resultsPerSessionMax: number;
-  /** Bytes of results of one session; checked now and then, see `trim`. */
+  /** Bytes of results of one session; enforced periodically by `trim`. */
   readonly sessionBytesMax: number;
-  /** Bytes of results of all sessions; checked now and then, see `trim`. */
+  /** Bytes of results of all sessions; enforced periodically by `trim`. */
   readonly bytesMax: number;
 }
 
@@ -38,8 +38,8 @@ export const DEFAULT_SESSION_LIMITS: SessionLimits = {
 };
 
 /**
- * The sessions of one group, least recently used first. Everything here is decided by the log alone, so that all replicas decide
- * alike: no clock, no chance, and no bound that depends on how entries were batched.
+ * The sessions of one group, least recently used first. Their state depends on the log alone, so that all replicas
+ * agree: no clock, no randomness, and no limit that depends on how entries were batched.
  */
 export class SessionTable {
   readonly limits: SessionLimits;
@@ -85,7 +85,7 @@ export class SessionTable {
   /** Opens a session, or keeps the one that is open, and makes it the most recently used. */
   open(clientId: Uint8Array, vshard: number, ttlMs: number): void {
     if (this.use(clientId, vshard) !== undefined) return;
-    while (this.#sessions.size >= this.limits.sessionsMax) this.#endOldest();
+    while (this.#sessions.size >= this.limits.sessionsMax) this.#evictOldest();
     // A copy: the entry's bytes are a view of a whole frame, which the session would keep alive.
     const own = clientId.slice();
     this.#changes++;
@@ -135,7 +135,7 @@ export class SessionTable {
     return leaving;
   }
 
-  /** The client holds the results up to `sequence`. */
+  /** Drops the results up to `sequence`, which the client has received. */
   acknowledge(session: Session, sequence: number): void {
     if (sequence <= session.acknowledged) return;
     session.acknowledged = sequence;
@@ -147,11 +147,11 @@ export class SessionTable {
     }
   }
 
-  /** Keeps room for the result of a sequence that is about to be applied. */
+  /** Reserves an entry for the result of a sequence that is about to be applied. */
   reserve(session: Session, sequence: number): void {
     session.highest = Math.max(session.highest, sequence);
     session.results.set(sequence, NO_RESULT);
-    if (session.results.size > this.limits.resultsPerSessionMax) this.#forgetOldest(session);
+    if (session.results.size > this.limits.resultsPerSessionMax) this.#evictOldestResult(session);
   }
 
   /** Stores the result of a sequence that was reserved, unless the sequence was abandoned meanwhile. */
@@ -166,18 +166,21 @@ export class SessionTable {
     if (this.#byUse.has(session)) this.#bytes += grown;
   }
 
-  /** Brings the bytes of results below their bounds. To be called at places that the log decides, with all results stored. */
+  /**
+   * Evicts results until their bytes are within the limits. Call it at points that the log decides, after all results
+   * are stored.
+   */
   trim(): void {
     const { sessionBytesMax, bytesMax } = this.limits;
     for (const session of this.#large) {
-      while (session.bytes > sessionBytesMax) this.#forgetOldest(session);
+      while (session.bytes > sessionBytesMax) this.#evictOldestResult(session);
     }
     this.#large.clear();
-    while (this.#bytes > bytesMax) this.#endOldest();
+    while (this.#bytes > bytesMax) this.#evictOldest();
   }
 
   /** Evicts the oldest result. Retries of that or a lower sequence get SessionExpired. */
-  #forgetOldest(session: Session): void {
+  #evictOldestResult(session: Session): void {
     for (const sequence of session.results.keys()) {
       this.#forget(session, sequence);
       this.acknowledge(session, sequence);
@@ -192,7 +195,7 @@ export class SessionTable {
     if (this.#byUse.has(session)) this.#bytes -= bytes;
   }
 
-  #endOldest(): void {
+  #evictOldest(): void {
     const [oldest] = this.#byUse;
     if (oldest !== undefined) this.#remove(oldest);
   }

@@ -37,7 +37,7 @@ test.each([0.1, 1, 5])('steps of %s ms get an eighth of the time of a node that 
   expect((100 * stepMs) / (await elapsedMs({ stepMs }))).toBeCloseTo(1 / 8, 2);
 });
 
-test('all jobs share that eighth', async () => {
+test('concurrent jobs share one eighth of the time', async () => {
   expect(300 / (await elapsedMs({ jobs: 3 }))).toBeCloseTo(1 / 8, 2);
 });
 

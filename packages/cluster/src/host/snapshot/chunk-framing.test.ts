@@ -22,7 +22,7 @@ async function collect(pieces: AsyncIterable<Uint8Array>, max = 1_000): Promise<
 }
 
 describe('chunks of a snapshot’s stream', () => {
-  test('come out as they went in, however the stream was cut', async () => {
+  test('are read back unchanged, however the stream is cut', async () => {
     await fc.assert(
       fc.asyncProperty(
         fc.array(fc.uint8Array({ minLength: 1, maxLength: 50 }), { maxLength: 10 }),
@@ -48,7 +48,7 @@ describe('chunks of a snapshot’s stream', () => {
     }
   });
 
-  test('a length is not believed before it is checked', async () => {
+  test('a chunk length above the limit is refused before its bytes are read', async () => {
     const header = new Uint8Array([255, 255, 255, 255, 0, 0, 0, 0]);
     await expect(collect(cut(header, [8]))).rejects.toMatchObject({ code: 'MalformedFrame' });
     await expect(collect(cut(framed([new Uint8Array(11)]), [8]), 10)).rejects.toMatchObject({ code: 'MalformedFrame' });

@@ -1,5 +1,6 @@
 import { bulkCrc32c, ByteWriter } from '@flotilla/bytes';
-import { FlotillaError } from '@flotilla/errors';
+import type { FlotillaError } from '@flotilla/errors';
+import { malformedFrame } from '@flotilla/errors/internal';
 
 /** Length and CRC32C of a chunk, each 4 bytes, little-endian. */
 const CHUNK_HEADER_BYTES = 8;
@@ -14,8 +15,8 @@ export function chunkHeader(chunk: Uint8Array): Uint8Array {
 }
 
 /**
- * Cuts a stream of pieces into the chunks that were framed, each verified. A chunk is valid until the next one is
- * requested: a new array for each would cause a full garbage collection every 64 MiB.
+ * Reads the framed chunks of a stream, and verifies each. A chunk is valid until the next one is requested: a new array
+ * for each would cause a full garbage collection every 64 MiB.
  *
  * @throws MalformedFrame for a chunk that is longer than `chunkBytesMax`, empty, damaged, or cut short by the stream's
  * end.
@@ -56,5 +57,5 @@ function readHeader(bytes: Uint8Array, chunkBytesMax: number): { readonly length
 }
 
 function malformed(reason: string): FlotillaError<'MalformedFrame'> {
-  return new FlotillaError('MalformedFrame', { message: `stream of a snapshot: ${reason}`, details: { reason } });
+  return malformedFrame(reason, { message: `stream of a snapshot: ${reason}` });
 }

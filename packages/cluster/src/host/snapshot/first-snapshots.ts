@@ -25,7 +25,10 @@ export class FirstSnapshots {
     return this.#snapshots.files.inBackground(step);
   }
 
-  /** Writes the only snapshot of a group that is not open, and resolves when it is durable. The caller releases the state. */
+  /**
+   * Writes the only snapshot of a group that is not open, and resolves when it is durable. The caller releases the
+   * state.
+   */
   async write(group: number, { mark, state }: FirstSnapshot): Promise<StoredSnapshot> {
     this.#checkRunning();
     const { files } = this.#snapshots;

@@ -52,7 +52,7 @@ test('a state machine that fails leaves no file open', async () => {
   expect(files.openHandles).toEqual([]);
 });
 
-test('damage behind the part that a state machine reads is found', async () => {
+test('damage is detected even in the part that the state machine does not read', async () => {
   const { files, restored } = await prepared(readOne);
   files.tamper('snapshots/1-5-1.snapshot', SIZE, Uint8Array.of(8));
   await expect(restored()).rejects.toMatchObject({ code: 'StorageCorrupt' });

@@ -29,8 +29,8 @@ export async function restoreInAttempts(
 }
 
 /**
- * Restores a state machine from a snapshot's content. If the machine stops reading early, the rest is still read to verify
- * the checksum. The file is always closed.
+ * Restores a state machine from a snapshot's content. If the machine stops reading early, the rest is still read to
+ * verify the checksum. The file is always closed.
  *
  * @throws StorageCorrupt, the signal's reason, or any error of the machine
  */

@@ -38,19 +38,19 @@ export class ShrunkStates {
 
   /** Call it before entries are applied: the first ones after a start may shrink the state of a large snapshot. */
   measure(group: Group): void {
-    this.#reached(group, group.machine.bytes ?? 0);
+    this.#recordSize(group, group.machine.bytes ?? 0);
   }
 
-  #reached(group: Group, bytes: number): void {
+  #recordSize(group: Group, bytes: number): void {
     if (bytes < SHRUNK_BYTES_MIN) return;
     const sizes = this.#groups.get(group);
     if (sizes === undefined) this.#groups.set(group, { peak: bytes, state: Infinity, commands: 0 });
     else sizes.peak = Math.max(sizes.peak, bytes);
-    this.#checkLater();
+    this.#scheduleCheck();
   }
 
   /** A state may drop data long after the entry that allows it, so the checks go on without entries. */
-  #checkLater(): void {
+  #scheduleCheck(): void {
     if (this.#isStopped || this.#groups.size === 0) return;
     this.#timer ??= this.#runtime.setTimer(CHECK_MS, () => {
       this.#timer = undefined;
@@ -58,7 +58,7 @@ export class ShrunkStates {
         if (group.state === 'running') this.#check(group, sizes);
         else this.#groups.delete(group);
       }
-      this.#checkLater();
+      this.#scheduleCheck();
     });
   }
 
@@ -71,7 +71,7 @@ export class ShrunkStates {
     sizes.commands = commands;
     if (!isQuiet || peak - state < Math.max(SHRUNK_BYTES_MIN, peak * SHRUNK_SHARE)) return;
     sizes.peak = state;
-    this.#release(group).catch(() => this.#reached(group, peak));
+    this.#release(group).catch(() => this.#recordSize(group, peak));
   }
 
   stop(): void {

@@ -114,7 +114,9 @@ export class SnapshotFiles {
     return stored;
   }
 
-  /** Restores a state machine. Rejects if the content is damaged or the loop stops; the machine then keeps its state. */
+  /**
+   * Restores a state machine. Rejects if the content is damaged or the loop stops; the machine then keeps its state.
+   */
   restore(snapshot: StoredSnapshot, machine: StateMachine, priority: Priority): Promise<void> {
     const { runtime, store, signal } = this.#context;
     return restoreInAttempts(runtime, signal, () => {

@@ -3,7 +3,7 @@ import { DEFAULT_GROUP_LIMITS } from '../group/group-options.js';
 import { LOG_ENTRY_BYTES } from '../group/group-status.js';
 import { DEFAULT_SNAPSHOT_POLICY, type SnapshotPolicy } from './snapshot-policy.js';
 
-/** How snapshots are taken and carried. */
+/** How snapshots are taken and transferred. */
 export interface SnapshotOptions {
   readonly policy: SnapshotPolicy;
   /**
@@ -14,13 +14,13 @@ export interface SnapshotOptions {
   readonly nodeEntriesMax: number;
   /** Bytes of one checksummed piece of a transfer. */
   readonly chunkBytes: number;
-  /** Bytes a second that this node sends of snapshots, all together. */
+  /** Bytes per second for all snapshots that this node sends. */
   readonly bytesPerSecond: number;
   /** Transfers that this node sends at a time; the others wait. */
   readonly sendsMax: number;
   /** Transfers that this node receives at a time; others are refused, and tried again by their senders. */
   readonly receivesMax: number;
-  /** Snapshots of own state that are written at a time; the others wait. */
+  /** Snapshots that this node takes at a time; the others wait. */
   readonly takesMax: number;
   /** A transfer without progress for this long is aborted (ms); what arrived is kept for a resume. */
   readonly stallTimeoutMs: number;

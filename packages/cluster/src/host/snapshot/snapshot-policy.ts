@@ -1,9 +1,6 @@
 import type { Group } from '../group/group.js';
 
-/**
- * When a group takes a snapshot of its own state, and how much of the log it keeps behind it for peers that lag a
- * little.
- */
+/** When a group takes a snapshot of its own state, and how much of the log it keeps for peers that lag a little. */
 export interface SnapshotPolicy {
   /** Applied entries since the newest snapshot. */
   readonly entriesMax: number;
@@ -36,8 +33,8 @@ export function sharedPolicy(
 }
 
 /**
- * How much is applied between snapshots, and how much of the log is kept: together half of `most`, of which a quarter
- * is kept.
+ * Returns how much is applied between snapshots, and how much of the log is kept. Together they are at most half of
+ * `most`, and the kept part is at most a quarter of that.
  */
 function shared(applied: number, kept: number, most: number): readonly [number, number] {
   const half = Math.floor(most / 2);
@@ -52,7 +49,7 @@ export function isSnapshotDue(group: Group, policy: SnapshotPolicy): boolean {
   return since >= policy.entriesMax || group.delivery.bytesSinceSnapshot >= policy.bytesMax;
 }
 
-/** Up to where the log may be cut once a snapshot at `index` is durable. */
-export function cutBehind(group: Group, index: number, policy: SnapshotPolicy): number {
-  return Math.min(index, group.log.cutKeeping(policy.keepEntries, policy.keepBytes));
+/** The index up to which the log may be compacted once a snapshot at `index` is durable. */
+export function compactionIndex(group: Group, index: number, policy: SnapshotPolicy): number {
+  return Math.min(index, group.log.compactionIndexKeeping(policy.keepEntries, policy.keepBytes));
 }

@@ -5,7 +5,7 @@ import { Semaphore } from '../async/task-queues.js';
 import type { Group } from '../group/group.js';
 import { pinChecked } from '../group/machine-checks.js';
 import { ShrunkStates } from '../snapshot/shrunk-states.js';
-import { cutBehind, isSnapshotDue, sharedPolicy, type SnapshotPolicy } from '../snapshot/snapshot-policy.js';
+import { compactionIndex, isSnapshotDue, sharedPolicy, type SnapshotPolicy } from '../snapshot/snapshot-policy.js';
 import type { PinnedSnapshot } from '../state-machine.js';
 import { snapshotAborted, type SnapshotContext, type SnapshotFiles } from './snapshot-files.js';
 import type { SnapshotSender } from './snapshot-sender.js';
@@ -14,8 +14,8 @@ import type { SnapshotSender } from './snapshot-sender.js';
 const RELEASED_LOG_BYTES = 65_536;
 
 /**
- * Takes snapshots of a group's own state, by policy or on demand. The order: pin the state, write it, record its mark in
- * the log and compact the log in one write, then remove older snapshots.
+ * Takes snapshots of a group's own state, by policy or on demand. The order: pin the state, write it, record its mark
+ * in the log and compact the log in one write, then remove older snapshots.
  */
 export class SnapshotTaker {
   readonly shrunk: ShrunkStates;
@@ -56,7 +56,7 @@ export class SnapshotTaker {
     return taking;
   }
 
-  /** Replaces the snapshot of a state that has shrunk, and drops the log that the policy would keep behind it. */
+  /** Replaces the snapshot of a state that has shrunk, and drops the log entries that the policy would keep. */
   async #release(group: Group): Promise<void> {
     // A snapshot that is being written may be of the large state.
     await this.#running.get(group.id);
@@ -70,8 +70,8 @@ export class SnapshotTaker {
         mark === undefined
       )
         return;
-      const cut = this.#cut(group, mark.index, { ...this.#policy, keepBytes: RELEASED_LOG_BYTES });
-      if (cut >= group.log.firstIndex()) await this.#cutLog(group, mark, cut);
+      const cut = this.#compactionIndex(group, mark.index, { ...this.#policy, keepBytes: RELEASED_LOG_BYTES });
+      if (cut >= group.log.firstIndex()) await this.#compactLog(group, mark, cut);
     });
   }
 
@@ -92,31 +92,31 @@ export class SnapshotTaker {
     return mark;
   }
 
-  /** Records the snapshot in the log and cuts the log behind it; resolves when both are durable. */
+  /** Records the snapshot in the log and compacts the log; resolves when both are durable. */
   #recordInLog(group: Group, mark: SnapshotMark): Promise<void> {
     const newest = group.log.snapshotMark?.index ?? 0;
     if (group.state !== 'running' || mark.index <= newest) return Promise.resolve();
     group.log.snapshotTaken(mark);
-    return this.#cutLog(group, mark, this.#cut(group, mark.index, this.#policy));
+    return this.#compactLog(group, mark, this.#compactionIndex(group, mark.index, this.#policy));
   }
 
-  #cutLog(group: Group, mark: SnapshotMark, cut: number): Promise<void> {
+  #compactLog(group: Group, mark: SnapshotMark, cut: number): Promise<void> {
     const { appends, loop } = this.#context;
     group.log.compact(cut);
     appends.addSnapshotMark(group.id, mark, cut);
     const durable = appends.untilDurable();
-    // A peer that waits for a snapshot is asked again when it answers a heartbeat; nothing else is due.
+    // A peer that waits for a snapshot gets it after its next heartbeat response.
     group.wake();
     loop.wake();
     return durable;
   }
 
   /**
-   * Where to cut the log: not behind a snapshot that is being sent to a peer, unless the log has grown far beyond the
-   * policy.
+   * The index up to which to compact: not past a snapshot that is being sent to a peer, unless the log has grown far
+   * beyond the policy.
    */
-  #cut(group: Group, index: number, policy: SnapshotPolicy): number {
-    const cut = cutBehind(group, index, policy);
+  #compactionIndex(group: Group, index: number, policy: SnapshotPolicy): number {
+    const cut = compactionIndex(group, index, policy);
     const isLong = group.log.bytes > 4 * (policy.bytesMax + policy.keepBytes);
     return isLong ? cut : Math.min(cut, this.#sender.oldestSending(group.id));
   }

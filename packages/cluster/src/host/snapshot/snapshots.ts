@@ -4,7 +4,9 @@ import { SnapshotReceiver } from './snapshot-receiver.js';
 import { SnapshotSender } from './snapshot-sender.js';
 import { SnapshotTaker } from './snapshot-taker.js';
 
-/** The snapshots of a node: stored in `files`, taken by `taker`, and moved between nodes by `sender` and `installer`. */
+/**
+ * The snapshots of a node: stored in `files`, taken by `taker`, and moved between nodes by `sender` and `installer`.
+ */
 export class Snapshots {
   readonly context: SnapshotContext;
   readonly files: SnapshotFiles;

@@ -21,7 +21,7 @@ export function onlyVoters(voters: readonly number[]): ConfState {
  * Writes a state as a partial snapshot into each store. It has no effect, and a later start removes it, unless
  * `publishStaged` completes it.
  *
- * @throws StorageFull, StorageFailed: nothing of it stays
+ * @throws StorageFull, StorageFailed; the partial files are then removed
  */
 export async function stageSnapshot(
   stores: readonly SnapshotStore[],
@@ -48,10 +48,10 @@ export async function stageSnapshot(
 }
 
 /**
- * Completes staged snapshots. The start of the groups then finds each beyond its log, and installs it.
- * May be repeated after a crash at any place.
+ * Completes staged snapshots. The next start finds each beyond its group's log, and installs it. It may be repeated
+ * after a crash at any point.
  *
- * @throws StorageCorrupt where one is not there any more, StorageFailed
+ * @throws StorageCorrupt if one is missing, StorageFailed
  */
 export async function publishStaged(
   store: SnapshotStore,

@@ -5,7 +5,7 @@ import { Exclusive, Semaphore } from '../async/task-queues.js';
 import { Throttle, transferAborted, withStepTimeout } from './throttle.js';
 
 describe('Throttle', () => {
-  test('lets through so many bytes a second, and saves up no more than a tenth of a second', async () => {
+  test('limits the bytes per second, with a burst of at most a tenth of a second', async () => {
     const world = new VirtualWorld();
     const throttle = new Throttle(world.createRuntime(), 1_000);
     const { signal } = new AbortController();
@@ -21,7 +21,7 @@ describe('Throttle', () => {
     expect(ends).toEqual([0, 400, 900, 1_400, 1_900]);
   });
 
-  test('a wait ends at once when it is given up', async () => {
+  test('an abort ends the wait at once', async () => {
     const world = new VirtualWorld();
     const throttle = new Throttle(world.createRuntime(), 1);
     const abort = new AbortController();
@@ -34,7 +34,7 @@ describe('Throttle', () => {
 });
 
 describe('withStepTimeout', () => {
-  test('gives what comes in time, Timeout for what does not, Aborted when given up', async () => {
+  test('returns a result that comes in time, and rejects with Timeout or Aborted otherwise', async () => {
     const world = new VirtualWorld();
     const runtime = world.createRuntime();
     const abort = new AbortController();
@@ -62,8 +62,8 @@ describe('withStepTimeout', () => {
   });
 });
 
-describe('Exclusive and Semaphore', () => {
-  test('tasks of one key run one after the other, a failed one holds up nobody', async () => {
+describe('task queues', () => {
+  test('tasks of one key run in order, and a failed one does not block the next', async () => {
     const exclusive = new Exclusive();
     const order: string[] = [];
     const task = (name: string, ticks: number) => async () => {
@@ -81,7 +81,7 @@ describe('Exclusive and Semaphore', () => {
     expect(order.indexOf('c ends')).toBeLessThan(order.indexOf('a ends'));
   });
 
-  test('so many at a time, the others in order', async () => {
+  test('a semaphore limits the running tasks, and starts the others in order', async () => {
     const lanes = new Semaphore(2);
     let running = 0;
     let most = 0;

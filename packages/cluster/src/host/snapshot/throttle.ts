@@ -1,8 +1,9 @@
-import { FlotillaError } from '@flotilla/errors';
+import type { FlotillaError } from '@flotilla/errors';
+import { aborted, timedOut } from '@flotilla/errors/internal';
 import { delay, type Runtime, withDeadline } from '@flotilla/runtime';
 
 /**
- * Resolves as `step` does. Rejects with Timeout after `ms`, and as soon as the signal aborts. The step itself goes on.
+ * Settles as `step` does, but rejects after `ms` with Timeout, or when the signal aborts. The step itself continues.
  */
 export function withStepTimeout<T>(
   runtime: Runtime,
@@ -11,23 +12,22 @@ export function withStepTimeout<T>(
   signal: AbortSignal,
   step: Promise<T>,
 ): Promise<T> {
-  const expired = (): Error =>
-    new FlotillaError('Timeout', { message: `${operation}: no progress for ${ms} ms`, details: { operation, ms } });
-  // The step has begun, and nobody awaits it if the signal is already aborted. Its failure must not end the process.
+  const expired = (): Error => timedOut(operation, ms, { message: `${operation}: no progress for ${ms} ms` });
+  // The step has begun, and nothing awaits it if the signal is already aborted. Its failure must not end the process.
   if (signal.aborted) step.catch(() => undefined);
   return withDeadline(runtime, { ms, signal, expired }, () => step);
 }
 
-/** The node stops, or the group or its leadership left it. */
+/** The node stops, or has lost the group or its leadership. */
 export function transferAborted(): FlotillaError<'Aborted'> {
-  return new FlotillaError('Aborted', { message: 'this node aborted the transfer of a snapshot', details: {} });
+  return aborted('this node aborted the transfer of a snapshot');
 }
 
-/** Bytes a second, shared by all who send: a bucket that holds at most a tenth of a second's worth. */
+/** A token bucket for the bytes of all senders. It allows a burst of a tenth of a second. */
 export class Throttle {
   readonly #runtime: Runtime;
   readonly #bytesPerSecond: number;
-  /** Time at which all that was granted so far is paid for. */
+  /** The time at which the bytes granted so far are within the rate. */
   #paidAt: number;
 
   constructor(runtime: Runtime, bytesPerSecond: number) {

@@ -19,7 +19,7 @@ interface Waiter {
 export class LeaderWaits {
   readonly #groups: HostedGroups;
   readonly #waiters = new Set<Waiter>();
-  /** Why nobody waits any more. */
+  /** The error for all waits, once the node has stopped or failed. */
   #closed: FlotillaError | undefined;
 
   constructor(groups: HostedGroups) {

@@ -16,7 +16,9 @@ export interface LocalProposal {
 /** Decides the outcome of a proposal that failed, or that timed out (no `error`). */
 export type NotApplied = (proposal: LocalProposal, error?: FlotillaError) => Promise<Proposed>;
 
-/** Proposals at the leader, with one timer for all. A timer and a signal for each would cost more than replicating it. */
+/**
+ * Proposals at the leader, with one timer for all. A timer and a signal for each would cost more than replicating it.
+ */
 export class LocalProposals implements ProposalSink {
   readonly #groups: HostedGroups;
   readonly #notApplied: NotApplied;
@@ -47,7 +49,7 @@ export class LocalProposals implements ProposalSink {
     proposal?.resolve(this.#notApplied(proposal, error));
   }
 
-  /** Cancels the timer. The groups fail what still waits. */
+  /** Cancels the timer. The groups fail the pending proposals. */
   stop(): void {
     this.#deadlines.stop();
   }

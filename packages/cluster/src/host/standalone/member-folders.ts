@@ -25,7 +25,7 @@ export class MemberFolders {
   }
 
   /**
-   * Compares what a member's hello says with what is known here.
+   * Compares the folder ids in a member's hello with the known ones.
    *
    * @returns the save of a folder that is seen for the first time
    * @throws WrongCluster if each knows another folder of the other; UnknownIncarnation, which names the member whose

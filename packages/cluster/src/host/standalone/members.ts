@@ -26,11 +26,11 @@ export function checkNodeId(argument: string, id: number): void {
 
 /** A cluster id made from the member ids: the same on all members, whatever the order in which they list each other. */
 export function clusterIdOf(ids: Iterable<number>): string {
-  return hashed([...ids].sort((a, b) => a - b).join(','));
+  return clusterIdFromText([...ids].sort((a, b) => a - b).join(','));
 }
 
-/** 32 hexadecimal digits made from a text. */
-export function hashed(text: string): string {
+/** Hashes a text to 32 hexadecimal digits. */
+export function clusterIdFromText(text: string): string {
   const encoded = utf8Encode(text);
   const bytes = new Uint8Array(16);
   const view = new DataView(bytes.buffer);

@@ -3,7 +3,7 @@ import type { HeldGroup } from '../catalog/host-catalog.js';
 /** A change of one group that waits for its save. */
 interface Change {
   readonly group: number;
-  /** The group's new record, from its present one. The same one: there is nothing to do. */
+  /** Computes the group's new record from the current one. It returns the same record if nothing changes. */
   readonly next: (held: HeldGroup | undefined) => HeldGroup | undefined;
   /** Runs once the change is durable. */
   readonly saved: () => void | Promise<void>;
@@ -11,8 +11,8 @@ interface Change {
 }
 
 /**
- * The groups that a node holds, as its catalog lists them. A group is in the catalog before its first record is in the log, and out of it before
- * its log is dropped, so that a restart finishes what a crash interrupted.
+ * The groups that a node holds, as its catalog lists them. A group is in the catalog before its first record is in the
+ * log, and out of it before its log is dropped, so that a restart finishes what a crash interrupted.
  *
  * Each save writes the whole list, so changes that wait share one.
  */
@@ -47,7 +47,7 @@ export class ReplicaList {
     return this.#change(group, () => undefined, drop);
   }
 
-  /** Marks a group whose log holds something: if the log is ever found empty, it was lost. */
+  /** Marks a group whose log holds a record. If the log is ever found empty, it was lost. */
   established(group: number): Promise<void> {
     if (this.#held.get(group)?.established !== false) return Promise.resolve();
     return this.#change(group, (held) => (held?.established === false ? { ...held, established: true } : held));

@@ -13,17 +13,18 @@ export interface StandaloneCatalog {
   readonly folders: MemberFolders;
 }
 
-/** Who opens a folder. */
+/** The node that opens a folder. */
 export interface FolderClaim {
   readonly id: number;
   /** Undefined: none was configured. */
   readonly clusterId: string | undefined;
-  /** For a RaftNode: its one group, and the members of that, ascending. */
+  /** For a RaftNode: its one group, and that group's members in ascending order. */
   readonly only?: { readonly group: number; readonly founders: readonly number[] };
 }
 
 /**
- * Reads a folder's catalog, and records whose folder it is. A folder of an earlier release goes to whoever opens it.
+ * Reads a folder's catalog, and records its owner. A folder of an earlier release has no owner, and goes to the first
+ * node that opens it.
  *
  * @throws InvalidConfig if the folder belongs to a ClusterNode, to another member or to another group; StorageCorrupt,
  * StorageFailed, IncompatibleVersion
@@ -59,7 +60,9 @@ function checkOwner(known: StandaloneMember, { id, clusterId }: FolderClaim): vo
   }
 }
 
-/** A majority of other members need not contain anyone who has the acknowledged commands (thesis, section 4.1). */
+/**
+ * Refuses other members: their quorum need not include a node that has the acknowledged commands (thesis, section 4.1).
+ */
 function checkFounders(replicas: ReplicaList, { group, founders }: NonNullable<FolderClaim['only']>): void {
   for (const held of replicas.all) {
     if (held.group !== group || held.founders === undefined) {

@@ -237,7 +237,7 @@ export abstract class StandaloneNode<Setup extends NodeSetup = NodeSetup> implem
       carrier: links,
       timing: livenessTiming(timing.heartbeatTicks * tickMs, timing.electionTicks * tickMs),
       facts: () => ({ hostEpoch, clusterEpoch: 0, topologyVersion: 0, routingVersion: 0 }),
-      isMute: () => loop.isSilent || loop.failure !== undefined,
+      isSilent: () => loop.isSilent || loop.failure !== undefined,
       suspected: (node) => groups.hostSuspected(node),
       dead: (node) => groups.hostDead(node),
       alive: (node) => groups.hostAlive(node),

@@ -4,7 +4,7 @@ import { checkStandaloneOptions } from './standalone-options.js';
 const check = (options: object) => checkStandaloneOptions(options, ['log']);
 
 describe('options for RaftNode and MultiRaft', () => {
-  test('may be left out, and may say that there is no bound', () => {
+  test('may be omitted, and accept Infinity as a limit', () => {
     check({ id: 1, log: {}, tickMs: undefined });
     check({
       tickMs: 10,
@@ -22,7 +22,7 @@ describe('options for RaftNode and MultiRaft', () => {
     [{ timing: { electionMs: 500 } }, 'timing.electionMs'],
     [{ rules: { prevote: true } }, 'rules.prevote'],
     [{ limits: { proposalBytes: 1 } }, 'limits.proposalBytes'],
-  ])('are refused by name where there is no such option: %j', (options, key) => {
+  ])('an unknown option is refused by name: %j', (options, key) => {
     expect(() => check(options)).toThrow(
       expect.objectContaining({ code: 'InvalidConfig', details: expect.objectContaining({ key }) }),
     );
@@ -37,7 +37,7 @@ describe('options for RaftNode and MultiRaft', () => {
       'snapshotting.policy.entriesMax: must be a number ≥ 0, got NaN',
     ],
     [{ snapshotting: 5 }, 'snapshotting: must be an object, got 5'],
-  ])('are refused where they cannot be: %j', (options, message) => {
+  ])('an invalid value is refused: %j', (options, message) => {
     expect(() => check(options)).toThrow(message);
   });
 });

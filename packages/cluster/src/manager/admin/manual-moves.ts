@@ -21,7 +21,7 @@ import { type LeaderFinder, throughLeader } from '../leaders/through-leader.js';
 import type { ReplicaCommands } from '../placement/replica-commands.js';
 import type { WaitOptions } from '../../host/group-set/hosted-groups.js';
 import { cannotFork } from '../../host/split/group-splits.js';
-import { untilSeen } from '../../host/async/waits.js';
+import { waitUntil } from '../../host/async/waits.js';
 import type { LoadProvider } from '../rebalancer/load-provider.js';
 import { placementEntry } from '../rebalancer/move-dispatcher.js';
 import { inputOfLoads, withShare } from '../rebalancer/node-facts.js';
@@ -218,9 +218,9 @@ export class ManualMoves {
 
   async #until({ signal }: WaitOptions, isDone: (state: MetadataState) => boolean): Promise<void> {
     const { view, stopping } = this.#options;
-    await untilSeen({
+    await waitUntil({
       watch: (listener) => view.watch(listener),
-      look: () => isDone(view.state) || undefined,
+      check: () => isDone(view.state) || undefined,
       signal: signal === undefined ? stopping : AbortSignal.any([signal, stopping]),
       aborted: () =>
         new FlotillaError(stopping.aborted ? 'Shutdown' : 'Aborted', {

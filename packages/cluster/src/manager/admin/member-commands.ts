@@ -6,8 +6,8 @@ import type { WaitOptions } from '../../host/group-set/hosted-groups.js';
 import type { KnownLeaders } from '../leaders/known-leaders.js';
 import type { MemberDecisions } from '../members/member-decisions.js';
 import type { AddedMember, Member, Members, PinChange } from '../members/members.js';
-import { aborted } from '../../host/errors.js';
-import { untilSeen } from '../../host/async/waits.js';
+import { abortedByCaller } from '../../host/errors.js';
+import { waitUntil } from '../../host/async/waits.js';
 
 /** Options for `MemberCommands`. */
 export interface MemberCommandsOptions {
@@ -73,16 +73,16 @@ export class MemberCommands implements Members {
   #untilOut(node: number, signal: AbortSignal | undefined): Promise<unknown> {
     const { view } = this.#options;
     let isLeaving = false;
-    return untilSeen({
+    return waitUntil({
       watch: (listener) => view.watch(listener),
-      look: () => {
+      check: () => {
         const state = view.state.topology.nodes.get(node)?.state;
         if (state === 'draining') isLeaving = true;
         else if (isLeaving && state !== 'decommissioned') throw calledOff(node);
         return state === 'decommissioned' ? state : undefined;
       },
       signal,
-      aborted: () => aborted(`the removal of node ${node} goes on`, signal),
+      aborted: () => abortedByCaller(`the removal of node ${node} goes on`, signal),
     });
   }
 }

@@ -15,8 +15,8 @@ import type { MetadataOutcome } from '../metadata/metadata-result.js';
 import type { WaitOptions } from '../../host/group-set/hosted-groups.js';
 import type { ForwardedJoin, JoinAnswer, JoinRequest } from './join-request.js';
 import { checkNodeLimits, type CountedNode } from './node-limits.js';
-import { aborted } from '../../host/errors.js';
-import { untilSeen } from '../../host/async/waits.js';
+import { abortedByCaller } from '../../host/errors.js';
+import { waitUntil } from '../../host/async/waits.js';
 
 /** Options for a `JoinServer`. */
 export interface JoinServerOptions {
@@ -126,11 +126,11 @@ export class JoinServer {
     const { runtime, view } = this.#options;
     const expired = (): Error => notPlaced(node, groupsMissing(view.state, node));
     await withDeadline(runtime, { ms: JOIN_APPLIED_TIMEOUT_MS, signal, expired }, (ended) =>
-      untilSeen({
+      waitUntil({
         watch: (listener) => view.watch(listener),
-        look: () => (groupsMissing(view.state, node).length === 0 ? 'placed' : undefined),
+        check: () => (groupsMissing(view.state, node).length === 0 ? 'placed' : undefined),
         signal: ended,
-        aborted: () => aborted(`letting in node ${node}`, ended),
+        aborted: () => abortedByCaller(`letting in node ${node}`, ended),
       }),
     );
   }

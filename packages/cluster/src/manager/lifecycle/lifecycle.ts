@@ -1,7 +1,7 @@
 import { FlotillaError } from '@flotilla/errors';
 import type { LifecyclePhase, LifecycleState } from './lifecycle-state.js';
-import { aborted, nodeStops } from '../../host/errors.js';
-import { untilSeen } from '../../host/async/waits.js';
+import { abortedByCaller, nodeStops } from '../../host/errors.js';
+import { waitUntil } from '../../host/async/waits.js';
 
 /** Called synchronously for each transition, in order. Must not throw. */
 export type LifecycleListener = (state: LifecycleState, previous: LifecycleState) => void;
@@ -50,16 +50,16 @@ export class Lifecycle {
    * Rejects with the failure's own error when the node fails, with Shutdown when it stops, with Aborted on `signal`.
    */
   async whenReady(signal?: AbortSignal): Promise<void> {
-    await untilSeen({
+    await waitUntil({
       watch: (listener) => this.watch(listener),
-      look: () => {
+      check: () => {
         const { phase } = this.#state;
         if (phase === 'failed') throw this.#failure ?? notExplained();
         if (phase === 'stopping') throw nodeStops();
         return phase === 'ready' ? phase : undefined;
       },
       signal,
-      aborted: () => aborted('waiting for the node to be ready', signal),
+      aborted: () => abortedByCaller('waiting for the node to be ready', signal),
     });
   }
 

@@ -90,3 +90,30 @@ test('the Multi-Raft host imports nothing of the cluster manager', () => {
   const outside = /^packages\/cluster\/src\/(?!host\/)/;
   expect(importsOf('packages/cluster/src/host/').filter(({ target }) => outside.test(target))).toEqual([]);
 });
+
+/** The folders and files at the top of the host. Each imports only earlier ones. */
+const HOST_ORDER = [
+  'state-machine',
+  'errors',
+  'async',
+  'options',
+  'catalog',
+  'peers',
+  'group',
+  'log',
+  'group-set',
+  'snapshot',
+  'raft-loop',
+  'split',
+  'session',
+  'standalone',
+  'raft-node',
+  'multi-raft',
+];
+
+test("the host's folders import only earlier ones", () => {
+  const host = 'packages/cluster/src/host/';
+  const rank = (path) => HOST_ORDER.indexOf(path.slice(host.length).split(/[/.]/)[0]);
+  const inner = importsOf(host).filter(({ target }) => target.startsWith(host));
+  expect(inner.filter(({ file, target }) => rank(target) === -1 || rank(target) > rank(file))).toEqual([]);
+});

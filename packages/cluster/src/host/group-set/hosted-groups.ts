@@ -35,7 +35,7 @@ export interface AddressBook {
 
 /** Options for `HostedGroups`. */
 export interface HostedGroupsOptions {
-  /** A positive safe integer, the same for the life of its logs. */
+  /** A positive safe integer, which must not change while the logs exist. */
   readonly nodeId: number;
   readonly runtime: Runtime;
   /** A fresh, empty state machine for a group; called once each time the group is opened. */
@@ -232,7 +232,7 @@ export class HostedGroups {
   }
 
   /**
-   * The highest index that `peer` is known to hold durably; undefined where this node does not lead the group or has no
+   * The highest index that `peer` is known to hold durably; undefined if this node does not lead the group or has no
    * such peer.
    */
   matchIndex(group: number, peer: number): number | undefined {
@@ -242,7 +242,7 @@ export class HostedGroups {
     return match < 0 ? undefined : match;
   }
 
-  /** Progress of all peers of a led group by id; undefined where this node does not lead it. */
+  /** Progress of all peers of a led group by id; undefined if this node does not lead it. */
   progress(group: number): ReadonlyMap<number, PeerProgress> | undefined {
     const held = this.set.get(group);
     return held?.isLeader === true ? progressOf(held) : undefined;
@@ -341,7 +341,7 @@ export class HostedGroups {
   }
 
   /**
-   * Starts an election now, as if the timer had fired. Does nothing where this node leads or may not campaign.
+   * Starts an election now, as if the timer had fired. Does nothing if this node leads or may not campaign.
    * @throws GroupNotFound
    */
   campaign(group: number): void {

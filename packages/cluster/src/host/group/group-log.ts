@@ -39,9 +39,10 @@ export interface LogBytes {
 
 /**
  * The log of one group as its core reads it: all retained entries in memory, and the mark of the newest snapshot. It
- * includes entries whose write is still in flight; the core tracks what is durable. Invariants: entries are contiguous
- * from `firstIndex`, and `firstIndex` is at most one past the newest snapshot, so that the snapshot and the entries can
- * always catch a peer up.
+ * includes entries whose write is still in flight; the core tracks what is durable.
+ *
+ * Invariants: entries are contiguous from `firstIndex`, and `firstIndex` is at most one past the newest snapshot. So
+ * the snapshot and the entries can always catch a peer up.
  */
 export class GroupLog implements Storage {
   /** Index and term of the entry before the first one; (0, 0) for a log that begins at 1. */

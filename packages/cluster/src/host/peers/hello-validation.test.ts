@@ -81,14 +81,14 @@ describe('the hello of a member', () => {
   });
 
   test.each<[string, Partial<Hello>, string]>([
-    ['a member with the incarnation on record', {}, 'accepted'],
+    ['a member with its recorded incarnation', {}, 'accepted'],
     ['another cluster', { clusterId: 'c2'.repeat(16) }, 'WrongCluster'],
-    ['a node that belongs to none yet', { clusterId: undefined }, 'NotReady'],
+    ['a node without a cluster', { clusterId: undefined }, 'NotReady'],
     ['a node that is not known here yet', { nodeId: 9 }, 'NotReady'],
-    ['another disk under a known id', { incarnation: '7'.repeat(16) }, 'UnknownIncarnation'],
-    ['no disk at all under a known id', { incarnation: undefined }, 'UnknownIncarnation'],
-    ['a node that was taken out', { nodeId: 3, incarnation: '3'.repeat(16) }, 'UnknownIncarnation'],
-    ['another node with the own id', { nodeId: 1 }, 'NodeIdCollision'],
+    ['a known id with another incarnation', { incarnation: '7'.repeat(16) }, 'UnknownIncarnation'],
+    ['a known id without an incarnation', { incarnation: undefined }, 'UnknownIncarnation'],
+    ['a removed node', { nodeId: 3, incarnation: '3'.repeat(16) }, 'UnknownIncarnation'],
+    ["another node with this node's id", { nodeId: 1 }, 'NodeIdCollision'],
     ['this node itself', { nodeId: 1, incarnation: '1'.repeat(16) }, 'UnexpectedResponse'],
   ])('%s', (_, changes, expected) => {
     expect(verdict(changes)).toBe(expected);
@@ -127,10 +127,15 @@ describe('the certificate of a peer', () => {
   };
 
   test.each<[string, readonly string[], Partial<Hello>, RegExp]>([
-    ['a node, by a certificate that names no id', ['node.flotilla'], {}, /^accepted$/],
-    ['a node, by a certificate that names it', ['node.flotilla', 'node-2.node.flotilla'], {}, /^accepted$/],
-    ['a node, by a certificate of other rules', ['db-1.example'], {}, /^accepted$/],
-    ['another node than the certificate names', ['node-3.node.flotilla'], {}, /^Unauthorized: .* node 2, .* node 3\b/],
+    ['a node whose certificate names no id', ['node.flotilla'], {}, /^accepted$/],
+    ['a node whose certificate names it', ['node.flotilla', 'node-2.node.flotilla'], {}, /^accepted$/],
+    ['a node whose certificate has no Flotilla names', ['db-1.example'], {}, /^accepted$/],
+    [
+      'a node whose certificate names another node',
+      ['node-3.node.flotilla'],
+      {},
+      /^Unauthorized: .* node 2, .* node 3\b/,
+    ],
     ['a node with a certificate of a client', ['ann', 'client.flotilla'], {}, /^Unauthorized: .*not a node's.*client/],
     ['a joiner with a certificate of a client', ['client.flotilla'], { clusterId: undefined, nodeId: 0 }, /^Unauth/],
     ['a joiner with the certificate of a node', ['node-3.node.flotilla'], { nodeId: 0 }, /^accepted$/],
@@ -180,8 +185,8 @@ describe('a cluster that was recovered without some of its members', () => {
   const present = nextIncarnation(former, (length) => new Uint8Array(length));
 
   test.each([
-    ['refuses them', { clusterId: former }, { clusterId: present }, 'the node at ws://127.0.0.1:7002'],
-    ['is told apart by them', { clusterId: present }, { clusterId: former }, 'this node'],
+    ['refuses its former members', { clusterId: former }, { clusterId: present }, 'the node at ws://127.0.0.1:7002'],
+    ['is recognised by its former members', { clusterId: present }, { clusterId: former }, 'this node'],
   ])('%s, and the error says what to do', (_, theirs, ours, who) => {
     expect(() => validateMember({ ...hello, ...theirs }, remote, { ...local, ...ours }, directory)).toThrow(
       `${who} belongs to cluster ${former}, which was recovered without it and is now ${present}`,

@@ -14,7 +14,10 @@ export interface LocalIdentity {
    * at the same time.
    */
   readonly foundingId?: string | undefined;
-  /** Why clients are refused: a restored node may never serve, and its node id may be that of a rival. */
+  /**
+   * Why clients are refused: a restored node may never serve, and its node id may be in use in another restored
+   * cluster.
+   */
   readonly unavailable?: string | undefined;
   /** 0 until the node has one. */
   readonly nodeId: number;

@@ -11,14 +11,14 @@ const TIMING: LivenessTiming = {
   breakAfterMs: 5_000,
 };
 
-/** The liveness of node 1, which watches node 2; what node 2 does is said by the test. */
+/** The liveness tracking of node 1. The test plays node 2. */
 class Watched {
   readonly virtual = new VirtualWorld({ seed: 1 });
   readonly runtime = this.virtual.createRuntime();
   readonly told: string[] = [];
   readonly broken: string[] = [];
   sent = 0;
-  /** Whether node 2 beats, and whether it hears. */
+  /** Whether node 2 sends heartbeats, and whether it receives them. */
   beats = true;
   hears = true;
   epoch = 7;
@@ -72,7 +72,7 @@ class Watched {
     );
   }
 
-  /** What was told since the last time. */
+  /** The events since the last call. */
   take(): string[] {
     return this.told.splice(0);
   }
@@ -203,7 +203,7 @@ describe('liveness of hosts', () => {
       world.epoch = 8;
       world.liveness.connected(2, 8);
       expect(world.take()).toEqual(['1010 dead 2', '1010 alive 2']);
-      // What the former life had said arrives late, and says nothing.
+      // A late heartbeat of the previous process is ignored.
       world.receive(7);
       await world.virtual.advance(1_000);
       expect([world.take(), world.liveness.isAlive(2)]).toEqual([[], true]);

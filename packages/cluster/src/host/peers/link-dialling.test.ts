@@ -77,7 +77,7 @@ describe('dialling', () => {
 });
 
 describe('a node with several addresses', () => {
-  /** Two has a second address, and what is dialled at its first is not answered. */
+  /** Node 2 has a second address, and does not answer at its first. */
   async function start(): Promise<{ world: LinkWorld; one: LinkNode; two: LinkNode }> {
     const world = new LinkWorld(1, 2);
     world.know(2, { addresses: ['mem://nowhere:1', 'other://n2:9', addressOf(2)] });

@@ -28,11 +28,16 @@ describe('links between nodes with certificates', () => {
   const pin = (key: number): string => key.toString(16).padStart(2, '0').repeat(32);
 
   test.each<[string, TlsIdentity, TlsIdentity, boolean]>([
-    ['their own', certificate(1, 'node-1.node.flotilla'), certificate(2, 'node-2.node.flotilla'), true],
-    ['any of the authority', certificate(1, 'node.flotilla'), certificate(2, 'node.flotilla'), true],
-    ["another node's, where it dials", certificate(1, 'node-3.node.flotilla'), certificate(2, 'node.flotilla'), false],
+    ['each names its node', certificate(1, 'node-1.node.flotilla'), certificate(2, 'node-2.node.flotilla'), true],
+    ['neither names a node id', certificate(1, 'node.flotilla'), certificate(2, 'node.flotilla'), true],
     [
-      "another node's, where it listens",
+      "the dialling node has another node's",
+      certificate(1, 'node-3.node.flotilla'),
+      certificate(2, 'node.flotilla'),
+      false,
+    ],
+    [
+      "the listening node has another node's",
       certificate(1, 'node.flotilla'),
       certificate(2, 'node-1.node.flotilla'),
       false,

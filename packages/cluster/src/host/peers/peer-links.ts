@@ -148,7 +148,7 @@ export class PeerLinks {
     return this.#links.get(node)?.connection?.sendFrame(frame) ?? false;
   }
 
-  /** Sends a request. Rejects with Unreachable (definite) where there is no link, and as `Connection.request` does. */
+  /** Sends a request. Rejects with Unreachable (definite) if there is no link, and as `Connection.request` does. */
   request(node: number, body: Uint8Array, signal: AbortSignal): Promise<Uint8Array> {
     const connection = this.#links.get(node)?.connection;
     return connection === undefined ? Promise.reject(notConnected(node)) : connection.request(body, { signal });

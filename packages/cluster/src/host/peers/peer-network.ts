@@ -10,8 +10,8 @@ export interface PeerNetwork {
   /** Called once, before anything is delivered. */
   attach(events: PeerEvents): void;
   /**
-   * Queues one frame. False, and the frame is dropped, when there is no connection or its queue is full; the loop then
-   * reports the peer unreachable to its groups. The bytes are not changed later.
+   * Queues one frame. Drops it and returns false if there is no connection or its queue is full; the loop then reports
+   * the peer unreachable to its groups. The bytes are not changed later.
    */
   send(node: number, frame: Uint8Array): boolean;
   /** Opens a byte stream for a snapshot. Rejects with Unreachable, ConnectionClosed or Aborted. */
@@ -46,7 +46,7 @@ export const NO_EPOCH: EpochMark = { current: () => 0, observe: () => undefined 
 export type PeerEvent =
   | { readonly name: 'peer.connected'; readonly peer: number; readonly address: string }
   | { readonly name: 'peer.broken'; readonly peer: number; readonly reason: string }
-  /** A hello was refused, by either side. `peer` is 0 where the node behind the address is not known. */
+  /** A hello was refused, by either side. `peer` is 0 if the node at the address is not known. */
   | { readonly name: 'peer.refused'; readonly peer: number; readonly address: string; readonly error: string }
   /** A request to another node failed. `group` is the group that it was about. */
   | { readonly name: 'rpc.failed'; readonly group: number; readonly peer: number; readonly error: string };

@@ -36,7 +36,7 @@ const from = (node: number): RequestSender => ({
   },
 });
 
-/** Two sides in one process: what the first asks, the second answers. */
+/** A caller and a server in one process. */
 function pair() {
   const world = new VirtualWorld();
   const runtime = world.createRuntime();

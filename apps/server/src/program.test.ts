@@ -1,6 +1,6 @@
 import { Command } from 'commander';
 import { expect, test } from 'vitest';
-import { commandsFor } from './cli/commands.js';
+import { commandsFor } from './program.js';
 
 const namesFor = async (word: string | undefined): Promise<string[]> =>
   (await commandsFor(word, new Command())).map((command) => command.name());

@@ -1,11 +1,9 @@
 import { PATH_HOST, type PathHost, VERSION } from '@flotilla/node/internal';
 import { Command, CommanderError } from 'commander';
-import { commandsFor, sendsChanges } from './cli/commands.js';
 import { readValuesAlike } from './cli/flag-values.js';
 import { separateCommand } from './cli/trailing-command.js';
 import { ExitCode } from './errors/exit-code.js';
 import { reportError } from './errors/report-error.js';
-import { endWithTheReader } from './output/closed-pipes.js';
 
 /** Runs the flotilla command with its arguments; resolves with the exit code. */
 export async function runProgram(args: readonly string[]): Promise<number> {
@@ -69,4 +67,77 @@ function withDashHint(command: Command, error: CommanderError): CommanderError {
 /** Its words behind "flotilla". */
 function pathOf(command: Command): string {
   return command.parent === null ? '' : `${pathOf(command.parent)} ${command.name()}`.trim();
+}
+
+type Loader = (program: Command) => Promise<Command>;
+
+/** All commands by name, in the order of the help. */
+const LOADERS: ReadonlyMap<string, Loader> = new Map<string, Loader>([
+  ['serve', async () => (await import('./commands/serve.js')).serveCommand()],
+  ['dev', async () => (await import('./commands/dev.js')).devCommand()],
+  ['kv', async () => (await import('./commands/kv.js')).kvCommand()],
+  ['lock', async () => (await import('./commands/lock.js')).lockCommand()],
+  ['locks', async () => (await import('./commands/locks.js')).locksCommand()],
+  ['elect', async () => (await import('./commands/elect.js')).electCommand()],
+  ['lease', async () => (await import('./commands/lease.js')).leaseCommand()],
+  ['status', async () => (await import('./commands/status.js')).statusCommand()],
+  ['top', async () => (await import('./commands/top.js')).topCommand()],
+  ['health', async () => (await import('./commands/health.js')).healthCommand()],
+  ['groups', async () => (await import('./commands/groups.js')).groupsCommand()],
+  ['vshards', async () => (await import('./commands/vshards.js')).vshardsCommand()],
+  ['locate', async () => (await import('./commands/locate.js')).locateCommand()],
+  ['members', async () => (await import('./commands/members.js')).membersCommand()],
+  ['transfer', async () => (await import('./commands/manual-moves.js')).transferCommand()],
+  ['rebalance', async () => (await import('./commands/rebalance.js')).rebalanceCommand()],
+  ['split', async () => (await import('./commands/manual-moves.js')).splitCommand()],
+  ['migrate', async () => (await import('./commands/manual-moves.js')).migrateCommand()],
+  ['replication-factor', async () => (await import('./commands/replication-factor.js')).replicationFactorCommand()],
+  ['bench', async () => (await import('./commands/bench.js')).benchCommand()],
+  ['cert', async () => (await import('./commands/cert.js')).certCommand()],
+  ['backup', async () => (await import('./commands/backup.js')).backupCommand()],
+  ['restore', async () => (await import('./commands/restore.js')).restoreCommand()],
+  ['repair', async () => (await import('./commands/repair.js')).repairCommand()],
+  ['recover', async () => (await import('./commands/recover.js')).recoverCommand()],
+  ['completion', async (program) => (await import('./commands/completion.js')).completionCommand(program)],
+]);
+
+/**
+ * Loads the command that the first word of a command line names, as loading takes most of the time of a short command.
+ * Help, suggestions and completion need all commands.
+ */
+export async function commandsFor(word: string | undefined, program: Command): Promise<readonly Command[]> {
+  const named = word === undefined || word === 'completion' ? undefined : LOADERS.get(word);
+  const loaders = named === undefined ? [...LOADERS.values()] : [named];
+  return await Promise.all(loaders.map(async (load) => await load(program)));
+}
+
+/** Commands that only read from a cluster, or that work on local files. */
+const SENDS_NO_CHANGE =
+  /^(?:serve|status|top|health|groups|vshards|locate|locks|cert|backup|restore|completion|kv (?:get|scan|watch)|(?:members|lease) list)(?: |$)/;
+
+/** Whether a command line may send a change to a cluster, so that the outcome of an error may be unknown. */
+export function sendsChanges(args: readonly string[]): boolean {
+  return !SENDS_NO_CHANGE.test(args.slice(0, 2).join(' '));
+}
+
+/** These commands serve clients, so they keep running when their output is closed. */
+const OUTLIVES_ITS_READER: ReadonlySet<string> = new Set(['dev', 'serve']);
+
+/**
+ * Ends a command without a word when the reader of its output has gone, as in `flotilla kv scan | head`. Any other
+ * failure, such as a full disk, is an error.
+ *
+ * @param command name of the command that runs
+ */
+function endWithTheReader(command: string | undefined): void {
+  const goesOn = command !== undefined && OUTLIVES_ITS_READER.has(command);
+  process.stdout.on('error', (error: NodeJS.ErrnoException) => {
+    if (goesOn) return;
+    // The exit code is that of what was done so far.
+    if (error.code === 'EPIPE') process.exit();
+    process.stderr.write(`flotilla: standard output: ${error.message}\n`);
+    process.exit(ExitCode.failure);
+  });
+  // Remarks and errors that nobody reads change nothing.
+  process.stderr.on('error', () => undefined);
 }

@@ -1,5 +1,5 @@
 import { CLIENT_OPTION_NAMES, type ClientOptions, FlotillaClient } from '@flotilla/client';
-import { FlotillaError } from '@flotilla/errors';
+import { invalidConfig } from '@flotilla/errors/internal';
 import type { Transport } from '@flotilla/transport';
 
 /** Options that `connect` passes on to the client. */
@@ -19,8 +19,7 @@ export async function connectBy(
   const known = [...others, ...CLIENT_OPTION_NAMES];
   const unknown = Object.keys(options).find((name) => !known.includes(name));
   if (unknown !== undefined) {
-    const reason = `unknown option; there are ${known.join(', ')}`;
-    throw new FlotillaError('InvalidConfig', { message: `${unknown}: ${reason}`, details: { key: unknown, reason } });
+    throw invalidConfig(unknown, `unknown option; there are ${known.join(', ')}`);
   }
   return FlotillaClient.connect({
     ...options,

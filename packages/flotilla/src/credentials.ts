@@ -1,5 +1,6 @@
 import { join } from 'node:path';
-import { check, FlotillaError, record, TEXT } from '@flotilla/errors';
+import { check, record, TEXT } from '@flotilla/errors';
+import { invalidConfig } from '@flotilla/errors/internal';
 import { parsePath, readPemFile } from '@flotilla/node/internal';
 
 /** Certificates in PEM: contents of files, not their names. */
@@ -27,8 +28,7 @@ export async function readCredentials(given: string | Credentials): Promise<Cred
   const read = async (name: string): Promise<string> => {
     const path = join(folder, name);
     return await readPemFile(path).catch((cause: unknown) => {
-      const reason = `cannot read ${path}: ${(cause as Error).message}`;
-      throw new FlotillaError('InvalidConfig', { message: `tls: ${reason}`, details: { key: 'tls', reason }, cause });
+      throw invalidConfig('tls', `cannot read ${path}: ${(cause as Error).message}`, { cause });
     });
   };
   return { ca: await read('ca.pem'), cert: await read('cert.pem'), key: await read('key.pem') };

@@ -5,7 +5,7 @@ export { certificateHosts } from './certificates/certificate-hosts.js';
 export { type CertificateStatus } from './certificates/identity-keeper.js';
 export { CleanupStack } from './cleanup-stack.js';
 export { type Deno, denoHere, type DenoPermission, isNotCapable } from './deno/deno.js';
-export { isMissingPermission, notPermitted } from './deno/not-permitted.js';
+export { isMissingPermission, notPermitted } from './deno/deno.js';
 export { requireServePermissions } from './deno/serve-permissions.js';
 export { parsePath, PATH_HOST, type PathHost } from './files/parse-path.js';
 export { readPemFile, readTextFile } from './files/read-text.js';

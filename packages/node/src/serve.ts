@@ -5,10 +5,8 @@ import { systemRuntime } from '@flotilla/runtime/system';
 import { CleanupStack } from './cleanup-stack.js';
 import { parsePath } from './files/parse-path.js';
 import { createLogger, LOG_LEVELS, type LogLevel } from './log/logger.js';
-import { memoryStatus } from './server/data-memory.js';
 import { openNode } from './server/open-node.js';
 import { type ServeConfig, validateConfig } from './server/server-config.js';
-import { VERSION } from './version.js';
 
 /** Options for `serve`: those of the node, and what its process needs. */
 export interface ServeOptions extends Omit<ClusterNodeConfig, 'listen' | 'seeds'> {
@@ -64,24 +62,14 @@ export async function serve(options: ServeOptions): Promise<EmbeddedServer> {
   checkOptions(options, RULES);
   const config = embeddedConfig(options);
   validateConfig(config);
-  const started = systemRuntime.now();
+  const startedAt = systemRuntime.now();
   const logger = createLogger({
     level: config.logLevel,
     format: config.logFormat,
     write: options.log ?? (() => undefined),
     wallClock: () => systemRuntime.wallClock(),
   });
-  const open = await openNode(config, logger, ({ keeper, groups, folder }) => ({
-    pid: process.pid,
-    version: VERSION,
-    http: '',
-    dataFolder: config.dataFolder,
-    dataFolderProblem: folder.problem ?? null,
-    uptimeMs: Math.round(systemRuntime.now() - started),
-    busyMs: systemRuntime.busyMs?.() || null,
-    certificate: keeper?.status() ?? null,
-    memory: memoryStatus(groups),
-  }));
+  const open = await openNode(config, { logger, startedAt, http: '' });
   const { node } = open;
   const stack = new CleanupStack();
   stack.use(open);

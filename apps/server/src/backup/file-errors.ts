@@ -1,5 +1,6 @@
 import { dirname } from 'node:path';
 import { FlotillaError } from '@flotilla/errors';
+import { invalidArgument } from '@flotilla/errors/internal';
 import { storageError } from '@flotilla/storage-node';
 
 /** Why a file cannot be opened, by the codes that point to its name and not to the disk. */
@@ -16,8 +17,7 @@ const NAME_PROBLEMS: Readonly<Record<string, string>> = {
 
 /** The refusal of a file that the user named. */
 export function unusable(use: 'read' | 'write', name: string, why: string): FlotillaError<'InvalidArgument'> {
-  const reason = `cannot ${use} ${name}: ${why}`;
-  return new FlotillaError('InvalidArgument', { message: reason, details: { argument: 'file', reason } });
+  return invalidArgument('file', `cannot ${use} ${name}: ${why}`);
 }
 
 /** The error for a path that could not be opened: InvalidArgument if its name is the cause, else a storage error. */

@@ -1,6 +1,7 @@
 import { ByteWriter } from '@flotilla/bytes';
-import type { ClusterLayout, FlotillaClient, GroupPage, GroupReplica, NodeAnswer } from '@flotilla/client';
+import type { ClusterLayout, FlotillaClient, GroupPage, GroupReplica, NodeAnswer, NodeReport } from '@flotilla/client';
 import { FlotillaError } from '@flotilla/errors';
+import { timedOut, unreachable } from '@flotilla/errors/internal';
 import { readStoredPairs, writeStoredPair } from '@flotilla/kv/protocol';
 import { METADATA_GROUP, vshardOfKey } from '@flotilla/routing';
 import { delay, type Runtime } from '@flotilla/runtime';
@@ -98,13 +99,7 @@ export async function* pagesOf(
 }
 
 /** A server that restarts without a majority may never become ready, so its groups decide. */
-function isLoading({
-  lifecycle,
-  groups,
-}: {
-  readonly lifecycle: string;
-  readonly groups: readonly unknown[];
-}): boolean {
+function isLoading({ lifecycle, groups }: NodeReport): boolean {
   return lifecycle === 'starting' || (lifecycle === 'restarting' && groups.length === 0);
 }
 
@@ -128,20 +123,16 @@ function vshardOfStoredKey(key: Uint8Array): number | undefined {
 }
 
 function stillLoading(endpoint: string, ms: number): FlotillaError<'Timeout'> {
-  return new FlotillaError('Timeout', {
+  return timedOut('backup', ms, {
     message: `${endpoint} is still loading its groups. Try again, or stop that server to do without it`,
-    details: { operation: 'backup', ms },
     outcome: 'definite',
   });
 }
 
 function groupsLost(groups: readonly number[], answers: readonly NodeAnswer[]): FlotillaError<'Unreachable'> {
   const silent = answers.filter(({ reachable }) => !reachable).map(({ endpoint }) => endpoint);
-  return new FlotillaError('Unreachable', {
-    message:
-      `no reachable server has the keys of group${groups.length === 1 ? '' : 's'} ${groups.join(', ')}, so there is ` +
-      `no backup. No answer came from ${silent.join(', ') || 'unknown servers'}. Start one that has them, or see flotilla recover`,
-    details: { address: silent.join(' ') },
-    outcome: 'definite',
-  });
+  const message =
+    `no reachable server has the keys of group${groups.length === 1 ? '' : 's'} ${groups.join(', ')}, so there is ` +
+    `no backup. No answer came from ${silent.join(', ') || 'unknown servers'}. Start one that has them, or see flotilla recover`;
+  return unreachable(silent.join(' '), message, { outcome: 'definite' });
 }

@@ -11,8 +11,8 @@ import { uniformVshardMap } from '@flotilla/routing';
 import { systemRuntime } from '@flotilla/runtime/system';
 import { isLaterIncarnation } from '@flotilla/wire';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
+import { openStoppedStorage } from '../commands/recover.js';
 import { AsideFile } from '../files/aside-file.js';
-import { openStoppedStorage } from '../recovery/stopped-storage.js';
 import { openBackupOutput } from './backup-output.js';
 import { restoreBackup, type RestoreBackupOptions, type Restored } from './restore-backup.js';
 

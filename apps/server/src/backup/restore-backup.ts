@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { restoreCluster, type RestoreClusterOptions, SessionStateMachine } from '@flotilla/cluster';
-import { FlotillaError } from '@flotilla/errors';
+import { aborted } from '@flotilla/errors/internal';
 import { revisionFloor } from '@flotilla/kv';
 import { type BackupPart, RestoredState } from '@flotilla/kv/backup';
 import type { StoredPair } from '@flotilla/kv/protocol';
@@ -97,10 +97,7 @@ async function* abortable(
   signal: AbortSignal | undefined,
 ): AsyncGenerator<BackupPart, void, undefined> {
   for await (const part of parts) {
-    if (signal?.aborted === true) {
-      const message = 'interrupted; nothing was restored';
-      throw new FlotillaError('Aborted', { message, details: {}, outcome: 'definite' });
-    }
+    if (signal?.aborted === true) throw aborted('interrupted; nothing was restored', { outcome: 'definite' });
     yield part;
   }
 }

@@ -1,6 +1,6 @@
 import { mkdir, mkdtemp, readdir, rm, rmdir } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { FlotillaError } from '@flotilla/errors';
+import { invalidArgument } from '@flotilla/errors/internal';
 import { systemRuntime } from '@flotilla/runtime/system';
 import type { NodeStorage } from '@flotilla/storage';
 import { openNodeStorage } from '@flotilla/storage-node';
@@ -44,8 +44,7 @@ export class RestoreFolders implements AsyncDisposable {
     }
     const foreign = before.find((name) => !HARMLESS.has(name));
     if (foreign !== undefined) {
-      const reason = `${folder} is not empty: it holds ${foreign}. Restore into an empty folder`;
-      throw new FlotillaError('InvalidArgument', { message: reason, details: { argument: 'dataFolder', reason } });
+      throw invalidArgument('dataFolder', `${folder} is not empty: it holds ${foreign}. Restore into an empty folder`);
     }
     const storage = await openNodeStorage({ folder, runtime: systemRuntime });
     this.#opened.push({ folder, before, storage });

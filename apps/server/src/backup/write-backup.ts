@@ -1,5 +1,6 @@
 import type { ClusterLayout, GroupPage, NodeAnswer } from '@flotilla/client';
-import { FlotillaError, isFlotillaError } from '@flotilla/errors';
+import { isFlotillaError } from '@flotilla/errors';
+import { notReady } from '@flotilla/errors/internal';
 import { type BackupHead, type BackupMark, BackupWriter } from '@flotilla/kv/backup';
 import { readStoredPairs } from '@flotilla/kv/protocol';
 import { VERSION } from '@flotilla/node/internal';
@@ -122,6 +123,5 @@ function replicationFactorOf(answers: readonly NodeAnswer[]): number {
   for (const answer of answers) {
     if (answer.reachable && answer.report.clusterId !== null) return answer.report.replicationFactor;
   }
-  const reason = 'no server says how many replicas its groups have';
-  throw new FlotillaError('NotReady', { message: reason, details: { reason } });
+  throw notReady('no server says how many replicas its groups have');
 }

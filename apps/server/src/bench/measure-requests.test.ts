@@ -2,7 +2,7 @@ import { FlotillaError } from '@flotilla/errors';
 import { delay } from '@flotilla/runtime';
 import { VirtualWorld } from '@flotilla/runtime/virtual';
 import { expect, test } from 'vitest';
-import { benchText } from './bench-text.js';
+import { benchText } from '../commands/bench.js';
 import { measureRequests } from './measure-requests.js';
 
 /** One client, whose requests take these times. A time of 0 is a failure. */

@@ -1,6 +1,7 @@
 import { link, open, rename, rm } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
-import { FlotillaError } from '@flotilla/errors';
+import type { FlotillaError } from '@flotilla/errors';
+import { invalidArgument } from '@flotilla/errors/internal';
 import { readPemFile } from '@flotilla/node/internal';
 import { makeFolders } from '@flotilla/storage-node';
 
@@ -77,11 +78,9 @@ export async function readText(path: string, hint: string): Promise<string> {
 }
 
 function exists(path: string): FlotillaError<'InvalidArgument'> {
-  const reason = `${path} exists; nothing was written. Give another --out, or --overwrite`;
-  return new FlotillaError('InvalidArgument', { message: reason, details: { argument: 'out', reason } });
+  return invalidArgument('out', `${path} exists; nothing was written. Give another --out, or --overwrite`);
 }
 
 function failed(what: string, cause: Error, hint = ''): FlotillaError<'InvalidArgument'> {
-  const reason = `${what}: ${cause.message}${hint}`;
-  return new FlotillaError('InvalidArgument', { message: reason, details: { argument: 'file', reason }, cause });
+  return invalidArgument('file', `${what}: ${cause.message}${hint}`, { cause });
 }

@@ -1,45 +1,11 @@
 import { type AdminOptions, FlotillaAdmin, FlotillaClient, type NodeAnswer } from '@flotilla/client';
-import { FlotillaError, isFlotillaError } from '@flotilla/errors';
-import { CleanupStack, readPemFile, requireCertificates, webSocketOf } from '@flotilla/node/internal';
+import { type FlotillaError, isFlotillaError } from '@flotilla/errors';
+import { invalidArgument } from '@flotilla/errors/internal';
+import { CleanupStack, printable, readPemFile, requireCertificates, webSocketOf } from '@flotilla/node/internal';
 import { systemRuntime } from '@flotilla/runtime/system';
-import { type Command, Option } from 'commander';
 import { nothingApplied } from '../errors/report-error.js';
+import type { ConnectionOptions } from './command-options.js';
 import { endpointsOf } from './endpoints.js';
-import { impatiently, noticeOf, PATIENCE_MS } from './patience.js';
-import { wholeNumber } from './whole-number.js';
-
-/** Options of every command that speaks to a cluster. */
-export interface ConnectionOptions {
-  readonly endpoints?: string;
-  readonly json?: boolean;
-  readonly timeoutMs: number;
-  readonly tlsCa?: string;
-  readonly tlsCert?: string;
-  readonly tlsKey?: string;
-  readonly allowPlain?: boolean;
-}
-
-/** Adds the options of {@link ConnectionOptions} to a command. */
-export function addConnectionOptions(command: Command): Command {
-  return command
-    .option('--endpoints <a,b,…>', 'addresses of some servers (or FLOTILLA_ENDPOINTS; default: the local cluster)')
-    .option('--json', 'print JSON')
-    .addOption(
-      new Option('--timeout-ms <ms>', 'how long a request may take')
-        .argParser(wholeNumber(1, 3_600_000))
-        .default(10_000),
-    )
-    .option('--tls-ca <file>', 'CA that signs the servers (PEM), for wss: and quic: addresses')
-    .option('--tls-cert <file>', 'certificate to show to servers (PEM)')
-    .option('--tls-key <file>', 'its private key (PEM)')
-    .option('--allow-plain', 'allow unencrypted ws: connections to other machines');
-}
-
-/** `--timeout-ms`, if given. Without it, a membership change waits while its data moves. */
-export function givenTimeout(command: Command): { readonly timeoutMs?: number } {
-  const { timeoutMs } = command.opts<ConnectionOptions>();
-  return command.getOptionValueSource('timeoutMs') === 'default' ? {} : { timeoutMs };
-}
 
 /** Connects, works, and closes again, whatever happens. Tells within two seconds what is missing. */
 export async function withClient<T>(
@@ -78,9 +44,9 @@ export async function statusesOf(options: ConnectionOptions): Promise<readonly N
   } catch (error) {
     if (!isFlotillaError(error, 'Unreachable')) throw error;
   }
-  const answers = await withAdmin(options, async (admin) => await admin.statuses());
+  const answers = await withAdmin(options, (admin) => admin.statuses());
   if (answers.some(({ reachable }) => reachable)) return answers;
-  return await withClient(options, async ({ admin }) => await admin.statuses());
+  return await withClient(options, ({ admin }) => admin.statuses());
 }
 
 /** As `withClient`, for questions to single servers: none of them has to answer. */
@@ -123,15 +89,44 @@ async function readTls({
 }: ConnectionOptions): Promise<{ ca: string; cert: string; key: string } | undefined> {
   if (tlsCa === undefined && tlsCert === undefined && tlsKey === undefined) return undefined;
   if (tlsCa === undefined || tlsCert === undefined || tlsKey === undefined) {
-    throw invalid('--tls-ca, --tls-cert and --tls-key must be given together');
+    throw invalidArgument('tls', '--tls-ca, --tls-cert and --tls-key must be given together');
   }
   const read = async (path: string): Promise<string> =>
     await readPemFile(path).catch((cause: unknown) => {
-      throw invalid(`${path} cannot be read: ${(cause as Error).message}`);
+      throw invalidArgument('tls', `${path} cannot be read: ${(cause as Error).message}`);
     });
   return { ca: await read(tlsCa), cert: await read(tlsCert), key: await read(tlsKey) };
 }
 
-function invalid(reason: string): FlotillaError<'InvalidArgument'> {
-  return new FlotillaError('InvalidArgument', { message: reason, details: { argument: 'tls', reason } });
+/** After this long a person wants to know what a command waits for, in ms. */
+export const PATIENCE_MS = 1_200;
+const LOOK_MS = 200;
+
+/**
+ * Waits for work. If it takes long, prints the reason once on standard error and keeps waiting.
+ *
+ * @param waitingFor Returns what blocks the work, or undefined if nothing does
+ */
+async function impatiently<T>(
+  work: Promise<T>,
+  waitingFor: () => FlotillaError | undefined,
+  tell: (notice: string) => void,
+): Promise<T> {
+  const startedAt = performance.now();
+  const timer = setInterval(() => {
+    const reason = waitingFor();
+    if (reason === undefined || performance.now() - startedAt < PATIENCE_MS) return;
+    clearInterval(timer);
+    tell(noticeOf(reason));
+  }, LOOK_MS);
+  try {
+    return await work;
+  } finally {
+    clearInterval(timer);
+  }
+}
+
+/** What a command waits for, in a line. */
+function noticeOf(reason: FlotillaError): string {
+  return `flotilla: still trying: ${printable(reason.message)}\n`;
 }

@@ -1,4 +1,4 @@
-import { FlotillaError } from '@flotilla/errors';
+import { invalidArgument } from '@flotilla/errors/internal';
 import { splitList } from '../config/setting.js';
 import { findLocalCluster } from '../dev/cluster-file.js';
 
@@ -17,19 +17,21 @@ export async function endpointsOf(
   if (text === undefined) {
     const local = await findLocalCluster(cwd);
     if (local !== undefined) return local.nodes.map((node) => node.listen);
-    throw invalid('no cluster found: start one with "flotilla dev" (or "npm start"), or name one with --endpoints');
+    throw invalidArgument(
+      'endpoints',
+      'no cluster found: start one with "flotilla dev" (or "npm start"), or name one with --endpoints',
+    );
   }
   const endpoints = splitList(text);
   if (endpoints.length === 0)
-    throw invalid('--endpoints is empty; it takes addresses such as ws://127.0.0.1:7101, with commas between them');
+    throw invalidArgument(
+      'endpoints',
+      '--endpoints is empty; it takes addresses such as ws://127.0.0.1:7101, with commas between them',
+    );
   for (const endpoint of endpoints) {
     if (!/^(wss?|quic|wt):\/\/.+/.test(endpoint) || !URL.canParse(endpoint)) {
-      throw invalid(`"${endpoint}" is not an address; addresses look like ws://127.0.0.1:7101`);
+      throw invalidArgument('endpoints', `"${endpoint}" is not an address; addresses look like ws://127.0.0.1:7101`);
     }
   }
   return endpoints;
-}
-
-function invalid(reason: string): FlotillaError<'InvalidArgument'> {
-  return new FlotillaError('InvalidArgument', { message: reason, details: { argument: 'endpoints', reason } });
 }

@@ -1,8 +1,7 @@
 import { join } from 'node:path';
 import { Command } from 'commander';
 import { expect, test } from 'vitest';
-import { readValuesAlike } from './flag-values.js';
-import { wholeNumber } from './whole-number.js';
+import { readValuesAlike, wholeNumber } from './flag-values.js';
 
 function read(line: string): { values: Record<string, unknown>; warnings: string[] } {
   const command = new Command()

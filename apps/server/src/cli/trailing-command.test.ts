@@ -1,6 +1,6 @@
 import { Command } from 'commander';
 import { expect, test } from 'vitest';
-import { commandsFor } from './commands.js';
+import { commandsFor } from '../program.js';
 import { separateCommand } from './trailing-command.js';
 
 async function separated(line: string): Promise<string> {

@@ -6,9 +6,10 @@ import { BackupInput } from '../backup/backup-input.js';
 import { type BackupOutput, openBackupOutput } from '../backup/backup-output.js';
 import { type BackupContent, inspectBackup } from '../backup/backup-summary.js';
 import { writeBackup, type WrittenBackup } from '../backup/write-backup.js';
-import { addConnectionOptions, type ConnectionOptions, interruption, withClient } from '../cli/connection.js';
+import { clusterCommand, type ConnectionOptions } from '../cli/command-options.js';
+import { interruption, withClient } from '../cli/connection.js';
 import { byteSize } from '../output/numbers.js';
-import { errorLine, json, line } from '../output/print.js';
+import { errorLine, json, line, warn } from '../output/print.js';
 import { progressBar } from '../output/progress.js';
 import { table } from '../output/table.js';
 
@@ -20,10 +21,8 @@ interface BackupOptions extends ConnectionOptions {
 
 /** `flotilla backup FILE`: all data of a running cluster in one file. */
 export function backupCommand(): Command {
-  return addConnectionOptions(
-    new Command('backup').argument('<file>', 'the file or pipe to write; - for standard output'),
-  )
-    .description('write all data of a running cluster into one file')
+  return clusterCommand('backup', 'write all data of a running cluster into one file')
+    .argument('<file>', 'the file or pipe to write; - for standard output')
     .option('--overwrite', 'replace the file if it exists')
     .option('--gzip', 'compress it (default for a name that ends in .gz)')
     .addOption(
@@ -52,7 +51,7 @@ async function backup(path: string, options: BackupOptions): Promise<void> {
   if (options.json !== true) {
     print(`${path}: ${keys} keys of ${groups.length} groups, ${byteSize(bytes)}`);
     if (unreachable.length === 0) return;
-    errorLine(`flotilla: warning: could not ask ${unreachable.join(', ')}. Writes that only they have are missing`);
+    warn(`could not ask ${unreachable.join(', ')}. Writes that only they have are missing`);
   } else if (opened.kind === 'stdout') process.stderr.write(`${printableJson(result)}\n`);
   else json(result);
 }

@@ -2,11 +2,11 @@ import { randomUUID } from 'node:crypto';
 import type { FlotillaClient } from '@flotilla/client';
 import { VALUE_BYTES_MAX } from '@flotilla/kv/protocol';
 import { systemRuntime as runtime } from '@flotilla/runtime/system';
-import { Command, Option } from 'commander';
-import { benchText } from '../bench/bench-text.js';
+import { type Command, Option } from 'commander';
 import { type BenchResult, measureRequests, type RequestLoad } from '../bench/measure-requests.js';
-import { addConnectionOptions, type ConnectionOptions, interruption, withClient } from '../cli/connection.js';
-import { wholeNumber } from '../cli/whole-number.js';
+import { clusterCommand, type ConnectionOptions } from '../cli/command-options.js';
+import { interruption, withClient } from '../cli/connection.js';
+import { wholeNumber } from '../cli/flag-values.js';
 import { ExitCode } from '../errors/exit-code.js';
 import { json } from '../output/print.js';
 import { progressBar } from '../output/progress.js';
@@ -25,8 +25,10 @@ type Results = Record<string, BenchResult>;
 
 /** `flotilla bench`: the rate and latency of a running cluster. */
 export function benchCommand(): Command {
-  return addConnectionOptions(new Command('bench'))
-    .description('measure puts and linearizable gets; writes keys below flotilla-bench/ and deletes them again')
+  return clusterCommand(
+    'bench',
+    'measure puts and linearizable gets; writes keys below flotilla-bench/ and deletes them again',
+  )
     .addOption(new Option('--only <operation>', 'measure only this').choices(OPERATIONS))
     .option('--clients <n>', 'requests in flight', wholeNumber(1, 4_096), 16)
     .option('--seconds <n>', 'time for each operation', wholeNumber(1, 86_400), 5)
@@ -101,4 +103,22 @@ async function measure(
     clearInterval(timer);
     bar.end();
   }
+}
+
+const BAR_WIDTH = 40;
+
+/** The rate, the percentiles and a histogram, for people. */
+export function benchText(operation: string, { perSecond, latencyMs, histogram, errors }: BenchResult): string {
+  const percentiles = Object.entries(latencyMs).map(([name, ms]) => `${name} ${ms.toFixed(2)} ms`);
+  const highest = Math.max(...histogram.map(({ count }) => count));
+  const bars = histogram.map(({ upToMs, count }) => {
+    const bar = '█'.repeat(Math.ceil((BAR_WIDTH * count) / highest));
+    return `${`≤ ${Number(upToMs.toFixed(3))} ms`.padStart(12)} ${whole(count).padStart(10)} ${bar}`.trimEnd();
+  });
+  const failures = Object.entries(errors).map(([code, count]) => `${whole(count)} failed with ${code}`);
+  return [`${operation}: ${whole(perSecond)} per second; ${percentiles.join(', ')}`, ...bars, ...failures].join('\n');
+}
+
+function whole(number: number): string {
+  return Math.round(number).toLocaleString('en-US');
 }

@@ -1,8 +1,7 @@
 import { spawnSync } from 'node:child_process';
 import { Argument, Command, Option } from 'commander';
 import { describe, expect, test } from 'vitest';
-import { commandWords } from '../completion/command-words.js';
-import { completionScript, type Shell } from '../completion/completion-scripts.js';
+import { commandWords, completionScript, type Shell } from './completion.js';
 
 const get = new Command('get')
   .argument('<key>')

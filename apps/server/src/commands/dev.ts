@@ -4,7 +4,7 @@ import { groupsOf, type NodeAnswer } from '@flotilla/client';
 import { denoHere } from '@flotilla/node/internal';
 import { Command } from 'commander';
 import { endpointsOf } from '../cli/endpoints.js';
-import { wholeNumber } from '../cli/whole-number.js';
+import { wholeNumber } from '../cli/flag-values.js';
 import { defaultFolder } from '../dev/cluster-file.js';
 import { firstSteps } from '../dev/first-steps.js';
 import { fetchStatus, LocalServers } from '../dev/local-cluster.js';

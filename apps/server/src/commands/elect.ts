@@ -1,9 +1,9 @@
 import { isFlotillaError } from '@flotilla/errors';
-import { Command } from 'commander';
+import type { Command } from 'commander';
 import { interruption, withClient } from '../cli/connection.js';
 import { hold } from '../held-command/hold.js';
-import { addHoldOptions, type HoldOptions } from '../held-command/hold-options.js';
-import { json, line, readerKeepsUp } from '../output/print.js';
+import { holdCommand, type HoldOptions } from '../held-command/hold-options.js';
+import { printResult, readerKeepsUp } from '../output/print.js';
 
 interface ElectOptions extends HoldOptions {
   readonly value?: string;
@@ -12,8 +12,7 @@ interface ElectOptions extends HoldOptions {
 
 /** `flotilla elect NAME`: campaigns in an election, or shows its leader. */
 export function electCommand(): Command {
-  return addHoldOptions(new Command('elect'))
-    .description('run a command while leading an election, or follow who leads')
+  return holdCommand('elect', 'run a command while leading an election, or follow who leads')
     .option('--value <text>', 'what this candidate says of itself, such as its address')
     .option('--observe', 'show the leader, and each that follows, until interrupted')
     .addHelpText(
@@ -34,8 +33,9 @@ async function observe(name: string, options: ElectOptions): Promise<void> {
   await withClient(options, async (client) => {
     try {
       for await (const leader of client.observe(name, { keyspace: options.keyspace, signal: interruption() })) {
-        if (options.json === true) json({ leader: leader ?? null });
-        else line(leader === undefined ? 'nobody leads' : `${leader.value} leads (token ${leader.token})`);
+        printResult(options, { leader: leader ?? null }, [
+          leader === undefined ? 'nobody leads' : `${leader.value} leads (token ${leader.token})`,
+        ]);
         await readerKeepsUp();
       }
     } catch (error) {

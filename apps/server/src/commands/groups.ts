@@ -1,25 +1,24 @@
 import { groupsOf, type GroupSummary } from '@flotilla/client';
-import { Command } from 'commander';
-import { addConnectionOptions, type ConnectionOptions, withClient } from '../cli/connection.js';
+import type { Command } from 'commander';
+import { clusterCommand, type ConnectionOptions } from '../cli/command-options.js';
+import { withClient } from '../cli/connection.js';
 import { clusterHealth, failures } from '../health/cluster-health.js';
-import { nodeNames, reportsOf } from '../health/known-nodes.js';
+import { idAndName, nodeNames, reportsOf } from '../health/known-nodes.js';
 import { errorLine, json } from '../output/print.js';
 import { table } from '../output/table.js';
 import { groupJson } from './status.js';
 
 export function groupsCommand(): Command {
-  return addConnectionOptions(new Command('groups'))
-    .description('show all groups')
-    .action(async (options: ConnectionOptions) => {
-      const answers = await withClient(options, async ({ admin }) => await admin.statuses());
-      const [first] = answers;
-      if (first?.reachable === false && reportsOf(answers).length === 0) throw first.error;
-      const groups = groupsOf(answers);
-      if (options.json === true) return json(groups.map(groupJson));
-      process.stdout.write(groupTable(groups, nodeNames(answers)));
-      // Standard output is only the table.
-      for (const text of failures(clusterHealth(answers))) errorLine(text);
-    });
+  return clusterCommand('groups', 'show all groups').action(async (options: ConnectionOptions) => {
+    const answers = await withClient(options, ({ admin }) => admin.statuses());
+    const [first] = answers;
+    if (first?.reachable === false && reportsOf(answers).length === 0) throw first.error;
+    const groups = groupsOf(answers);
+    if (options.json === true) return json(groups.map(groupJson));
+    process.stdout.write(groupTable(groups, nodeNames(answers)));
+    // Standard output is only the table.
+    for (const text of failures(clusterHealth(answers))) errorLine(text);
+  });
 }
 
 function groupTable(groups: readonly GroupSummary[], names: ReadonlyMap<number, string>): string {
@@ -33,7 +32,7 @@ function groupTable(groups: readonly GroupSummary[], names: ReadonlyMap<number, 
       });
       return [
         group.group,
-        group.leader === undefined ? { text: 'none', tone: 'bad' } : { text: leaderText(group.leader, names) },
+        group.leader === undefined ? { text: 'none', tone: 'bad' } : { text: idAndName(group.leader, names) },
         ...(group.replicas.length === 0 ? ['?', '?'] : [group.term, commit]),
         group.vshardCount,
         group.voters.join(' '),
@@ -42,10 +41,4 @@ function groupTable(groups: readonly GroupSummary[], names: ReadonlyMap<number, 
       ];
     }),
   );
-}
-
-/** The id, which is what the other columns have, and the name that people gave it. */
-function leaderText(leader: number, names: ReadonlyMap<number, string>): string {
-  const name = names.get(leader);
-  return name === undefined ? String(leader) : `${leader} ${name}`;
 }

@@ -1,14 +1,15 @@
 import type { FlotillaAdmin, NodeReport } from '@flotilla/client';
-import { FlotillaError, toFlotillaError } from '@flotilla/errors';
+import { toFlotillaError } from '@flotilla/errors';
+import { unreachable } from '@flotilla/errors/internal';
 import { isMissingPermission, printable } from '@flotilla/node/internal';
-import { Command } from 'commander';
-import { addConnectionOptions, type ConnectionOptions, withAdmin } from '../cli/connection.js';
+import type { Command } from 'commander';
+import { clusterCommand, type ConnectionOptions } from '../cli/command-options.js';
+import { withAdmin } from '../cli/connection.js';
 import { findLocalCluster } from '../dev/cluster-file.js';
 import { ExitCode } from '../errors/exit-code.js';
 import { type ClusterHealth, clusterHealth, failures } from '../health/cluster-health.js';
 import { parseHttpAddress } from '../http/http-address.js';
-import { toned } from '../output/colour.js';
-import { json, line } from '../output/print.js';
+import { json, line, toned } from '../output/print.js';
 import type { ServerStatus } from '../serve/host-status.js';
 
 interface HealthOptions extends ConnectionOptions {
@@ -31,8 +32,10 @@ interface Findings {
 
 /** `flotilla health`: whether servers and their cluster serve, by the exit code, for probes and scripts. */
 export function healthCommand(): Command {
-  return addConnectionOptions(new Command('health'))
-    .description('check that each named server is ready and that the cluster serves all keys: exit code 0 or 4')
+  return clusterCommand(
+    'health',
+    'check that each named server is ready and that the cluster serves all keys: exit code 0 or 4',
+  )
     .option(
       '--http <url>',
       'check only one server, at its HTTP address; needs no certificate (default where no endpoint is known: this machine)',
@@ -126,10 +129,7 @@ async function healthOverHttp(address: string, url: URL, signal: AbortSignal): P
     return { server: address, healthy: response.ok, detail: response.ok ? 'ready' : failed.join('; ') };
   } catch (cause) {
     if (isMissingPermission(cause)) throw cause;
-    const { message } = new FlotillaError('Unreachable', {
-      message: `${address} does not answer: ${reasonOf(cause)}`,
-      details: { address },
-    });
+    const { message } = unreachable(address, `${address} does not answer: ${reasonOf(cause)}`);
     return { server: address, healthy: false, detail: message };
   }
 }

@@ -1,35 +1,64 @@
-import type { Consistency } from '@flotilla/client';
+import type { Consistency, KeySelector } from '@flotilla/client';
+import { invalidArgument } from '@flotilla/errors/internal';
 import { type Command, Option } from 'commander';
-import { addConnectionOptions, type ConnectionOptions } from '../cli/connection.js';
-import { wholeNumber } from '../cli/whole-number.js';
-import type { BytesOptions } from './kv-arguments.js';
+import { keyspaceCommand, type KeyspaceOptions } from '../cli/command-options.js';
 
 /** Options of every command on keys. */
-export interface KvOptions extends ConnectionOptions, BytesOptions {
-  readonly keyspace: number;
-}
+export type KvOptions = KeyspaceOptions & BytesOptions;
 
 /** Options of every command that reads keys. */
 export interface KvReadOptions extends KvOptions {
   readonly consistency: Consistency;
 }
 
-/** Adds the options of {@link KvOptions}. */
-export function addKvOptions(command: Command): Command {
-  return addConnectionOptions(command)
-    .addOption(
-      new Option('--keyspace <id>', '0: spread over all groups; any other: one group, named by its lowest 20 bits')
-        .argParser(wholeNumber(0, 2 ** 44 - 1))
-        .default(0),
-    )
-    .option('--base64', 'keys and values given here are base64, for those that are not text');
+/** A command with the options of {@link KvOptions}. */
+export function keyCommand(name: string, description: string): Command {
+  const help = 'keys and values given here are base64, for those that are not text';
+  return keyspaceCommand(name, description).option('--base64', help);
 }
 
-/** Adds the options of {@link KvReadOptions}. */
-export function addKvReadOptions(command: Command): Command {
-  return addKvOptions(command).addOption(
+/** A command with the options of {@link KvReadOptions}. */
+export function readCommand(name: string, description: string): Command {
+  return keyCommand(name, description).addOption(
     new Option('--consistency <how>', 'how fresh')
       .choices(['linearizable', 'follower', 'stale'])
       .default('linearizable'),
   );
+}
+
+/** How keys and values are written on the command line. */
+export interface BytesOptions {
+  readonly base64?: boolean;
+}
+
+/** Words that say which keys are meant. */
+export interface SelectorWords extends BytesOptions {
+  readonly key?: string | undefined;
+  readonly end?: string | undefined;
+  readonly prefix?: string | undefined;
+  readonly from?: string | undefined;
+}
+
+/**
+ * A key or value as the command line has it: text, or with `--base64` the bytes that it stands for.
+ * @throws InvalidArgument
+ */
+export function bytesArgument(text: string, { base64 }: BytesOptions): string | Uint8Array {
+  if (base64 !== true) return text;
+  // The same notation as in the output of bytes that are not UTF-8.
+  const digits = text.replace(/^base64:/, '');
+  const bytes = Buffer.from(digits, 'base64');
+  if (bytes.toString('base64').replace(/=+$/, '') === digits.replace(/=+$/, '')) return Uint8Array.from(bytes);
+  throw invalidArgument('base64', `"${text}" is not base64`);
+}
+
+/** The keys selected by the arguments. @throws InvalidArgument if the selection is missing or ambiguous */
+export function selectorOf({ key, end, prefix, from, ...how }: SelectorWords): KeySelector {
+  if ([key, prefix, from].filter((one) => one !== undefined).length !== 1) {
+    throw invalidArgument('key', 'name a key, or a range with --prefix or --from');
+  }
+  if (prefix !== undefined) return { prefix: bytesArgument(prefix, how) };
+  const first = bytesArgument(key ?? from ?? '', how);
+  if (end !== undefined) return { key: first, end: bytesArgument(end, how) };
+  return from === undefined ? first : { from: first };
 }

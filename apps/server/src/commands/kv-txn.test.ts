@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { parseCondition, parseOperation } from './txn-text.js';
+import { parseCondition, parseOperation } from './kv-txn.js';
 
 describe('transactions as text', () => {
   test('conditions', () => {

@@ -1,12 +1,20 @@
-import type { TxnOpResult } from '@flotilla/client';
-import { FlotillaError } from '@flotilla/errors';
-import { Command } from 'commander';
+import {
+  compare,
+  type CompareSpec,
+  exists,
+  missing,
+  op,
+  type Relation,
+  type TxnOpResult,
+  type TxnOpSpec,
+} from '@flotilla/client';
+import type { FlotillaError } from '@flotilla/errors';
+import { invalidArgument } from '@flotilla/errors/internal';
+import type { Command } from 'commander';
 import { withClient } from '../cli/connection.js';
-import { textOf } from '../output/bytes-text.js';
-import { pairJson, prevJson } from '../output/pair.js';
-import { json, line } from '../output/print.js';
-import { addKvOptions, type KvOptions } from './kv-options.js';
-import { parseCondition, parseOperation } from './txn-text.js';
+import { pairJson, prevJson, textOf } from '../output/bytes-text.js';
+import { printResult } from '../output/print.js';
+import { keyCommand, type KvOptions } from './kv-options.js';
 
 interface TxnOptions extends KvOptions {
   readonly if?: readonly string[];
@@ -16,10 +24,10 @@ interface TxnOptions extends KvOptions {
 
 /** `flotilla kv txn --if … --then … --else …`: a transaction on keys of one vShard. */
 export function kvTxnCommand(): Command {
-  return addKvOptions(new Command('txn'))
-    .description(
-      'compare and write in one step; the keys must share a vShard: give them one hash tag, such as {user:7}/name',
-    )
+  return keyCommand(
+    'txn',
+    'compare and write in one step; the keys must share a vShard: give them one hash tag, such as {user:7}/name',
+  )
     .option('--if <conditions...>', 'KEY exists | KEY missing | KEY version|create|mod|value =|!=|>|< OPERAND')
     .option('--then <operations...>', 'done if all conditions hold: put KEY VALUE | get KEY | del KEY')
     .option('--else <operations...>', 'done otherwise')
@@ -34,19 +42,14 @@ export function kvTxnCommand(): Command {
         failure: (options.else ?? []).map(parseOperation),
       };
       if (spec.success.length + spec.failure.length === 0) {
-        const reason = 'a transaction needs at least one operation: --then or --else';
-        throw new FlotillaError('InvalidArgument', { message: reason, details: { argument: 'then', reason } });
+        throw invalidArgument('then', 'a transaction needs at least one operation: --then or --else');
       }
-      const result = await withClient(
-        options,
-        async (client) => await client.txn(spec, { keyspace: options.keyspace }),
-      );
+      const result = await withClient(options, (client) => client.txn(spec, { keyspace: options.keyspace }));
       const { group, revision, succeeded, results } = result;
-      if (options.json === true) json({ succeeded, group, revision, results: results.map(resultJson) });
-      else {
-        line(`${succeeded ? 'then' : 'else'} (revision ${revision} of group ${group})`);
-        for (const text of results.flatMap(resultLines)) line(`  ${text}`);
-      }
+      printResult(options, { succeeded, group, revision, results: results.map(resultJson) }, [
+        `${succeeded ? 'then' : 'else'} (revision ${revision} of group ${group})`,
+        ...results.flatMap(resultLines).map((text) => `  ${text}`),
+      ]);
     });
 }
 
@@ -76,4 +79,70 @@ function resultLines(result: TxnOpResult): readonly string[] {
     case 'txn':
       return [`txn: ${result.succeeded ? 'then' : 'else'}`];
   }
+}
+
+const TARGETS = ['version', 'create', 'mod', 'value'] as const;
+const RELATIONS: readonly string[] = ['=', '!=', '>', '<'];
+
+/**
+ * A condition as text: `KEY exists`, `KEY missing`, or `KEY version|create|mod|value =|!=|>|< OPERAND`. Words with
+ * spaces stand in double quotes, as JSON strings.
+ *
+ * @throws {FlotillaError} InvalidArgument
+ */
+export function parseCondition(text: string): CompareSpec {
+  const words = wordsOf(text);
+  const [key, target, relation, operand] = words;
+  if (key !== undefined && words.length === 2 && target === 'exists') return exists(key);
+  if (key !== undefined && words.length === 2 && target === 'missing') return missing(key);
+  const known = TARGETS.find((name) => name === target);
+  if (
+    key === undefined ||
+    known === undefined ||
+    relation === undefined ||
+    operand === undefined ||
+    words.length !== 4 ||
+    !RELATIONS.includes(relation)
+  ) {
+    throw syntaxError(
+      text,
+      'a condition reads: KEY exists, KEY missing, or KEY version|create|mod|value =|!=|>|< OPERAND',
+    );
+  }
+  if (known === 'value') return compare(key, known, relation as Relation, operand);
+  const number = Number(operand);
+  if (!Number.isSafeInteger(number) || number < 0)
+    throw syntaxError(text, `${known} is compared with a whole number, not "${operand}"`);
+  return compare(key, known, relation as Relation, number);
+}
+
+/** An operation as text: `put KEY VALUE`, `get KEY`, `del KEY`. @throws {FlotillaError} InvalidArgument */
+export function parseOperation(text: string): TxnOpSpec {
+  const [verb, key, value, ...rest] = wordsOf(text);
+  if (key !== undefined && rest.length === 0) {
+    if (verb === 'put' && value !== undefined) return op.put(key, value);
+    if (verb === 'get' && value === undefined) return op.get(key);
+    if (verb === 'del' && value === undefined) return op.delete(key);
+  }
+  throw syntaxError(text, 'an operation reads: put KEY VALUE, get KEY, or del KEY');
+}
+
+function wordsOf(text: string): string[] {
+  const words: string[] = [];
+  for (const match of text.matchAll(/"(?:[^"\\]|\\.)*"|\S+/g)) {
+    const [word] = match;
+    if (!word.startsWith('"')) words.push(word);
+    else {
+      try {
+        words.push(JSON.parse(word) as string);
+      } catch {
+        throw syntaxError(text, `${word} is not a JSON string`);
+      }
+    }
+  }
+  return words;
+}
+
+function syntaxError(text: string, reason: string): FlotillaError<'InvalidArgument'> {
+  return invalidArgument('txn', reason, { message: `"${text}": ${reason}` });
 }

@@ -1,6 +1,6 @@
 import type { Watch } from '@flotilla/client';
 import { expect, test } from 'vitest';
-import { followWatch, type WatchBounds } from './follow-watch.js';
+import { followWatch, type WatchBounds } from './kv-watch.js';
 
 /** A watch of one group that gives these batches: names of events, none where the group says how far it is. */
 function watchOf(batches: readonly (readonly string[])[]): Watch {

@@ -1,13 +1,11 @@
+import type { Watch, WatchedEvent } from '@flotilla/client';
 import { isFlotillaError } from '@flotilla/errors';
-import { Command } from 'commander';
+import type { Command } from 'commander';
 import { interruption, withClient } from '../cli/connection.js';
-import { wholeNumber } from '../cli/whole-number.js';
-import { textOf } from '../output/bytes-text.js';
-import { pairJson, prevJson } from '../output/pair.js';
+import { wholeNumber } from '../cli/flag-values.js';
+import { pairJson, prevJson, textOf } from '../output/bytes-text.js';
 import { json, line, readerKeepsUp } from '../output/print.js';
-import { followWatch } from './follow-watch.js';
-import { selectorOf } from './kv-arguments.js';
-import { addKvOptions, type KvOptions } from './kv-options.js';
+import { keyCommand, type KvOptions, selectorOf } from './kv-options.js';
 
 interface WatchOptions extends KvOptions {
   readonly prefix?: string;
@@ -21,23 +19,24 @@ interface WatchOptions extends KvOptions {
 
 /** `flotilla kv watch`: changes as they happen, until interrupted. */
 export function kvWatchCommand(): Command {
-  return addKvOptions(new Command('watch').argument('[key]').argument('[end]', 'watches [key, end)'))
-    .description('follow changes of a key or a range until interrupted')
+  return keyCommand('watch', 'follow changes of a key or a range until interrupted')
+    .argument('[key]')
+    .argument('[end]', 'watches [key, end)')
     .option('--prefix <prefix>', 'all keys with this prefix')
     .option('--from <key>', 'all keys starting at this one')
     .option(
       '--start-revision <revision>',
       'show what happened since this revision first; for keys of one group',
-      wholeNumber(1, Number.MAX_SAFE_INTEGER),
+      wholeNumber(1),
     )
     .option('--cursor <cursor>', 'go on where another watch ended, as it said on standard error')
     .option('--prev-kv', 'print the previous values')
     .option(
       '--count <events>',
       'stop after this many new events, not counting those replayed by --start-revision',
-      wholeNumber(1, Number.MAX_SAFE_INTEGER),
+      wholeNumber(1),
     )
-    .option('--limit <events>', 'end after this many events, old or new', wholeNumber(1, Number.MAX_SAFE_INTEGER))
+    .option('--limit <events>', 'end after this many events, old or new', wholeNumber(1))
     .action(async (key: string | undefined, end: string | undefined, options: WatchOptions) => {
       const selector = selectorOf({ ...options, key, end });
       await withClient(options, async (client) => {
@@ -69,4 +68,54 @@ export function kvWatchCommand(): Command {
         if (next !== undefined) process.stderr.write(`go on with --cursor ${next}\n`);
       });
     });
+}
+
+/** When a watch has shown enough. */
+export interface WatchBounds {
+  /** Events that happen while the watch runs. */
+  readonly count?: number | undefined;
+  /** Events of any time. */
+  readonly limit?: number | undefined;
+}
+
+/** What `followWatch` tells. */
+export interface WatchListener {
+  event(event: WatchedEvent, group: number): void | Promise<void>;
+  /** The watch runs, and the past was shown: events count from here on. */
+  live(): void;
+}
+
+/**
+ * Prints the events of a watch up to a limit. Past events do not count towards the limit.
+ *
+ * @param past Whether the watch starts in the past. It then has one group, and `progress` is on.
+ * @returns the cursor to resume from. If the limit falls within a batch, the cursor is before that batch.
+ */
+export async function followWatch(
+  watch: Watch,
+  past: boolean,
+  { count = Number.POSITIVE_INFINITY, limit = Number.POSITIVE_INFINITY }: WatchBounds,
+  listener: WatchListener,
+): Promise<string | undefined> {
+  await watch.started;
+  let isLive = !past;
+  if (isLive) listener.live();
+  else watch.requestProgress();
+  let [shown, counted] = [0, 0];
+  let before = watch.cursor;
+  for await (const { group, events } of watch) {
+    for (const [place, event] of events.entries()) {
+      await listener.event(event, group);
+      shown += 1;
+      if (isLive) counted += 1;
+      if (shown < limit && counted < count) continue;
+      return place === events.length - 1 ? watch.cursor : before;
+    }
+    before = watch.cursor;
+    // The group says how far it is once it has given all events up to then.
+    if (events.length > 0 || isLive) continue;
+    isLive = true;
+    listener.live();
+  }
+  return watch.cursor;
 }

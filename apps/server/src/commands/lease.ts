@@ -1,105 +1,88 @@
 import type { FlotillaClient, LeaseInfo } from '@flotilla/client';
 import { isFlotillaError } from '@flotilla/errors';
-import { Command } from 'commander';
-import { addConnectionOptions, type ConnectionOptions, withClient } from '../cli/connection.js';
-import { wholeNumber } from '../cli/whole-number.js';
-import { NotFound } from '../errors/not-found.js';
-import { keyspaceOption, ttlOption } from '../held-command/hold-options.js';
+import type { Command } from 'commander';
+import { commandGroup, keyspaceCommand, type KeyspaceOptions } from '../cli/command-options.js';
+import { withClient } from '../cli/connection.js';
+import { wholeNumber } from '../cli/flag-values.js';
+import { NotFound } from '../errors/exit-code.js';
+import { ttlOption } from '../held-command/hold-options.js';
 import { textOf } from '../output/bytes-text.js';
-import { json, line } from '../output/print.js';
+import { printResult } from '../output/print.js';
 
-interface LeaseOptions extends ConnectionOptions {
-  readonly keyspace: number;
-}
-
-interface GrantOptions extends LeaseOptions {
+interface GrantOptions extends KeyspaceOptions {
   readonly ttlMs: number;
   readonly key?: string;
 }
 
 /** `flotilla lease`: the basis of locks, elections and registrations. */
 export function leaseCommand(): Command {
-  const command = new Command('lease').description('leases: keys that are deleted unless somebody keeps them alive');
-  for (const child of [grantCommand(), listCommand(), showCommand(), keepAliveCommand(), revokeCommand()]) {
-    command.addCommand(child);
-  }
-  return command;
+  return commandGroup('lease', 'leases: keys that are deleted unless somebody keeps them alive', [
+    grantCommand(),
+    listCommand(),
+    showCommand(),
+    keepAliveCommand(),
+    revokeCommand(),
+  ]);
 }
 
-function addLeaseOptions(command: Command): Command {
-  return addConnectionOptions(command).addOption(keyspaceOption());
-}
-
-function withId(name: string): Command {
-  return addLeaseOptions(
-    new Command(name).argument('<id>', 'as lease list shows it', wholeNumber(1, Number.MAX_SAFE_INTEGER)),
-  );
+function commandWithId(name: string, description: string): Command {
+  return keyspaceCommand(name, description).argument('<id>', 'as lease list shows it', wholeNumber(1));
 }
 
 function grantCommand(): Command {
-  return addLeaseOptions(new Command('grant'))
-    .description('grant a lease, which ends after its time to live unless it is kept alive')
+  return keyspaceCommand('grant', 'grant a lease, which ends after its time to live unless it is kept alive')
     .addOption(ttlOption())
     .option('--key <key>', 'a key that will be attached, in keyspace 0: the lease takes keys with the same {hash tag}')
     .action(async ({ keyspace, ttlMs, key, ...options }: GrantOptions) => {
       const wanted = { keyspace, ttlMs, ...(key === undefined ? {} : { key }) };
       const lease = await withClient(options, (client) => client.leases.grant(wanted));
-      if (options.json === true) json(lease);
-      else line(`lease ${lease.id} lives for ${lease.ttlMs} ms`);
+      printResult(options, lease, [`lease ${lease.id} lives for ${lease.ttlMs} ms`]);
     });
 }
 
 function listCommand(): Command {
-  return addLeaseOptions(new Command('list'))
-    .description('list leases')
-    .action(async (options: LeaseOptions) => {
-      const leases = await withClient(options, (client) => client.leases.list({ keyspace: options.keyspace }));
-      if (options.json === true) json({ leases });
-      else for (const lease of leases) line(textOfLease(lease));
-    });
+  return keyspaceCommand('list', 'list leases').action(async (options: KeyspaceOptions) => {
+    const leases = await withClient(options, (client) => client.leases.list({ keyspace: options.keyspace }));
+    printResult(options, { leases }, leases.map(textOfLease));
+  });
 }
 
 function showCommand(): Command {
-  return withId('show')
-    .description('show a lease and its keys')
-    .action(async (id: number, options: LeaseOptions) => {
-      const lease = await existing(id, options, (client) => client.leases.get(id, { keyspace: options.keyspace }));
-      const keys = (lease.keys ?? []).map(textOf);
-      if (options.json === true) json({ ...lease, keys });
-      else for (const text of [textOfLease(lease), ...keys]) line(text);
-    });
+  return commandWithId('show', 'show a lease and its keys').action(async (id: number, options: KeyspaceOptions) => {
+    const lease = await existing(id, options, (client) => client.leases.get(id, { keyspace: options.keyspace }));
+    const keys = (lease.keys ?? []).map(textOf);
+    printResult(options, { ...lease, keys }, [textOfLease(lease), ...keys]);
+  });
 }
 
 function keepAliveCommand(): Command {
-  return withId('keep-alive')
-    .description('start the time to live of a lease again, once')
-    .action(async (id: number, options: LeaseOptions) => {
+  return commandWithId('keep-alive', 'start the time to live of a lease again, once').action(
+    async (id: number, options: KeyspaceOptions) => {
       const { keyspace } = options;
       const ttlMs = await existing(id, options, async (client) => {
         return (await client.leases.keepAlive(id, { keyspace })) || undefined;
       });
-      if (options.json === true) json({ id, ttlMs });
-      else line(`lease ${id} lives for ${ttlMs} ms more`);
-    });
+      printResult(options, { id, ttlMs }, [`lease ${id} lives for ${ttlMs} ms more`]);
+    },
+  );
 }
 
 function revokeCommand(): Command {
-  return withId('revoke')
-    .description('end a lease and delete its keys: takes a lock from its holder')
-    .action(async (id: number, options: LeaseOptions) => {
+  return commandWithId('revoke', 'end a lease and delete its keys: takes a lock from its holder').action(
+    async (id: number, options: KeyspaceOptions) => {
       await existing(id, options, async (client) => {
         await client.leases.revoke(id, { keyspace: options.keyspace });
         return true;
       });
-      if (options.json === true) json({ id });
-      else line(`lease ${id} has ended`);
-    });
+      printResult(options, { id }, [`lease ${id} has ended`]);
+    },
+  );
 }
 
 /** Runs a request about a lease. @throws {NotFound} if the lease has ended */
 async function existing<T>(
   id: number,
-  options: LeaseOptions,
+  options: KeyspaceOptions,
   ask: (client: FlotillaClient) => Promise<T | undefined>,
 ): Promise<T> {
   const answer = await withClient(options, ask).catch((error: unknown) => {

@@ -1,16 +1,15 @@
 import { groupsOf, type GroupSummary } from '@flotilla/client';
-import { FlotillaError } from '@flotilla/errors';
+import { invalidArgument } from '@flotilla/errors/internal';
 import { checkKeyspace, groupOfKeyspace, KEY_BYTES_MAX } from '@flotilla/kv/protocol';
 import { vshardOfKey } from '@flotilla/routing';
-import { Command } from 'commander';
+import type { Command } from 'commander';
 import { withClient } from '../cli/connection.js';
-import { NotFound } from '../errors/not-found.js';
-import { nodeNames } from '../health/known-nodes.js';
+import { NotFound } from '../errors/exit-code.js';
+import { idAndName, nodeNames } from '../health/known-nodes.js';
 import { jsonField, textOf } from '../output/bytes-text.js';
 import { json } from '../output/print.js';
 import { type Cell, table } from '../output/table.js';
-import { bytesArgument } from './kv-arguments.js';
-import { addKvOptions, type KvOptions } from './kv-options.js';
+import { bytesArgument, keyCommand, type KvOptions } from './kv-options.js';
 
 interface Place {
   readonly key: Uint8Array;
@@ -21,8 +20,8 @@ interface Place {
 
 /** `flotilla locate KEY...`: where keys live, whether or not they exist. Works without a leader. */
 export function locateCommand(): Command {
-  return addKvOptions(new Command('locate').argument('<key...>'))
-    .description('show the vShard, group, leader and replicas of keys')
+  return keyCommand('locate', 'show the vShard, group, leader and replicas of keys')
+    .argument('<key...>')
     .action(async (words: readonly string[], options: KvOptions) => {
       const { keyspace } = options;
       checkKeyspace(keyspace);
@@ -48,8 +47,7 @@ export function locateCommand(): Command {
 function keyOf(word: string, options: KvOptions): Uint8Array {
   const key = Buffer.from(bytesArgument(word, options));
   if (key.length > 0 && key.length <= KEY_BYTES_MAX) return key;
-  const reason = `a key must have 1 to ${KEY_BYTES_MAX} bytes, got ${key.length}`;
-  throw new FlotillaError('InvalidArgument', { message: reason, details: { argument: 'key', reason } });
+  throw invalidArgument('key', `a key must have 1 to ${KEY_BYTES_MAX} bytes, got ${key.length}`);
 }
 
 function placeJson({ key, vshard, summary }: Place, keyspace: number): Readonly<Record<string, unknown>> {
@@ -58,7 +56,7 @@ function placeJson({ key, vshard, summary }: Place, keyspace: number): Readonly<
 }
 
 function placeTable(places: readonly Place[], names: ReadonlyMap<number, string>): string {
-  const named = (node: number): string => (names.has(node) ? `${node} ${names.get(node)}` : String(node));
+  const named = (node: number): string => idAndName(node, names);
   return table(
     ['KEY', 'VSHARD', 'GROUP', 'LEADER', 'VOTERS', 'LEARNERS'],
     places.map(({ key, vshard, summary: { group, leader, voters, liveVoters, learners } }): Cell[] => [

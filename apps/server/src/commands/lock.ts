@@ -1,8 +1,8 @@
 import { hostname } from 'node:os';
 import { denoHere } from '@flotilla/node/internal';
-import { Command, Option } from 'commander';
+import { type Command, Option } from 'commander';
 import { hold } from '../held-command/hold.js';
-import { addHoldOptions, type HoldOptions, seconds } from '../held-command/hold-options.js';
+import { holdCommand, type HoldOptions, seconds } from '../held-command/hold-options.js';
 
 /** A year, in s. */
 const PERIOD_MAX_S = 31_536_000;
@@ -13,8 +13,7 @@ interface LockCommandOptions extends HoldOptions {
 
 /** `flotilla lock NAME COMMAND`: flock(1) across machines. */
 export function lockCommand(): Command {
-  return addHoldOptions(new Command('lock'))
-    .description('run a command while holding a lock')
+  return holdCommand('lock', 'run a command while holding a lock')
     .option('-s, --shared', 'share the lock with others who ask for it so: readers together, or one writer')
     .addOption(new Option('-x, --exclusive', 'do not share the lock (the default)').conflicts('shared'))
     .addOption(new Option('-e').hideHelp().implies({ exclusive: true }))

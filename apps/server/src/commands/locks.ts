@@ -1,7 +1,7 @@
 import type { FlotillaClient } from '@flotilla/client';
-import { Command } from 'commander';
-import { addConnectionOptions, type ConnectionOptions, withClient } from '../cli/connection.js';
-import { keyspaceOption } from '../held-command/hold-options.js';
+import type { Command } from 'commander';
+import { keyspaceCommand, type KeyspaceOptions } from '../cli/command-options.js';
+import { withClient } from '../cli/connection.js';
 import { jsonField, textOf } from '../output/bytes-text.js';
 import { json, line } from '../output/print.js';
 import { type Cell, table } from '../output/table.js';
@@ -9,8 +9,7 @@ import { type Cell, table } from '../output/table.js';
 /** How many locks are read at a time. */
 const AT_ONCE = 32;
 
-interface LocksOptions extends ConnectionOptions {
-  readonly keyspace: number;
+interface LocksOptions extends KeyspaceOptions {
   readonly election?: boolean;
 }
 
@@ -28,9 +27,8 @@ interface Entry {
 
 /** `flotilla locks [NAME]`: who holds a lock, and who waits. */
 export function locksCommand(): Command {
-  return addConnectionOptions(new Command('locks').argument('[name]', 'default: all that are held'))
-    .description('show who holds a lock or leads an election, and who waits')
-    .addOption(keyspaceOption())
+  return keyspaceCommand('locks', 'show who holds a lock or leads an election, and who waits')
+    .argument('[name]', 'default: all that are held')
     .option('--election', 'show elections instead of locks')
     .action(async (name: string | undefined, options: LocksOptions) => {
       const entries = await withClient(options, async (client) => {

@@ -1,16 +1,17 @@
 import type { RebalanceReport } from '@flotilla/client';
-import { Command, Option } from 'commander';
-import { addConnectionOptions, type ConnectionOptions, givenTimeout, withClient } from '../cli/connection.js';
+import { type Command, Option } from 'commander';
+import { clusterCommand, type ConnectionOptions, givenTimeout } from '../cli/command-options.js';
+import { withClient } from '../cli/connection.js';
 import { untilEven } from '../moves/until-even.js';
-import { json, line } from '../output/print.js';
-import { table } from '../output/table.js';
+import { json, line, printResult } from '../output/print.js';
+import { type Cell, table } from '../output/table.js';
 
 /** `flotilla rebalance`: moves replicas, or shows planned or recent moves. */
 export function rebalanceCommand(): Command {
-  return addConnectionOptions(new Command('rebalance'))
-    .description(
-      'look now at how data and load are spread over the nodes, and move copies; they go on moving afterwards',
-    )
+  return clusterCommand(
+    'rebalance',
+    'look now at how data and load are spread over the nodes, and move copies; they go on moving afterwards',
+  )
     .option('--dry-run', 'only say what would move')
     .addOption(
       new Option('--wait', 'go on until placement is even, or say what is in the way and exit with 1').conflicts(
@@ -24,8 +25,7 @@ export function rebalanceCommand(): Command {
           ? await untilEven(client, givenTimeout(command))
           : await client.admin.rebalance({ dryRun, timeoutMs }),
       );
-      if (options.json === true) json(report);
-      else for (const text of textsOf(report)) line(text);
+      printResult(options, report, textsOf(report));
       const isBlocked = options.wait === true && report.placement === 'blocked';
       if (report.outcome === 'failed' || isBlocked) process.exitCode = 1;
     })
@@ -33,26 +33,17 @@ export function rebalanceCommand(): Command {
 }
 
 function logCommand(): Command {
-  return addConnectionOptions(new Command('log'))
-    .description('what the rebalancer did lately, and why it did nothing')
-    .action(async (_: unknown, command: Command) => {
+  return clusterCommand('log', 'what the rebalancer did lately, and why it did nothing').action(
+    async (_: unknown, command: Command) => {
       // `rebalance` has the same options, and takes them first.
       const options = command.optsWithGlobals<ConnectionOptions>();
       const { timeoutMs } = options;
-      const reports = await withClient(options, async ({ admin }) => await admin.rebalanceLog({ timeoutMs }));
+      const reports = await withClient(options, ({ admin }) => admin.rebalanceLog({ timeoutMs }));
       if (options.json === true) json(reports);
       else if (reports.length === 0) line('nothing yet: the rebalancer looks every 30 seconds by default');
-      else
-        process.stdout.write(
-          table(
-            ['TIME', 'WHAT', 'TIMES'],
-            reports.flatMap((report) => {
-              const at = new Date(report.at).toISOString();
-              return textsOf(report).map((text) => [at, text, report.times]);
-            }),
-          ),
-        );
-    });
+      else process.stdout.write(table(['TIME', 'WHAT', 'TIMES'], reports.flatMap(logRows)));
+    },
+  );
 }
 
 const REASONS: Readonly<Record<string, string>> = {
@@ -80,4 +71,9 @@ function textsOf({ outcome, remark, moves, split }: RebalanceReport): readonly s
   if (remark === '') return moved;
   if (moves.length > 0) return [...moved, remark];
   return [outcome === 'failed' ? `failed: ${remark}` : `nothing moves: ${remark}`];
+}
+
+function logRows(report: RebalanceReport): Cell[][] {
+  const at = new Date(report.at).toISOString();
+  return textsOf(report).map((text) => [at, text, report.times]);
 }

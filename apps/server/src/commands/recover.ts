@@ -1,15 +1,14 @@
-import { appendFile } from 'node:fs/promises';
+import { appendFile, stat } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { ClusterRecovery, type ClusterRecoveryReport } from '@flotilla/cluster';
+import { invalidArgument } from '@flotilla/errors/internal';
 import { revisionAfterLoss, revisionFloor } from '@flotilla/kv';
 import { groupsWithSessions } from '@flotilla/kv/endpoint';
 import { systemRuntime } from '@flotilla/runtime/system';
+import { openNodeStorage } from '@flotilla/storage-node';
 import { Command } from 'commander';
-import { ExitCode } from '../errors/exit-code.js';
-import { confirmed } from '../output/confirm.js';
-import { errorLine, json, line } from '../output/print.js';
+import { confirmed, json, printResult, warn } from '../output/print.js';
 import { CLOCK_BEHIND, recoveryText } from '../recovery/recovery-text.js';
-import { openStoppedStorage } from '../recovery/stopped-storage.js';
 
 /** In the data folder: a line of JSON for each recovery. */
 const LOG_FILE = 'recoveries.log';
@@ -29,12 +28,10 @@ export function recoverCommand(): Command {
     .option('--yes', 'do it; without it, show what would happen and what may be lost, and ask')
     .option('--start-lost-groups-empty', 'start groups empty if this server has no replica of them')
     .option('--json', 'print JSON')
-    .action(async (options: RecoverCommandOptions) => {
-      process.exitCode = await recover({ ...options, dataFolder: resolve(options.dataFolder) });
-    });
+    .action((options: RecoverCommandOptions) => recover({ ...options, dataFolder: resolve(options.dataFolder) }));
 }
 
-async function recover(options: RecoverCommandOptions): Promise<ExitCode> {
+async function recover(options: RecoverCommandOptions): Promise<void> {
   const { dataFolder, startLostGroupsEmpty = false } = options;
   await using storage = await openStoppedStorage(dataFolder);
   const groups = groupsWithSessions();
@@ -42,18 +39,16 @@ async function recover(options: RecoverCommandOptions): Promise<ExitCode> {
   const { report } = recovery;
   // With --yes it goes on: the folder may be an older copy of a cluster of one.
   if (recovery.isAlone && options.yes !== true) {
-    if (options.json === true) json({ recovered: false, clusterId: report.clusterId, node: report.node.id });
-    else {
-      line(`Node ${report.node.id} is the whole cluster already; there is nothing to do.`);
-      line('If this folder is an older copy, add --yes, so that no revision or fencing token is used twice.');
-    }
-    return ExitCode.ok;
+    printResult(options, { recovered: false, clusterId: report.clusterId, node: report.node.id }, [
+      `Node ${report.node.id} is the whole cluster already; there is nothing to do.`,
+      'If this folder is an older copy, add --yes, so that no revision or fencing token is used twice.',
+    ]);
+    return;
   }
   if (options.json !== true) process.stdout.write(`${recoveryText(report, dataFolder)}\n`);
-  if (options.yes !== true && (await confirmed('Recover the cluster from this node alone?')) !== true) {
+  if (!(await confirmed('Recover the cluster from this node alone?', options))) {
     if (options.json === true) json({ recovered: false, ...reportJson(report) });
-    process.stderr.write('flotilla: nothing was changed. Add --yes to go on.\n');
-    return ExitCode.refused;
+    return;
   }
   const floor = revisionFloor(systemRuntime.wallClock());
   let highest = 0;
@@ -68,21 +63,17 @@ async function recover(options: RecoverCommandOptions): Promise<ExitCode> {
     },
   });
   const isClockBehind = highest >= floor;
-  if (isClockBehind) errorLine(CLOCK_BEHIND);
+  if (isClockBehind) warn(CLOCK_BEHIND);
   const entry = {
     time: new Date(systemRuntime.wallClock()).toISOString(),
     recoveredAs: clusterId,
     ...reportJson(report),
   };
   await appendFile(join(dataFolder, LOG_FILE), `${JSON.stringify(entry)}\n`);
-  if (options.json === true) json({ recovered: true, recoveredAs: clusterId, isClockBehind, ...reportJson(report) });
-  else {
-    line(`Node ${report.node.id} is the whole cluster now; its id is ${clusterId}.`);
-    line(
-      'Start the server as before. Then start others with empty data folders, --existing-cluster, and this one among their seeds.',
-    );
-  }
-  return ExitCode.ok;
+  printResult(options, { recovered: true, recoveredAs: clusterId, isClockBehind, ...reportJson(report) }, [
+    `Node ${report.node.id} is the whole cluster now; its id is ${clusterId}.`,
+    'Start the server as before. Then start others with empty data folders, --existing-cluster, and this one among their seeds.',
+  ]);
 }
 
 function reportJson({ clusterId, node, others, groups }: ClusterRecoveryReport): Readonly<Record<string, unknown>> {
@@ -94,4 +85,20 @@ function reportJson({ clusterId, node, others, groups }: ClusterRecoveryReport):
     lostVshards: lost.flatMap(({ vshards }) => vshards),
     groups: groups.map((group) => ({ ...group, vshards: group.vshards.length })),
   };
+}
+
+/**
+ * Opens the existing data folder of a stopped server.
+ *
+ * @throws InvalidArgument if it is not a data folder; StorageLocked while a server runs on it; StorageCorrupt,
+ * StorageFailed
+ */
+export async function openStoppedStorage(folder: string): ReturnType<typeof openNodeStorage> {
+  try {
+    await stat(join(folder, 'identity'));
+  } catch (cause) {
+    const reason = `${folder} is not the data folder of a server: ${(cause as Error).message}`;
+    throw invalidArgument('dataFolder', reason, { cause });
+  }
+  return await openNodeStorage({ folder, runtime: systemRuntime });
 }

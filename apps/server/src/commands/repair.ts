@@ -1,16 +1,9 @@
 import type { RepairReport } from '@flotilla/client';
-import { Command, Option } from 'commander';
-import {
-  addConnectionOptions,
-  type ConnectionOptions,
-  givenTimeout,
-  interruption,
-  withClient,
-} from '../cli/connection.js';
-import { wholeNumber } from '../cli/whole-number.js';
-import { ExitCode } from '../errors/exit-code.js';
-import { confirmed } from '../output/confirm.js';
-import { json, line } from '../output/print.js';
+import { type Command, Option } from 'commander';
+import { clusterCommand, type ConnectionOptions, givenTimeout } from '../cli/command-options.js';
+import { interruption, withClient } from '../cli/connection.js';
+import { listOf, wholeNumber } from '../cli/flag-values.js';
+import { confirmed, json, printResult } from '../output/print.js';
 import { repairText } from '../recovery/repair-text.js';
 
 interface RepairCommandOptions extends ConnectionOptions {
@@ -21,12 +14,11 @@ interface RepairCommandOptions extends ConnectionOptions {
 
 /** `flotilla repair [GROUP...]`. */
 export function repairCommand(): Command {
-  const group = wholeNumber(0, Number.MAX_SAFE_INTEGER);
-  const collect = (text: string, before: readonly number[] = []): readonly number[] => [...before, group(text)];
-  return addConnectionOptions(
-    new Command('repair').argument('[groups...]', 'ids of data groups (default: all without a majority)', collect),
+  return clusterCommand(
+    'repair',
+    'continue groups whose majority is gone for good from a surviving replica, while the others serve',
   )
-    .description('continue groups whose majority is gone for good from a surviving replica, while the others serve')
+    .argument('[groups...]', 'ids of data groups (default: all without a majority)', listOf(wholeNumber(0)))
     .addOption(new Option('--dry-run', 'only show what would happen and what may be lost').conflicts('yes'))
     .option('--yes', 'do it; without it, show what would happen and what may be lost, and ask')
     .option('--start-lost-groups-empty', 'start groups empty if no replica of them is left')
@@ -35,7 +27,8 @@ export function repairCommand(): Command {
         const named = groups.length === 0 ? {} : { groups };
         const plan = await admin.repair({ ...named, dryRun: true, timeoutMs: options.timeoutMs });
         if (options.json !== true) process.stdout.write(repairText(plan, await admin.members.list()));
-        if (!(await goesOn(plan, options))) {
+        const isWanted = plan.groups.length > 0 && options.dryRun !== true;
+        if (!isWanted || !(await confirmed('Repair these groups?', options))) {
           if (options.json === true) json({ repaired: false, ...plan });
           return;
         }
@@ -47,18 +40,9 @@ export function repairCommand(): Command {
           signal: interruption(),
           ...givenTimeout(command),
         });
-        if (options.json === true) json({ repaired: report.groups.length > 0, ...report });
-        else line(outcomeText(report));
+        printResult(options, { repaired: report.groups.length > 0, ...report }, [outcomeText(report)]);
       });
     });
-}
-
-async function goesOn({ groups }: RepairReport, { dryRun, yes }: RepairCommandOptions): Promise<boolean> {
-  if (groups.length === 0 || dryRun === true) return false;
-  if (yes === true || (await confirmed('Repair these groups?')) === true) return true;
-  process.stderr.write('flotilla: nothing was changed. Add --yes to go on.\n');
-  process.exitCode = ExitCode.refused;
-  return false;
 }
 
 function outcomeText({ groups }: RepairReport): string {

@@ -1,19 +1,12 @@
 import type { FlotillaClient } from '@flotilla/client';
-import { Command } from 'commander';
-import {
-  addConnectionOptions,
-  type ConnectionOptions,
-  givenTimeout,
-  interruption,
-  withClient,
-} from '../cli/connection.js';
-import { wholeNumber } from '../cli/whole-number.js';
-import { ExitCode } from '../errors/exit-code.js';
+import type { Command } from 'commander';
+import { clusterCommand, type ConnectionOptions, givenTimeout } from '../cli/command-options.js';
+import { interruption, withClient } from '../cli/connection.js';
+import { wholeNumber } from '../cli/flag-values.js';
 import { clusterHealth, problemText } from '../health/cluster-health.js';
 import type { Problem, ProblemKind } from '../health/problem.js';
 import { movesOf, newestReport } from '../moves/moves.js';
-import { confirmed } from '../output/confirm.js';
-import { errorLine, json, line } from '../output/print.js';
+import { confirmed, errorLine, json, line, warn } from '../output/print.js';
 import { withProgress } from '../output/progress.js';
 
 interface FactorOptions extends ConnectionOptions {
@@ -32,21 +25,15 @@ const TOO_FEW_VOTERS = new Set<ProblemKind>(['no_quorum', 'voters_missing', 'too
 
 /** `flotilla replication-factor [COUNT]`. */
 export function replicationFactorCommand(): Command {
-  return addConnectionOptions(
-    new Command('replication-factor').argument('[count]', 'voters of each data group, 1 to 9', wholeNumber(1, 9)),
-  )
-    .description('show or change how many replicas each data group has')
+  return clusterCommand('replication-factor', 'show or change how many replicas each data group has')
+    .argument('[count]', 'voters of each data group, 1 to 9', wholeNumber(1, 9))
     .option('--wait', 'wait until every group has that many, or say what is missing and exit with 1')
     .option('--yes', 'do not ask before lowering it to 1')
     .action(async (count: number | undefined, options: FactorOptions, command: Command) => {
       await withClient(options, async (client) => {
         const { replicationFactor: previous } = await replicationOf(client);
         const factor = count ?? previous;
-        if (factor !== previous && !(await isWanted(factor, options))) {
-          process.stderr.write('flotilla: nothing was changed. Add --yes to go on.\n');
-          process.exitCode = ExitCode.refused;
-          return;
-        }
+        if (factor !== previous && !(await isWanted(factor, options))) return;
         const wait = options.wait === true;
         if (count !== undefined || wait) {
           const work = client.admin.setReplicationFactor(factor, {
@@ -76,14 +63,13 @@ async function replicationOf({ admin }: FlotillaClient): Promise<Replication> {
 }
 
 /** Warns about a factor that is rarely meant. A single copy needs a confirmation. */
-async function isWanted(factor: number, { yes }: FactorOptions): Promise<boolean> {
-  const warn = (text: string): void => void process.stderr.write(`flotilla: warning: ${text}\n`);
+async function isWanted(factor: number, options: FactorOptions): Promise<boolean> {
   if (factor % 2 === 0) {
     warn(`${factor} replicas survive no more failures than ${factor - 1}: a majority is ${factor / 2 + 1} of them`);
   }
   if (factor > 1) return true;
   warn('with one replica, a server that is down stops its groups, and a lost disk loses their data');
-  return yes === true || (await confirmed('Delete all other replicas?')) === true;
+  return await confirmed('Delete all other replicas?', options);
 }
 
 function factorText(factor: number, previous: number, movingGroups: number): string {

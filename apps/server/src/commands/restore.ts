@@ -1,6 +1,6 @@
 import { resolve } from 'node:path';
 import { SERVERS_MAX } from '@flotilla/cluster';
-import { FlotillaError } from '@flotilla/errors';
+import { invalidArgument } from '@flotilla/errors/internal';
 import { quotaBounds } from '@flotilla/kv/backup';
 import { canonicalAddress } from '@flotilla/routing';
 import { systemRuntime } from '@flotilla/runtime/system';
@@ -8,9 +8,9 @@ import { Command, Option } from 'commander';
 import { sum } from '../backup/backup-summary.js';
 import { restoreBackup, type Restored } from '../backup/restore-backup.js';
 import { interruption } from '../cli/connection.js';
-import { wholeNumber } from '../cli/whole-number.js';
+import { wholeNumber } from '../cli/flag-values.js';
 import { byteSize } from '../output/numbers.js';
-import { errorLine, json, line } from '../output/print.js';
+import { json, line, warn } from '../output/print.js';
 import { table } from '../output/table.js';
 import { CLOCK_BEHIND } from '../recovery/recovery-text.js';
 
@@ -40,9 +40,9 @@ export function restoreCommand(): Command {
     .option(
       '--quota-bytes <size>',
       'memory that the data of each server may take (default: by the memory of this machine; 0: no quota)',
-      wholeNumber(0, Number.MAX_SAFE_INTEGER),
+      wholeNumber(0),
     )
-    .option('--node-id <id>', 'id of the server (default: 1)', wholeNumber(1, Number.MAX_SAFE_INTEGER))
+    .option('--node-id <id>', 'id of the server (default: 1)', wholeNumber(1))
     .option('--node-name <name>', 'name of the server, for people')
     .option('--replication-factor <count>', 'voters of each group (default: as in the backup)', wholeNumber(1, 9))
     .option('--replaces-cluster', 'the old cluster is gone for good: its running clients go on with this one')
@@ -72,7 +72,7 @@ function addressesIn(list: string): string[] {
     twice === undefined
       ? `--servers takes at most ${SERVERS_MAX} addresses, got ${addresses.length}`
       : `--servers names ${twice} twice`;
-  throw new FlotillaError('InvalidArgument', { message: reason, details: { argument: 'servers', reason } });
+  throw invalidArgument('servers', reason);
 }
 
 /** The quota that a server would have in place of this process, in bytes. */
@@ -85,12 +85,12 @@ function report(restored: Restored, dataFolder: string, options: RestoreOptions)
   const { groups, keysWithLeases } = content;
   const keys = sum(groups, (group) => group.restored.keys);
   const bytes = sum(groups, (group) => group.restored.keyBytes + group.restored.valueBytes);
-  if (isClockBehind) errorLine(CLOCK_BEHIND);
+  if (isClockBehind) warn(CLOCK_BEHIND);
   const heapBytes = Math.max(...servers.map((server) => server.heapBytes));
   // Not refused: the server may have another heap than this process, and enlarges it to load its data.
   if (heapBytes > localQuota('heap')) {
-    errorLine(
-      `flotilla: warning: the keys of a server take about ${byteSize(heapBytes)} of heap, and the heap of this process ` +
+    warn(
+      `the keys of a server take about ${byteSize(heapBytes)} of heap, and the heap of this process ` +
         `allows ${byteSize(localQuota('heap'))}. A server with such a heap refuses writes: raise --max-old-space-size`,
     );
   }

@@ -1,42 +1,44 @@
 import { groupsOf, type GroupSummary, type NodeAnswer } from '@flotilla/client';
-import { Command } from 'commander';
-import { addConnectionOptions, type ConnectionOptions, statusesOf } from '../cli/connection.js';
+import type { Command } from 'commander';
+import { clusterCommand, type ConnectionOptions } from '../cli/command-options.js';
+import { statusesOf } from '../cli/connection.js';
 import { ExitCode } from '../errors/exit-code.js';
 import { type ClusterHealth, clusterHealth, problemText } from '../health/cluster-health.js';
 import { latestReport, nodeNames, reportsOf, votersWithoutAddress, withoutRemoved } from '../health/known-nodes.js';
-import { releaseOf } from '../health/releases.js';
+import { releaseOf } from '../health/node-problems.js';
 import { json, line } from '../output/print.js';
 import { type Cell, table } from '../output/table.js';
 
 /** `flotilla status`: every node as it sees itself, and what is wrong with the cluster. Works without any leader. */
 export function statusCommand(): Command {
-  return addConnectionOptions(new Command('status'))
-    .description('show all nodes with their releases and labels, and the problems of the cluster')
-    .action(async (options: ConnectionOptions) => {
-      const answers = await statusesOf(options);
-      const groups = groupsOf(answers);
-      const nodes = [...withoutRemoved(answers), ...votersWithoutAddress(answers)];
-      const names = nodeNames(answers);
-      const health = clusterHealth(answers);
-      const leaderless = groups.filter((group) => group.leader === undefined).map((group) => group.group);
-      const replicationFactor = groups.length === 0 ? undefined : latestReport(reportsOf(answers))?.replicationFactor;
-      if (options.json === true) {
-        json({
-          nodes: nodes.map((node) => nodeJson(node, names)),
-          groups: groups.map(groupJson),
-          leaderless,
-          replicationFactor: replicationFactor ?? null,
-          health,
-        });
-      } else {
-        process.stdout.write(nodeTable(nodes, groups, names));
-        line('');
-        if (replicationFactor !== undefined) line(`replication factor ${replicationFactor}`);
-        for (const problem of health.problems) line(problemText(problem));
-        line(`${reachText(nodes)}; ${leadersText(groups, leaderless, health)}`);
-      }
-      if (!nodes.some((node) => node.reachable)) process.exitCode = ExitCode.unavailable;
-    });
+  return clusterCommand(
+    'status',
+    'show all nodes with their releases and labels, and the problems of the cluster',
+  ).action(async (options: ConnectionOptions) => {
+    const answers = await statusesOf(options);
+    const groups = groupsOf(answers);
+    const nodes = [...withoutRemoved(answers), ...votersWithoutAddress(answers)];
+    const names = nodeNames(answers);
+    const health = clusterHealth(answers);
+    const leaderless = groups.filter((group) => group.leader === undefined).map((group) => group.group);
+    const replicationFactor = groups.length === 0 ? undefined : latestReport(reportsOf(answers))?.replicationFactor;
+    if (options.json === true) {
+      json({
+        nodes: nodes.map((node) => nodeJson(node, names)),
+        groups: groups.map(groupJson),
+        leaderless,
+        replicationFactor: replicationFactor ?? null,
+        health,
+      });
+    } else {
+      process.stdout.write(nodeTable(nodes, groups, names));
+      line('');
+      if (replicationFactor !== undefined) line(`replication factor ${replicationFactor}`);
+      for (const problem of health.problems) line(problemText(problem));
+      line(`${reachText(nodes)}; ${leadersText(groups, leaderless, health)}`);
+    }
+    if (!nodes.some((node) => node.reachable)) process.exitCode = ExitCode.unavailable;
+  });
 }
 
 function nodeJson(node: NodeAnswer, names: ReadonlyMap<number, string>): Readonly<Record<string, unknown>> {

@@ -1,13 +1,13 @@
 import type { FlotillaClient } from '@flotilla/client';
 import { delay } from '@flotilla/runtime';
 import { systemRuntime } from '@flotilla/runtime/system';
-import { Command } from 'commander';
-import { addConnectionOptions, type ConnectionOptions, interruption, withClient } from '../cli/connection.js';
-import { wholeNumber } from '../cli/whole-number.js';
+import type { Command } from 'commander';
+import { clusterCommand, type ConnectionOptions } from '../cli/command-options.js';
+import { interruption, withClient } from '../cli/connection.js';
+import { wholeNumber } from '../cli/flag-values.js';
 import { json, readerKeepsUp } from '../output/print.js';
 import { Screen } from '../top/screen.js';
-import { type TopFigures, topFigures } from '../top/top-figures.js';
-import { takeSample } from '../top/top-sample.js';
+import { takeSample, type TopFigures, topFigures } from '../top/top-figures.js';
 import { topLines } from '../top/top-text.js';
 
 interface TopOptions extends ConnectionOptions {
@@ -17,13 +17,15 @@ interface TopOptions extends ConnectionOptions {
 
 /** `flotilla top`: nodes, groups, load and moves, live in a terminal and once elsewhere. */
 export function topCommand(): Command {
-  return addConnectionOptions(new Command('top'))
-    .description('show nodes, groups, load and moves live; q ends it. Prints once without a terminal or with --json')
+  return clusterCommand(
+    'top',
+    'show nodes, groups, load and moves live; q ends it. Prints once without a terminal or with --json',
+  )
     .option('--interval-ms <ms>', 'time over which rates are measured', wholeNumber(100, 3_600_000), 1_000)
-    .option('--count <times>', 'print this many times; 0: until interrupted', wholeNumber(0, Number.MAX_SAFE_INTEGER))
+    .option('--count <times>', 'print this many times; 0: until interrupted', wholeNumber(0))
     .action(async (options: TopOptions) => {
       const isLive = process.stdout.isTTY && options.json !== true && options.count === undefined;
-      await withClient(options, async (client) => await (isLive ? showLive : print)(client, options));
+      await withClient(options, (client) => (isLive ? showLive : print)(client, options));
     });
 }
 

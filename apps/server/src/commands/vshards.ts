@@ -1,9 +1,10 @@
 import { VSHARD_COUNT } from '@flotilla/routing';
 import { systemRuntime } from '@flotilla/runtime/system';
-import { Command, Option } from 'commander';
-import { addConnectionOptions, type ConnectionOptions, withClient } from '../cli/connection.js';
-import { wholeNumber } from '../cli/whole-number.js';
-import { NotFound } from '../errors/not-found.js';
+import { type Command, Option } from 'commander';
+import { clusterCommand, type ConnectionOptions } from '../cli/command-options.js';
+import { withClient } from '../cli/connection.js';
+import { wholeNumber } from '../cli/flag-values.js';
+import { NotFound } from '../errors/exit-code.js';
 import { byteSize } from '../output/numbers.js';
 import { errorLine, json } from '../output/print.js';
 import { type Cell, table } from '../output/table.js';
@@ -20,11 +21,10 @@ interface VshardsOptions extends ConnectionOptions {
 
 /** `flotilla vshards`: the busiest or the largest vShards. */
 export function vshardsCommand(): Command {
-  return addConnectionOptions(new Command('vshards'))
-    .description('show the busiest or the largest vShards')
+  return clusterCommand('vshards', 'show the busiest or the largest vShards')
     .addOption(new Option('--sort <by>', 'what comes first').choices(Object.keys(SORT_FIELDS)).default('requests'))
     .option('--limit <count>', 'how many to show', wholeNumber(1, VSHARD_COUNT), 20)
-    .option('--group <id>', 'only the vShards of this group', wholeNumber(1, Number.MAX_SAFE_INTEGER))
+    .option('--group <id>', 'only the vShards of this group', wholeNumber(1))
     .option('--interval-ms <ms>', 'time over which requests are counted', wholeNumber(100, 3_600_000), 1_000)
     .action(async (options: VshardsOptions) => {
       const { group, limit, intervalMs } = options;

@@ -1,8 +1,8 @@
 import { FlotillaError } from '@flotilla/errors';
+import { invalidConfig } from '@flotilla/errors/internal';
 import { parsePath } from '@flotilla/node/internal';
 import { closest } from 'fastest-levenshtein';
 import { readConfigFile } from './read-config-file.js';
-import { isServiceVariable } from './service-variables.js';
 import { flagOf, type Setting, type SettingValue, splitList, variableOf } from './setting.js';
 import { parseNumber, unitOf } from './units.js';
 
@@ -54,15 +54,11 @@ export async function loadSettings(inputs: SettingInputs): Promise<LoadedSetting
 
 async function fromFile({ file, settings }: SettingInputs): Promise<[Setting, SettingValue][]> {
   if (file === undefined) return [];
+  const names = settings.map(({ name }) => name);
   return (await readConfigFile(file)).map(({ name, value, line }) => {
     const setting = settings.find((candidate) => candidate.name === name);
     const where = `in ${file}, line ${line}`;
-    if (setting === undefined)
-      throw unknown(
-        name,
-        where,
-        settings.map((candidate) => candidate.name),
-      );
+    if (setting === undefined) throw unknownSetting(name, where, names);
     return [setting, check(setting, value, `${name} ${where}`)];
   });
 }
@@ -81,7 +77,8 @@ function fromEnvironment({ environment, settings, otherVariables }: SettingInput
       serviceVariables.push(variable);
       continue;
     }
-    if (setting === undefined) throw unknown(variable, 'in the environment', [...byVariable.keys(), ...otherVariables]);
+    if (setting === undefined)
+      throw unknownSetting(variable, 'in the environment', [...byVariable.keys(), ...otherVariables]);
     found.push([setting, parse(setting, text, variable)]);
   }
   return { found, serviceVariables };
@@ -93,19 +90,19 @@ function parse(setting: Setting, text: string | boolean, where: string): Setting
     case 'boolean':
       if (text === true || text === 'true' || text === '1') return true;
       if (text === false || text === 'false' || text === '0') return false;
-      throw invalid(setting.name, `${where} must be true or false, not ${JSON.stringify(text)}`);
+      throw invalidSetting(setting.name, `${where} must be true or false, not ${JSON.stringify(text)}`);
     case 'number': {
       const unit = unitOf(setting.name);
       const number = parseNumber(String(text), unit);
       if (Number.isFinite(number)) return number;
       const expected = unit === undefined ? 'a number' : `a number ${unit.expected}`;
-      throw invalid(setting.name, `${where} must be ${expected}, not ${JSON.stringify(text)}`);
+      throw invalidSetting(setting.name, `${where} must be ${expected}, not ${JSON.stringify(text)}`);
     }
     case 'list':
       return typeof text === 'string' ? splitList(text) : [];
     case 'path':
     case 'string':
-      if (typeof text !== 'string' || text === '') throw invalid(setting.name, `${where} must not be empty`);
+      if (typeof text !== 'string' || text === '') throw invalidSetting(setting.name, `${where} must not be empty`);
       return text;
   }
 }
@@ -119,19 +116,38 @@ function check(setting: Setting, value: unknown, where: string): SettingValue {
       ? Array.isArray(value) && value.every((part) => typeof part === 'string')
       : typeof value === (setting.kind === 'path' ? 'string' : setting.kind) && value !== '';
   if (!fits)
-    throw invalid(setting.name, `${where} must be a ${setting.kind}${setting.kind === 'list' ? ' of strings' : ''}`);
+    throw invalidSetting(
+      setting.name,
+      `${where} must be a ${setting.kind}${setting.kind === 'list' ? ' of strings' : ''}`,
+    );
   return value as SettingValue;
 }
 
-function unknown(name: string, where: string, known: readonly string[]): FlotillaError {
-  const nearest = closest(name, [...known]);
-  return invalid(name, `unknown setting "${name}" ${where}; did you mean "${nearest}"?`, nearest);
+function unknownSetting(key: string, where: string, known: readonly string[]): FlotillaError<'InvalidConfig'> {
+  const nearest = closest(key, [...known]);
+  const reason = `unknown setting "${key}" ${where}; did you mean "${nearest}"?`;
+  return new FlotillaError('InvalidConfig', { message: reason, details: { key, reason, nearest } });
 }
 
-function invalid(key: string, reason: string, nearest?: string, cause?: unknown): FlotillaError<'InvalidConfig'> {
-  return new FlotillaError('InvalidConfig', {
-    message: reason,
-    details: nearest === undefined ? { key, reason } : { key, reason, nearest },
-    cause,
-  });
+/** The reason already names the flag, variable or line. */
+function invalidSetting(key: string, reason: string): FlotillaError<'InvalidConfig'> {
+  return invalidConfig(key, reason, { message: reason });
+}
+
+/**
+ * Variables that Kubernetes sets in each pod for every service of the namespace, and Docker for every linked container.
+ * For a service named flotilla, or flotilla-something, they look like settings of ours.
+ */
+const OF_A_SERVICE: readonly { readonly name: RegExp; readonly value: RegExp }[] = [
+  { name: /_SERVICE_HOST$/, value: /^[\da-f.:]+$/i },
+  { name: /_SERVICE_PORT(_[A-Z\d_]+)?$/, value: /^\d+$/ },
+  { name: /_PORT(_\d+_(TCP|UDP|SCTP))?$/, value: /^(tcp|udp|sctp):\/\// },
+  { name: /_PORT_\d+_(TCP|UDP|SCTP)_(PROTO|PORT|ADDR)$/, value: /^[\da-z.:]+$/i },
+  { name: /_NAME$/, value: /^\/[^/]+\/[^/]+$/ },
+  { name: /_ENV_/, value: /^/ },
+];
+
+/** Whether a variable describes a service, and is not a setting that somebody misspelt. */
+function isServiceVariable(variable: string, text: string): boolean {
+  return OF_A_SERVICE.some(({ name, value }) => name.test(variable) && value.test(text));
 }

@@ -6,7 +6,7 @@ import {
   type ConfigSettings,
   isSetting,
 } from '@flotilla/cluster';
-import { FlotillaError } from '@flotilla/errors';
+import { invalidConfig } from '@flotilla/errors/internal';
 import type { Setting, SettingKind, SettingValue } from './setting.js';
 
 const KINDS: Readonly<Record<ConfigSettingKind, SettingKind>> = {
@@ -61,6 +61,5 @@ function valueOf(name: string, { kind }: ConfigSetting, values: ReadonlyMap<stri
 function integer(key: string, text: string): number {
   const value = Number(text);
   if (Number.isInteger(value) && text.trim() !== '') return value;
-  const reason = `must be a list of integers, got "${text}"`;
-  throw new FlotillaError('InvalidConfig', { message: `${key}: ${reason}`, details: { key, reason } });
+  throw invalidConfig(key, `must be a list of integers, got "${text}"`);
 }

@@ -1,5 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
-import { FlotillaError } from '@flotilla/errors';
+import type { FlotillaError } from '@flotilla/errors';
+import { invalidConfig } from '@flotilla/errors/internal';
 import { readTextFile } from '@flotilla/node/internal';
 import { type DocumentNode, evaluate, parse } from '@humanwhocodes/momoa';
 
@@ -18,10 +19,10 @@ export interface ConfigEntry {
  */
 export async function readConfigFile(path: string): Promise<readonly ConfigEntry[]> {
   const text = await readTextFile(path).catch((cause: unknown) => {
-    throw invalid(`the file ${path} cannot be read: ${(cause as Error).message}`, cause);
+    throw invalidConfigFile(`the file ${path} cannot be read: ${(cause as Error).message}`, cause);
   });
   const { body } = parseJson(text, path);
-  if (body.type !== 'Object') throw invalid(`the file ${path} must hold one JSON object`);
+  if (body.type !== 'Object') throw invalidConfigFile(`the file ${path} must hold one JSON object`);
   const entries = new Map<string, ConfigEntry>();
   for (const { name: key, value: node, loc } of body.members) {
     const name = key.type === 'String' ? key.value : key.name;
@@ -29,7 +30,7 @@ export async function readConfigFile(path: string): Promise<readonly ConfigEntry
     const value = evaluate(node);
     const former = entries.get(name);
     if (former !== undefined && !isDeepStrictEqual(former.value, value)) {
-      throw invalid(`"${name}" has two values in ${path}: in line ${former.line} and in line ${line}`);
+      throw invalidConfigFile(`"${name}" has two values in ${path}: in line ${former.line} and in line ${line}`);
     }
     entries.set(name, { name, value, line });
   }
@@ -45,7 +46,7 @@ function parseJson(text: string, path: string): DocumentNode {
     const hasBackslash = line !== undefined && text.split('\n')[line - 1]?.includes('\\') === true;
     const hint = hasBackslash ? ' In a Windows path, write each backslash twice, or use /' : '';
     // The library ends its messages with line and column.
-    throw invalid(
+    throw invalidConfigFile(
       `the file ${path} is not valid JSON: ${place}${withSigns(message.replace(/ \(\d+:\d+\)$/, ''))}${hint}`,
       cause,
     );
@@ -58,6 +59,6 @@ function withSigns(message: string): string {
   return message.replace(/\b([LR]Br(?:ace|acket)|Colon|Comma)\b/g, (word) => `"${signs[word as keyof typeof signs]}"`);
 }
 
-function invalid(reason: string, cause?: unknown): FlotillaError<'InvalidConfig'> {
-  return new FlotillaError('InvalidConfig', { message: reason, details: { key: 'config', reason }, cause });
+function invalidConfigFile(reason: string, cause?: unknown): FlotillaError<'InvalidConfig'> {
+  return invalidConfig('config', reason, { message: reason, cause });
 }

@@ -1,11 +1,11 @@
 import { relative, resolve } from 'node:path';
-import { FlotillaError } from '@flotilla/errors';
+import { invalidConfig } from '@flotilla/errors/internal';
 import { LOG_LEVELS } from '@flotilla/node/internal';
 import type { ServeConfig } from '@flotilla/node/internal/server';
 import type { SettingSource } from '../config/load-settings.js';
 import { nodeConfig } from '../config/node-settings.js';
 import type { SettingValue } from '../config/setting.js';
-import { parseAllowedHosts } from '../http/host-check.js';
+import { parseAllowedHosts } from '../http/http-address.js';
 
 /** A day. */
 const MS_MAX = 86_400_000;
@@ -26,18 +26,18 @@ export function serveConfig(
   const listenPages = list('listenPages') ?? [];
   const tls = tlsFiles(text('tlsCa'), text('tlsCert'), text('tlsKey'));
   if (listenPages.length > 0 && tls === undefined) {
-    throw invalid(
+    throw invalidConfig(
       'listenPages',
       'needs tlsCa, tlsCert and tlsKey, because pages must prove that they have a certificate',
     );
   }
   const raw = listenPages.find((address) => /^quic:/i.test(address));
-  if (raw !== undefined) throw invalid('listenPages', `${raw}: pages speak ws:, wss: and wt:, and no raw QUIC`);
+  if (raw !== undefined) throw invalidConfig('listenPages', `${raw}: pages speak ws:, wss: and wt:, and no raw QUIC`);
   const dataFolder = resolve(text('dataFolder') ?? '');
   const node = nodeConfig(values);
   const rejoinAfterRemoval = flag('rejoinAfterRemoval') ?? false;
   if (rejoinAfterRemoval && node.nodeId !== undefined) {
-    throw invalid('rejoinAfterRemoval', 'contradicts nodeId: the id of a removed member is not used again');
+    throw invalidConfig('rejoinAfterRemoval', 'contradicts nodeId: the id of a removed member is not used again');
   }
   return {
     node: { ...node, listen: [...node.listen, ...listenPages] },
@@ -63,33 +63,32 @@ function mountOf(dataFolder: string, mount: string | undefined): string | undefi
   if (mount === undefined) return undefined;
   const path = resolve(mount);
   if (!relative(path, dataFolder).startsWith('..')) return path;
-  throw invalid('dataMount', `${path} does not contain the data folder, ${dataFolder}`);
+  throw invalidConfig('dataMount', `${path} does not contain the data folder, ${dataFolder}`);
 }
 
 function tlsFiles(ca?: string, cert?: string, key?: string): ServeConfig['tls'] {
   if (ca === undefined && cert === undefined && key === undefined) return undefined;
   if (ca === undefined || cert === undefined || key === undefined) {
-    throw invalid('tlsCa', 'tlsCa, tlsCert and tlsKey go together: nodes authenticate each other, or stay on loopback');
+    throw invalidConfig(
+      'tlsCa',
+      'tlsCa, tlsCert and tlsKey go together: nodes authenticate each other, or stay on loopback',
+    );
   }
   return { ca, cert, key };
 }
 
 function milliseconds(key: string, value = 0): number {
   if (Number.isInteger(value) && value >= 0 && value <= MS_MAX) return value;
-  throw invalid(key, `must be an integer from 0 to ${MS_MAX} milliseconds, got ${value}`);
+  throw invalidConfig(key, `must be an integer from 0 to ${MS_MAX} milliseconds, got ${value}`);
 }
 
 function bytes(key: string, value: number | undefined): number | undefined {
   if (value === undefined || (Number.isSafeInteger(value) && value >= 0)) return value;
-  throw invalid(key, `must be a whole number of bytes, got ${value}`);
+  throw invalidConfig(key, `must be a whole number of bytes, got ${value}`);
 }
 
 function oneOf<T extends string>(key: string, value: string | undefined, allowed: readonly T[]): T {
   const found = allowed.find((candidate) => candidate === value);
-  if (found === undefined) throw invalid(key, `"${value}" is not one of ${allowed.join(', ')}`);
+  if (found === undefined) throw invalidConfig(key, `"${value}" is not one of ${allowed.join(', ')}`);
   return found;
-}
-
-function invalid(key: string, reason: string): FlotillaError<'InvalidConfig'> {
-  return new FlotillaError('InvalidConfig', { message: `${key}: ${reason}`, details: { key, reason } });
 }

@@ -1,5 +1,4 @@
 import { type ErrorCode, type FlotillaError, isFlotillaError } from '@flotilla/errors';
-import { NotFound } from './not-found.js';
 
 /** Exit codes of the flotilla command; docs/health.md has the same table. */
 export const ExitCode = {
@@ -81,4 +80,9 @@ export function exitCodeOf(error: unknown): ExitCode {
   const code = BY_CODE[error.code] ?? ExitCode.failure;
   const isOpen = code === ExitCode.failure || code === ExitCode.unavailable || code === ExitCode.interrupted;
   return isOpen && error.outcome === 'unknown' ? ExitCode.outcomeUnknown : code;
+}
+
+/** The requested item does not exist. The command ends with `ExitCode.notFound`. */
+export class NotFound extends Error {
+  override readonly name = 'NotFound';
 }

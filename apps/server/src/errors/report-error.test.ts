@@ -1,7 +1,7 @@
 import { FlotillaError } from '@flotilla/errors';
 import { storageError } from '@flotilla/storage-node';
 import { expect, test } from 'vitest';
-import { sendsChanges } from '../cli/commands.js';
+import { sendsChanges } from '../program.js';
 import { reportError } from './report-error.js';
 
 function reported(words: string, error: unknown): { code: number; text: string } {

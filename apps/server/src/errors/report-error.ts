@@ -2,7 +2,7 @@ import { FlotillaError, isFlotillaError, toFlotillaError } from '@flotilla/error
 import { isNotCapable, printable, printableJson } from '@flotilla/node/internal';
 import { CommanderError } from 'commander';
 import { ExitCode, exitCodeOf, WithExitCode } from '../errors/exit-code.js';
-import { NotFound } from '../errors/not-found.js';
+import { NotFound } from './exit-code.js';
 
 /** An error as `--json` prints it on standard error, in one line; docs/errors.md describes it. */
 interface ErrorReport {

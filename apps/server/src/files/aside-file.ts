@@ -1,6 +1,7 @@
 import { type FileHandle, link, open, rename, rm, stat } from 'node:fs/promises';
 import { basename, dirname, join, resolve } from 'node:path';
-import { FlotillaError } from '@flotilla/errors';
+import type { FlotillaError } from '@flotilla/errors';
+import { invalidArgument } from '@flotilla/errors/internal';
 import { nodeFiles, storageError } from '@flotilla/storage-node';
 
 /** Only the owner may read it: it holds data. */
@@ -93,6 +94,5 @@ async function isThere(path: string): Promise<boolean> {
 }
 
 function exists(path: string): FlotillaError<'InvalidArgument'> {
-  const reason = `${path} exists; nothing was written. Give another name, or --overwrite`;
-  return new FlotillaError('InvalidArgument', { message: reason, details: { argument: 'file', reason } });
+  return invalidArgument('file', `${path} exists; nothing was written. Give another name, or --overwrite`);
 }

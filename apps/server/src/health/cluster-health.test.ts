@@ -1,8 +1,8 @@
 import { groupsOf, type NodeAnswer, type NodeReport } from '@flotilla/client';
 import { FlotillaError } from '@flotilla/errors';
 import { describe, expect, test } from 'vitest';
+import { healthCheck, healthMetric, ownHealth } from '../serve/host-status.js';
 import { clusterHealth } from './cluster-health.js';
-import { healthCheck, healthMetric, ownHealth } from './own-health.js';
 
 interface Scene {
   /** The voters of each group from 0. The first is its leader, as all nodes remember. */

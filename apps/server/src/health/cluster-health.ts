@@ -2,9 +2,8 @@ import { groupsOf, type NodeAnswer } from '@flotilla/client';
 import { groupProblems } from './group-problems.js';
 import { nodeNames, reportsOf, withoutRemoved } from './known-nodes.js';
 import { labelProblems } from './label-problems.js';
-import { nodeProblems } from './node-problems.js';
+import { nodeProblems, releaseProblems } from './node-problems.js';
 import type { Problem } from './problem.js';
-import { releaseProblems } from './releases.js';
 
 /** The verdict on a cluster. Every command, page and metric that gives one takes it from `clusterHealth`. */
 export interface ClusterHealth {

@@ -1,5 +1,5 @@
 import { groupsOf, type MemberReport, type NodeAnswer, type NodeReport, type PeerReport } from '@flotilla/client';
-import { FlotillaError } from '@flotilla/errors';
+import { unreachable } from '@flotilla/errors/internal';
 
 /** The reports of the nodes that answered. */
 export function reportsOf(answers: readonly NodeAnswer[]): readonly NodeReport[] {
@@ -51,12 +51,11 @@ export function votersWithoutAddress(
     reachable: false,
     endpoint: '',
     id,
-    error: new FlotillaError('Unreachable', {
-      message:
-        'another node has its address now. Start the server with the data folder of this node again; ' +
+    error: unreachable(
+      '',
+      'another node has its address now. Start the server with the data folder of this node again; ' +
         `if that is lost, run "flotilla members replace ${id} NEW" with the id of the new node`,
-      details: { address: '' },
-    }),
+    ),
   }));
 }
 
@@ -77,4 +76,9 @@ export function withLiveness(
 
 function peersOf(answers: readonly NodeAnswer[]): readonly PeerReport[] {
   return reportsOf(answers).flatMap(({ peers }) => peers);
+}
+
+/** The id of a node, followed by its name if it has one. */
+export function idAndName(node: number, names: ReadonlyMap<number, string>): string {
+  return names.has(node) ? `${node} ${names.get(node)}` : String(node);
 }

@@ -1,5 +1,5 @@
 import { printable } from '@flotilla/node/internal';
-import { numberRanges } from '../output/number-ranges.js';
+import { numberRanges } from '../output/numbers.js';
 
 /**
  * How bad each kind of problem is. `unavailable`: requests fail. `degraded`: the cluster serves, but with less

@@ -1,6 +1,7 @@
 import { setTimeout } from 'node:timers/promises';
 import type { FlotillaClient, Lock } from '@flotilla/client';
-import { FlotillaError } from '@flotilla/errors';
+import type { FlotillaError } from '@flotilla/errors';
+import { timedOut } from '@flotilla/errors/internal';
 import { WithExitCode } from '../errors/exit-code.js';
 import type { HoldOptions } from './hold-options.js';
 
@@ -53,16 +54,16 @@ export async function acquire(
     return await taking;
   } catch (error) {
     if (interrupted.aborted || !over.signal.aborted) throw error;
-    if (!(await verdict)) throw timedOut(waitMs, 'the cluster did not grant it');
+    if (!(await verdict)) throw lockTimedOut(waitMs, 'the cluster did not grant it');
     if (waitMs === 0) return undefined;
-    throw new WithExitCode(timedOut(waitMs, `${name} is held by another`), options.conflictExitCode);
+    throw new WithExitCode(lockTimedOut(waitMs, `${name} is held by another`), options.conflictExitCode);
   } finally {
     over.abort();
   }
 }
 
-function timedOut(timeoutMs: number, cause: string): FlotillaError<'Timeout'> {
+function lockTimedOut(timeoutMs: number, cause: string): FlotillaError<'Timeout'> {
   const operation = 'waiting for the lock';
   const message = `${operation} did not finish within ${timeoutMs} ms: ${cause}`;
-  return new FlotillaError('Timeout', { message, details: { operation, ms: timeoutMs }, outcome: 'definite' });
+  return timedOut(operation, timeoutMs, { message, outcome: 'definite' });
 }

@@ -1,6 +1,6 @@
 import { type Command, CommanderError, InvalidArgumentError, Option } from 'commander';
-import { addConnectionOptions, type ConnectionOptions } from '../cli/connection.js';
-import { wholeNumber } from '../cli/whole-number.js';
+import { keyspaceCommand, type KeyspaceOptions } from '../cli/command-options.js';
+import { wholeNumber } from '../cli/flag-values.js';
 import { parseNumber, unitOf } from '../config/units.js';
 import { ExitCode } from '../errors/exit-code.js';
 
@@ -8,8 +8,7 @@ import { ExitCode } from '../errors/exit-code.js';
 const WAIT_MAX_MS = 2_147_483_647;
 
 /** Options of commands that run another command while they hold something. */
-export interface HoldOptions extends ConnectionOptions {
-  readonly keyspace: number;
+export interface HoldOptions extends KeyspaceOptions {
   readonly ttlMs: number;
   readonly try?: boolean;
   readonly waitMs?: number;
@@ -24,12 +23,14 @@ export interface HoldOptions extends ConnectionOptions {
   readonly unavailableExitCode?: number;
 }
 
-/** Adds the arguments `NAME COMMAND` and the options of {@link HoldOptions}. Short options are those of flock(1). */
-export function addHoldOptions(command: Command): Command {
+/** A command with the arguments `NAME COMMAND` and {@link HoldOptions}. Short options are those of flock(1). */
+export function holdCommand(name: string, description: string): Command {
+  const command = keyspaceCommand(name, description);
   const exitCode = wholeNumber(0, 255);
   const wait = seconds(0, Math.floor(WAIT_MAX_MS / 1_000));
-  return addConnectionOptions(command.argument('<name>').argument('[command...]', 'a program and its arguments'))
-    .addOption(keyspaceOption())
+  return command
+    .argument('<name>')
+    .argument('[command...]', 'a program and its arguments')
     .addOption(ttlOption())
     .option('-c, --command <string>', 'run this with $SHELL -c')
     .option('-n, --try', 'do not wait if another one holds it')
@@ -65,13 +66,6 @@ export function seconds(least: number, most: number): (text: string) => number {
     if (number >= least && number <= most) return Math.ceil(number * 1_000);
     throw new InvalidArgumentError(`It must be ${least} to ${most} seconds, or a duration such as 1m.`);
   };
-}
-
-/** `--keyspace`. */
-export function keyspaceOption(): Option {
-  return new Option('--keyspace <id>', '0: spread over all groups; any other: one group, named by its lowest 20 bits')
-    .argParser(wholeNumber(0, 2 ** 44 - 1))
-    .default(0);
 }
 
 /** `--ttl-ms`. */

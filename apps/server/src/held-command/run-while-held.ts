@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { constants } from 'node:os';
 import { setTimeout } from 'node:timers/promises';
 import type { Lock } from '@flotilla/client';
-import { FlotillaError } from '@flotilla/errors';
+import { invalidArgument } from '@flotilla/errors/internal';
 import { isNotCapable } from '@flotilla/node/internal';
 import { CommandProcesses } from './command-processes.js';
 import { SignalRelay } from './signal-relay.js';
@@ -78,9 +78,7 @@ async function exitOf(
     if (isNotCapable(cause)) throw cause;
     const { code, message } = cause as NodeJS.ErrnoException;
     const why = code === 'ENOENT' ? 'command not found' : code === 'EACCES' ? 'permission denied' : message;
-    const reason = `${command[0]} cannot be started: ${why}`;
-    const details = { argument: 'command', reason };
-    throw new FlotillaError('InvalidArgument', { message: reason, details, cause });
+    throw invalidArgument('command', `${command[0]} cannot be started: ${why}`, { cause });
   }
 }
 

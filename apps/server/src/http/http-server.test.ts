@@ -1,7 +1,7 @@
 import { connect } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { expect, onTestFinished, test } from 'vitest';
-import { parseAllowedHosts } from './host-check.js';
+import { parseAllowedHosts } from './http-address.js';
 import { startHttp } from './http-server.js';
 
 /** Starts a server, and returns a function that sends it a request line and a host. */

@@ -2,21 +2,20 @@ import { createServer, type IncomingMessage, type Server, type ServerResponse } 
 import type { AddressInfo } from 'node:net';
 import type { MetricFamily, ReadinessCheck } from '@flotilla/cluster';
 import { FlotillaError } from '@flotilla/errors';
+import { invalidConfig } from '@flotilla/errors/internal';
 import { printable, printableJson } from '@flotilla/node/internal';
 import { hasLastDescriptor } from '@flotilla/transport-ws';
-import { sendConsole } from '../console/send-console.js';
-import type { ServerStatus } from '../serve/host-status.js';
-import { isAllowedHost } from './host-check.js';
-import { parseHttpAddress } from './http-address.js';
-import { PrometheusText } from './prometheus.js';
+import { isAllowedHost, parseHttpAddress } from './http-address.js';
+import { ProcessMetrics } from './process-metrics.js';
+import { prometheusText, TEXT_FORMAT_TYPE } from './prometheus.js';
 
 /** What the HTTP server shows; every call is answered from local state, with or without a leader. */
 export interface HttpSource {
   /** Why the process should be restarted, or undefined if it is healthy. */
   livenessProblem(): string | undefined;
   readiness(): readonly ReadinessCheck[];
-  /** Undefined while the server still starts. */
-  status(): ServerStatus | undefined;
+  /** The body of `/status`. Undefined while the server starts. */
+  status(): object | undefined;
   metrics(): Promise<Iterable<MetricFamily>>;
 }
 
@@ -41,7 +40,7 @@ export async function startHttp(
   source: HttpSource,
 ): Promise<HttpEndpoint> {
   const url = parseHttpAddress(address);
-  const text = new PrometheusText();
+  const ofProcess = new ProcessMetrics();
   const allowed = [...allowedHosts, url.hostname];
   let checksHosts = true;
   const server = createServer({ connectionsCheckingInterval: 1_000 }, (request, response) => {
@@ -55,7 +54,7 @@ export async function startHttp(
       );
       return;
     }
-    answer(request, response, source, text).catch((error: unknown) => {
+    answer(request, response, source, ofProcess).catch((error: unknown) => {
       if (!response.headersSent) response.writeHead(500, { 'content-type': PLAIN });
       response.end(`internal error: ${printable((error as Error).message)}\n`);
     });
@@ -102,9 +101,8 @@ function listen(server: Server, port: number, host: string, address: string): Pr
               details: { address },
               cause,
             })
-          : new FlotillaError('InvalidConfig', {
+          : invalidConfig('http', cause.message, {
               message: `http: cannot listen on ${address}: ${cause.message}`,
-              details: { key: 'http', reason: cause.message },
               cause,
             }),
       );
@@ -117,7 +115,7 @@ async function answer(
   request: IncomingMessage,
   response: ServerResponse,
   source: HttpSource,
-  text: PrometheusText,
+  ofProcess: ProcessMetrics,
 ): Promise<void> {
   const url = URL.parse(request.url ?? '/', 'http://localhost');
   const send = (status: number, type: string, body: string): void => {
@@ -149,7 +147,7 @@ async function answer(
       return;
     }
     case '/metrics':
-      send(200, text.contentType, await text.render(await source.metrics()));
+      send(200, TEXT_FORMAT_TYPE, await prometheusText(await source.metrics(), ofProcess));
       return;
     case '/console':
       return sendConsole(response, request.method === 'HEAD');
@@ -169,4 +167,25 @@ function verbose(checks: readonly ReadinessCheck[], ready: boolean): string {
       `${ok ? (warning === true ? '[!]' : '[+]') : '[-]'} ${name} ${ok ? (warning === true ? 'warning' : 'ok') : 'failed'}: ${printable(detail)}\n`,
   );
   return `${lines.join('')}${ready ? 'ready' : 'not ready'}\n`;
+}
+
+/** The page is self-contained, connects only to this server, and cannot be framed. */
+const POLICY =
+  "default-src 'none'; script-src 'unsafe-inline'; style-src 'unsafe-inline'; img-src data:; connect-src 'self'; " +
+  "base-uri 'none'; form-action 'none'; frame-ancestors 'none'";
+
+/** Answers with the console: a page that reads `/status` and `/metrics` of this server, and can change nothing. */
+async function sendConsole(response: ServerResponse, isHead: boolean): Promise<void> {
+  const { CONSOLE_PAGE } = await import('../console/console-page.js');
+  if (CONSOLE_PAGE === undefined) {
+    response.writeHead(404, { 'content-type': 'text/plain; charset=utf-8' });
+    response.end('this server runs from sources, and has no console: build it with npm run build\n');
+    return;
+  }
+  response.writeHead(200, {
+    'content-type': 'text/html; charset=utf-8',
+    'cache-control': 'no-store',
+    'content-security-policy': POLICY,
+  });
+  response.end(isHead ? undefined : CONSOLE_PAGE);
 }

@@ -1,10 +1,9 @@
 import { groupsOf, type MoveReport, type NodeAnswer, type NodeReport } from '@flotilla/client';
+import { latestReport, reportsOf } from '../health/known-nodes.js';
 
-/** The report of the node that knows the latest decisions of group 0. */
+/** The latest report among the nodes that report moves; those of earlier releases do not. */
 export function newestReport(answers: readonly NodeAnswer[]): NodeReport | undefined {
-  return answers
-    .flatMap((answer) => (answer.reachable && answer.report.moves !== undefined ? [answer.report] : []))
-    .toSorted((a, b) => b.metadataIndex - a.metadataIndex)[0];
+  return latestReport(reportsOf(answers).filter(({ moves }) => moves !== undefined));
 }
 
 /** The groups that move now. */

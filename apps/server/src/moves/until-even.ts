@@ -1,5 +1,5 @@
 import type { FlotillaClient, RebalanceReport } from '@flotilla/client';
-import { FlotillaError } from '@flotilla/errors';
+import { timedOut } from '@flotilla/errors/internal';
 import { delay, withDeadline } from '@flotilla/runtime';
 import { systemRuntime } from '@flotilla/runtime/system';
 import { withProgress } from '../output/progress.js';
@@ -24,9 +24,8 @@ export async function untilEven(
   const moves: RebalanceReport['moves'][number][] = [];
   let lastRemark = '';
   const expired = (): Error =>
-    new FlotillaError('Timeout', {
+    timedOut('rebalancing', ms, {
       message: `placement is not even after ${ms} ms${lastRemark}. The moves go on: see "flotilla top" and "flotilla rebalance log"`,
-      details: { operation: 'rebalancing', ms },
     });
   const work = withDeadline(systemRuntime, { ms, expired }, async (signal): Promise<RebalanceReport> => {
     const isAtRest = async (): Promise<boolean> => {

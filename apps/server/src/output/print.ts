@@ -1,5 +1,6 @@
 import { once } from 'node:events';
-import { printable, printableJson } from '@flotilla/node/internal';
+import { denoHere, printable, printableJson } from '@flotilla/node/internal';
+import { ExitCode } from '../errors/exit-code.js';
 
 /** Writes one line to standard output. Control characters are escaped, line breaks too. Tabs separate fields. */
 export function line(text: string): void {
@@ -19,4 +20,59 @@ export function json(value: unknown): void {
 /** Resolves when the reader of standard output has caught up, so that long results do not pile up in memory. */
 export async function readerKeepsUp(): Promise<void> {
   if (process.stdout.writableNeedDrain) await once(process.stdout, 'drain');
+}
+
+/** Prints the result of a command: `value` with `--json`, and otherwise `lines`. */
+export function printResult(options: { readonly json?: boolean }, value: unknown, lines: readonly string[]): void {
+  printResult(options, value, lines);
+}
+
+/** Writes a warning to standard error. */
+export function warn(text: string): void {
+  errorLine(`flotilla: warning: ${text}`);
+}
+
+/** What a colour says. */
+export type Tone = 'good' | 'bad' | 'heading';
+
+/**
+ * Codes that begin and end a style (ECMA-48, SGR). `styleText` of Node 22.12 cannot be told which stream the text is
+ * for.
+ */
+const STYLES = { good: [32, 39], bad: [31, 39], heading: [1, 22] } as const;
+
+/** Escapes text, and colours it if standard output is a terminal and colours are not disabled (https://no-color.org). */
+export function toned(text: string, tone: Tone): string {
+  if (text === '' || !process.stdout.isTTY || isPlain()) return printable(text);
+  const [on, off] = STYLES[tone];
+  return `\u001B[${on}m${printable(text)}\u001B[${off}m`;
+}
+
+function isPlain(): boolean {
+  const deno = denoHere();
+  // Deno asks before it shows a variable, and says this without being asked.
+  if (deno !== undefined) return deno.noColor;
+  return (process.env['NO_COLOR'] ?? '') !== '' || process.env['TERM'] === 'dumb';
+}
+
+/**
+ * Whether the user agrees to a destructive step: by `--yes`, or by typing "yes" on a terminal. If not, says that nothing
+ * was changed, and sets the exit code.
+ */
+export async function confirmed(question: string, { yes }: { readonly yes?: boolean }): Promise<boolean> {
+  if (yes === true || (await answerTo(`${printable(question)} Type yes to go on: `)) === 'yes') return true;
+  errorLine('flotilla: nothing was changed. Add --yes to go on.');
+  process.exitCode = ExitCode.refused;
+  return false;
+}
+
+async function answerTo(prompt: string): Promise<string | undefined> {
+  if (!process.stdin.isTTY || !process.stderr.isTTY) return undefined;
+  const { createInterface } = await import('node:readline/promises');
+  const terminal = createInterface({ input: process.stdin, output: process.stderr });
+  try {
+    return (await terminal.question(prompt)).trim().toLowerCase();
+  } finally {
+    terminal.close();
+  }
 }

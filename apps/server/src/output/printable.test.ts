@@ -3,7 +3,7 @@ import { createLogger, printable, printableJson } from '@flotilla/node/internal'
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { reportError } from '../errors/report-error.js';
-import { familyText } from '../http/text-format.js';
+import { familyText } from '../http/prometheus.js';
 import { linesOf } from './bytes-text.js';
 
 const EVIL = 'x\u001B]0;title\u0007\u009B2J\u007F\u202E\r\nforged';

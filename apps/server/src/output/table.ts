@@ -1,6 +1,6 @@
-import CliTable from 'cli-table3';
 import { printable } from '@flotilla/node/internal';
-import { type Tone, toned } from './colour.js';
+import CliTable from 'cli-table3';
+import { type Tone, toned } from './print.js';
 
 /** The width of a terminal that does not report it. */
 const COLUMNS = 80;

@@ -12,7 +12,7 @@ const ROLES: Readonly<Record<ReplicaRecovery['role'], string>> = {
 
 /** The warning of `restore` and `recover` where the revision floor cannot be relied on. */
 export const CLOCK_BEHIND: string =
-  'flotilla: warning: the clock of this machine is behind the data. Revisions and fencing tokens are above those in ' +
+  'the clock of this machine is behind the data. Revisions and fencing tokens are above those in ' +
   'the data, but perhaps not above those of an earlier restore or recovery. If the clock is wrong, set it and repeat this';
 
 /** What a recovery of a data folder will do and what may be lost by it, for the person who decides on it. */

@@ -1,6 +1,31 @@
-import type { NodeStatus } from '@flotilla/cluster';
+import type { NodeReport } from '@flotilla/client';
+import type { MetricFamily, NodeStatus, ReadinessCheck } from '@flotilla/cluster';
 import type { HostStatus } from '@flotilla/node/internal/server';
-import type { ClusterHealth } from '../health/cluster-health.js';
+import { type ClusterHealth, clusterHealth, failures } from '../health/cluster-health.js';
+import { SEVERITIES } from '../health/problem.js';
 
 /** What `/status` answers: this node's own view, which needs no leader anywhere. */
 export type ServerStatus = NodeStatus & HostStatus & { readonly health: ClusterHealth };
+
+/** The health of the cluster as one server sees it. */
+export function ownHealth(report: NodeReport): ClusterHealth {
+  return clusterHealth([{ reachable: true, endpoint: '', report }]);
+}
+
+/** The check of `/readyz`. It never fails: a server must not be taken out of service for the failure of another. */
+export function healthCheck(health: ClusterHealth): ReadinessCheck {
+  const detail = failures(health).join('; ') || 'healthy, as far as this server sees';
+  return { name: 'cluster', ok: true, warning: health.state !== 'healthy', detail };
+}
+
+export function healthMetric({ problems }: ClusterHealth): MetricFamily {
+  return {
+    name: 'flotilla_cluster_problems',
+    help: 'Problems of the cluster that this server sees, as "flotilla status" lists them.',
+    type: 'gauge',
+    samples: Object.entries(SEVERITIES).map(([kind, severity]) => ({
+      labels: { kind, severity },
+      value: problems.filter((problem) => problem.kind === kind).length,
+    })),
+  };
+}

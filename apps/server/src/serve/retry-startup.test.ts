@@ -1,8 +1,7 @@
 import { FlotillaError } from '@flotilla/errors';
 import { VirtualWorld } from '@flotilla/runtime/virtual';
 import { expect, test } from 'vitest';
-import { passingObstacle } from './passing-obstacle.js';
-import { whenPossible } from './retry-startup.js';
+import { passingObstacle, whenPossible } from './retry-startup.js';
 
 const system = (code: string): Error => Object.assign(new Error(code), { code });
 const wrongConfig = (cause?: unknown): FlotillaError =>

@@ -7,7 +7,6 @@ import { LogBuffer } from '../log/log-buffer.js';
 import { standardError } from '../log/log-outlet.js';
 import { setDataAside } from './removed-member.js';
 import { type Server, startServer } from './start-server.js';
-import { stopSignal } from './stop-signal.js';
 
 /** Time limit for flushing the log at exit (ms). */
 const LAST_LINES_MS = 1_000;
@@ -64,4 +63,26 @@ function aborted(signal: AbortSignal): Promise<undefined> {
     if (signal.aborted) resolve(undefined);
     signal.addEventListener('abort', () => resolve(undefined), { once: true });
   });
+}
+
+/**
+ * npm and npx pass on a Ctrl-C that the terminal has sent to the server as well: two signals within this time are one
+ * (ms).
+ */
+const SAME_SIGNAL_MS = 250;
+
+/** A signal that SIGINT and SIGTERM abort. A second one calls `atOnce`. */
+function stopSignal(atOnce: () => void): AbortSignal {
+  const controller = new AbortController();
+  let firstAt = 0;
+  const stop = (): void => {
+    if (!controller.signal.aborted) {
+      firstAt = systemRuntime.now();
+      controller.abort();
+    } else if (systemRuntime.now() - firstAt > SAME_SIGNAL_MS) {
+      atOnce();
+    }
+  };
+  for (const name of ['SIGINT', 'SIGTERM'] as const) process.on(name, stop);
+  return controller.signal;
 }

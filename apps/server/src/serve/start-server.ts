@@ -4,29 +4,23 @@ import type { QuotaUse } from '@flotilla/kv';
 import { CleanupStack, type Logger, VERSION } from '@flotilla/node/internal';
 import {
   checkAddress,
-  type HostStatus,
   memoryCheck,
-  memoryStatus,
-  type NodeParts,
   type OpenNode,
   openNode,
   type ServeConfig,
   validateConfig,
 } from '@flotilla/node/internal/server';
 import { systemRuntime } from '@flotilla/runtime/system';
-import { healthCheck, healthMetric, ownHealth } from '../health/own-health.js';
 import { parseHttpAddress } from '../http/http-address.js';
-import { type HttpEndpoint, isLoopbackUrl, startHttp } from '../http/http-server.js';
-import { DiskSpace } from './disk-space.js';
+import { isLoopbackUrl, startHttp } from '../http/http-server.js';
 import { keepHeapHeadroom } from './heap-headroom.js';
 import { releaseHeapAfterDeletes } from './heap-release.js';
-import type { ServerStatus } from './host-status.js';
+import { healthCheck, healthMetric, ownHealth, type ServerStatus } from './host-status.js';
 import { startWithLargerHeap } from './larger-heap.js';
-import { nodeMetrics } from './node-metrics.js';
+import { DiskSpace, nodeMetrics } from './node-metrics.js';
 import { afterRemoval, isRemoved } from './removed-member.js';
 import { whenPossible } from './retry-startup.js';
-import { reportShape } from './shape-report.js';
-import { checkOwnSeeds } from './startup-checks.js';
+import { checkOwnSeeds, reportShape } from './startup-checks.js';
 
 /** A running server. */
 export interface Server {
@@ -63,7 +57,7 @@ export async function startServer(
   config: ServeConfig,
   { logger, signal, metrics, flush }: StartOptions,
 ): Promise<Server> {
-  const started = systemRuntime.now();
+  const startedAt = systemRuntime.now();
   // Validate the configuration before opening anything.
   const httpUrl = parseHttpAddress(config.http);
   validateConfig(config);
@@ -73,20 +67,9 @@ export async function startServer(
       note: 'anybody who can reach it can read status and metrics',
     });
 
-  const state: { http?: HttpEndpoint; open?: OpenNode; waitingFor?: string | undefined } = {};
-  const hostStatus = ({ keeper, groups, folder }: NodeParts): Readonly<Record<string, unknown>> & HostStatus => ({
-    pid: process.pid,
-    version: VERSION,
-    http: state.http?.address ?? config.http,
-    dataFolder: config.dataFolder,
-    dataFolderProblem: folder.problem ?? null,
-    uptimeMs: Math.round(systemRuntime.now() - started),
-    busyMs: systemRuntime.busyMs?.() || null,
-    certificate: keeper?.status() ?? null,
-    memory: memoryStatus(groups),
-  });
+  const state: { open?: OpenNode; waitingFor?: string | undefined } = {};
   const statusOf = (open: OpenNode): ServerStatus => {
-    const status = { ...open.node.status(), ...hostStatus(open) };
+    const status = { ...open.node.status(), ...open.hostStatus() };
     return { ...status, health: ownHealth(status) };
   };
   const disk = new DiskSpace(config.dataFolder, systemRuntime);
@@ -121,9 +104,8 @@ export async function startServer(
       ],
     });
   }, wait);
-  state.http = http;
   stack.defer(() => http.close());
-  const open = stack.use(await whenPossible(() => openNode(config, logger, hostStatus), wait));
+  const open = stack.use(await whenPossible(() => openNode(config, { logger, startedAt, http: http.address }), wait));
   state.open = open;
   const { node, keeper } = open;
   if (node.nodeId === 0) await checkOwnSeeds(config.node.seeds ?? [], [...node.listening, ...node.addresses]);

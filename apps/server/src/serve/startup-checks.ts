@@ -1,6 +1,8 @@
-import { FlotillaError } from '@flotilla/errors';
-import { bindError } from '@flotilla/node/internal/server';
-import { parseAddress } from '@flotilla/routing';
+import type { ClusterNode } from '@flotilla/cluster';
+import { invalidConfig } from '@flotilla/errors/internal';
+import type { Logger } from '@flotilla/node/internal';
+import { bindError, type ServeConfig } from '@flotilla/node/internal/server';
+import { METADATA_GROUP, parentOf, parseAddress } from '@flotilla/routing';
 
 /**
  * Refuses seeds that mean this server by an address at which it does not listen: it would wait for itself for ever. The
@@ -26,5 +28,36 @@ export async function checkOwnSeeds(seeds: readonly string[], own: readonly stri
   const reason =
     `no seed is this server's own address. ${unheard.text} is on this machine, but the server listens on ${[...new Set(own)].join(', ')}. ` +
     'Listen on that address, or correct the seeds';
-  throw new FlotillaError('InvalidConfig', { message: `seeds: ${reason}`, details: { key: 'seeds', reason } });
+  throw invalidConfig('seeds', reason);
+}
+
+const NOTES = {
+  numGroups: 'fixed when the cluster was founded',
+  replicationFactor: 'only used to found a cluster; "flotilla replication-factor COUNT" changes it',
+} as const;
+
+/** Warns once the node is ready if a setting that only founds a cluster differs from what its cluster has. */
+export function reportShape(
+  { node: config, given }: Pick<ServeConfig, 'node' | 'given'>,
+  node: Pick<ClusterNode, 'whenReady' | 'status' | 'routing'>,
+  logger: Pick<Logger, 'warn'>,
+): void {
+  const report = (): void => {
+    const routing = node.routing();
+    const founded = [...routing.groups.keys()].filter(
+      (group) => group !== METADATA_GROUP && parentOf(routing, group) === undefined,
+    );
+    const cluster = { numGroups: founded.length, replicationFactor: node.status().replicationFactor };
+    for (const setting of ['numGroups', 'replicationFactor'] as const) {
+      if (!given.has(setting) || config[setting] === cluster[setting]) continue;
+      logger.warn('setting.ignored', {
+        setting,
+        given: config[setting],
+        cluster: cluster[setting],
+        note: NOTES[setting],
+      });
+    }
+  };
+  // A node that fails or stops says so elsewhere.
+  node.whenReady().then(report, () => undefined);
 }

@@ -1,8 +1,37 @@
-import { groupsOf, type GroupSummary, type MoveReport, type NodeAnswer, type NodeReport } from '@flotilla/client';
+import {
+  type FlotillaClient,
+  groupsOf,
+  type GroupSummary,
+  type MoveReport,
+  type NodeAnswer,
+  type NodeReport,
+  type StoreReport,
+} from '@flotilla/client';
+import { PATIENCE_MS } from '../cli/connection.js';
 import { type ClusterHealth, clusterHealth } from '../health/cluster-health.js';
 import { nodeNames, reportsOf, votersWithoutAddress, withoutRemoved } from '../health/known-nodes.js';
 import { movesOf, newestReport } from '../moves/moves.js';
-import type { TopSample } from './top-sample.js';
+
+/** What the nodes said at one moment. Their counters only grow, so rates need two samples. */
+export interface TopSample {
+  readonly atMs: number;
+  readonly answers: readonly NodeAnswer[];
+  /** By node id. */
+  readonly stores: ReadonlyMap<number, readonly StoreReport[]>;
+}
+
+/** Asks all nodes. Needs no leader, and no node has to answer. */
+export async function takeSample(admin: FlotillaClient['admin']): Promise<TopSample> {
+  const atMs = performance.now();
+  const answers = await admin.statuses();
+  const asked = answers
+    .filter((answer) => answer.reachable)
+    .map(
+      async ({ endpoint, report }) =>
+        [report.id, await admin.stores(endpoint, { timeoutMs: PATIENCE_MS }).catch(() => [])] as const,
+    );
+  return { atMs, answers, stores: new Map(await Promise.all(asked)) };
+}
 
 /** Load and size of a node or a group. */
 export interface Load {

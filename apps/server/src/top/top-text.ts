@@ -1,6 +1,6 @@
 import { failures } from '../health/cluster-health.js';
-import { toned } from '../output/colour.js';
 import { byteSize } from '../output/numbers.js';
+import { toned } from '../output/print.js';
 import { type Cell, table } from '../output/table.js';
 import type { Load, TopFigures, TopGroup, TopNode } from './top-figures.js';
 

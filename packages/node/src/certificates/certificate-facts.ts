@@ -1,5 +1,5 @@
 import { createHash, X509Certificate } from 'node:crypto';
-import { FlotillaError } from '@flotilla/errors';
+import { invalidArgument } from '@flotilla/errors/internal';
 import { type CertificateClaims, certificateClaims, CLIENT_CERTIFICATE_NAME } from '@flotilla/transport';
 import { certificateIdentity } from '@flotilla/transport-ws';
 
@@ -42,10 +42,15 @@ export function readCertificates(pem: string, what: string): [X509Certificate, .
     try {
       return new X509Certificate(each);
     } catch (cause) {
-      throw invalid(`${what} holds a certificate that cannot be read: ${(cause as Error).message}`, cause);
+      throw invalidArgument(
+        'certificate',
+        `${what} holds a certificate that cannot be read: ${(cause as Error).message}`,
+        { cause },
+      );
     }
   });
-  if (first === undefined) throw invalid(`${what} holds no certificate in PEM (-----BEGIN CERTIFICATE-----)`);
+  if (first === undefined)
+    throw invalidArgument('certificate', `${what} holds no certificate in PEM (-----BEGIN CERTIFICATE-----)`);
   return [first, ...others];
 }
 
@@ -95,8 +100,4 @@ function keyOf({ publicKey }: X509Certificate): string {
   const { namedCurve } = publicKey.asymmetricKeyDetails ?? {};
   if (publicKey.asymmetricKeyType !== 'ec') return publicKey.asymmetricKeyType ?? 'unknown';
   return namedCurve === 'prime256v1' || namedCurve === 'p256' ? 'EC P-256' : `EC ${namedCurve ?? ''}`.trim();
-}
-
-function invalid(reason: string, cause?: unknown): FlotillaError<'InvalidArgument'> {
-  return new FlotillaError('InvalidArgument', { message: reason, details: { argument: 'certificate', reason }, cause });
 }

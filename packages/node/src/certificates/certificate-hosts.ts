@@ -1,5 +1,5 @@
 import { isIP } from 'node:net';
-import { FlotillaError } from '@flotilla/errors';
+import { invalidArgument } from '@flotilla/errors/internal';
 import { isReservedName } from '@flotilla/transport';
 
 export interface CertificateHost {
@@ -32,14 +32,13 @@ export function certificateHost(text: string): CertificateHost {
   const ascii = isBare ? new URL(`http://${name}`).hostname : '';
   const labels = ascii.split('.');
   if (ascii.length > HOST_CHARACTERS_MAX || !labels.every((label) => LABEL.test(label)) || isIP(ascii) !== 0) {
-    throw invalid(`"${text}" must be an IP address or a host name, such as 10.0.0.1 or db-1.example`);
+    throw invalidArgument('host', `"${text}" must be an IP address or a host name, such as 10.0.0.1 or db-1.example`);
   }
   if (isReservedName(ascii)) {
-    throw invalid(`"${text}" is not a valid host: names under "flotilla" are reserved for cluster roles`);
+    throw invalidArgument(
+      'host',
+      `"${text}" is not a valid host: names under "flotilla" are reserved for cluster roles`,
+    );
   }
   return { type: 'dns', value: wildcard + ascii };
-}
-
-function invalid(reason: string): FlotillaError<'InvalidArgument'> {
-  return new FlotillaError('InvalidArgument', { message: reason, details: { argument: 'host', reason } });
 }

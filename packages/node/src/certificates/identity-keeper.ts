@@ -1,5 +1,6 @@
 import type { MetricFamily } from '@flotilla/cluster';
-import { FlotillaError, toFlotillaError } from '@flotilla/errors';
+import { toFlotillaError } from '@flotilla/errors';
+import { invalidConfig } from '@flotilla/errors/internal';
 import type { Runtime, Timer } from '@flotilla/runtime';
 import type { Logger } from '../log/logger.js';
 import type { CertificateFacts } from './certificate-facts.js';
@@ -89,7 +90,7 @@ export class IdentityKeeper implements Disposable {
     const unpinned = isKnown ? '' : [spkiPin, ...spkiPins].join();
     if (unpinned === this.#unpinned) return;
     this.#unpinned = unpinned;
-    if (!isKnown) this.#options.logger.error('certificate.key_not_on_record', { ...notOnRecord(nodeId, spkiPin) });
+    if (!isKnown) this.#options.logger.error('certificate.key_not_on_record', { error: notPinned(nodeId, spkiPin) });
   }
 
   status(): CertificateStatus {
@@ -179,7 +180,10 @@ export class IdentityKeeper implements Disposable {
     };
     const identity = judgeIdentity(texts, context);
     const { spkiPin, commonName, notAfter } = identity.certificate;
-    if (spkiPins.length > 0 && !spkiPins.includes(spkiPin)) throw notBelieved(notOnRecord(nodeId, spkiPin).error);
+    if (spkiPins.length > 0 && !spkiPins.includes(spkiPin)) {
+      const reason = notPinned(nodeId, spkiPin);
+      throw invalidConfig('tlsCert', reason, { message: reason });
+    }
     try {
       apply(texts);
     } catch (error) {
@@ -227,14 +231,9 @@ function isSame(a: IdentityTexts, b: IdentityTexts): boolean {
   return a.ca === b.ca && a.cert === b.cert && a.key === b.key;
 }
 
-function notOnRecord(nodeId: number, spkiPin: string): { readonly error: string } {
-  return {
-    error:
-      `the key ${spkiPin} of this certificate is not pinned for node ${nodeId}, so peers refuse the node. ` +
-      `Restore the previous certificate, or run: flotilla members pin ${nodeId} --add ${spkiPin}`,
-  };
-}
-
-function notBelieved(reason: string): FlotillaError<'InvalidConfig'> {
-  return new FlotillaError('InvalidConfig', { message: reason, details: { key: 'tlsCert', reason } });
+function notPinned(nodeId: number, spkiPin: string): string {
+  return (
+    `the key ${spkiPin} of this certificate is not pinned for node ${nodeId}, so peers refuse the node. ` +
+    `Restore the previous certificate, or run: flotilla members pin ${nodeId} --add ${spkiPin}`
+  );
 }

@@ -1,14 +1,16 @@
+// Only `flotilla cert` loads this file. The X.509 library needs this polyfill before it loads.
+import 'reflect-metadata';
 import { X509Certificate } from 'node:crypto';
-import { FlotillaError } from '@flotilla/errors';
+import { invalidArgument } from '@flotilla/errors/internal';
 import {
   CLIENT_CERTIFICATE_NAME,
   isReservedName,
   NODE_CERTIFICATE_NAME,
   nodeCertificateName,
 } from '@flotilla/transport';
+import * as x509 from '@peculiar/x509';
 import { certificateFacts, type CertificateFacts, readCertificates } from './certificate-facts.js';
 import type { CertificateHost } from './certificate-hosts.js';
-import { x509 } from './x509-library.js';
 
 const { subtle } = crypto;
 
@@ -101,9 +103,9 @@ export async function createLeaf(
 export interface RenewalChanges {
   readonly days: number;
   /** Replaces the hosts. */
-  readonly hosts?: readonly CertificateHost[];
+  readonly hosts?: readonly CertificateHost[] | undefined;
   /** Binds a node's certificate that was not bound. */
-  readonly nodeId?: number;
+  readonly nodeId?: number | undefined;
 }
 
 /**
@@ -122,7 +124,8 @@ export async function renewCertificate(
   const facts = certificateFacts(new X509Certificate(pem));
   const publicKey = await importedKey(former.publicKey.rawData);
   if (facts.role === 'authority') {
-    if (facts.spkiPin !== authority.facts.spkiPin) throw invalid('an authority can be renewed with its own key only');
+    if (facts.spkiPin !== authority.facts.spkiPin)
+      throw invalidArgument('certificate', 'an authority can be renewed with its own key only');
     return selfSigned(publicKey, authority.key, former.subjectName, validity(nowMs, changes.days));
   }
   requireValid(authority, nowMs);
@@ -144,9 +147,12 @@ function renewedNames(
   const extension = former.getExtension(x509.SubjectAlternativeNameExtension);
   const names = (extension?.names.items ?? []).map((each) => each.toJSON());
   if (hosts === undefined && nodeId === undefined) return names;
-  if (facts.role !== 'node') throw invalid('only node certificates can have hosts or a node id');
+  if (facts.role !== 'node') throw invalidArgument('certificate', 'only node certificates can have hosts or a node id');
   if (nodeId !== undefined && facts.nodeIds.length > 0 && !facts.nodeIds.includes(nodeId)) {
-    throw invalid(`the certificate is bound to node ${facts.nodeIds.join(', ')}; make a new one for node ${nodeId}`);
+    throw invalidArgument(
+      'certificate',
+      `the certificate is bound to node ${facts.nodeIds.join(', ')}; make a new one for node ${nodeId}`,
+    );
   }
   const isClaim = ({ type, value }: x509.JsonGeneralName): boolean => type === 'dns' && isReservedName(value);
   const binding = nodeId === undefined || facts.nodeIds.includes(nodeId) ? [] : [dns(nodeCertificateName(nodeId))];
@@ -160,17 +166,21 @@ function renewedNames(
 export async function openAuthority(cert: string, keyText: string): Promise<Authority> {
   const [certificate] = readCertificates(cert, 'the file of the authority');
   const facts = certificateFacts(certificate);
-  if (!certificate.ca) throw invalid(`the certificate "${facts.commonName}" is not a certificate authority`);
+  if (!certificate.ca)
+    throw invalidArgument('certificate', `the certificate "${facts.commonName}" is not a certificate authority`);
   let key: Key;
   try {
     const der = x509.PemConverter.decodeFirst(keyText);
     key = (await subtle.importKey('pkcs8', der, ALGORITHM, true, ['sign'])) as Key;
   } catch {
     // The cause is left out: it must not carry any of the key.
-    throw invalid('the key of the authority must be an ECDSA P-256 key in PEM (-----BEGIN PRIVATE KEY-----)');
+    throw invalidArgument(
+      'certificate',
+      'the key of the authority must be an ECDSA P-256 key in PEM (-----BEGIN PRIVATE KEY-----)',
+    );
   }
   if (!(await belongTogether(key, await importedKey(new x509.X509Certificate(cert).publicKey.rawData)))) {
-    throw invalid(`the key does not belong to the authority "${facts.commonName}"`);
+    throw invalidArgument('certificate', `the key does not belong to the authority "${facts.commonName}"`);
   }
   return { cert, facts, key };
 }
@@ -179,7 +189,7 @@ export async function openAuthority(cert: string, keyText: string): Promise<Auth
 function requireValid({ facts }: Authority, nowMs: number): void {
   if (facts.notAfter.getTime() > nowMs) return;
   const expired = `the authority "${facts.commonName}" expired at ${facts.notAfter.toISOString()}`;
-  throw invalid(`${expired}. Renew it first: flotilla cert renew DIR/ca.pem --ca DIR`);
+  throw invalidArgument('certificate', `${expired}. Renew it first: flotilla cert renew DIR/ca.pem --ca DIR`);
 }
 
 interface Validity {
@@ -190,7 +200,10 @@ interface Validity {
 function leafValidity(authority: Authority, request: LeafRequest, nowMs: number): Validity {
   const isForBrowsers = request.role === 'node' && request.audience === 'browsers';
   if (isForBrowsers && (request.days ?? 0) > BROWSER_DAYS_MAX) {
-    throw invalid(`browsers accept a certificate by its hash only if it is valid for at most ${BROWSER_DAYS_MAX} days`);
+    throw invalidArgument(
+      'certificate',
+      `browsers accept a certificate by its hash only if it is valid for at most ${BROWSER_DAYS_MAX} days`,
+    );
   }
   if (request.days !== undefined) return within(authority, validity(nowMs, request.days));
   const usual = validity(nowMs, isForBrowsers ? BROWSER_DAYS_MAX : LEAF_DAYS);
@@ -204,7 +217,8 @@ function validity(nowMs: number, days: number): Validity {
 
 function within({ facts }: Authority, given: Validity): Validity {
   if (given.notAfter <= facts.notAfter) return given;
-  throw invalid(
+  throw invalidArgument(
+    'certificate',
     `the certificate would outlive its authority, which is valid until ${facts.notAfter.toISOString()}. Give fewer --days, or renew the authority first`,
   );
 }
@@ -217,7 +231,7 @@ async function importedKey(spki: ArrayBuffer): Promise<Key> {
   try {
     return (await subtle.importKey('spki', spki, ALGORITHM, true, ['verify'])) as Key;
   } catch (cause) {
-    throw invalid('only certificates with ECDSA P-256 keys are made and renewed', cause);
+    throw invalidArgument('certificate', 'only certificates with ECDSA P-256 keys are made and renewed', { cause });
   }
 }
 
@@ -297,20 +311,20 @@ function newSerial(): string {
 function checkedName(name: string): string {
   const text = name.trim();
   if ([...text].length > NAME_CHARACTERS_MAX || !/^[\p{L}\p{N}][\p{L}\p{M}\p{N} ._@:()'/-]*$/u.test(text)) {
-    throw invalid(
+    throw invalidArgument(
+      'certificate',
       `a name has 1 to ${NAME_CHARACTERS_MAX} letters, digits, spaces and . _ @ : ( ) ' / -, and begins with a letter or digit`,
     );
   }
   // Names are read as one set: a common name must not claim what the alternative names do not.
   if (isReservedName(text))
-    throw invalid(`"${text}" is not a valid name: names under "flotilla" are reserved for cluster roles`);
+    throw invalidArgument(
+      'certificate',
+      `"${text}" is not a valid name: names under "flotilla" are reserved for cluster roles`,
+    );
   return text;
 }
 
 function dns(value: string): CertificateHost {
   return { type: 'dns', value };
-}
-
-function invalid(reason: string, cause?: unknown): FlotillaError<'InvalidArgument'> {
-  return new FlotillaError('InvalidArgument', { message: reason, details: { argument: 'certificate', reason }, cause });
 }

@@ -1,5 +1,5 @@
 import { verify, X509Certificate } from 'node:crypto';
-import { FlotillaError } from '@flotilla/errors';
+import { unauthorized } from '@flotilla/errors/internal';
 import type { ProofVerifier, TlsIdentity } from '@flotilla/transport';
 import { certificateIdentity } from '@flotilla/transport-ws';
 import { parseAddress } from '@flotilla/transport/multiplex';
@@ -102,10 +102,6 @@ function certificateOf(der: Uint8Array): X509Certificate {
   try {
     return new X509Certificate(der);
   } catch (cause) {
-    throw unauthorized('the certificate cannot be read', cause);
+    throw unauthorized('the certificate cannot be read', { cause });
   }
-}
-
-function unauthorized(reason: string, cause?: unknown): FlotillaError<'Unauthorized'> {
-  return new FlotillaError('Unauthorized', { message: reason, details: { reason }, cause });
 }

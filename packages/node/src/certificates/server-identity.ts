@@ -1,6 +1,7 @@
 import { createPrivateKey, type KeyObject, type X509Certificate } from 'node:crypto';
 import { isIP } from 'node:net';
-import { FlotillaError, isFlotillaError } from '@flotilla/errors';
+import { isFlotillaError } from '@flotilla/errors';
+import { invalidConfig } from '@flotilla/errors/internal';
 import { NODE_CERTIFICATE_NAME } from '@flotilla/transport';
 import { readPemFile } from '../files/read-text.js';
 import { type CertificateFacts, certificateFacts, readCertificates } from './certificate-facts.js';
@@ -42,7 +43,7 @@ type IdentitySetting = 'tlsCa' | 'tlsCert' | 'tlsKey';
 export async function readIdentityTexts(files: IdentityFiles): Promise<IdentityTexts> {
   const read = async (key: IdentitySetting, path: string): Promise<string> =>
     await readPemFile(path).catch((cause: unknown) => {
-      throw invalid(key, `the file ${path} cannot be read: ${(cause as Error).message}`, cause);
+      throw invalidConfig(key, `the file ${path} cannot be read: ${(cause as Error).message}`, { cause });
     });
   return {
     ca: await read('tlsCa', files.ca),
@@ -62,19 +63,22 @@ export function judgeIdentity(tls: IdentityTexts, context: IdentityContext): Ser
   const authorities = trusted.map(certificateFacts);
   for (const facts of authorities) {
     if (facts.role === 'authority') continue;
-    throw invalid('tlsCa', `"${facts.commonName}" is not the certificate of an authority (CA:TRUE)`);
+    throw invalidConfig('tlsCa', `"${facts.commonName}" is not the certificate of an authority (CA:TRUE)`);
   }
   const [leaf, ...chain] = certificatesOf('tlsCert', tls.cert);
   const facts = certificateFacts(leaf);
   if (!leaf.checkPrivateKey(privateKeyOf(tls.key))) {
-    throw invalid('tlsKey', `not the key of the certificate in tlsCert ("${facts.commonName}")`);
+    throw invalidConfig('tlsKey', `not the key of the certificate in tlsCert ("${facts.commonName}")`);
   }
   judgeRole(facts, context);
   judgeTimes('tlsCert', facts, context.nowMs);
   const issuer = issuerOf(leaf, chain, trusted, context.nowMs);
   if (issuer === undefined) {
     const names = authorities.map(({ commonName }) => `"${commonName}"`).join(', ');
-    throw invalid('tlsCert', `"${facts.commonName}" is signed by "${facts.issuer}", which is not in tlsCa (${names})`);
+    throw invalidConfig(
+      'tlsCert',
+      `"${facts.commonName}" is signed by "${facts.issuer}", which is not in tlsCa (${names})`,
+    );
   }
   judgeTimes('tlsCa', certificateFacts(issuer), context.nowMs);
   return { tls, certificate: facts, authorities };
@@ -109,20 +113,23 @@ export function namesHost(facts: CertificateFacts, host: string): boolean {
 function judgeRole(facts: CertificateFacts, { nodeId, addresses = [] }: IdentityContext): void {
   const { role, claims, nodeIds, commonName } = facts;
   if (role === 'authority') {
-    throw invalid('tlsCert', `"${commonName}" is the certificate of an authority (CA:TRUE), not of a node`);
+    throw invalidConfig('tlsCert', `"${commonName}" is the certificate of an authority (CA:TRUE), not of a node`);
   }
   if (claims.kind === 'other') {
-    throw invalid('tlsCert', `"${commonName}" is the certificate of a client: make one with "flotilla cert node"`);
+    throw invalidConfig(
+      'tlsCert',
+      `"${commonName}" is the certificate of a client: make one with "flotilla cert node"`,
+    );
   }
   const quic = addresses.find((address) => address.startsWith('quic:'));
   if (quic !== undefined && !facts.names.some((name) => name.toLowerCase() === NODE_CERTIFICATE_NAME)) {
-    throw invalid(
+    throw invalidConfig(
       'tlsCert',
       `"${commonName}" lacks the name ${NODE_CERTIFICATE_NAME}, which peers require when they dial ${quic}`,
     );
   }
   if (nodeId === undefined || nodeIds.length === 0 || nodeIds.includes(nodeId)) return;
-  throw invalid(
+  throw invalidConfig(
     'tlsCert',
     `"${commonName}" is the certificate of node ${nodeIds.join(', ')}, and this is node ${nodeId}`,
   );
@@ -134,11 +141,11 @@ function judgeTimes(key: IdentitySetting, { commonName, notBefore, notAfter }: C
     // The code by which TLS itself reports it. A clock that was not set yet is the usual reason, so that a start waits
     // for it.
     const cause = Object.assign(new Error('the certificate is not valid yet'), { code: 'CERT_NOT_YET_VALID' });
-    throw invalid(key, `"${commonName}" is not valid before ${notBefore.toISOString()}; ${now}`, cause);
+    throw invalidConfig(key, `"${commonName}" is not valid before ${notBefore.toISOString()}; ${now}`, { cause });
   }
   if (nowMs > notAfter.getTime()) {
     const act = key === 'tlsCert' ? 'renew it with "flotilla cert renew", which keeps the key' : 'renew the authority';
-    throw invalid(key, `"${commonName}" expired at ${notAfter.toISOString()}; ${now}: ${act}`);
+    throw invalidConfig(key, `"${commonName}" expired at ${notAfter.toISOString()}; ${now}: ${act}`);
   }
 }
 
@@ -173,7 +180,7 @@ function certificatesOf(key: IdentitySetting, pem: string): [X509Certificate, ..
     return readCertificates(pem, 'the file');
   } catch (error) {
     if (!isFlotillaError(error, 'InvalidArgument')) throw error;
-    throw invalid(key, error.details.reason, error);
+    throw invalidConfig(key, error.details.reason, { cause: error });
   }
 }
 
@@ -182,13 +189,9 @@ function privateKeyOf(pem: string): KeyObject {
     return createPrivateKey(pem);
   } catch {
     // The cause is left out: it must not carry any of the key into a log.
-    throw invalid(
+    throw invalidConfig(
       'tlsKey',
       'the file holds no private key in PEM (-----BEGIN PRIVATE KEY-----), or one with a passphrase',
     );
   }
-}
-
-function invalid(key: IdentitySetting, reason: string, cause?: unknown): FlotillaError<'InvalidConfig'> {
-  return new FlotillaError('InvalidConfig', { message: `${key}: ${reason}`, details: { key, reason }, cause });
 }

@@ -1,3 +1,6 @@
+import { type FlotillaError, isFlotillaError, toFlotillaError } from '@flotilla/errors';
+import { invalidConfig } from '@flotilla/errors/internal';
+
 /** A permission as `Deno.permissions` names it. */
 export type DenoPermission =
   | { readonly name: 'read' | 'write'; readonly path: string }
@@ -45,4 +48,16 @@ export function denoHere(): Deno | undefined {
 /** Whether an error says that Deno was not given a permission. */
 export function isNotCapable(error: unknown): error is Error {
   return error instanceof Error && error.name === 'NotCapable';
+}
+
+/** The error for permissions that Deno was not started with: it names the flags to add. */
+export function notPermitted(flags: readonly string[]): FlotillaError<'InvalidConfig'> {
+  const reason = `Deno was started without permissions that this needs; add ${flags.join(' ')} to "deno run"`;
+  return invalidConfig('permissions', reason, { message: reason });
+}
+
+/** Whether an error, of Deno or of Flotilla, reports a missing permission. */
+export function isMissingPermission(error: unknown): boolean {
+  const converted = toFlotillaError(error);
+  return isFlotillaError(converted, 'InvalidConfig') && converted.details.key === 'permissions';
 }

@@ -1,8 +1,7 @@
 import { existsSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { isQuicAddress } from '../transports/web-socket.js';
-import type { Deno, DenoPermission } from './deno.js';
-import { notPermitted } from './not-permitted.js';
+import { type Deno, type DenoPermission, notPermitted } from './deno.js';
 
 /** What a server uses. */
 export interface Resources {

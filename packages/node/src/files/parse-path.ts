@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { join, resolve } from 'node:path';
-import { FlotillaError } from '@flotilla/errors';
+import { invalidConfig } from '@flotilla/errors/internal';
 import { denoHere } from '../deno/deno.js';
 import { printable } from '../log/printable.js';
 
@@ -45,11 +45,11 @@ export function parsePath(text: string, name: string, host: PathHost = PATH_HOST
     host.warn(`${name}: ${shown} ${problem}. Using ${literal}, because it exists; move it to where it belongs`);
     return text;
   }
-  if (mistake !== undefined) throw invalid(name, `${shown} ${mistake}`);
+  if (mistake !== undefined) throw invalidConfig(name, `${shown} ${mistake}`);
   const home = host.home();
   if (home !== undefined && home !== '') return join(home, text.slice(1));
   const cause = 'the home folder is unknown. Write the full path, or on Deno add --allow-sys=homedir';
-  throw invalid(name, `${shown} starts with ~, but ${cause}`);
+  throw invalidConfig(name, `${shown} starts with ~, but ${cause}`);
 }
 
 function mistakeIn(text: string, isWindows: boolean): string | undefined {
@@ -65,8 +65,4 @@ function mistakeIn(text: string, isWindows: boolean): string | undefined {
   if (/^~[\w.-]+[/\\]/.test(text)) return 'names the home folder of a user. Write the full path';
   if (/^(["']).*\1$/.test(text)) return 'includes its quotes. Remove them';
   return undefined;
-}
-
-function invalid(key: string, reason: string): FlotillaError<'InvalidConfig'> {
-  return new FlotillaError('InvalidConfig', { message: `${key}: ${reason}`, details: { key, reason } });
 }

@@ -1,6 +1,5 @@
 import { expect, test } from 'vitest';
-import { createLogger } from './logger.js';
-import { logTransportEvent } from './transport-events.js';
+import { createLogger, logTransportEvent } from './logger.js';
 
 test('of a transport a port that is not served any more is a warning; what peers cause is for who looks for it', () => {
   const lines: string[] = [];

@@ -1,3 +1,4 @@
+import type { TransportEvent } from '@flotilla/transport';
 import { printable, printableJson } from './printable.js';
 
 /** How much is logged. */
@@ -70,4 +71,13 @@ function plainValue(value: unknown): unknown {
   if (typeof value === 'bigint') return value.toString();
   if (value instanceof Map) return Object.fromEntries(value);
   return value;
+}
+
+/**
+ * Logs a transport event. Most are logged at debug level, because peers can trigger them at will. The exception is a
+ * port that is no longer served.
+ */
+export function logTransportEvent(logger: Logger, event: TransportEvent): void {
+  if (event.type === 'listener-failed') logger.warn(`transport.${event.type}`, { ...event });
+  else logger.debug(`transport.${event.type}`, { ...event });
 }

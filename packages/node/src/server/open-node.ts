@@ -10,10 +10,10 @@ import type { CertificateStatus, IdentityKeeper } from '../certificates/identity
 import { CertificateProofVerifier } from '../certificates/proof-verifier.js';
 import { CleanupStack } from '../cleanup-stack.js';
 import { denoHere } from '../deno/deno.js';
-import type { Logger } from '../log/logger.js';
-import { logTransportEvent } from '../log/transport-events.js';
+import { type Logger, logTransportEvent } from '../log/logger.js';
 import { transportsOf } from '../transports/transports.js';
-import { givenMemory, logQuota, logUnknownMemory, type MemoryStatus } from './data-memory.js';
+import { VERSION } from '../version.js';
+import { givenMemory, logQuota, logUnknownMemory, memoryStatus, type MemoryStatus } from './data-memory.js';
 import { FolderWatch } from './folder-watch.js';
 import { checkAddress, checkDataFolder, checkMount } from './preconditions.js';
 import type { ServeConfig } from './server-config.js';
@@ -37,23 +37,29 @@ export interface HostStatus {
   readonly memory: MemoryStatus;
 }
 
-/** What serves beside a node. */
-export interface NodeParts {
+/** The process around a node. */
+export interface HostProcess {
+  readonly logger: Logger;
+  /** By `systemRuntime.now()`. */
+  readonly startedAt: number;
+  /** The address of its HTTP server; empty if it has none. */
+  readonly http: string;
+}
+
+/** A listening node, with its key-value endpoint and the watchers of its certificates and folder. */
+export interface OpenNode extends AsyncDisposable {
+  readonly node: ClusterNode;
   /** Undefined without TLS. */
   readonly keeper: IdentityKeeper | undefined;
   readonly groups: KvGroups;
   readonly folder: FolderWatch;
-}
-
-/** A node that listens, with what serves beside it. */
-export interface OpenNode extends NodeParts, AsyncDisposable {
-  readonly node: ClusterNode;
   readonly endpoint: KvEndpoint;
   readonly snapshots: SnapshotStore;
   /** Resolves with the memory of the process once the data outgrows its heap. */
   readonly outgrown: Promise<HostMemory>;
   /** The peers that have accepted this node as a member since its start. */
   readonly acceptedBy: ReadonlySet<number>;
+  readonly hostStatus: () => HostStatus;
 }
 
 /**
@@ -63,11 +69,7 @@ export interface OpenNode extends NodeParts, AsyncDisposable {
  * @throws {FlotillaError} StorageLocked, StorageCorrupt, StorageFailed, StorageFull, InvalidConfig, AddressInUse,
  * IncompatibleVersion
  */
-export async function openNode(
-  config: ServeConfig,
-  logger: Logger,
-  hostStatus: (parts: NodeParts) => Readonly<Record<string, unknown>> & HostStatus,
-): Promise<OpenNode> {
+export async function openNode(config: ServeConfig, { logger, startedAt, http }: HostProcess): Promise<OpenNode> {
   // First, since certificates may be on that disk, too.
   if (config.dataMount !== undefined) await checkMount(config.dataMount);
   const identity = await readServerIdentity(config);
@@ -106,6 +108,17 @@ export async function openNode(
   const outgrown = quotaBytes === 0 ? new Promise<never>(() => undefined) : outgrownHeap(groups);
   const acceptedBy = new Set<number>();
   let keeper: IdentityKeeper | undefined;
+  const hostStatus = (): Readonly<Record<string, unknown>> & HostStatus => ({
+    pid: process.pid,
+    version: VERSION,
+    http,
+    dataFolder: config.dataFolder,
+    dataFolderProblem: folder.problem ?? null,
+    uptimeMs: Math.round(systemRuntime.now() - startedAt),
+    busyMs: systemRuntime.busyMs?.() || null,
+    certificate: keeper?.status() ?? null,
+    memory: memoryStatus(groups),
+  });
   const { node, endpoint } = stack.use(
     await startKvNode({
       config: withCertifiedId(config.node, identity),
@@ -118,7 +131,7 @@ export async function openNode(
         if (event.name === 'peer.connected') acceptedBy.add(event.peer);
         logEvent(logger, event);
       },
-      hostStatus: () => hostStatus({ keeper, groups, folder }),
+      hostStatus,
       ...(quotaBytes === undefined ? {} : { quotaBytes }),
     }).catch((error: unknown) => {
       throw certifiedIdError(error, config.node, identity);
@@ -141,6 +154,7 @@ export async function openNode(
     snapshots,
     outgrown,
     acceptedBy,
+    hostStatus,
     [Symbol.asyncDispose]: () => kept[Symbol.asyncDispose](),
   };
 }

@@ -2,6 +2,7 @@ import { access, constants, stat } from 'node:fs/promises';
 import { createServer } from 'node:net';
 import { dirname } from 'node:path';
 import { FlotillaError } from '@flotilla/errors';
+import { invalidConfig } from '@flotilla/errors/internal';
 import { denoHere } from '../deno/deno.js';
 
 /**
@@ -16,11 +17,7 @@ export async function checkDataFolder(folder: string): Promise<void> {
     () => false,
   );
   if (isFile) {
-    const reason = `must be a folder, got ${folder}, which is a file`;
-    throw new FlotillaError('InvalidConfig', {
-      message: `dataFolder: ${reason}`,
-      details: { key: 'dataFolder', reason },
-    });
+    throw invalidConfig('dataFolder', `must be a folder, got ${folder}, which is a file`);
   }
   try {
     await access(folder, constants.R_OK | constants.W_OK | constants.X_OK);
@@ -30,7 +27,7 @@ export async function checkDataFolder(folder: string): Promise<void> {
     }
     // Something else than a folder is in the way: opening the storage says what.
     if ((error as NodeJS.ErrnoException).code === 'ENOTDIR') return;
-    throw notReady(folder, `the data folder cannot be used: ${(error as Error).message}`, error);
+    throw diskNotReady(folder, `the data folder cannot be used: ${(error as Error).message}`, error);
   }
 }
 
@@ -45,15 +42,15 @@ export async function checkMount(mount: string): Promise<void> {
     await stat(path).then(
       ({ dev }) => dev,
       (error: unknown) => {
-        throw notReady(mount, `dataMount cannot be used: ${(error as Error).message}`, error);
+        throw diskNotReady(mount, `dataMount cannot be used: ${(error as Error).message}`, error);
       },
     );
   if (dirname(mount) === mount || (await deviceOf(mount)) !== (await deviceOf(dirname(mount)))) return;
   const reason = `${mount} is not mounted: it is on the same file system as ${dirname(mount)}`;
-  throw notReady(mount, reason, Object.assign(new Error(reason), { code: 'ENODEV' }));
+  throw diskNotReady(mount, reason, Object.assign(new Error(reason), { code: 'ENODEV' }));
 }
 
-function notReady(path: string, message: string, cause: unknown): FlotillaError<'StorageFailed'> {
+function diskNotReady(path: string, message: string, cause: unknown): FlotillaError<'StorageFailed'> {
   return new FlotillaError('StorageFailed', { message, details: { operation: 'access', path }, cause });
 }
 
@@ -74,8 +71,7 @@ export interface ListenPlace {
 export async function checkAddress({ key, address, host, port }: ListenPlace): Promise<void> {
   const error = await bindError(host, port);
   if (error === undefined || error.code === 'EADDRINUSE') return;
-  const reason = `cannot listen on ${address}: ${explained(error, host)}`;
-  throw new FlotillaError('InvalidConfig', { message: `${key}: ${reason}`, details: { key, reason }, cause: error });
+  throw invalidConfig(key, `cannot listen on ${address}: ${explained(error, host)}`, { cause: error });
 }
 
 /** Why an address cannot be bound; undefined if it can. */

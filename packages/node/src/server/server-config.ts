@@ -1,5 +1,5 @@
 import { checkClusterConfig, type ClusterNodeConfig } from '@flotilla/cluster';
-import { FlotillaError } from '@flotilla/errors';
+import { invalidConfig } from '@flotilla/errors/internal';
 import { canonicalAddress } from '@flotilla/routing';
 import { isLoopbackAddress } from '@flotilla/transport';
 import { parseAddress } from '@flotilla/transport/multiplex';
@@ -63,22 +63,22 @@ export function checkListenAddresses({ node, listenPages, tls, allowPlain }: Ser
   for (const address of node.listen) {
     const key = listenPages.includes(address) ? 'listenPages' : 'listen';
     const { scheme, host, kind, port = 0 } = parseAddress(address);
-    if (!SCHEMES.has(scheme)) throw invalid(key, `must begin with ws:, wss:, quic: or wt:, got ${address}`);
+    if (!SCHEMES.has(scheme)) throw invalidConfig(key, `must begin with ws:, wss:, quic: or wt:, got ${address}`);
     requireCertificates(key, [address], tls);
     if (scheme === 'ws:' && kind !== 'name' && !isLoopbackAddress(host) && !allowPlain) {
-      throw invalid(
+      throw invalidConfig(
         key,
         `plain ${address} is for loopback only: use wss: with certificates ("flotilla cert" makes them), or allow it with --allow-plain`,
       );
     }
     if (isOfManyMachines(host))
-      throw invalid(key, `${address} cannot be listened on: it is a multicast or reserved address`);
+      throw invalidConfig(key, `${address} cannot be listened on: it is a multicast or reserved address`);
     // QUIC uses UDP, so its ports do not collide with WebSocket's.
     const place = `${scheme.startsWith('ws') ? 'TCP' : 'UDP'} ${host} ${port}`;
-    if (port !== 0 && seen.has(place)) throw invalid(key, `${address} is listened on twice`);
+    if (port !== 0 && seen.has(place)) throw invalidConfig(key, `${address} is listened on twice`);
     seen.add(place);
     if (isEveryAddress(host) && node.advertise === undefined) {
-      throw invalid(
+      throw invalidConfig(
         'advertise',
         `${address} is every address of this machine: advertise the one that other nodes can reach`,
       );
@@ -87,7 +87,10 @@ export function checkListenAddresses({ node, listenPages, tls, allowPlain }: Ser
   for (const address of node.advertise ?? []) {
     const { host, port = 0 } = parseAddress(address);
     if (isEveryAddress(host) || port === 0) {
-      throw invalid('advertise', `${address} cannot be dialled by other nodes: give a host and a port of this machine`);
+      throw invalidConfig(
+        'advertise',
+        `${address} cannot be dialled by other nodes: give a host and a port of this machine`,
+      );
     }
   }
 }
@@ -99,8 +102,4 @@ function isOfManyMachines(host: string): boolean {
 
 function isEveryAddress(host: string): boolean {
   return host === '0.0.0.0' || host === '::';
-}
-
-function invalid(key: string, reason: string): FlotillaError<'InvalidConfig'> {
-  return new FlotillaError('InvalidConfig', { message: `${key}: ${reason}`, details: { key, reason } });
 }

@@ -1,5 +1,6 @@
 import type { ClusterNode, ClusterNodeConfig } from '@flotilla/cluster';
-import { FlotillaError, isFlotillaError } from '@flotilla/errors';
+import { isFlotillaError } from '@flotilla/errors';
+import { invalidConfig } from '@flotilla/errors/internal';
 import { systemRuntime } from '@flotilla/runtime/system';
 import { IdentityKeeper, type NodeRecord } from '../certificates/identity-keeper.js';
 import {
@@ -48,11 +49,7 @@ export function certifiedIdError(
   const isFromCertificate = told.nodeId === undefined && (identity?.certificate.nodeIds.length ?? 0) > 0;
   if (!isFromCertificate || !isFlotillaError(error, 'InvalidConfig') || error.details.key !== 'nodeId') return error;
   const reason = `names another node than the data folder: the id ${error.details.reason}`;
-  return new FlotillaError('InvalidConfig', {
-    message: `tlsCert: ${reason}`,
-    details: { key: 'tlsCert', reason },
-    cause: error,
-  });
+  return invalidConfig('tlsCert', reason, { cause: error });
 }
 
 /**

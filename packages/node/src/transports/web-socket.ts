@@ -1,4 +1,4 @@
-import { FlotillaError } from '@flotilla/errors';
+import { invalidConfig } from '@flotilla/errors/internal';
 import { systemRuntime } from '@flotilla/runtime/system';
 import type { ProofVerifier, Transport, TransportEvent } from '@flotilla/transport';
 import { webSocketTransport } from '@flotilla/transport-ws';
@@ -12,8 +12,7 @@ export function isQuicAddress(address: string): boolean {
 export function requireCertificates(key: string, addresses: readonly string[], tls: unknown): void {
   const needing = addresses.find((address) => isQuicAddress(address) || /^wss:/i.test(address));
   if (needing === undefined || tls !== undefined) return;
-  const reason = `${needing} needs certificates: set tlsCa, tlsCert and tlsKey ("flotilla cert" makes them)`;
-  throw new FlotillaError('InvalidConfig', { message: `${key}: ${reason}`, details: { key, reason } });
+  throw invalidConfig(key, `${needing} needs certificates: set tlsCa, tlsCert and tlsKey ("flotilla cert" makes them)`);
 }
 
 export interface TransportSettings {

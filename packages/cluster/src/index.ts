@@ -8,7 +8,7 @@ export {
   GROUPS_MAX,
   HEARTBEATS_PER_ELECTION_MIN,
   type JoinRetryConfig,
-} from './manager/cluster-config.js';
+} from './manager/config/cluster-config.js';
 export {
   type ConfigSetting,
   type ConfigSettingKind,
@@ -17,7 +17,7 @@ export {
   type SettingsFor,
 } from './host/options/config-setting.js';
 export { ClusterNode, type LeaderHint, type MetadataFace } from './manager/cluster-node.js';
-export type { ClusterNodeOptions } from './manager/cluster-node-options.js';
+export type { ClusterNodeOptions } from './manager/node/node-options.js';
 export type { Proposed, ProposalSink, ReadSink } from './host/group/completion-sink.js';
 export type { AppliedConfChange, GroupObserver, GroupTraceSink } from './host/group/group-observer.js';
 export { DEFAULT_GROUP_LIMITS, type GroupLimits } from './host/group/group-options.js';
@@ -29,7 +29,7 @@ export {
 } from './host/group/group-options.js';
 export type { GroupStatus, LeaderChange, PeerProgress, ReachableVoters, RoleName } from './host/group/group-status.js';
 export { LIFECYCLE_PHASES, type LifecyclePhase, type LifecycleState } from './manager/lifecycle/lifecycle-state.js';
-export { type LifecycleListener, oneHot } from './manager/lifecycle/lifecycle.js';
+export { type LifecycleListener, oneHot } from './manager/events/lifecycle.js';
 export type { FullMember } from './manager/members/full-members.js';
 export type { QuotaReport } from './manager/members/quota-report.js';
 export type { Handover } from './manager/leaders/leadership-handover.js';
@@ -39,7 +39,7 @@ export type { MetadataProposed } from './manager/metadata/metadata-result.js';
 export type { MetadataState } from './manager/metadata/metadata-state.js';
 export { MultiRaft, type MultiRaftOptions, type MultiRaftStatus } from './host/multi-raft.js';
 export type { ConfChanged, WaitOptions } from './host/group-set/hosted-groups.js';
-export type { ClusterEvent, ClusterEventListener, ClusterEventName } from './manager/observability/cluster-event.js';
+export type { ClusterEvent, ClusterEventListener, ClusterEventName } from './manager/events/cluster-event.js';
 export { histogramSamples } from './manager/observability/histogram-samples.js';
 export {
   type MetricFamily,

@@ -8,6 +8,7 @@ import { decodeSplitCommand, encodeSplitCommand } from '../src/host/split/split-
 import { PROPOSE_TO_GROUP } from '../src/host/standalone/leader-requests.js';
 import { FORWARDED_JOIN, JOIN } from '../src/manager/bootstrap/join-request.js';
 import { NodeCatalog } from '../src/manager/bootstrap/node-catalog.js';
+import * as requests from '../src/manager/control/member-requests.js';
 import { QUOTA_REPORT } from '../src/manager/members/quota-report.js';
 import type { TopologyChange } from '../src/manager/metadata/cluster-change.js';
 import { decodeMetadataEntry, encodeMetadataEntry } from '../src/manager/metadata/metadata-entry.js';
@@ -17,7 +18,6 @@ import { NODE_LOAD, NODE_LOAD_WITH_MEMORY } from '../src/manager/rebalancer/node
 import { REBALANCE } from '../src/manager/rebalancer/rebalance-request.js';
 import { VSHARD_SIZES } from '../src/manager/rebalancer/vshard-sizes.js';
 import { REPLICA_SURVEY } from '../src/manager/repair/replica-survey.js';
-import * as requests from '../src/manager/member-requests.js';
 
 function format<T>(write: (value: T) => Uint8Array, read: (bytes: Uint8Array) => T | undefined) {
   return (name: string, value: NoInfer<T>, hex: string) => ({ name, value, hex, write: () => write(value), read });

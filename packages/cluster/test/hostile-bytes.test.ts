@@ -15,7 +15,7 @@ import {
   METADATA_PULL,
   OPEN_REPLICA,
   TRANSFER,
-} from '../src/manager/member-requests.js';
+} from '../src/manager/control/member-requests.js';
 import { decodeMetadataEntry, encodeMetadataEntry } from '../src/manager/metadata/metadata-entry.js';
 import { decodeMetadataResult, encodeMetadataResult } from '../src/manager/metadata/metadata-result.js';
 import { decodeMetadataState, encodeMetadataState } from '../src/manager/metadata/metadata-state.js';

@@ -3,14 +3,14 @@ import type { NodeMemory } from '@flotilla/routing';
 import type { Runtime } from '@flotilla/runtime';
 import type { LogEngine, SnapshotStore } from '@flotilla/storage';
 import type { NodeCatalog } from './bootstrap/node-catalog.js';
-import type { CheckedClusterConfig } from './cluster-config.js';
+import type { CheckedClusterConfig } from './config/cluster-config.js';
 import type { GroupObserver, GroupTraceSink } from '../host/group/group-observer.js';
 import type { PeerLinks } from '../host/peers/peer-links.js';
 import type { PeerRequests } from '../host/peers/peer-requests.js';
 import type { HeldGroup } from '../host/catalog/host-catalog.js';
-import type { ClusterEpoch } from './metadata/cluster-epoch.js';
-import type { ClusterView } from './metadata/cluster-view.js';
-import type { ClusterEventListener } from './observability/cluster-event.js';
+import type { ClusterEpoch } from './control/cluster-epoch.js';
+import type { MetadataView } from './metadata/metadata-view.js';
+import type { ClusterEventListener } from './events/cluster-event.js';
 import type { ClientTraffic } from './rebalancer/client-traffic.js';
 import type { ReplaceRebalancerParts } from './rebalancer/rebalancer.js';
 import type { StateMachine } from '../host/state-machine.js';
@@ -25,7 +25,7 @@ export interface ClusterMemberOptions {
   readonly addresses: readonly string[];
   /** Whether `restore` or `recover` wrote this node's storage. */
   readonly isRestored: boolean;
-  readonly view: ClusterView;
+  readonly view: MetadataView;
   readonly epoch: ClusterEpoch;
   readonly links: PeerLinks;
   readonly requests: PeerRequests;

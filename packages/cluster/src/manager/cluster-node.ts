@@ -10,20 +10,20 @@ import {
 import type { SnapshotMark } from '@flotilla/storage';
 import type { Connection } from '@flotilla/transport';
 import { checkChange, checkProposal, checkWait } from '../host/options/argument-checks.js';
-import type { ClusterNodeOptions } from './cluster-node-options.js';
+import type { ClusterNodeOptions } from './node/node-options.js';
 import type { ProposalSink, Proposed, ReadSink } from '../host/group/completion-sink.js';
 import type { GroupObserver } from '../host/group/group-observer.js';
 import type { GroupLoad, GroupStatus, PeerProgress, ReachableVoters } from '../host/group/group-status.js';
 import type { LifecycleState } from './lifecycle/lifecycle-state.js';
-import type { LifecycleListener } from './lifecycle/lifecycle.js';
+import type { LifecycleListener } from './events/lifecycle.js';
 import type { Handover } from './leaders/leadership-handover.js';
 import type { FullMember } from './members/full-members.js';
 import type { Members } from './members/members.js';
 import type { QuotaReport } from './members/quota-report.js';
 import type { MetadataProposed } from './metadata/metadata-result.js';
 import type { HostedGroups, WaitOptions } from '../host/group-set/hosted-groups.js';
-import type { NodeLife } from './node-lifecycle.js';
-import { startNode } from './node-start.js';
+import type { NodeLifecycle } from './node/node-lifecycle.js';
+import { startNode } from './node/node-start.js';
 import { registerClusterMetrics } from './observability/cluster-metrics.js';
 import type { PendingSplit } from './metadata/metadata-state.js';
 import { MetricsRegistry } from './observability/metrics-registry.js';
@@ -68,12 +68,12 @@ export type MetadataFace = MetadataApi;
  * Methods that need a group refuse with NotReady until the node belongs to a cluster, and with Shutdown after `stop`.
  */
 export class ClusterNode implements AsyncDisposable {
-  readonly #life: NodeLife;
+  readonly #lifecycle: NodeLifecycle;
   readonly #metrics = new MetricsRegistry();
 
-  private constructor(life: NodeLife) {
-    this.#life = life;
-    registerClusterMetrics(this.#metrics, life);
+  private constructor(lifecycle: NodeLifecycle) {
+    this.#lifecycle = lifecycle;
+    registerClusterMetrics(this.#metrics, lifecycle);
   }
 
   /**
@@ -92,91 +92,91 @@ export class ClusterNode implements AsyncDisposable {
 
   /** 0 until the node has an id. */
   get nodeId(): number {
-    return this.#life.nodeId;
+    return this.#lifecycle.nodeId;
   }
 
   /** 32 hexadecimal digits; undefined until the node belongs to a cluster. */
   get clusterId(): string | undefined {
-    return this.#life.clusterId;
+    return this.#lifecycle.clusterId;
   }
 
   /** 16 hexadecimal digits, drawn at random when the data folder was formatted. */
   get incarnation(): string {
-    return this.#life.incarnation;
+    return this.#lifecycle.incarnation;
   }
 
   /** The addresses that this node advertises, in canonical form and with resolved ports. */
   get addresses(): readonly string[] {
-    return this.#life.addresses;
+    return this.#lifecycle.addresses;
   }
 
   /** The addresses that this node listens on, in canonical form and with resolved ports. */
   get listening(): readonly string[] {
-    return this.#life.listening;
+    return this.#lifecycle.listening;
   }
 
   /** The highest cluster epoch that this node has seen. */
   get epoch(): number {
-    return this.#life.epoch.current();
+    return this.#lifecycle.epoch.current();
   }
 
   get lifecycle(): LifecycleState {
-    return this.#life.lifecycle.state;
+    return this.#lifecycle.state;
   }
 
   /** Calls the listener after every transition, until the returned function is called. */
   watchLifecycle(listener: LifecycleListener): () => void {
-    return this.#life.lifecycle.watch(listener);
+    return this.#lifecycle.watch(listener);
   }
 
   /** Resolves once the node is ready. Rejects with the error that made it fail, Shutdown, or Aborted. */
   whenReady(signal?: AbortSignal): Promise<void> {
-    return this.#life.lifecycle.whenReady(signal);
+    return this.#lifecycle.whenReady(signal);
   }
 
   // Cluster metadata
 
   /** The nodes of the cluster, from group 0. Empty until this node belongs to a cluster. Immutable. */
   topology(): ClusterTopology {
-    return this.#life.view.state.topology;
+    return this.#lifecycle.view.state.topology;
   }
 
   /** vShards and groups, from group 0. Immutable. */
   routing(): RoutingTable {
-    return this.#life.view.state.routing;
+    return this.#lifecycle.view.state.routing;
   }
 
   /** Splits that have begun and not ended. A child serves its vShards before the routing names it. */
   pendingSplits(): readonly PendingSplit[] {
-    return this.#life.view.state.splits;
+    return this.#lifecycle.view.state.splits;
   }
 
   /** Calls back after topology, routing or placement changed here, until the returned function is called. */
   watchMetadata(listener: () => void): () => void {
-    return this.#life.view.watch(listener);
+    return this.#lifecycle.view.watch(listener);
   }
 
   /** The leader of any group: from the local replica if there is one, and otherwise as last announced. */
   leaderHint(group: number): LeaderHint | undefined {
-    const { member } = this.#life;
+    const { member } = this.#lifecycle;
     const node = member?.control.leaders.leaderOf(group);
     return node === undefined ? undefined : { node, address: member?.peers.addressOf(node) };
   }
 
   /** How many voters a group has, and how many this node can reach, itself included. Undefined for an unknown group. */
   reachableVoters(group: number): ReachableVoters | undefined {
-    return this.#life.member?.reachableVoters(group);
+    return this.#lifecycle.member?.reachableVoters(group);
   }
 
   /** Whether the disk is full or hangs. Until that ends this node applies nothing new, and its peers do without it. */
   get isDiskStuck(): boolean {
-    return this.#life.member?.data.isSilent ?? false;
+    return this.#lifecycle.member?.data.isSilent ?? false;
   }
 
   /** The leader of the group that holds the vShard, from the live state of the group on this node. */
   leaderForVshard(vshard: number): number | undefined {
     const group = groupOfVshard(this.routing(), vshard);
-    const groups = this.#life.member?.data.groups;
+    const groups = this.#lifecycle.member?.data.groups;
     return group === undefined || groups?.hasGroup(group) !== true ? undefined : groups.status(group).leader;
   }
 
@@ -185,14 +185,14 @@ export class ClusterNode implements AsyncDisposable {
    * it stays true. Never call it in a state machine's `apply`: replicas would diverge.
    */
   mayUse(level: number): boolean {
-    return level <= this.#life.view.state.level;
+    return level <= this.#lifecycle.view.state.level;
   }
 
   // Groups
 
   /** The number of local groups. */
   get groupCount(): number {
-    return this.#life.member?.data.groups.groupCount ?? 0;
+    return this.#lifecycle.member?.data.groups.groupCount ?? 0;
   }
 
   /** @throws GroupNotFound, NotReady, Shutdown */
@@ -202,12 +202,12 @@ export class ClusterNode implements AsyncDisposable {
 
   /** The statuses of all local groups, by id. Empty until the node belongs to a cluster. */
   groupStatuses(): readonly GroupStatus[] {
-    return this.#life.member?.data.groups.statuses() ?? [];
+    return this.#lifecycle.member?.data.groups.statuses() ?? [];
   }
 
   /** The queue and log sizes of all local groups. Empty until the node belongs to a cluster. */
   groupLoads(): readonly GroupLoad[] {
-    return this.#life.member?.data.groups.loads() ?? [];
+    return this.#lifecycle.member?.data.groups.loads() ?? [];
   }
 
   /** The highest index that `peer` holds durably. Undefined if this node does not lead the group or lacks that peer. */
@@ -230,19 +230,19 @@ export class ClusterNode implements AsyncDisposable {
    * when it is durable. Rejects with GroupNotFound, GroupStopped, StorageFailed, NotReady or Shutdown.
    */
   async snapshotNow(group: number): Promise<SnapshotMark> {
-    return this.#life.requireMember().data.snapshotNow(group);
+    return this.#lifecycle.requireMember().data.snapshotNow(group);
   }
 
   /** Proposes a command to a data group. The outcome goes to `sink`; a refusal may arrive before the call returns. */
   submit(group: number, command: Uint8Array, sink: ProposalSink, slot: number): void {
-    const refusal = group === METADATA_GROUP ? notForMetadata() : this.#life.refusal();
+    const refusal = group === METADATA_GROUP ? notForMetadata() : this.#lifecycle.refusal();
     if (refusal === undefined) this.#groups().submit(group, command, sink, slot);
     else sink.failed(slot, refusal);
   }
 
   /** Asks for a linearizable read of a group, on its leader or a follower; its outcome goes to `sink`. */
   submitRead(group: number, sink: ReadSink, slot: number): void {
-    const refusal = this.#life.refusal();
+    const refusal = this.#lifecycle.refusal();
     if (refusal === undefined) this.#groups().submitRead(group, sink, slot);
     else sink.failed(slot, refusal);
   }
@@ -273,12 +273,12 @@ export class ClusterNode implements AsyncDisposable {
 
   /** Counts a request for a vShard, so that the rebalancer can split a busy group. `proposeToVshard` does it itself. */
   countRequest(vshard: number): void {
-    this.#life.traffic.count(vshard);
+    this.#lifecycle.traffic.count(vshard);
   }
 
   /** The counts of `countRequest` since the start, by vShard. A counter wraps at 2^32. */
   requestCounts(): readonly number[] {
-    return [...this.#life.traffic.requests];
+    return [...this.#lifecycle.traffic.requests];
   }
 
   /** Resolves with the read index once this node has applied it. A read of the state machine is then linearizable. */
@@ -300,7 +300,7 @@ export class ClusterNode implements AsyncDisposable {
 
   /** Reports the events of all groups, also of those opened later, until the returned function is called. */
   observe(observer: GroupObserver): () => void {
-    return this.#life.observers.add(observer);
+    return this.#lifecycle.observers.add(observer);
   }
 
   /**
@@ -308,8 +308,8 @@ export class ClusterNode implements AsyncDisposable {
    * writes. Call it periodically: it has no effect before the node is a member.
    */
   reportQuota(exceeded: QuotaReport | undefined): void {
-    this.#life.member?.control.fullMembers.report(exceeded);
-    this.#life.member?.control.rebalancer.checkMemory();
+    this.#lifecycle.member?.control.fullMembers.report(exceeded);
+    this.#lifecycle.member?.control.rebalancer.checkMemory();
   }
 
   /**
@@ -317,12 +317,12 @@ export class ClusterNode implements AsyncDisposable {
    * for replicas to be moved away when memory runs short.
    */
   measureMemory(measure: () => NodeMemory): void {
-    this.#life.measureMemory = measure;
+    this.#lifecycle.measureMemory = measure;
   }
 
   /** A voter of a group held here that has reported to have no memory for more data. */
   fullVoterOf(group: number): FullMember | undefined {
-    return this.#life.member?.control.fullMembers.voterOf(group);
+    return this.#lifecycle.member?.control.fullMembers.voterOf(group);
   }
 
   // Admin operations
@@ -332,7 +332,7 @@ export class ClusterNode implements AsyncDisposable {
     return {
       propose: async (command, options) => {
         checkProposal(command, options);
-        const { index, term, value } = await this.#life
+        const { index, term, value } = await this.#lifecycle
           .requireMember()
           .control.metadata.propose({ kind: 'user', command }, options);
         return { index, term, result: value };
@@ -342,7 +342,7 @@ export class ClusterNode implements AsyncDisposable {
 
   /** Nodes and replicas: list, add, remove, replace. Through group 0's leader, wherever that is. */
   get members(): Members {
-    return this.#life.requireMember().admin.members;
+    return this.#lifecycle.requireMember().admin.members;
   }
 
   /** Transfers the leadership of a group to a voter, once that has caught up. Resolves when the voter leads. */
@@ -350,7 +350,7 @@ export class ClusterNode implements AsyncDisposable {
     check('group', group, WHOLE);
     check('to', to, WHOLE);
     checkChange('transfer', options);
-    return this.#life.requireMember().admin.moves.transfer(group, to, options);
+    return this.#lifecycle.requireMember().admin.moves.transfer(group, to, options);
   }
 
   /**
@@ -360,7 +360,7 @@ export class ClusterNode implements AsyncDisposable {
   async rebalance(options: SweepOptions & WaitOptions = {}): Promise<SweepReport> {
     checkChange('rebalance', options, { dryRun: FLAG });
     const { dryRun = false, ...wait } = options;
-    const [report] = await this.#life.requireMember().control.rebalancer.ask(dryRun ? 'dry-run' : 'sweep', wait);
+    const [report] = await this.#lifecycle.requireMember().control.rebalancer.ask(dryRun ? 'dry-run' : 'sweep', wait);
     if (report !== undefined) return report;
     throw unexpectedResponse('the leader of group 0', 'the leader of group 0 answered without a report');
   }
@@ -372,7 +372,7 @@ export class ClusterNode implements AsyncDisposable {
    */
   async split(group: number, options: SplitOptions = {}): Promise<SplitResult> {
     checkChange('split', options, { vshards: LIST, force: FLAG });
-    return this.#life.requireMember().admin.moves.split(group, options);
+    return this.#lifecycle.requireMember().admin.moves.split(group, options);
   }
 
   /**
@@ -381,7 +381,7 @@ export class ClusterNode implements AsyncDisposable {
    */
   async migrate(vshard: number, node: number, options: MigrateOptions = {}): Promise<MigrationResult> {
     checkChange('migrate', options, { force: FLAG });
-    return this.#life.requireMember().admin.moves.migrate(vshard, node, options);
+    return this.#lifecycle.requireMember().admin.moves.migrate(vshard, node, options);
   }
 
   /**
@@ -391,7 +391,7 @@ export class ClusterNode implements AsyncDisposable {
    */
   async setReplicationFactor(factor: number, options: ReplicationFactorOptions = {}): Promise<void> {
     checkChange('setReplicationFactor', options, { wait: FLAG });
-    return this.#life.requireMember().admin.moves.setReplicationFactor(factor, options);
+    return this.#lifecycle.requireMember().admin.moves.setReplicationFactor(factor, options);
   }
 
   /**
@@ -403,12 +403,12 @@ export class ClusterNode implements AsyncDisposable {
   async repair(options: RepairOptions = {}): Promise<RepairResult> {
     checkOptionNames(options, ['signal', 'groups', 'dryRun', 'startLostGroupsEmpty', 'lostNodes']);
     checkOptions(options, { signal: SIGNAL, groups: LIST, dryRun: FLAG, startLostGroupsEmpty: FLAG, lostNodes: LIST });
-    return this.#life.requireMember().admin.repairs.repair(options);
+    return this.#lifecycle.requireMember().admin.repairs.repair(options);
   }
 
   /** The last sweeps of the rebalancer that group 0's leader remembers, oldest first. Rejects as `rebalance` does. */
   async rebalanceLog(wait: WaitOptions = {}): Promise<readonly SweepReport[]> {
-    return this.#life.requireMember().control.rebalancer.ask('log', wait);
+    return this.#lifecycle.requireMember().control.rebalancer.ask('log', wait);
   }
 
   /**
@@ -416,25 +416,25 @@ export class ClusterNode implements AsyncDisposable {
    * move, or after `timeoutMs` (default 5,000). Never rejects.
    */
   async handOver({ timeoutMs = 5_000 }: { readonly timeoutMs?: number } = {}): Promise<Handover> {
-    const member = this.#life.refusal() === undefined ? this.#life.member : undefined;
+    const member = this.#lifecycle.refusal() === undefined ? this.#lifecycle.member : undefined;
     return (await member?.control.handOver(timeoutMs)) ?? { handedOver: [], kept: [] };
   }
 
   /** Passes each client connection, unattached, to `accept` in the turn of its arrival. Otherwise it is refused. */
   serveClients(accept: (connection: Connection) => void): void {
-    this.#life.serveClients(accept);
+    this.#lifecycle.serveClients(accept);
   }
 
   // Observation
 
   /** The status of this node. Works without a leader. */
   status(): NodeStatus {
-    return nodeStatusOf(this.#life);
+    return nodeStatusOf(this.#lifecycle);
   }
 
   /** Named checks; the node is ready to serve when all are ok. */
   readiness(): readonly ReadinessCheck[] {
-    return readinessChecks(this.#life);
+    return readinessChecks(this.#lifecycle);
   }
 
   /** The node's metrics. Their values are read during iteration. */
@@ -444,7 +444,7 @@ export class ClusterNode implements AsyncDisposable {
 
   /** Stops the node, and closes its storage and transports. Pending calls fail with Shutdown. Idempotent. */
   stop(): Promise<void> {
-    return this.#life.stop();
+    return this.#lifecycle.stop();
   }
 
   [Symbol.asyncDispose](): Promise<void> {
@@ -452,7 +452,7 @@ export class ClusterNode implements AsyncDisposable {
   }
 
   #groups(): HostedGroups {
-    return this.#life.requireMember().data.groups;
+    return this.#lifecycle.requireMember().data.groups;
   }
 }
 

@@ -3,12 +3,12 @@ import { METADATA_GROUP, vshardCounts } from '@flotilla/routing';
 import { LogGuard } from '../host/log/log-guard.js';
 import type { ClusterMemberOptions } from './cluster-member-options.js';
 import { RaftLoop } from '../host/raft-loop/raft-loop.js';
-import type { Peers } from './peers.js';
+import type { Peers } from './control/peers.js';
 import { PromotionPolicy } from './placement/promotion-policy.js';
 import { mayVote } from './placement/reopened-replica.js';
 import type { MetadataReplica } from './metadata/metadata-replica.js';
 import { HostedGroups } from '../host/group-set/hosted-groups.js';
-import type { ClusterEvent } from './observability/cluster-event.js';
+import type { ClusterEvent } from './events/cluster-event.js';
 import { RestartFence } from './repair/restart-fence.js';
 import type { SnapshotOptions } from '../host/snapshot/snapshot-options.js';
 

@@ -1,7 +1,7 @@
 import { EMPTY_TOPOLOGY, initialRoutingTable, withNode } from '@flotilla/routing';
 import { expect, test } from 'vitest';
 import { applyMetadata, targetsOf } from '../metadata/apply-metadata.js';
-import { ClusterView } from '../metadata/cluster-view.js';
+import { MetadataView } from '../metadata/metadata-view.js';
 import type { MetadataEntry } from '../metadata/metadata-entry.js';
 import { EMPTY_METADATA } from '../metadata/metadata-state.js';
 import { ManualMoves } from './manual-moves.js';
@@ -16,7 +16,7 @@ function twoNodes({ hasOldClients = false, vshardBytes = 1 }) {
   );
   const routing = initialRoutingTable({ nodes: [1], dataGroups: 2, replicationFactor: 1 });
   const founded = { clusterId: 'aa'.repeat(16), replicationFactor: 1, level: 3, targets: targetsOf(routing) };
-  const view = new ClusterView({ ...EMPTY_METADATA, ...founded, topology, routing });
+  const view = new MetadataView({ ...EMPTY_METADATA, ...founded, topology, routing });
   const groups = [1, 2].map((group) => ({ group, writes: 0, reads: 0, bytes: 1_000, canFork: true }));
   const memory = { quotas: [{ quota: 'data', used: 0, limit: 500 }], replicas: new Map() };
   const loads: NodeLoad[] = [

@@ -10,14 +10,14 @@ import {
   vshardCounts,
   vshardsOfGroup,
 } from '@flotilla/routing';
-import type { MetadataAuthority } from '../metadata/metadata-group.js';
+import type { MetadataAuthority } from '../control/metadata-group.js';
 import { checkLevel } from '../metadata/cluster-level.js';
-import { type ClusterView, sameKnowledge } from '../metadata/cluster-view.js';
+import { type MetadataView, sameKnowledge } from '../metadata/metadata-view.js';
 import { isStalePlan } from '../metadata/metadata-changes.js';
 import type { MetadataEntry } from '../metadata/metadata-entry.js';
 import type { MetadataState } from '../metadata/metadata-state.js';
 import { checkSplit, isAtRest, targetOf } from '../metadata/split-changes.js';
-import { type LeaderFinder, throughLeader } from '../leaders/through-leader.js';
+import { type LeaderFinder, throughLeader } from '../control/through-leader.js';
 import type { ReplicaCommands } from '../placement/replica-commands.js';
 import type { WaitOptions } from '../../host/group-set/hosted-groups.js';
 import { cannotFork } from '../../host/split/group-splits.js';
@@ -65,7 +65,7 @@ export interface ReplicationFactorOptions extends WaitOptions {
 
 /** Options for `ManualMoves`. */
 export interface ManualMovesOptions {
-  readonly view: ClusterView;
+  readonly view: MetadataView;
   readonly metadata: MetadataAuthority;
   readonly loads: LoadProvider;
   readonly sizes: Pick<VshardSizes, 'of'>;

@@ -1,7 +1,7 @@
 import { check, checkOptions, FlotillaError, WHOLE } from '@flotilla/errors';
 import { METADATA_GROUP, nodesInState } from '@flotilla/routing';
 import { checkDrainLevel } from '../members/drain-changes.js';
-import type { ClusterView } from '../metadata/cluster-view.js';
+import type { MetadataView } from '../metadata/metadata-view.js';
 import type { WaitOptions } from '../../host/group-set/hosted-groups.js';
 import type { KnownLeaders } from '../leaders/known-leaders.js';
 import type { MemberDecisions } from '../members/member-decisions.js';
@@ -11,7 +11,7 @@ import { waitUntil } from '../../host/async/waits.js';
 
 /** Options for `MemberCommands`. */
 export interface MemberCommandsOptions {
-  readonly view: ClusterView;
+  readonly view: MetadataView;
   readonly leaders: KnownLeaders;
   readonly decisions: MemberDecisions;
 }

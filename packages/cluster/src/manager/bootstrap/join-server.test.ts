@@ -3,7 +3,7 @@ import { VirtualWorld } from '@flotilla/runtime/virtual';
 import { WIRE_VERSIONS } from '@flotilla/wire';
 import { expect, test } from 'vitest';
 import type { RequestSender } from '../../host/peers/peer-requests.js';
-import { ClusterView } from '../metadata/cluster-view.js';
+import { MetadataView } from '../metadata/metadata-view.js';
 import { EMPTY_METADATA } from '../metadata/metadata-state.js';
 import { JoinServer } from './join-server.js';
 import { NODES_MAX, SERVERS_MAX } from './node-limits.js';
@@ -39,7 +39,7 @@ function from(address: string): RequestSender {
 function follower(addresses: readonly string[]): JoinServer {
   return new JoinServer({
     runtime: new VirtualWorld().createRuntime(),
-    view: new ClusterView(EMPTY_METADATA),
+    view: new MetadataView(EMPTY_METADATA),
     notReady: () => undefined,
     acting: () => false,
     leader: () => ({ node: 2, addresses }),
@@ -84,7 +84,7 @@ function leaderOf(count: number, kind: Partial<NodeInfo>): (id: number, kind: Pa
   const nodes = new Map(Array.from({ length: count }, (_, at) => [at + 1, nodeOf(at + 1, kind)]));
   const server = new JoinServer({
     runtime: new VirtualWorld().createRuntime(),
-    view: new ClusterView({ ...EMPTY_METADATA, topology: { ...EMPTY_METADATA.topology, nodes } }),
+    view: new MetadataView({ ...EMPTY_METADATA, topology: { ...EMPTY_METADATA.topology, nodes } }),
     notReady: () => undefined,
     acting: () => true,
     leader: () => undefined,

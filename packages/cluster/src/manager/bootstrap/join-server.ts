@@ -7,10 +7,10 @@ import { negotiateVersion, understoodLevel, WIRE_VERSIONS } from '@flotilla/wire
 import { validateLevel, validateRequestedId } from '../../host/peers/hello-validation.js';
 import type { RequestSender } from '../../host/peers/peer-requests.js';
 import { groupsMissing } from '../placement/placement-step.js';
-import type { ClusterView } from '../metadata/cluster-view.js';
+import type { MetadataView } from '../metadata/metadata-view.js';
 import type { MetadataEntry } from '../metadata/metadata-entry.js';
 import type { MetadataState } from '../metadata/metadata-state.js';
-import { leaderUnknown } from '../leaders/through-leader.js';
+import { leaderUnknown } from '../control/through-leader.js';
 import type { MetadataOutcome } from '../metadata/metadata-result.js';
 import type { WaitOptions } from '../../host/group-set/hosted-groups.js';
 import type { ForwardedJoin, JoinAnswer, JoinRequest } from './join-request.js';
@@ -21,7 +21,7 @@ import { waitUntil } from '../../host/async/waits.js';
 /** Options for a `JoinServer`. */
 export interface JoinServerOptions {
   readonly runtime: Runtime;
-  readonly view: ClusterView;
+  readonly view: MetadataView;
   /** Undefined: this node serves; else why it does not yet. */
   readonly notReady: () => string | undefined;
   /** Whether this node leads group 0 and may act. */

@@ -1,17 +1,17 @@
 import type { Runtime } from '@flotilla/runtime';
 import type { HostedGroups } from '../../host/group-set/hosted-groups.js';
-import type { CheckedClusterConfig } from '../cluster-config.js';
-import type { LeaderFinder } from '../leaders/through-leader.js';
-import type { ClusterView } from '../metadata/cluster-view.js';
-import type { MetadataAuthority } from '../metadata/metadata-group.js';
-import type { ClusterEventListener } from '../observability/cluster-event.js';
-import type { Peers } from '../peers.js';
+import type { CheckedClusterConfig } from '../config/cluster-config.js';
+import type { LeaderFinder } from './through-leader.js';
+import type { MetadataView } from '../metadata/metadata-view.js';
+import type { MetadataAuthority } from './metadata-group.js';
+import type { ClusterEventListener } from '../events/cluster-event.js';
+import type { Peers } from './peers.js';
 
 /** What the steps of the reconcile loop work with. */
 export interface ControlContext {
   readonly runtime: Runtime;
   readonly config: CheckedClusterConfig;
-  readonly view: ClusterView;
+  readonly view: MetadataView;
   /** The wanted state, and proposals that change it. */
   readonly metadata: MetadataAuthority;
   /** The other members and their liveness. */

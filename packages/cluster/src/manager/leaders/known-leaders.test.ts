@@ -1,12 +1,12 @@
 import { Role } from '@flotilla/raft-core';
 import { expect, test } from 'vitest';
-import type { Peers } from '../peers.js';
-import type { ClusterView } from '../metadata/cluster-view.js';
+import type { Peers } from '../control/peers.js';
+import type { MetadataView } from '../metadata/metadata-view.js';
 import { KnownLeaders } from './known-leaders.js';
 
 /** The local replica follows node 3 in term 5. */
 function following() {
-  const leaders = new KnownLeaders({} as Peers, {} as ClusterView);
+  const leaders = new KnownLeaders({} as Peers, {} as MetadataView);
   leaders.changed({ group: 1, leader: 3, term: 5, role: Role.Follower });
   return leaders;
 }

@@ -1,18 +1,18 @@
 import { type LeaderHint, LeaderHints } from '@flotilla/routing';
 import type { LeaderChange } from '../../host/group/group-status.js';
-import type { Peers } from '../peers.js';
-import type { ClusterView } from '../metadata/cluster-view.js';
-import type { LeaderFinder } from './through-leader.js';
+import type { Peers } from '../control/peers.js';
+import type { MetadataView } from '../metadata/metadata-view.js';
+import type { LeaderFinder } from '../control/through-leader.js';
 
 /** The last known leader of each group: from the local replica or the latest announcement, whichever is newer. */
 export class KnownLeaders implements LeaderFinder {
   readonly hints: LeaderHints = new LeaderHints();
   readonly #peers: Peers;
-  readonly #view: ClusterView;
+  readonly #view: MetadataView;
   /** Leaders of the groups held here; 0: unknown. */
   readonly #live = new Map<number, LeaderHint>();
 
-  constructor(peers: Peers, view: ClusterView) {
+  constructor(peers: Peers, view: MetadataView) {
     this.#peers = peers;
     this.#view = view;
   }

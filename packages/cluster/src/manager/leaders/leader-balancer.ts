@@ -10,7 +10,7 @@ import type { Runtime } from '@flotilla/runtime';
 import type { Change, Pass } from '../control/reconcile-loop.js';
 import type { MetadataState } from '../metadata/metadata-state.js';
 import type { KnownLeaders } from './known-leaders.js';
-import type { MetadataAuthority } from '../metadata/metadata-group.js';
+import type { MetadataAuthority } from '../control/metadata-group.js';
 import { dataGroups } from '../placement/placement-step.js';
 import type { ReplicaCommands } from '../placement/replica-commands.js';
 

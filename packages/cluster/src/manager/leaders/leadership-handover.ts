@@ -1,6 +1,6 @@
 import { METADATA_GROUP } from '@flotilla/routing';
 import { delay, type Runtime } from '@flotilla/runtime';
-import type { Peers } from '../peers.js';
+import type { Peers } from '../control/peers.js';
 import type { HostedGroups } from '../../host/group-set/hosted-groups.js';
 
 /** Outcome of a handover: group ids, ascending. */

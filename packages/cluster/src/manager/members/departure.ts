@@ -4,7 +4,7 @@ import { isStalePlan } from '../metadata/metadata-changes.js';
 import type { MetadataState } from '../metadata/metadata-state.js';
 import { beforeDrain, type DecidingLeader, reachableNodes } from './drain-changes.js';
 import type { WaitOptions } from '../../host/group-set/hosted-groups.js';
-import type { MemberCommand, MemberDecision } from '../member-requests.js';
+import type { MemberCommand, MemberDecision } from '../control/member-requests.js';
 import { raiseLevelWithout } from './level-raiser.js';
 import { placementInput } from '../placement/placement-input.js';
 import { isQuorumHeard } from '../placement/quorum-kept.js';

@@ -2,10 +2,10 @@ import { FlotillaError } from '@flotilla/errors';
 import { type GroupTarget, planReturn } from '@flotilla/routing';
 import type { MetadataState } from '../metadata/metadata-state.js';
 import type { WaitOptions } from '../../host/group-set/hosted-groups.js';
-import type { MetadataGroup } from '../metadata/metadata-group.js';
-import type { Peers } from '../peers.js';
+import type { MetadataGroup } from '../control/metadata-group.js';
+import type { Peers } from '../control/peers.js';
 import type { NodeFacts } from '../placement/placement-input.js';
-import type { MemberDecision } from '../member-requests.js';
+import type { MemberDecision } from '../control/member-requests.js';
 
 /** The cluster level that calling off or redirecting a drain needs. */
 export const DRAIN_CHANGES_LEVEL = 2;

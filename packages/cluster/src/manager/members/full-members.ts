@@ -1,4 +1,4 @@
-import type { Peers } from '../peers.js';
+import type { Peers } from '../control/peers.js';
 import type { GroupHost } from '../placement/group-host.js';
 import { QUOTA_REPORT, QUOTA_REPORT_LEVEL, type QuotaReport } from './quota-report.js';
 

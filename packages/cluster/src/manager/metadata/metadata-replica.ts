@@ -1,5 +1,5 @@
 import type { StateMachine } from '../../host/state-machine.js';
-import type { ClusterView } from './cluster-view.js';
+import type { MetadataView } from './metadata-view.js';
 import type { MetadataState } from './metadata-state.js';
 import { MetadataStateMachine } from './metadata-state-machine.js';
 
@@ -8,12 +8,12 @@ import { MetadataStateMachine } from './metadata-state-machine.js';
  * learns.
  */
 export class MetadataReplica {
-  readonly #view: ClusterView;
+  readonly #view: MetadataView;
   readonly #user: (() => StateMachine) | undefined;
   #machine: MetadataStateMachine | undefined;
 
   /** `user` makes the applier of user commands. */
-  constructor(view: ClusterView, user: (() => StateMachine) | undefined) {
+  constructor(view: MetadataView, user: (() => StateMachine) | undefined) {
     this.#view = view;
     this.#user = user;
   }

@@ -1,8 +1,8 @@
 import type { GroupStatus, RoleName } from '../../host/group/group-status.js';
 import { LIFECYCLE_PHASES } from '../lifecycle/lifecycle-state.js';
-import { oneHot } from '../lifecycle/lifecycle.js';
+import { oneHot } from '../events/lifecycle.js';
 import { LOOP_ERROR_KINDS, type LoopMetrics } from '../../host/raft-loop/loop-metrics.js';
-import type { NodeLife } from '../node-lifecycle.js';
+import type { NodeLifecycle } from '../node/node-lifecycle.js';
 import { histogramSamples } from './histogram-samples.js';
 import type { MetricSample, MetricsRegistry } from './metrics-registry.js';
 
@@ -32,12 +32,12 @@ const LOOP_COUNTERS = [
 ] as const;
 
 /** Registers all numbers of a node. Labels are bounded: groups held here, peers, and closed sets of words. */
-export function registerClusterMetrics(registry: MetricsRegistry, node: NodeLife): void {
+export function registerClusterMetrics(registry: MetricsRegistry, node: NodeLifecycle): void {
   registerLoop(registry, node);
   registerGroups(registry, node);
   registerRebalancer(registry, node);
   registry.register('gauge', 'flotilla_node_lifecycle', 'The phase of the node: 1 for the present one.', () =>
-    LIFECYCLE_PHASES.map((phase) => ({ labels: { phase }, value: oneHot(node.lifecycle.state, phase) })),
+    LIFECYCLE_PHASES.map((phase) => ({ labels: { phase }, value: oneHot(node.state, phase) })),
   );
   registry.single('gauge', 'flotilla_cluster_epoch', 'Acquisitions of group 0 leadership, as far as is known.', () =>
     node.epoch.current(),
@@ -56,7 +56,7 @@ export function registerClusterMetrics(registry: MetricsRegistry, node: NodeLife
   registry.register('counter', 'flotilla_events_total', 'Events by name.', () => node.events.samples());
 }
 
-function registerLoop(registry: MetricsRegistry, node: NodeLife): void {
+function registerLoop(registry: MetricsRegistry, node: NodeLifecycle): void {
   const samples =
     (read: (metrics: Readonly<LoopMetrics>) => MetricSample[]): (() => MetricSample[]) =>
     () => {
@@ -118,14 +118,14 @@ const REBALANCER = [
   ],
 ] as const;
 
-function registerRebalancer(registry: MetricsRegistry, node: NodeLife): void {
+function registerRebalancer(registry: MetricsRegistry, node: NodeLifecycle): void {
   for (const [type, field, name, help] of REBALANCER) {
     registry.single(type, name, help, () => node.member?.control.rebalancer.metrics[field] ?? 0);
   }
 }
 
 /** One series for each other node, however many groups there are. */
-function peerLag(node: NodeLife): MetricSample[] {
+function peerLag(node: NodeLifecycle): MetricSample[] {
   const lag = new Map(node.links.report().map((link) => [link.node, 0]));
   for (const { group, commitIndex, role } of node.member?.data.groups.statuses() ?? []) {
     if (role !== 'leader') continue;
@@ -137,7 +137,7 @@ function peerLag(node: NodeLife): MetricSample[] {
   return [...lag].map(([peer, value]) => ({ labels: { peer: String(peer) }, value }));
 }
 
-function registerGroups(registry: MetricsRegistry, node: NodeLife): void {
+function registerGroups(registry: MetricsRegistry, node: NodeLifecycle): void {
   const groups = (): readonly GroupStatus[] => node.member?.data.groups.statuses() ?? [];
   const groupsWithoutQuorum = (): number[] =>
     [...node.view.state.routing.groups.keys()].filter((group) => node.member?.hasQuorum(group) === false);

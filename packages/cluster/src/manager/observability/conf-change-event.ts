@@ -1,5 +1,5 @@
 import type { AppliedConfChange } from '../../host/group/group-observer.js';
-import type { GroupEvent } from './cluster-event.js';
+import type { GroupEvent } from '../events/cluster-event.js';
 
 /** The event of a conf change that was applied. */
 export function confChangeEvent(change: AppliedConfChange): GroupEvent {

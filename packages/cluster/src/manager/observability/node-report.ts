@@ -2,14 +2,14 @@ import { vshardCounts } from '@flotilla/routing';
 import type { OtherGroupReport } from '@flotilla/wire';
 import type { GroupStatus } from '../../host/group/group-status.js';
 import { lifecycleDetail } from '../lifecycle/lifecycle-state.js';
-import type { NodeLife } from '../node-lifecycle.js';
+import type { NodeLifecycle } from '../node/node-lifecycle.js';
 import { moveReports } from './move-reports.js';
 import type { GroupReport, NodeStatus, PeerReport } from './node-status.js';
 
 /** The status of a node as plain data. */
-export function nodeStatusOf(node: NodeLife): NodeStatus {
+export function nodeStatusOf(node: NodeLifecycle): NodeStatus {
   const { member, config } = node;
-  const [metadata, lifecycle] = [node.view.state, node.lifecycle.state];
+  const [metadata, lifecycle] = [node.view.state, node.state];
   const groups = member?.data.groups.statuses() ?? [];
   const reads = new Map(member?.data.groups.loads().map(({ group, readsTotal }) => [group, readsTotal]));
   return {
@@ -39,7 +39,7 @@ export function nodeStatusOf(node: NodeLife): NodeStatus {
 }
 
 /** Why the loop stopped or the disk takes no more data; undefined while both work. */
-export function storageProblemOf({ member }: NodeLife): string | undefined {
+export function storageProblemOf({ member }: NodeLifecycle): string | undefined {
   const data = member?.data;
   const hangs = data?.isSilent === true ? 'the disk does not complete a write' : undefined;
   return (data?.failure ?? data?.noRoom)?.message ?? hangs;
@@ -65,7 +65,7 @@ function groupReport(status: GroupStatus): GroupReport {
   };
 }
 
-function otherGroupReports({ view, member }: NodeLife, groups: readonly GroupStatus[]): OtherGroupReport[] {
+function otherGroupReports({ view, member }: NodeLifecycle, groups: readonly GroupStatus[]): OtherGroupReport[] {
   const { routing } = view.state;
   const held = new Set(groups.map(({ group }) => group));
   const counts = vshardCounts(routing);
@@ -80,7 +80,7 @@ function otherGroupReports({ view, member }: NodeLife, groups: readonly GroupSta
     }));
 }
 
-function peerReports({ nodeId, view, links, member }: NodeLife): PeerReport[] {
+function peerReports({ nodeId, view, links, member }: NodeLifecycle): PeerReport[] {
   const byNode = new Map(links.report().map((link) => [link.node, link]));
   return [...view.state.topology.nodes.values()]
     .filter((node) => node.id !== nodeId)

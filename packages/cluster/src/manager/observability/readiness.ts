@@ -1,12 +1,12 @@
 import type { GroupStatus } from '../../host/group/group-status.js';
 import { lifecycleDetail } from '../lifecycle/lifecycle-state.js';
-import type { NodeLife } from '../node-lifecycle.js';
+import type { NodeLifecycle } from '../node/node-lifecycle.js';
 import { storageProblemOf } from './node-report.js';
 import type { ReadinessCheck } from './node-status.js';
 
 /** Named checks; a node is ready to serve when all are ok. */
-export function readinessChecks(node: NodeLife): ReadinessCheck[] {
-  const lifecycle = node.lifecycle.state;
+export function readinessChecks(node: NodeLifecycle): ReadinessCheck[] {
+  const lifecycle = node.state;
   const failure = storageProblemOf(node);
   const metadataIndex = node.view.state.index;
   const groups = node.member?.data.groups.statuses() ?? [];

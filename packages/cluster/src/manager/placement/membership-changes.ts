@@ -5,7 +5,7 @@ import { notLeader } from '../../host/errors.js';
 import type { MetadataState } from '../metadata/metadata-state.js';
 import type { WaitOptions } from '../../host/group-set/hosted-groups.js';
 import type { GroupHost } from './group-host.js';
-import type { MembershipAnswer, MembershipCommand } from '../member-requests.js';
+import type { MembershipAnswer, MembershipCommand } from '../control/member-requests.js';
 import { isQuorumHeard } from './quorum-kept.js';
 
 const NO_CONTEXT = new Uint8Array(0);

@@ -1,9 +1,9 @@
 import { isFlotillaError } from '@flotilla/errors';
 import { nodesInState } from '@flotilla/routing';
 import type { Pass } from '../control/reconcile-loop.js';
-import { type LeaderFinder, leaderUnknown } from '../leaders/through-leader.js';
-import type { MetadataAuthority } from '../metadata/metadata-group.js';
-import type { Peers } from '../peers.js';
+import { type LeaderFinder, leaderUnknown } from '../control/through-leader.js';
+import type { MetadataAuthority } from '../control/metadata-group.js';
+import type { Peers } from '../control/peers.js';
 import { MovePace } from './move-pace.js';
 import { isEmptied, type PlacementStep, placementSteps } from './placement-step.js';
 import type { ReplicaCommands } from './replica-commands.js';

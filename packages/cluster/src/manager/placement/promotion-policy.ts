@@ -6,13 +6,13 @@ import {
   type ConfState,
 } from '@flotilla/raft-core';
 import { isSteadyVoterCount, METADATA_GROUP, votersMax } from '@flotilla/routing';
-import type { Peers } from '../peers.js';
-import type { ClusterView } from '../metadata/cluster-view.js';
+import type { Peers } from '../control/peers.js';
+import type { MetadataView } from '../metadata/metadata-view.js';
 import type { MetadataState } from '../metadata/metadata-state.js';
 import { isSplitting } from '../metadata/split-changes.js';
 import type { LearnerPromotion } from '../../host/raft-loop/learner-promotion.js';
 import type { MembershipEvent } from './membership-event.js';
-import { CATCH_UP_LEVEL } from '../member-requests.js';
+import { CATCH_UP_LEVEL } from '../control/member-requests.js';
 import { isQuorumHeard } from './quorum-kept.js';
 import { ReadyLearners } from './ready-learners.js';
 
@@ -20,7 +20,7 @@ const NO_CONTEXT = new Uint8Array(0);
 
 /** Options for a `PromotionPolicy`. */
 export interface PromotionPolicyOptions {
-  readonly view: ClusterView;
+  readonly view: MetadataView;
   readonly peers: Peers;
   readonly onEvent: (event: MembershipEvent) => void;
 }

@@ -1,6 +1,6 @@
 import { isFlotillaError } from '@flotilla/errors';
-import type { Peers } from '../peers.js';
-import { CATCH_UP } from '../member-requests.js';
+import type { Peers } from '../control/peers.js';
+import { CATCH_UP } from '../control/member-requests.js';
 
 /**
  * Asks learners whether they have applied their log. Raft only knows that they have stored it, and the restore of a

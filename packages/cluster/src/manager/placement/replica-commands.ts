@@ -1,7 +1,7 @@
 import { FlotillaError, isFlotillaError } from '@flotilla/errors';
 import { type Runtime, withDeadline } from '@flotilla/runtime';
-import { type Peers, REQUEST_TIMEOUT_MS } from '../peers.js';
-import type { ClusterView } from '../metadata/cluster-view.js';
+import { type Peers, REQUEST_TIMEOUT_MS } from '../control/peers.js';
+import type { MetadataView } from '../metadata/metadata-view.js';
 import type { WaitOptions } from '../../host/group-set/hosted-groups.js';
 import type { GroupHost } from './group-host.js';
 import { changeMembership } from './membership-changes.js';
@@ -14,7 +14,7 @@ import {
   OPEN_REPLICA,
   type OpenReplica,
   TRANSFER,
-} from '../member-requests.js';
+} from '../control/member-requests.js';
 import type { ReplicaKeeper } from './replica-keeper.js';
 
 /**
@@ -43,7 +43,7 @@ export interface ReplicaCommandsOptions {
   readonly groups: GroupHost;
   readonly replicas: ReplicaKeeper;
   readonly peers: Peers;
-  readonly view: ClusterView;
+  readonly view: MetadataView;
 }
 
 /** Commands about one replica. They run directly on this node, and by request on others. */
@@ -52,7 +52,7 @@ export class ReplicaCommands {
   readonly #groups: GroupHost;
   readonly #replicas: ReplicaKeeper;
   readonly #peers: Peers;
-  readonly #view: ClusterView;
+  readonly #view: MetadataView;
 
   constructor({ runtime, groups, replicas, peers, view }: ReplicaCommandsOptions) {
     this.#runtime = runtime;

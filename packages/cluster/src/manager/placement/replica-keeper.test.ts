@@ -1,6 +1,6 @@
 import { VirtualWorld } from '@flotilla/runtime/virtual';
 import { expect, test, vi } from 'vitest';
-import { ClusterView } from '../metadata/cluster-view.js';
+import { MetadataView } from '../metadata/metadata-view.js';
 import { EMPTY_METADATA } from '../metadata/metadata-state.js';
 import type { GroupHost } from './group-host.js';
 import { ReplicaKeeper } from './replica-keeper.js';
@@ -18,7 +18,7 @@ function restarted({ isStarted = true, openedAt = 0 } = {}) {
   };
   const keeper = new ReplicaKeeper({
     host: host as unknown as GroupHost,
-    view: new ClusterView({ ...EMPTY_METADATA, index: 7 }),
+    view: new MetadataView({ ...EMPTY_METADATA, index: 7 }),
     held: [{ group: 1, incarnation: 0, founders: undefined, established: true, openedAt }],
     save,
     failed: () => undefined,

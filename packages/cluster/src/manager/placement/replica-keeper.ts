@@ -1,16 +1,16 @@
-import type { ClusterView } from '../metadata/cluster-view.js';
+import type { MetadataView } from '../metadata/metadata-view.js';
 import type { GroupSpec } from '../../host/group-set/group-set.js';
 import type { FirstSnapshot, FirstSnapshots } from '../../host/snapshot/first-snapshots.js';
 import type { GroupHost } from './group-host.js';
 import type { HeldGroup } from '../../host/catalog/host-catalog.js';
-import type { OpenReplica } from '../member-requests.js';
+import type { OpenReplica } from '../control/member-requests.js';
 import { belongsTo } from './placement-step.js';
 import { nodeStops } from '../../host/errors.js';
 
 /** Options for a `ReplicaKeeper`. */
 export interface ReplicaKeeperOptions {
   readonly host: GroupHost;
-  readonly view: ClusterView;
+  readonly view: MetadataView;
   /** What the catalog lists at start. */
   readonly held: readonly HeldGroup[];
   /** Makes the list durable, in one transaction. */

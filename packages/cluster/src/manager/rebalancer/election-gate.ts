@@ -1,7 +1,7 @@
 import { hasQuorum } from '@flotilla/routing';
-import type { Peers } from '../peers.js';
-import type { MetadataAuthority } from '../metadata/metadata-group.js';
-import type { LeaderFinder } from '../leaders/through-leader.js';
+import type { Peers } from '../control/peers.js';
+import type { MetadataAuthority } from '../control/metadata-group.js';
+import type { LeaderFinder } from '../control/through-leader.js';
 
 /** Keeps the rebalancer still while groups elect their leaders. */
 export interface ElectionGate {

@@ -1,4 +1,4 @@
-import type { Peers } from '../peers.js';
+import type { Peers } from '../control/peers.js';
 import { MEMORY_REPORT_LEVEL, NODE_LOAD, NODE_LOAD_WITH_MEMORY, type NodeLoad } from './node-load.js';
 import type { OwnLoad } from './own-load.js';
 

@@ -1,5 +1,5 @@
 import { type PlannedMove, type ReplicaMove, targetsAfter } from '@flotilla/routing';
-import type { MetadataAuthority } from '../metadata/metadata-group.js';
+import type { MetadataAuthority } from '../control/metadata-group.js';
 import type { MetadataEntry } from '../metadata/metadata-entry.js';
 import type { MetadataState } from '../metadata/metadata-state.js';
 import type { PlannedSplit } from './split-plan.js';

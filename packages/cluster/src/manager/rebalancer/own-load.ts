@@ -1,6 +1,6 @@
 import type { NodeMemory } from '@flotilla/routing';
 import type { Runtime } from '@flotilla/runtime';
-import type { Peers } from '../peers.js';
+import type { Peers } from '../control/peers.js';
 import type { HostedGroups } from '../../host/group-set/hosted-groups.js';
 import { canFork } from '../../host/split/group-splits.js';
 import type { ClientTraffic } from './client-traffic.js';

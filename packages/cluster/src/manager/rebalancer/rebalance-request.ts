@@ -1,6 +1,6 @@
 import { convert, oneOf, utf8 } from '@flotilla/bytes/internal';
 import { RequestId } from '../../host/peers/peer-requests.js';
-import type { LeaderRequest } from '../leaders/through-leader.js';
+import type { LeaderRequest } from '../control/through-leader.js';
 import type { SweepReport } from './sweep-report.js';
 
 /** What the rebalancer is asked for: a sweep now, what a sweep would do, or what the last ones did. */

@@ -4,7 +4,7 @@ import type { WaitOptions } from '../../host/group-set/hosted-groups.js';
 import type { ControlContext } from '../control/control-context.js';
 import type { Pass } from '../control/reconcile-loop.js';
 import type { LeaderBalancer } from '../leaders/leader-balancer.js';
-import { type LeaderCall, redirect, serveOnLeader } from '../leaders/through-leader.js';
+import { type LeaderCall, redirect, serveOnLeader } from '../control/through-leader.js';
 import type { StrayRemoval } from '../members/stray-removal.js';
 import type { MetadataState } from '../metadata/metadata-state.js';
 import type { ClientTraffic } from './client-traffic.js';

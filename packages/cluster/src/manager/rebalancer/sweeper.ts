@@ -1,11 +1,11 @@
 import { FlotillaError, toFlotillaError } from '@flotilla/errors';
 import { delay, type Runtime } from '@flotilla/runtime';
 import type { LeaderBalancer } from '../leaders/leader-balancer.js';
-import type { MetadataAuthority } from '../metadata/metadata-group.js';
+import type { MetadataAuthority } from '../control/metadata-group.js';
 import type { StrayRemoval } from '../members/stray-removal.js';
 import { isStalePlan } from '../metadata/metadata-changes.js';
 import type { MetadataState } from '../metadata/metadata-state.js';
-import type { LeaderFinder } from '../leaders/through-leader.js';
+import type { LeaderFinder } from '../control/through-leader.js';
 import { Absences } from './absences.js';
 import type { ElectionGate } from './election-gate.js';
 import type { LoadProvider } from './load-provider.js';

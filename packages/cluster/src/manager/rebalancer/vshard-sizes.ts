@@ -3,7 +3,7 @@ import { VSHARD_COUNT } from '@flotilla/routing';
 import type { Runtime } from '@flotilla/runtime';
 import type { HostedGroups } from '../../host/group-set/hosted-groups.js';
 import { RequestId, type RequestKind } from '../../host/peers/peer-requests.js';
-import type { Peers } from '../peers.js';
+import type { Peers } from '../control/peers.js';
 import { MEMORY_REPORT_LEVEL, type NodeLoad, totalsOn } from './node-load.js';
 
 /** The bytes of a group by vShard; empty if its state machine cannot tell. Needs cluster level 3. */

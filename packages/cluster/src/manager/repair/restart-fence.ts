@@ -1,8 +1,8 @@
 import { METADATA_GROUP } from '@flotilla/routing';
 import type { Runtime } from '@flotilla/runtime';
-import type { Peers } from '../peers.js';
+import type { Peers } from '../control/peers.js';
 import { isQuorumHeard } from '../placement/quorum-kept.js';
-import type { ClusterView } from '../metadata/cluster-view.js';
+import type { MetadataView } from '../metadata/metadata-view.js';
 import { REPAIR_LEVEL } from '../metadata/repair-changes.js';
 
 /** Election timeouts after which a node votes anyway: data groups must not depend on group 0. */
@@ -15,12 +15,12 @@ const PATIENCE_ELECTIONS = 20;
  */
 export class RestartFence {
   readonly #runtime: Runtime;
-  readonly #view: ClusterView;
+  readonly #view: MetadataView;
   readonly #peers: Pick<Peers, 'isReachable'>;
   /** When the fence opens at the latest; 0: it is open. */
   #untilMs: number;
 
-  constructor(runtime: Runtime, view: ClusterView, peers: Pick<Peers, 'isReachable'>, electionTimeoutMs: number) {
+  constructor(runtime: Runtime, view: MetadataView, peers: Pick<Peers, 'isReachable'>, electionTimeoutMs: number) {
     this.#runtime = runtime;
     this.#view = view;
     this.#peers = peers;

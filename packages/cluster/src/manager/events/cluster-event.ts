@@ -7,7 +7,7 @@ import type { RebalancerEvent } from '../rebalancer/rebalancer-event.js';
 import type { EpochEvent } from '../metadata/epoch-event.js';
 import type { RepairEvent } from '../repair/group-rebuilder.js';
 import type { SplitEvent } from '../split/split-event.js';
-import type { MetricSample } from './metrics-registry.js';
+import type { MetricSample } from '../observability/metrics-registry.js';
 
 /** What happens to the groups of this node. */
 export type GroupEvent =

@@ -2,13 +2,13 @@ import type { Runtime } from '@flotilla/runtime';
 import { systemRuntime } from '@flotilla/runtime/system';
 import type { Catalog, LogEngine, NodeStorage, SnapshotStore } from '@flotilla/storage';
 import type { Transport } from '@flotilla/transport';
-import type { ClusterNodeConfig } from './cluster-config.js';
-import type { GroupObserver, GroupTraceSink } from '../host/group/group-observer.js';
-import { closeAll } from '../host/async/waits.js';
-import type { ClusterEventListener } from './observability/cluster-event.js';
-import { argumentError } from '../host/errors.js';
-import type { ReplaceRebalancerParts } from './rebalancer/rebalancer.js';
-import type { StateMachine } from '../host/state-machine.js';
+import type { ClusterNodeConfig } from '../config/cluster-config.js';
+import type { GroupObserver, GroupTraceSink } from '../../host/group/group-observer.js';
+import { closeAll } from '../../host/async/waits.js';
+import type { ClusterEventListener } from '../events/cluster-event.js';
+import { argumentError } from '../../host/errors.js';
+import type { ReplaceRebalancerParts } from '../rebalancer/rebalancer.js';
+import type { StateMachine } from '../../host/state-machine.js';
 
 /** Options for a ClusterNode. `stop` closes the storage and the transports given here. */
 export interface ClusterNodeOptions {
@@ -47,7 +47,7 @@ export interface ClusterNodeOptions {
 }
 
 /** The options of a node with its storage in parts, however it was given. */
-export interface NodeParts extends Omit<ClusterNodeOptions, 'storage'> {
+export interface ResolvedNodeOptions extends Omit<ClusterNodeOptions, 'storage'> {
   readonly log: (worker: number) => LogEngine | Promise<LogEngine>;
   readonly snapshots: SnapshotStore;
   readonly catalog: Catalog;
@@ -57,7 +57,7 @@ export interface NodeParts extends Omit<ClusterNodeOptions, 'storage'> {
 }
 
 /** @throws InvalidArgument unless storage is given once: as `storage`, or as `log`, `snapshots` and `catalog` */
-export function nodeParts({ storage, ...options }: ClusterNodeOptions): NodeParts {
+export function resolveNodeOptions({ storage, ...options }: ClusterNodeOptions): ResolvedNodeOptions {
   const { log, snapshots, catalog, transports, runtime = systemRuntime } = options;
   if (storage !== undefined && log === undefined && snapshots === undefined && catalog === undefined) {
     const parts = {

@@ -1,7 +1,7 @@
 import { FlotillaError } from '@flotilla/errors';
-import type { LifecyclePhase, LifecycleState } from './lifecycle-state.js';
-import { abortedByCaller, nodeStops } from '../../host/errors.js';
 import { waitUntil } from '../../host/async/waits.js';
+import { abortedByCaller, nodeStops } from '../../host/errors.js';
+import type { LifecyclePhase, LifecycleState } from '../lifecycle/lifecycle-state.js';
 
 /** Called synchronously for each transition, in order. Must not throw. */
 export type LifecycleListener = (state: LifecycleState, previous: LifecycleState) => void;

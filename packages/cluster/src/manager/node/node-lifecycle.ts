@@ -4,45 +4,44 @@ import { notReady } from '@flotilla/errors/internal';
 import type { LogEngine } from '@flotilla/storage';
 import type { Connection } from '@flotilla/transport';
 import { decodeHello, FrameKind, frameKind } from '@flotilla/wire';
-import { ClusterEntry, memberCount, type Membership } from './bootstrap/cluster-entry.js';
-import { FORWARD_JOIN, JOIN } from './bootstrap/join-request.js';
-import type { NodeCatalog, NodeRecord } from './bootstrap/node-catalog.js';
-import { RivalClusters } from './bootstrap/rival-clusters.js';
-import { helloAt } from './bootstrap/seed-survey.js';
-import type { CheckedClusterConfig } from './cluster-config.js';
+import { ClusterEntry, memberCount, type Membership } from '../bootstrap/cluster-entry.js';
+import { FORWARD_JOIN, JOIN } from '../bootstrap/join-request.js';
+import type { NodeCatalog, NodeRecord } from '../bootstrap/node-catalog.js';
+import { RivalClusters } from '../bootstrap/rival-clusters.js';
+import { helloAt } from '../bootstrap/seed-survey.js';
+import type { CheckedClusterConfig } from '../config/cluster-config.js';
 import { ClusterMember } from './cluster-member.js';
-import type { NodeParts } from './cluster-node-options.js';
-import { lifecycleDetail } from './lifecycle/lifecycle-state.js';
-import { Lifecycle } from './lifecycle/lifecycle.js';
-import { validateLevel, removedFromCluster } from '../host/peers/hello-validation.js';
-import { PeerLinks } from '../host/peers/peer-links.js';
-import { PeerRequests, type RequestCarrier } from '../host/peers/peer-requests.js';
-import type { HeldGroup } from '../host/catalog/host-catalog.js';
-import { METADATA_PULL } from './member-requests.js';
-import { ClusterEpoch } from './metadata/cluster-epoch.js';
-import { ClusterView } from './metadata/cluster-view.js';
-import { Observers } from '../host/group-set/observers.js';
-import { type ClusterEvent, EventCounts } from './observability/cluster-event.js';
+import type { ResolvedNodeOptions } from './node-options.js';
+import { lifecycleDetail } from '../lifecycle/lifecycle-state.js';
+import { Lifecycle } from '../events/lifecycle.js';
+import { validateLevel, removedFromCluster } from '../../host/peers/hello-validation.js';
+import { PeerLinks } from '../../host/peers/peer-links.js';
+import { PeerRequests, type RequestCarrier } from '../../host/peers/peer-requests.js';
+import type { HeldGroup } from '../../host/catalog/host-catalog.js';
+import { METADATA_PULL } from '../control/member-requests.js';
+import { ClusterEpoch } from '../control/cluster-epoch.js';
+import { MetadataView } from '../metadata/metadata-view.js';
+import { Observers } from '../../host/group-set/observers.js';
+import { type ClusterEvent, EventCounts } from '../events/cluster-event.js';
 import type { NodeMemory } from '@flotilla/routing';
-import { ClientTraffic } from './rebalancer/client-traffic.js';
-import { nodeStops } from '../host/errors.js';
+import { ClientTraffic } from '../rebalancer/client-traffic.js';
+import { nodeStops } from '../../host/errors.js';
 
 /** A member that is not known here is asked for no longer than this (ms). */
 const PULL_TIMEOUT_MS = 1_000;
 const INCARNATION_BYTES = 8;
 
 /** Runs a node from startup through membership to shutdown. */
-export class NodeLife {
+export class NodeLifecycle extends Lifecycle {
   readonly traffic: ClientTraffic = new ClientTraffic();
   measureMemory: (() => NodeMemory) | undefined;
-  readonly #options: NodeParts;
+  readonly #options: ResolvedNodeOptions;
   readonly config: CheckedClusterConfig;
   readonly #catalog: NodeCatalog;
   readonly #record: NodeRecord;
   readonly incarnation: string;
   readonly hostEpoch: number;
-  readonly lifecycle: Lifecycle = new Lifecycle();
-  readonly view: ClusterView;
+  readonly view: MetadataView;
   readonly epoch: ClusterEpoch;
   readonly links: PeerLinks;
   readonly #requests: PeerRequests;
@@ -60,7 +59,8 @@ export class NodeLife {
   #acceptClient: ((connection: Connection) => void) | undefined;
   #stopping: Promise<void> | undefined;
 
-  constructor(options: NodeParts, config: CheckedClusterConfig, catalog: NodeCatalog, record: NodeRecord) {
+  constructor(options: ResolvedNodeOptions, config: CheckedClusterConfig, catalog: NodeCatalog, record: NodeRecord) {
+    super();
     const { runtime } = options;
     this.#options = options;
     this.observers = new Observers(options.observers ?? []);
@@ -70,24 +70,24 @@ export class NodeLife {
     this.incarnation = record.incarnation ?? toHex(runtime.randomBytes(INCARNATION_BYTES));
     this.hostEpoch = record.hostEpoch + 1;
     this.#nodeId = record.nodeId;
-    this.view = new ClusterView(record.metadata);
+    this.view = new MetadataView(record.metadata);
     // Clients follow the latest incarnation that they see, so a node must not show one that may never serve.
     this.#clusterId = this.#mayHaveRivals ? undefined : record.clusterId;
     this.epoch = new ClusterEpoch({
       initial: Math.max(record.clusterEpoch, record.metadata.epoch),
       save: (epoch) => this.#saveEpoch(epoch),
-      onEvent: (event) => this.#tell(event),
+      onEvent: (event) => this.#emit(event),
     });
     this.links = this.#newLinks();
     this.#requests = new PeerRequests({
       runtime,
       epoch: this.epoch,
       carrier: (node) => ({ request: (body, signal) => this.links.request(node, body, signal) }),
-      onEvent: (event) => this.#tell(event),
+      onEvent: (event) => this.#emit(event),
     });
     for (const kind of [JOIN, FORWARD_JOIN]) this.#requests.handle(kind, () => Promise.reject(this.#notMember()));
-    this.lifecycle.watch((state) =>
-      this.#tell({ name: 'lifecycle.changed', phase: state.phase, detail: lifecycleDetail(state) }),
+    this.watch((state) =>
+      this.#emit({ name: 'lifecycle.changed', phase: state.phase, detail: lifecycleDetail(state) }),
     );
   }
 
@@ -141,18 +141,18 @@ export class NodeLife {
     try {
       // What the disk says wins over flags and seeds.
       const { clusterId } = this.#record;
-      if (clusterId === undefined) await this.#enter(await this.#entry().enter());
+      if (clusterId === undefined) await this.#saveMembership(await this.#entry().enter());
       else if (this.#mayHaveRivals) await this.#restartUnrivalled(clusterId);
       else await this.#restart();
     } catch (error) {
-      if (this.#stopping === undefined) this.lifecycle.fail(toFlotillaError(error));
+      if (this.#stopping === undefined) this.fail(toFlotillaError(error));
     } finally {
       this.#foundingId = undefined;
     }
   }
 
   async #restart(): Promise<void> {
-    this.lifecycle.to({ phase: 'restarting' });
+    this.to({ phase: 'restarting' });
     if (this.view.state.topology.nodes.get(this.#nodeId)?.state === 'decommissioned')
       throw removedFromCluster(this.#nodeId);
     validateLevel(this.config.maxClusterLevel, this.#nodeId, { clusterLevel: this.view.state.level });
@@ -168,7 +168,7 @@ export class NodeLife {
   /** Why this node hides its cluster; undefined if it does not. */
   get #unavailable(): string | undefined {
     if (this.#clusterId !== undefined || this.#record.clusterId === undefined) return undefined;
-    return lifecycleDetail(this.lifecycle.state) || 'this node is asking its seeds for other clusters';
+    return lifecycleDetail(this.state) || 'this node is asking its seeds for other clusters';
   }
 
   async #restartUnrivalled(clusterId: string): Promise<void> {
@@ -184,15 +184,15 @@ export class NodeLife {
       signal,
     });
     await rivals.untilNone((reason) => {
-      this.lifecycle.to({ phase: 'bootstrapping', waitingFor: reason });
-      this.#tell({ name: 'founding.waiting', reason });
+      this.to({ phase: 'bootstrapping', waitingFor: reason });
+      this.#emit({ name: 'founding.waiting', reason });
     });
     this.#clusterId = clusterId;
     await this.#restart();
     rivals
       .watch(() => this.#mayHaveRivals)
       .catch(async (error: unknown) => {
-        if (!signal.aborted) await this.#fail(toFlotillaError(error));
+        if (!signal.aborted) await this.#stopAfter(toFlotillaError(error));
       });
   }
 
@@ -205,25 +205,25 @@ export class NodeLife {
       addresses: this.#addresses,
       listening: this.#listening,
       spkiPins: spkiPin === undefined ? [] : [toHex(spkiPin)],
-      lifecycle: this.lifecycle,
+      lifecycle: this,
       links: this.links,
       requests: this.#requests,
       claim: (clusterId) => {
         this.#foundingId = clusterId;
       },
-      onEvent: (event) => this.#tell(event),
+      onEvent: (event) => this.#emit(event),
       signal: this.#abort.signal,
     });
   }
 
   /** Records the membership in one transaction, before any group writes to the log. */
-  async #enter({ nodeId, metadata, groups }: Membership): Promise<void> {
+  async #saveMembership({ nodeId, metadata, groups }: Membership): Promise<void> {
     const clusterId = metadata.clusterId ?? '';
     const clusterEpoch = Math.max(metadata.epoch, this.epoch.current());
     await this.#catalog.saveMembership({ clusterId, nodeId, clusterEpoch, groups, metadata });
     this.#nodeId = nodeId;
     this.#clusterId = clusterId;
-    if (metadata.index === 0) this.#tell({ name: 'founding.founded', clusterId, forced: this.config.forceBootstrap });
+    if (metadata.index === 0) this.#emit({ name: 'founding.founded', clusterId, forced: this.config.forceBootstrap });
     this.epoch.observe(metadata.epoch);
     this.view.begin(metadata);
     await this.#becomeMember(groups);
@@ -257,17 +257,17 @@ export class NodeLife {
       rebalancerParts: this.#options.rebalancerParts,
       traffic: this.traffic,
       memory: () => this.measureMemory?.(),
-      onEvent: (event) => this.#tell(event),
-      ready: () => this.lifecycle.to({ phase: 'ready', nodes: memberCount(this.view.state) }),
-      failed: (error) => void this.#fail(error),
+      onEvent: (event) => this.#emit(event),
+      ready: () => this.to({ phase: 'ready', nodes: memberCount(this.view.state) }),
+      failed: (error) => void this.#stopAfter(error),
     });
     this.#member = member;
     await member.start();
   }
 
   /** Stops the groups after a fatal error. The status stays readable. */
-  async #fail(error: FlotillaError): Promise<void> {
-    this.lifecycle.fail(error);
+  async #stopAfter(error: FlotillaError): Promise<void> {
+    this.fail(error);
     // `stop` reports errors of the shutdown.
     await Promise.allSettled([this.#member?.stop()]);
     await Promise.allSettled([this.links.close()]);
@@ -277,7 +277,7 @@ export class NodeLife {
     try {
       await this.#catalog.saveClusterEpoch(epoch);
     } catch (error) {
-      if (isFlotillaError(error, 'StorageFailed') && this.#stopping === undefined) void this.#fail(error);
+      if (isFlotillaError(error, 'StorageFailed') && this.#stopping === undefined) void this.#stopAfter(error);
       throw error;
     }
   }
@@ -311,8 +311,8 @@ export class NodeLife {
       broken: (node, why) => this.#member?.peerBroken(node, why),
       unreachable: (node) => this.#member?.liveness.unreachable(node),
       heard: (node) => this.#member?.liveness.heard(node),
-      evicted: (error) => void this.#fail(error),
-      onEvent: (event) => this.#tell(event),
+      evicted: (error) => void this.#stopAfter(error),
+      onEvent: (event) => this.#emit(event),
     });
   }
 
@@ -343,7 +343,7 @@ export class NodeLife {
     else connection.destroy(this.#notMember());
   }
 
-  #tell(event: ClusterEvent): void {
+  #emit(event: ClusterEvent): void {
     this.events.count(event);
     this.#options.onEvent?.(event);
   }
@@ -360,7 +360,7 @@ export class NodeLife {
   }
 
   async #stop(): Promise<void> {
-    this.lifecycle.to({ phase: 'stopping' });
+    this.to({ phase: 'stopping' });
     this.#abort.abort(nodeStops());
     await inTurn([
       async () => this.#member?.stop(),
@@ -384,7 +384,7 @@ export class NodeLife {
   }
 
   #notMember(): FlotillaError {
-    const { phase } = this.lifecycle.state;
+    const { phase } = this.state;
     return notReady(`this node does not serve yet: it is ${phase}`);
   }
 }

@@ -1,6 +1,6 @@
 import { toFlotillaError } from '@flotilla/errors';
 import type { EpochMark } from '../../host/peers/peer-network.js';
-import type { EpochEvent } from './epoch-event.js';
+import type { EpochEvent } from '../metadata/epoch-event.js';
 
 /** Options for `ClusterEpoch`. */
 export interface ClusterEpochOptions {

@@ -9,10 +9,10 @@ import {
   type SettingsFor,
   text,
   withoutDefaults,
-} from '../host/options/config-setting.js';
-import { GROUP_LIMITS, type GroupLimits } from '../host/group/group-options.js';
-import { CLUSTER_LEVEL } from './metadata/cluster-level.js';
-import { refuseOption } from '../host/options/option-checks.js';
+} from '../../host/options/config-setting.js';
+import { GROUP_LIMITS, type GroupLimits } from '../../host/group/group-options.js';
+import { CLUSTER_LEVEL } from '../metadata/cluster-level.js';
+import { refuseOption } from '../../host/options/option-checks.js';
 
 /** How a node that could not join tries again. */
 export interface JoinRetryConfig {

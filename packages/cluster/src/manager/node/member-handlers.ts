@@ -1,9 +1,9 @@
 import { METADATA_GROUP } from '@flotilla/routing';
-import { FORWARD_JOIN, FORWARDED_JOIN, JOIN } from './bootstrap/join-request.js';
-import { FORWARDED_JOIN_TIMEOUT_MS, JoinServer } from './bootstrap/join-server.js';
+import { FORWARD_JOIN, FORWARDED_JOIN, JOIN } from '../bootstrap/join-request.js';
+import { FORWARDED_JOIN_TIMEOUT_MS, JoinServer } from '../bootstrap/join-server.js';
 import type { ClusterMember } from './cluster-member.js';
-import type { ClusterMemberOptions } from './cluster-member-options.js';
-import { changeMembership } from './placement/membership-changes.js';
+import type { ClusterMemberOptions } from '../cluster-member-options.js';
+import { changeMembership } from '../placement/membership-changes.js';
 import {
   CATCH_UP,
   CHANGE_MEMBERSHIP,
@@ -11,11 +11,11 @@ import {
   METADATA_PULL,
   OPEN_REPLICA,
   TRANSFER,
-} from './member-requests.js';
-import { QUOTA_REPORT } from './members/quota-report.js';
-import { transferTo } from './placement/replica-commands.js';
-import { redirect, throughLeader } from './leaders/through-leader.js';
-import { REPLICA_SURVEY, surveyReplicas } from './repair/replica-survey.js';
+} from '../control/member-requests.js';
+import { QUOTA_REPORT } from '../members/quota-report.js';
+import { transferTo } from '../placement/replica-commands.js';
+import { redirect, throughLeader } from '../control/through-leader.js';
+import { REPLICA_SURVEY, surveyReplicas } from '../repair/replica-survey.js';
 
 /** Answers the requests of other nodes to a member, from now on. */
 export function answerRequests(member: ClusterMember, options: ClusterMemberOptions): void {

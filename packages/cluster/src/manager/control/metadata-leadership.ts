@@ -5,9 +5,9 @@ import type { HostedGroups } from '../../host/group-set/hosted-groups.js';
 import type { ProposalSink } from '../../host/group/completion-sink.js';
 import type { LeaderChange } from '../../host/group/group-status.js';
 import type { Pass } from '../control/reconcile-loop.js';
-import type { EpochEvent } from './epoch-event.js';
-import { encodeMetadataEntry, type MetadataEntry } from './metadata-entry.js';
-import type { MetadataState } from './metadata-state.js';
+import type { EpochEvent } from '../metadata/epoch-event.js';
+import { encodeMetadataEntry, type MetadataEntry } from '../metadata/metadata-entry.js';
+import type { MetadataState } from '../metadata/metadata-state.js';
 
 /** Options for `MetadataLeadership`. */
 export interface MetadataLeadershipOptions {

@@ -1,9 +1,9 @@
 import { METADATA_GROUP } from '@flotilla/routing';
 import type { Runtime } from '@flotilla/runtime';
-import type { Peers } from '../peers.js';
-import type { ClusterView } from '../metadata/cluster-view.js';
+import type { Peers } from './peers.js';
+import type { MetadataView } from '../metadata/metadata-view.js';
 import type { GroupHost } from '../placement/group-host.js';
-import { METADATA_PULL } from '../member-requests.js';
+import { METADATA_PULL } from './member-requests.js';
 
 interface Versions {
   readonly topologyVersion: number;
@@ -13,7 +13,7 @@ interface Versions {
 /** Options for `MetadataPulls`. */
 export interface MetadataPullsOptions {
   readonly runtime: Runtime;
-  readonly view: ClusterView;
+  readonly view: MetadataView;
   readonly groups: GroupHost;
   readonly peers: Peers;
   /** How long a node with a replica of group 0 waits before it asks (ms): the replica usually catches up by itself. */

@@ -3,7 +3,7 @@ import { notReady } from '@flotilla/errors/internal';
 import { METADATA_GROUP } from '@flotilla/routing';
 import type { WaitOptions } from '../../host/group-set/hosted-groups.js';
 import type { RequestKind } from '../../host/peers/peer-requests.js';
-import type { Peers } from '../peers.js';
+import type { Peers } from './peers.js';
 
 /** Finds the leader of a group, and nodes that can forward a command to it. */
 export interface LeaderFinder {

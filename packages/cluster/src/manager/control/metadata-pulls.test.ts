@@ -1,11 +1,11 @@
 import { VirtualWorld } from '@flotilla/runtime/virtual';
 import { expect, test, vi } from 'vitest';
-import { ClusterView } from '../metadata/cluster-view.js';
+import { MetadataView } from '../metadata/metadata-view.js';
 import { MetadataPulls, type MetadataPullsOptions } from './metadata-pulls.js';
 
 test('a replica of group 0 that stays behind pulls, even while it hears a node that is just as far behind', async () => {
   const world = new VirtualWorld();
-  const view = new ClusterView();
+  const view = new MetadataView();
   const call = vi.fn<() => Promise<unknown>>(async () => view.state);
   const parts = { groups: { hasGroup: () => true }, peers: { call } } as unknown as MetadataPullsOptions;
   const pulls = new MetadataPulls({ ...parts, runtime: world.createRuntime(), view, replicaPatienceMs: 500 });

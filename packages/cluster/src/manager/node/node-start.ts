@@ -1,17 +1,17 @@
 import { check, FUNCTION, LIST, record } from '@flotilla/errors';
 import { invalidConfig } from '@flotilla/errors/internal';
 import { canonicalAddress } from '@flotilla/routing';
-import { finishStaged } from './bootstrap/finish-staged.js';
-import { NodeCatalog, type NodeRecord } from './bootstrap/node-catalog.js';
-import { checkClusterConfig, type CheckedClusterConfig } from './cluster-config.js';
-import { type ClusterNodeOptions, nodeParts } from './cluster-node-options.js';
-import { NodeLife } from './node-lifecycle.js';
+import { finishStaged } from '../bootstrap/finish-staged.js';
+import { NodeCatalog, type NodeRecord } from '../bootstrap/node-catalog.js';
+import { checkClusterConfig, type CheckedClusterConfig } from '../config/cluster-config.js';
+import { type ClusterNodeOptions, resolveNodeOptions } from './node-options.js';
+import { NodeLifecycle } from './node-lifecycle.js';
 
 /** Validates the options against the data folder, and opens the node. A failed start closes what it was given. */
-export async function startNode(options: ClusterNodeOptions): Promise<NodeLife> {
+export async function startNode(options: ClusterNodeOptions): Promise<NodeLifecycle> {
   record('options', options);
-  const parts = nodeParts(options);
-  let life: NodeLife | undefined;
+  const parts = resolveNodeOptions(options);
+  let lifecycle: NodeLifecycle | undefined;
   try {
     check('transports', options.transports, LIST);
     check('stateMachine', options.stateMachine, FUNCTION);
@@ -19,15 +19,15 @@ export async function startNode(options: ClusterNodeOptions): Promise<NodeLife> 
     const catalog = new NodeCatalog(parts.catalog);
     const stored = await finishStaged(catalog, parts.snapshots, await catalog.load());
     checkIdentity(config, stored);
-    life = new NodeLife(parts, config, catalog, stored);
-    await life.open();
+    lifecycle = new NodeLifecycle(parts, config, catalog, stored);
+    await lifecycle.open();
   } catch (error) {
     // Report the start error, not errors of the cleanup.
-    await Promise.allSettled([life === undefined ? parts.close() : life.stop()]);
+    await Promise.allSettled([lifecycle === undefined ? parts.close() : lifecycle.stop()]);
     throw error;
   }
-  void life.run();
-  return life;
+  void lifecycle.run();
+  return lifecycle;
 }
 
 function checkIdentity({ nodeId, forceBootstrap, seeds }: CheckedClusterConfig, stored: NodeRecord): void {

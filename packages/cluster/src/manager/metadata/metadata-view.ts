@@ -17,7 +17,7 @@ export type ViewListener = (state: MetadataState, previous: MetadataState) => vo
  * What this node knows of the cluster: one view, whether it comes from group 0's state machine on this node, from a
  * push of group 0's leader, from a join answer or from the catalog. It only moves forward, by group 0's index.
  */
-export class ClusterView {
+export class MetadataView {
   #state: MetadataState;
   readonly #listeners = new Set<ViewListener>();
 

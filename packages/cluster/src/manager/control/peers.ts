@@ -1,8 +1,8 @@
 import type { NodeInfo } from '@flotilla/routing';
-import type { ClusterView } from './metadata/cluster-view.js';
-import type { HostLiveness } from '../host/peers/host-liveness.js';
-import type { PeerLinks } from '../host/peers/peer-links.js';
-import type { PeerRequests, RequestHandler, RequestKind } from '../host/peers/peer-requests.js';
+import type { MetadataView } from '../metadata/metadata-view.js';
+import type { HostLiveness } from '../../host/peers/host-liveness.js';
+import type { PeerLinks } from '../../host/peers/peer-links.js';
+import type { PeerRequests, RequestHandler, RequestKind } from '../../host/peers/peer-requests.js';
 
 /** How long a member may take to answer a request (ms). */
 export const REQUEST_TIMEOUT_MS = 5_000;
@@ -10,7 +10,7 @@ export const REQUEST_TIMEOUT_MS = 5_000;
 /** Options for `Peers`. */
 export interface PeersOptions {
   readonly nodeId: number;
-  readonly view: ClusterView;
+  readonly view: MetadataView;
   readonly links: PeerLinks;
   readonly liveness: HostLiveness;
   readonly requests: PeerRequests;

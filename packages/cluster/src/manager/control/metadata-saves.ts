@@ -1,5 +1,5 @@
 import type { Pass } from '../control/reconcile-loop.js';
-import type { MetadataState } from './metadata-state.js';
+import type { MetadataState } from '../metadata/metadata-state.js';
 
 /** The longest time that a change of placement waits for its save, in ms. */
 export const SAVE_DELAY_MS = 1_000;

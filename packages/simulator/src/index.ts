@@ -1,14 +1,12 @@
-export type { FaultAction, FaultTarget } from './faults/fault-action.js';
-export type { Fault, FaultFamily, FaultScope } from './faults/fault.js';
+export type { Fault, FaultAction, FaultFamily, FaultScope, FaultTarget } from './faults/fault.js';
 export type { QueueBounds } from './invariants/bounded-queues.js';
 export { ExactlyOnce } from './invariants/exactly-once.js';
 export { type Invariant, InvariantViolation } from './invariants/invariant.js';
-export type { NodeEnd, Observation, ObservationKind, ReplicaId } from './observation/observation.js';
+export type { NodeEnd, Observation, ObservationKind, Observer, ReplicaId } from './observation/observation.js';
 export { ObservedCluster } from './observation/observed-cluster.js';
 export type { ObservedGroup } from './observation/observed-group.js';
 export type { ObservedMachine } from './observation/observed-machine.js';
 export type { ObservedReplica } from './observation/observed-replica.js';
-export type { Observer } from './observation/observer.js';
 export { drawPlan, onlyActions, type PlanOverrides } from './plan/draw-plan.js';
 export type {
   PlannedConfig,
@@ -28,7 +26,7 @@ export { Simulation, type SimulationOptions, type SimulationResult } from './sim
 export type { StoryLine, StoryPlace } from './story/story.js';
 export { Story } from './story/story.js';
 export { replayArguments, storyText } from './story/story-text.js';
-export type { Violation } from './violation.js';
+export type { Violation } from './run/run-checker.js';
 export { connectKvClient, kvEntry, kvRevisionOf } from './subjects/kv-access.js';
 export { kvSubject } from './subjects/kv-subject.js';
 export { stateMachineSubject, type StateMachineSubjectOptions } from './subjects/state-machine-subject.js';

@@ -1,10 +1,10 @@
-import { FlotillaError } from '@flotilla/errors';
+import { invalidArgument } from '@flotilla/errors/internal';
 import { FAULTS } from './faults/faults.js';
 import { INVARIANTS } from './invariants/invariants.js';
 import { drawPlan, onlyActions, type PlanOverrides } from './plan/draw-plan.js';
 import type { SimulationPlan } from './plan/simulation-plan.js';
-import { Simulation, type SimulationResult } from './simulation.js';
 import { type SimulateResult, SimulationTally } from './simulation-tally.js';
+import { Simulation, type SimulationResult } from './simulation.js';
 import { minimised } from './story/minimise.js';
 import { kvSubject } from './subjects/kv-subject.js';
 import type { Subject } from './subjects/subject.js';
@@ -21,11 +21,11 @@ export interface SimulateOptions extends PlanOverrides {
   /** The system under test (default: the key-value store and its clients). */
   readonly subject?: Subject;
   /** Runs only the actions with these numbers. */
-  readonly only?: readonly number[];
+  readonly only?: readonly number[] | undefined;
   /** Re-runs that the search for a shorter story of a violation may take (default 60); 0: none. */
-  readonly minimiseRuns?: number;
+  readonly minimiseRuns?: number | undefined;
   /** Whether stories are kept of runs without a violation too (default false). */
-  readonly story?: boolean;
+  readonly story?: boolean | undefined;
   /** Called after each run. */
   readonly onRun?: (result: SimulationResult) => void;
   /** No further seed is begun once it is aborted. */
@@ -100,15 +100,14 @@ function checkOptions({ seeds, nodes, faults, faultsMs }: SimulateOptions): void
   if (faultsMs !== undefined) checkNumber('faultsMs', faultsMs, 0);
   for (const kind of faults ?? []) {
     if (FAULTS.some((fault) => fault.kind === kind)) continue;
-    throw invalid('faults', `there is no fault ${kind}; there are ${FAULTS.map((fault) => fault.kind).join(', ')}`);
+    throw invalidArgument(
+      'faults',
+      `there is no fault ${kind}; there are ${FAULTS.map((fault) => fault.kind).join(', ')}`,
+    );
   }
 }
 
 function checkNumber(argument: string, value: number, minimum: number): void {
   if (Number.isSafeInteger(value) && value >= minimum) return;
-  throw invalid(argument, `${argument} must be a whole number from ${minimum} on, not ${value}`);
-}
-
-function invalid(argument: string, reason: string): FlotillaError {
-  return new FlotillaError('InvalidArgument', { message: reason, details: { argument, reason } });
+  throw invalidArgument(argument, `${argument} must be an integer ≥ ${minimum}, got ${value}`);
 }

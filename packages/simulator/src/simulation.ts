@@ -1,22 +1,19 @@
 import { Prng, VirtualWorld } from '@flotilla/runtime/virtual';
 import type { Fault } from './faults/fault.js';
+import { earlierRelease } from './faults/process/restarts.js';
 import type { QueueBounds } from './invariants/bounded-queues.js';
 import { type Invariant, InvariantViolation } from './invariants/invariant.js';
-import { drawCore, insufficiency } from './liveness/core.js';
-import { breakOutside, mendAll } from './liveness/outside.js';
-import { misplacement } from './liveness/placement.js';
+import { drawCore, whyNoQuorum } from './liveness/core.js';
+import { breakOutside, healAll } from './liveness/outside.js';
+import { whyMisplaced } from './liveness/placement.js';
 import { unanswered, unrest } from './liveness/rest.js';
-import { serves, takesMetadata } from './liveness/service.js';
-import { figuresOf } from './observation/node-figures.js';
-import { earlierRelease } from './faults/process/restarts.js';
+import { digestStates, proposeMetadata, serves } from './liveness/service.js';
+import { figuresOf } from './observation/observation.js';
 import { FaultSchedule } from './plan/fault-schedule.js';
-import { delayOf, drawerOf } from './plan/planned-delay.js';
-import type { SimulationPlan } from './plan/simulation-plan.js';
-import { Excused, RunDriver, type Wait } from './run/run-driver.js';
-import { RunJudge } from './run/run-judge.js';
-import { digestStates } from './run/digest-states.js';
+import { delayOf, samplerOf, type SimulationPlan } from './plan/simulation-plan.js';
+import { RunChecker, type Violation } from './run/run-checker.js';
+import { ExcusedTimeout, RunDriver, type Wait } from './run/run-driver.js';
 import { Story, type StoryLine } from './story/story.js';
-import type { Violation } from './violation.js';
 import { requireVerdicts, type Subject, type Workload } from './subjects/subject.js';
 import { SimulatedCluster } from './world/simulated-cluster.js';
 
@@ -53,15 +50,15 @@ export interface SimulationResult {
 /** Time allowed for a fault-free cluster to settle after its start (virtual ms). */
 const START: Wait = { withinMs: 120_000, otherwise: 'stuck' };
 /** After all was healed: joins and replacements that were waiting have backed off up to 32 s. */
-const REST: Wait = { withinMs: 300_000, otherwise: 'stuck' };
+const SETTLE: Wait = { withinMs: 300_000, otherwise: 'stuck' };
 /** Time allowed for a healed core to settle. */
 const CORE: Wait = { withinMs: 180_000, otherwise: 'liveness' };
 /** Time allowed for client operations and graceful stops. */
 const OUTCOME: Wait = { withinMs: 120_000, otherwise: 'stuck' };
 /** A core that serves is watched for this many election timeouts. */
-const QUIET_ELECTIONS = 20;
+const STABLE_ELECTIONS = 20;
 /** In that time a group may see this many new terms: leaders may still be handed over to spread them evenly. */
-const QUIET_TERMS_MAX = 4;
+const STABLE_TERMS_MAX = 4;
 
 /**
  * Allowance for entries that are in flight or that followers lack, on top of a multiple of the compaction threshold.
@@ -78,7 +75,7 @@ export class Simulation {
   readonly #options: SimulationOptions;
   readonly #world: VirtualWorld;
   readonly #story: Story;
-  readonly #judge: RunJudge;
+  readonly #checker: RunChecker;
   readonly #driver: RunDriver;
   readonly #cluster: SimulatedCluster;
   readonly #workload: Workload;
@@ -91,13 +88,13 @@ export class Simulation {
     this.#world = new VirtualWorld({ seed: plan.seed });
     const now = (): number => this.#world.now();
     this.#story = new Story({ now, kept: options.story ?? false });
-    this.#judge = new RunJudge({
+    this.#checker = new RunChecker({
       now,
       story: this.#story,
       invariants: this.#newInvariants(),
       listener: (observation) => this.#workload.observe?.(observation),
     });
-    this.#driver = new RunDriver(this.#world, this.#judge, () => this.#poll());
+    this.#driver = new RunDriver(this.#world, this.#checker, () => this.#poll());
     this.#cluster = this.#newCluster();
     this.#workload = options.subject.workload({
       cluster: this.#cluster,
@@ -116,7 +113,7 @@ export class Simulation {
 
   #newCluster(): SimulatedCluster {
     const { seed, nodes, config, layout, segmentBytes, latency, diskLatency, driftPpmMax } = this.#plan;
-    const drawDisk = drawerOf(diskLatency);
+    const drawDisk = samplerOf(diskLatency);
     const clocks = new Prng(`${seed}/clocks`);
     return new SimulatedCluster({
       world: this.#world,
@@ -139,10 +136,10 @@ export class Simulation {
         };
       },
       application: this.#options.subject.application,
-      observer: this.#judge,
+      observer: this.#checker,
       story: this.#story,
       onCrash: (error, { node }) =>
-        this.#judge.violated({
+        this.#checker.violated({
           invariant: error.cause instanceof InvariantViolation ? error.cause.invariant : 'crash',
           message: error.stack ?? error.message,
           ...(node === undefined ? {} : { node }),
@@ -152,19 +149,19 @@ export class Simulation {
 
   /** Reports an uncaught error or an unhandled rejection in the run. */
   fail(error: unknown): void {
-    this.#judge.caught(error);
+    this.#checker.caught(error);
   }
 
   /** Call once. Never rejects. */
   async run(): Promise<SimulationResult> {
     try {
       await this.#start();
-      await this.#torment();
-      if (this.#plan.mode === 'liveness') await this.#showLiveness();
-      await this.#rest();
+      await this.#runFaults();
+      if (this.#plan.mode === 'liveness') await this.#checkLiveness();
+      await this.#healAndSettle();
       await this.#finish();
     } catch (error) {
-      this.#judge.caught(error);
+      this.#checker.caught(error);
     }
     return this.#result();
   }
@@ -173,7 +170,7 @@ export class Simulation {
    * A node can only go back to the first release while another one still runs it: from the start, until its first
    * restart after that.
    */
-  #upgradeLate(): void {
+  #delayUpgrade(): void {
     const goesBack = this.#plan.actions.find(({ kind }) => kind === earlierRelease.kind);
     if (goesBack === undefined) return;
     const name = new Prng(`${this.#plan.seed}/releases`).pick(this.#cluster.names);
@@ -184,13 +181,13 @@ export class Simulation {
   }
 
   async #start(): Promise<void> {
-    this.#upgradeLate();
+    this.#delayUpgrade();
     this.#cluster.background('start', this.#cluster.start(this.#plan.starts));
-    await this.#driver.until(() => this.#unrest(), START);
+    await this.#driver.until(() => this.#whyUnsettled(), START);
     await this.#driver.settle('clients', this.#workload.start(), START);
   }
 
-  async #torment(): Promise<void> {
+  async #runFaults(): Promise<void> {
     this.#story.note('faults begin');
     this.#faults.begin();
     this.#upgraded?.();
@@ -201,21 +198,21 @@ export class Simulation {
   }
 
   /** Permanently breaks everything outside a core. The core must settle, serve and stay stable. */
-  async #showLiveness(): Promise<void> {
-    const { observed } = this.#judge;
+  async #checkLiveness(): Promise<void> {
+    const { observed } = this.#checker;
     const prng = new Prng(`${this.#plan.seed}/core`);
     const core = drawCore(observed, this.#cluster.names, prng);
     if (core === undefined) return this.#story.note('no part of the cluster can do without the rest');
     this.#heal();
     this.#story.note(`core: ${core.inside.join(' ')}`);
-    const takesWrites = breakOutside(this.#cluster, core, prng);
-    const wait: Wait = { ...CORE, excuse: () => insufficiency(observed, core.inside) };
+    const needsWrites = breakOutside(this.#cluster, core, prng);
+    const wait: Wait = { ...CORE, excuse: () => whyNoQuorum(observed, core.inside) };
     try {
-      if (takesWrites) await this.#write(core.inside, wait);
+      if (needsWrites) await this.#write(core.inside, wait);
       await this.#serve(core.inside, wait);
-      await this.#quiet(core.inside, wait);
+      await this.#checkStability(core.inside, wait);
     } catch (error) {
-      if (!(error instanceof Excused)) throw error;
+      if (!(error instanceof ExcusedTimeout)) throw error;
       this.#story.note(`the core could not do without the rest: ${error.message}`);
     }
   }
@@ -223,7 +220,7 @@ export class Simulation {
   /** Every group is written to, whoever leads it. */
   async #write(names: readonly string[], wait: Wait): Promise<void> {
     const machines = names.map((name) => this.#cluster.node(name));
-    await this.#driver.settle('a command of group 0', takesMetadata(this.#cluster, machines), wait);
+    await this.#driver.settle('a command of group 0', proposeMetadata(this.#cluster, machines), wait);
     await this.#driver.settle('a write of every group', this.#workload.probe(), wait);
   }
 
@@ -235,30 +232,30 @@ export class Simulation {
     await this.#driver.settle('a write and a read of every group', this.#workload.probe(), wait);
     // Where a part of the cluster stays broken, requests to it may wait.
     const whole = [...this.#cluster.nodes.values()].every(({ name, isUp }) => !isUp || names.includes(name));
-    const restless = (): string | undefined =>
+    const whyUnstable = (): string | undefined =>
       unrest(this.#cluster, machines) ?? (whole ? unanswered(machines) : undefined);
-    await this.#driver.until(restless, wait);
+    await this.#driver.until(whyUnstable, wait);
     this.#poll();
-    this.#judge.checkSettled(names);
-    await this.#driver.settle('digests of all states', digestStates(machines, this.#judge), wait);
+    this.#checker.checkSettled(names);
+    await this.#driver.settle('digests of all states', digestStates(machines, this.#checker), wait);
   }
 
   /** Checks that the broken machines do not disrupt the core's leaders. */
-  async #quiet(names: readonly string[], wait: Wait): Promise<void> {
+  async #checkStability(names: readonly string[], wait: Wait): Promise<void> {
     const { preVote, checkQuorum, electionTimeoutMs } = this.#plan.config;
     if (preVote === false || checkQuorum === false) return;
     const before = this.#terms(names);
-    await this.#driver.advance(QUIET_ELECTIONS * (electionTimeoutMs ?? ELECTION_MS));
+    await this.#driver.advance(STABLE_ELECTIONS * (electionTimeoutMs ?? ELECTION_MS));
     const after = this.#terms(names);
-    const restless = (): string | undefined => {
+    const whyUnstable = (): string | undefined => {
       for (const [group, term] of after) {
         const rise = term - (before.get(group) ?? term);
-        if (rise > QUIET_TERMS_MAX)
-          return `group ${group} went through ${rise} terms in ${QUIET_ELECTIONS} election timeouts`;
+        if (rise > STABLE_TERMS_MAX)
+          return `group ${group} went through ${rise} terms in ${STABLE_ELECTIONS} election timeouts`;
       }
       return undefined;
     };
-    await this.#driver.until(restless, { ...wait, withinMs: 0 });
+    await this.#driver.until(whyUnstable, { ...wait, withinMs: 0 });
   }
 
   #terms(names: readonly string[]): Map<number, number> {
@@ -272,14 +269,14 @@ export class Simulation {
   }
 
   /** All is healed and everybody is up: the cluster comes to rest, and serves. */
-  async #rest(): Promise<void> {
+  async #healAndSettle(): Promise<void> {
     this.#heal();
-    await this.#driver.until(() => this.#unrest(), REST);
-    await this.#serve(this.#cluster.names, REST);
+    await this.#driver.until(() => this.#whyUnsettled(), SETTLE);
+    await this.#serve(this.#cluster.names, SETTLE);
   }
 
   #heal(): void {
-    mendAll(this.#cluster, delayOf(this.#plan.latency));
+    healAll(this.#cluster, delayOf(this.#plan.latency));
   }
 
   async #finish(): Promise<void> {
@@ -291,17 +288,18 @@ export class Simulation {
     requireVerdicts(this.#workload);
   }
 
-  #unrest(): string | undefined {
+  #whyUnsettled(): string | undefined {
     return (
       this.#cluster.operator.unfinished ??
       unrest(this.#cluster, [...this.#cluster.nodes.values()]) ??
-      misplacement(this.#cluster, this.#plan.config.replicationFactor ?? REPLICATION_FACTOR)
+      whyMisplaced(this.#cluster, this.#plan.config.replicationFactor ?? REPLICATION_FACTOR)
     );
   }
 
   #poll(): void {
     for (const { name, life, running } of this.#cluster.nodes.values()) {
-      if (running !== undefined) this.#judge.observe({ kind: 'polled', node: name, life, figures: figuresOf(running) });
+      if (running !== undefined)
+        this.#checker.observe({ kind: 'polled', node: name, life, figures: figuresOf(running) });
     }
   }
 
@@ -309,9 +307,9 @@ export class Simulation {
     for (const node of this.#cluster.nodes.values()) node.kill();
     return {
       plan: this.#plan,
-      violation: this.#judge.violation,
-      hash: this.#judge.hash.digest(),
-      observations: this.#judge.hash.count,
+      violation: this.#checker.violation,
+      hash: this.#checker.hash.digest(),
+      observations: this.#checker.hash.count,
       virtualMs: this.#world.now(),
       operations: this.#workload.operations,
       undecided: this.#workload.undecided,

@@ -4,9 +4,9 @@ import { VirtualWorld } from '@flotilla/runtime/virtual';
 import { Story } from '../src/story/story.js';
 import { SimulatedCluster } from '../src/world/simulated-cluster.js';
 import type { SimulatedNode } from '../src/world/simulated-node.js';
-import type { FaultAction } from '../src/faults/fault-action.js';
+import type { FaultAction } from '../src/faults/fault.js';
 import { faultOf } from '../src/faults/faults.js';
-import { faultsInForce } from '../src/faults/in-force/faults-in-force.js';
+import { activeFaults } from '../src/faults/active/active-faults.js';
 import { tally } from './fault-tally.js';
 
 const PUT_EVERY_MS = 100;
@@ -54,7 +54,7 @@ export class TormentedCluster {
   /** What faults of the network do from now on, as `effect from>to`, each once. */
   networkEffects(): Set<string> {
     const seen = new Set<string>();
-    faultsInForce(this.cluster);
+    activeFaults(this.cluster);
     const { network } = this.cluster;
     const tell = network.onInjected;
     network.onInjected = (effect, from, to) => {

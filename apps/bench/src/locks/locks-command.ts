@@ -2,12 +2,11 @@ import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
 import { program } from '@flotilla/fleet';
 import { median } from '../figures/load.js';
-import { EtcdCluster } from '../peers/etcd-cluster.js';
 import type { Flags, Measurement } from '../figures/measurement.js';
 import type { Row, Table } from '../figures/table.js';
+import { EtcdCluster } from '../peers/etcd-cluster.js';
 import { connect, startServers } from '../processes/local-servers.js';
-import { lockPairs, type Share } from './lock-load.js';
-import { takeoverMs } from './takeover.js';
+import { lockPairs, type Share, takeoverMs } from './lock-load.js';
 
 export const LOCKS: Measurement = {
   name: 'locks',

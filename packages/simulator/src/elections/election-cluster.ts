@@ -21,7 +21,7 @@ export interface ElectionTime {
 /** A segment just large enough: disks are not part of the figures. */
 const SEGMENT_BYTES = 32_768;
 /** Longest wait for anything, virtual ms. */
-const PATIENCE_MS = 120_000;
+const DEADLINE_MS = 120_000;
 /** All peers redial a restarted server within this time (virtual ms). */
 const REJOIN_MS = 450;
 
@@ -112,9 +112,9 @@ export class ElectionCluster {
       await this.world.advance(this.world.prng.float() * this.setup.tickMs);
       await this.world.settle(server.start());
     }
-    await this.#agreed();
+    await this.#untilLeaderKnown();
     await this.world.advance(REJOIN_MS);
-    await this.#agreed();
+    await this.#untilLeaderKnown();
   }
 
   /** Kills the leader, waits for another, and starts the killed one again. */
@@ -126,14 +126,14 @@ export class ElectionCluster {
     const before = termOf(leader);
     leader.kill();
     const crashedMs = world.now();
-    await world.runUntil(() => this.#leader() !== undefined, { deadlineMs: PATIENCE_MS });
+    await world.runUntil(() => this.#leader() !== undefined, { deadlineMs: DEADLINE_MS });
     const electedMs = world.now();
     const heardMs = this.#mean((server) => server.heardAtMs);
     const terms = termOf(this.#leader() as Server) - before;
     await world.settle(leader.start());
-    await this.#agreed();
+    await this.#untilLeaderKnown();
     await world.advance(REJOIN_MS);
-    await this.#agreed();
+    await this.#untilLeaderKnown();
     return { fromLastHeartbeatMs: electedMs - heardMs, fromCrashMs: electedMs - crashedMs, terms };
   }
 
@@ -146,13 +146,13 @@ export class ElectionCluster {
   }
 
   /** Every server that is up follows the one leader. */
-  #agreed(): Promise<void> {
+  #untilLeaderKnown(): Promise<void> {
     return this.world.runUntil(
       () => {
         const leader = this.#leader();
         return leader !== undefined && this.#up().every(({ node }) => node?.status().leader === leader.id);
       },
-      { deadlineMs: PATIENCE_MS },
+      { deadlineMs: DEADLINE_MS },
     );
   }
 

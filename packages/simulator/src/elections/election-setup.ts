@@ -1,5 +1,4 @@
-import type { Delay } from '@flotilla/transport/memory';
-import { uniformDelay } from '@flotilla/transport/memory';
+import { type Delay, uniformDelay } from '@flotilla/transport/memory';
 
 /** The parameters of an election measurement. */
 export interface ElectionSetup {

@@ -1,10 +1,9 @@
 import { Prng } from '@flotilla/runtime/virtual';
 import { describe, expect, test } from 'vitest';
-import { drawFaults } from './draw-faults.js';
-import type { FaultAction } from './fault-action.js';
-import type { FaultScope } from './fault.js';
-import { faultOf, FAULTS } from './faults.js';
 import { TormentedCluster } from '../../test/faulty-cluster.js';
+import { drawFaults } from './draw-faults.js';
+import type { FaultAction, FaultScope } from './fault.js';
+import { faultOf, FAULTS } from './faults.js';
 
 const scope: FaultScope = { nodes: ['n1', 'n2', 'n3'], groups: 3, durationMs: 60_000 };
 const drawn = (seed: number, faults = FAULTS): FaultAction[] => drawFaults(scope, new Prng(seed), { faults });

@@ -1,6 +1,5 @@
 import type { Prng } from '@flotilla/runtime/virtual';
-import type { FaultAction } from './fault-action.js';
-import type { Fault, FaultScope } from './fault.js';
+import type { Fault, FaultAction, FaultScope } from './fault.js';
 
 export interface DrawFaultsOptions {
   /** Kinds to draw from. */
@@ -16,7 +15,7 @@ const SHARES = [0.08, 0.2, 0.4, 0.7];
 /** Multipliers of a fault's usual rate. */
 const RATES = [0.3, 1, 3];
 /** Limit on the average number of simultaneous faults. With more, nothing is served and so nothing is tested. */
-const IN_FORCE = [1, 2, 4];
+const ACTIVE_MAX = [1, 2, 4];
 /** Minimum duration of a lasting fault, in virtual ms. */
 const LASTS_MIN_MS = 50;
 /** Limit on actions per virtual minute, so that clients still make progress. */
@@ -47,7 +46,7 @@ export function drawFaults(
   }
   const most = Math.max(faults.length, Math.floor((scope.durationMs / 60_000) * ACTIONS_PER_MINUTE_MAX));
   const kept = drawn.length <= most ? drawn : prng.fork('kept').shuffled(drawn).slice(0, most);
-  return bounded(kept, prng.fork('in force').pick(IN_FORCE) * scope.durationMs)
+  return bounded(kept, prng.fork('in force').pick(ACTIVE_MAX) * scope.durationMs)
     .sort((a, b) => a.atMs - b.atMs || (a.kind < b.kind ? -1 : a.kind > b.kind ? 1 : 0))
     .map((action, number) => ({ number, ...action }));
 }

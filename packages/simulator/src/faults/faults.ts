@@ -1,7 +1,6 @@
-import { clockDrift, clockJump, clockStrobe, wallClockJump } from './clock/clocks.js';
+import { clockDrift, clockJump, clockStrobe, wallClockJump } from './clocks.js';
 import { bitFlip, garbledWrite, misdirectedWrite, staleSector } from './disk/corruption.js';
-import { failingOpen, failingRead, failingSync, failingWrite, shortWrite } from './disk/failing-calls.js';
-import { fullDisk } from './disk/full-disk.js';
+import { failingOpen, failingRead, failingSync, failingWrite, fullDisk, shortWrite } from './disk/failing-calls.js';
 import { hangingSync, slowDisk } from './disk/slow-calls.js';
 import type { Fault } from './fault.js';
 import {
@@ -28,15 +27,13 @@ import {
   partialPartition,
   symmetricPartition,
 } from './network/partitions.js';
-import { connectionFlood, foreignPeer, garbageFrames } from './overload/strangers.js';
+import { connectionFlood, foreignPeer, garbageFrames } from './overload.js';
 import { crashAtDiskCall, crashDuringStart, tornWrite } from './process/crash-at-disk-call.js';
 import { halfOpen, kill, killAll, powerCut, powerCutAll } from './process/kills.js';
-import { allDisksMissing, diskMissing, lostDiskStartsFirst } from './process/missing-disks.js';
+import { allDisksMissing, diskMissing, lostDiskStartsFirst, wipe } from './process/missing-disks.js';
 import { pause, suspend } from './process/pauses.js';
 import { earlierRelease, restart, rollingRestart } from './process/restarts.js';
-import { wipe } from './process/wipe.js';
-import { heldBackFollower } from './snapshot/held-back-follower.js';
-import { snapshotNow } from './snapshot/snapshot-now.js';
+import { heldBackFollower, snapshotNow } from './snapshots.js';
 
 /** All kinds of fault, in a fixed order. New ones go to the end of their family. */
 export const FAULTS: readonly Fault[] = [

@@ -1,16 +1,43 @@
 import type { Prng } from '@flotilla/runtime/virtual';
 import type { SimulatedCluster } from '../world/simulated-cluster.js';
 import type { SimulatedNode } from '../world/simulated-node.js';
-import type { FaultAction, FaultTarget } from './fault-action.js';
-import type { FaultScope } from './fault.js';
+import type { Fault, FaultAction, FaultScope, FaultTarget } from './fault.js';
 
 /** How often a fault that may strike any machine strikes the leader of a group, which is where it hurts. */
 const LEADER_CHANCE = 0.35;
 
+/** How the actions of one kind of fault are drawn. */
+export interface ActionShape {
+  readonly target: (scope: FaultScope, prng: Prng) => FaultTarget;
+  /** Minimum and exclusive maximum duration, in virtual ms. Without it, there is nothing to heal. */
+  readonly lastsMs?: readonly [number, number];
+  /** Draws the fault's magnitude, if it has one. */
+  readonly amount?: ((prng: Prng, scope: FaultScope) => number) | undefined;
+}
+
+/** Creates the `draw` method of a fault. */
+export function drawAction({ target, lastsMs, amount }: ActionShape): Fault['draw'] {
+  return (scope, prng) => ({
+    target: target(scope, prng),
+    durationMs: lastsMs === undefined ? 0 : drawLogUniform(prng, ...lastsMs),
+    amount: amount?.(prng, scope) ?? 0,
+    choice: prng.float(),
+  });
+}
+
 /** A machine, or whichever leads a group when it happens. */
 export function drawMachine(scope: FaultScope, prng: Prng): FaultTarget {
   if (prng.chance(LEADER_CHANCE)) return drawLeader(scope, prng);
+  return drawNamedMachine(scope, prng);
+}
+
+/** A machine, whatever its role. */
+export function drawNamedMachine(scope: FaultScope, prng: Prng): FaultTarget {
   return { kind: 'node', node: prng.pick(scope.nodes) };
+}
+
+export function wholeCluster(): FaultTarget {
+  return { kind: 'cluster' };
 }
 
 /** Whichever machine leads a group when it happens. */
@@ -25,7 +52,7 @@ export function drawLink(scope: FaultScope, prng: Prng): FaultTarget {
 }
 
 /** The current target of an action, if any. */
-export function struckMachine(cluster: SimulatedCluster, target: FaultTarget): SimulatedNode | undefined {
+export function targetMachine(cluster: SimulatedCluster, target: FaultTarget): SimulatedNode | undefined {
   switch (target.kind) {
     case 'node':
       return cluster.nodes.get(target.node);
@@ -37,7 +64,7 @@ export function struckMachine(cluster: SimulatedCluster, target: FaultTarget): S
 }
 
 /** Draws a log-uniform integer in [low, high). */
-export function drawSpread(prng: Prng, low: number, high: number): number {
+export function drawLogUniform(prng: Prng, low: number, high: number): number {
   let from = low;
   const octaves: number[] = [];
   for (; from < high; from *= 2) octaves.push(from);

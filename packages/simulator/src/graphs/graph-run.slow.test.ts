@@ -42,7 +42,7 @@ describe('links cut for good', () => {
         graph: HOWARD_ABRAHAM,
         leader: 'n3',
         seed: 7,
-        careful: false,
+        preVote: false,
         watchedMs: 20_000,
       }).run();
       expect(outcome.changes).toBeGreaterThan(5);

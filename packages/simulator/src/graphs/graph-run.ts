@@ -1,10 +1,9 @@
 import { Prng, VirtualWorld } from '@flotilla/runtime/virtual';
 import { INVARIANTS } from '../invariants/invariants.js';
 import { unrest } from '../liveness/rest.js';
+import { RunChecker, type Violation } from '../run/run-checker.js';
 import { RunDriver, type Wait } from '../run/run-driver.js';
-import { RunJudge } from '../run/run-judge.js';
 import { Story, type StoryLine } from '../story/story.js';
-import type { Violation } from '../violation.js';
 import { kvSubject } from '../subjects/kv-subject.js';
 import { requireVerdicts, type Workload } from '../subjects/subject.js';
 import { SimulatedCluster } from '../world/simulated-cluster.js';
@@ -16,7 +15,7 @@ export interface GraphCase {
   readonly leader: string | undefined;
   readonly seed: number;
   /** Enables pre-vote and check-quorum (default true). Without them, only safety is checked. */
-  readonly careful?: boolean;
+  readonly preVote?: boolean;
   /** For how long the leaders are watched, in virtual ms (default 120,000). */
   readonly watchedMs?: number;
   /** Whether the story is kept (default false). */
@@ -51,17 +50,17 @@ const LATENCY_MS = 2;
 
 const START: Wait = { withinMs: 120_000, otherwise: 'stuck' };
 const SERVED: Wait = { withinMs: 20_000, otherwise: 'liveness' };
-const REST: Wait = { withinMs: 120_000, otherwise: 'stuck' };
+const SETTLE: Wait = { withinMs: 120_000, otherwise: 'stuck' };
 
 /** Runs one cluster with a fixed set of cut links. */
 export class GraphRun {
   readonly #case: GraphCase;
-  readonly #careful: boolean;
+  readonly #hasPreVote: boolean;
   readonly #watchedMs: number;
   readonly #duty: GraphDuty;
   readonly #world: VirtualWorld;
   readonly #story: Story;
-  readonly #judge: RunJudge;
+  readonly #checker: RunChecker;
   readonly #driver: RunDriver;
   readonly #cluster: SimulatedCluster;
   readonly #workload: Workload;
@@ -71,21 +70,21 @@ export class GraphRun {
   #areClientsStopped = false;
 
   constructor(given: GraphCase) {
-    const { graph, seed, careful = true } = given;
+    const { graph, seed, preVote = true } = given;
     this.#case = given;
-    this.#careful = careful;
+    this.#hasPreVote = preVote;
     this.#watchedMs = given.watchedMs ?? WATCHED_MS;
     this.#duty = dutyOf(graph);
     this.#world = new VirtualWorld({ seed });
     const now = (): number => this.#world.now();
     this.#story = new Story({ now, kept: given.story ?? false });
-    this.#judge = new RunJudge({
+    this.#checker = new RunChecker({
       now,
       story: this.#story,
       invariants: INVARIANTS(),
       listener: (observation) => this.#workload.observe?.(observation),
     });
-    this.#driver = new RunDriver(this.#world, this.#judge, () => undefined);
+    this.#driver = new RunDriver(this.#world, this.#checker, () => undefined);
     this.#cluster = new SimulatedCluster({
       world: this.#world,
       seed,
@@ -96,17 +95,17 @@ export class GraphRun {
         tickMs: TICK_MS,
         heartbeatMs: TICK_MS,
         electionTimeoutMs: ELECTION_MS,
-        preVote: careful,
-        checkQuorum: careful,
+        preVote,
+        checkQuorum: preVote,
       },
       segmentBytes: 65_536,
       latency: LATENCY_MS,
       diskLatencyMs: undefined,
       clock: () => ({}),
       application: kvSubject.application,
-      observer: this.#judge,
+      observer: this.#checker,
       story: this.#story,
-      onCrash: (error) => this.#judge.violated({ invariant: 'crash', message: error.stack ?? error.message }),
+      onCrash: (error) => this.#checker.violated({ invariant: 'crash', message: error.stack ?? error.message }),
     });
     this.#workload = kvSubject.workload({
       cluster: this.#cluster,
@@ -123,7 +122,7 @@ export class GraphRun {
       await this.#watch();
       await this.#heal();
     } catch (error) {
-      this.#judge.caught(error);
+      this.#checker.caught(error);
     }
     const { graph, leader } = this.#case;
     for (const node of this.#cluster.nodes.values()) node.kill();
@@ -135,7 +134,7 @@ export class GraphRun {
       changes: this.#changes,
       watchedMs: this.#watchedMs,
       served: this.#served,
-      violation: this.#judge.violation,
+      violation: this.#checker.violation,
       story: this.#story.lines,
     };
   }
@@ -147,17 +146,17 @@ export class GraphRun {
   async #start(): Promise<void> {
     const cluster = this.#cluster;
     cluster.background('start', cluster.start());
-    await this.#driver.until(() => this.#unrest(), START);
+    await this.#driver.until(() => this.#whyUnsettled(), START);
     await this.#driver.settle('clients', this.#workload.start(), START);
     if (this.#duty === 'serve-if-level') await this.#stopClients();
-    if (this.#case.leader === undefined) await this.#loseAll();
-    else await this.#establish(this.#case.leader);
+    if (this.#case.leader === undefined) await this.#removeLeaders();
+    else await this.#makeLeader(this.#case.leader);
     this.#story.note(`cut: ${this.#case.graph.name}`);
     for (const [from, to] of this.#case.graph.cut) cluster.network.cut(from, to);
   }
 
   /** One machine leads all groups. */
-  async #establish(name: string): Promise<void> {
+  async #makeLeader(name: string): Promise<void> {
     const cluster = this.#cluster;
     const id = cluster.node(name).nodeId ?? 0;
     for (const group of cluster.groups) {
@@ -165,7 +164,7 @@ export class GraphRun {
       await this.#driver.settle(`transfer of group ${group}`, cluster.admin.transfer(group, id), START);
     }
     const isBusy = this.#duty !== 'serve-if-level';
-    await this.#driver.until(() => (isBusy ? undefined : this.#unrest()) ?? this.#notLedBy(name), START);
+    await this.#driver.until(() => (isBusy ? undefined : this.#whyUnsettled()) ?? this.#notLedBy(name), START);
   }
 
   #notLedBy(name: string): string | undefined {
@@ -174,11 +173,11 @@ export class GraphRun {
   }
 
   /** Isolates all machines until there is no leader. They reconnect when the graph is applied. */
-  async #loseAll(): Promise<void> {
+  async #removeLeaders(): Promise<void> {
     const { network, names } = this.#cluster;
     for (const name of names) network.isolate(name);
     await this.#driver.advance(3 * ELECTION_MS);
-    if (this.#careful) await this.#driver.until(() => this.#leaders()[0], START);
+    if (this.#hasPreVote) await this.#driver.until(() => this.#leaders()[0], START);
     for (const name of names) network.rejoin(name);
   }
 
@@ -196,16 +195,18 @@ export class GraphRun {
       sinceMs = this.#world.now();
     }
     if (before !== undefined) this.#settledMs = sinceMs - beganMs;
-    this.#judgeLeaders();
+    this.#checkLeaders();
   }
 
-  #judgeLeaders(): void {
-    if (!this.#careful) return;
+  #checkLeaders(): void {
+    if (!this.#hasPreVote) return;
     const leaders = this.#leaders();
     if (this.#duty === 'refuse') {
-      if (leaders.length > 0) this.#fails(`${leaders.join(', ')} without a majority that hears and is heard`);
+      if (leaders.length > 0) this.#reportLiveness(`${leaders.join(', ')} without a majority that hears and is heard`);
     } else if (this.#settledMs === undefined) {
-      this.#fails(`not one leader in every group after ${SETTLED_ELECTIONS} election timeouts: ${leaders.join(', ')}`);
+      this.#reportLiveness(
+        `not one leader in every group after ${SETTLED_ELECTIONS} election timeouts: ${leaders.join(', ')}`,
+      );
     }
   }
 
@@ -222,16 +223,17 @@ export class GraphRun {
       this.#changes++;
       this.#story.note(`leaders: ${this.#leaders().join(', ')}`);
     }
-    if (!this.#careful) return;
+    if (!this.#hasPreVote) return;
     const minutes = this.#watchedMs / MINUTE_MS;
-    if (this.#changes >= Math.max(1, minutes)) this.#fails(`${this.#changes} changes of leaders in ${minutes} minutes`);
-    this.#judgeLeaders();
+    if (this.#changes >= Math.max(1, minutes))
+      this.#reportLiveness(`${this.#changes} changes of leaders in ${minutes} minutes`);
+    this.#checkLeaders();
     if (this.#duty !== 'refuse') await this.#serve();
     this.#served = this.#duty !== 'refuse';
   }
 
   async #serve(): Promise<void> {
-    if (!this.#careful) return;
+    if (!this.#hasPreVote) return;
     await this.#stopClients();
     await this.#driver.settle('a write and a read of every group', this.#workload.probe(), SERVED);
   }
@@ -239,7 +241,7 @@ export class GraphRun {
   async #stopClients(): Promise<void> {
     if (this.#areClientsStopped) return;
     this.#areClientsStopped = true;
-    await this.#driver.settle('outcomes of all operations', this.#workload.stop(), REST);
+    await this.#driver.settle('outcomes of all operations', this.#workload.stop(), SETTLE);
   }
 
   /** All links work again: all come to rest, and serve. */
@@ -247,16 +249,16 @@ export class GraphRun {
     this.#story.note('all links work again');
     this.#cluster.network.restore();
     await this.#stopClients();
-    await this.#driver.until(() => this.#unrest(), REST);
-    await this.#driver.settle('a write and a read of every group', this.#workload.probe(), REST);
-    this.#judge.checkSettled(this.#cluster.names);
-    await this.#driver.settle('checks of what clients saw', (async () => this.#workload.check())(), REST);
-    await this.#driver.settle('the end of all clients', this.#workload.close(), REST);
-    this.#judge.check();
+    await this.#driver.until(() => this.#whyUnsettled(), SETTLE);
+    await this.#driver.settle('a write and a read of every group', this.#workload.probe(), SETTLE);
+    this.#checker.checkSettled(this.#cluster.names);
+    await this.#driver.settle('checks of what clients saw', (async () => this.#workload.check())(), SETTLE);
+    await this.#driver.settle('the end of all clients', this.#workload.close(), SETTLE);
+    this.#checker.check();
     requireVerdicts(this.#workload);
   }
 
-  #unrest(): string | undefined {
+  #whyUnsettled(): string | undefined {
     return unrest(this.#cluster, [...this.#cluster.nodes.values()]);
   }
 
@@ -277,8 +279,8 @@ export class GraphRun {
     return isOne && leaders.length === groups.length ? leaders.join(', ') : undefined;
   }
 
-  #fails(message: string): void {
-    this.#judge.violated({ invariant: 'liveness', message });
-    this.#judge.endIfViolated();
+  #reportLiveness(message: string): void {
+    this.#checker.violated({ invariant: 'liveness', message });
+    this.#checker.endIfViolated();
   }
 }

@@ -11,31 +11,31 @@ export class ClusterEpoch implements Invariant {
   readonly hears: readonly ObservationKind[] = ['cluster-event', 'polled', 'node-started'];
   /** By epoch: who acquired it. */
   readonly #acquired = new Map<number, string>();
-  readonly #marks = new Map<string, number>();
+  readonly #epochs = new Map<string, number>();
 
   observe(observation: Observation, _cluster: ObservedCluster): void {
     switch (observation.kind) {
       case 'cluster-event': {
         const { node, life, event } = observation;
-        if (event.name === 'epoch.bumped') this.#acquires(event.epoch, `life ${life} of ${node}`);
+        if (event.name === 'epoch.bumped') this.#checkUnique(event.epoch, `life ${life} of ${node}`);
         return;
       }
       case 'polled': {
         const { node, figures } = observation;
         const { epoch } = figures.status;
-        const before = this.#marks.get(node) ?? 0;
+        const before = this.#epochs.get(node) ?? 0;
         if (epoch < before) violated(this.name, `the epoch that ${node} has seen fell from ${before} to ${epoch}`);
-        this.#marks.set(node, epoch);
+        this.#epochs.set(node, epoch);
         return;
       }
       case 'node-started':
-        this.#marks.delete(observation.node);
+        this.#epochs.delete(observation.node);
         return;
       default:
     }
   }
 
-  #acquires(epoch: number, who: string): void {
+  #checkUnique(epoch: number, who: string): void {
     const other = this.#acquired.get(epoch);
     if (other !== undefined && other !== who) violated(this.name, `${who} acquired epoch ${epoch}, which ${other} had`);
     this.#acquired.set(epoch, who);

@@ -16,7 +16,7 @@ export class ExactlyOnce implements Invariant {
   readonly name = 'exactly-once';
   readonly hears: readonly ObservationKind[] = ['applied'];
   /** By group: the highest checked index. Another invariant compares the replicas. */
-  readonly #looked = new Map<number, number>();
+  readonly #checkedIndex = new Map<number, number>();
   /** By group, session and sequence: the digest of the result. */
   readonly #results = new Map<string, number>();
 
@@ -27,8 +27,8 @@ export class ExactlyOnce implements Invariant {
     for (let at = 0; at < commands.length; at++) {
       const command = commands[at];
       const result = results[at];
-      if (command === undefined || result === undefined || command.index <= (this.#looked.get(id) ?? 0)) continue;
-      this.#looked.set(id, command.index);
+      if (command === undefined || result === undefined || command.index <= (this.#checkedIndex.get(id) ?? 0)) continue;
+      this.#checkedIndex.set(id, command.index);
       const key = keyOf(id, command.data);
       if (key === undefined || result[0] !== APPLIED) continue;
       const digest = crc32c(result);

@@ -26,7 +26,7 @@ describe('follows the leader', () => {
   test('obeys a leader of an earlier term', () => {
     const c = appends(cluster().role(2, Role.Follower, 3));
     expect(() => c.takes(2, entry(2, 1))).toThrow(
-      /^follows-the-leader: .* appended entries up to 1, and the last word was one of node 1 in term 2/,
+      /^follows-the-leader: .* appended entries up to 1, and the last message was one of node 1 in term 2/,
     );
   });
 
@@ -38,7 +38,7 @@ describe('follows the leader', () => {
     const c = appends(cluster()).takes(2, entry(2, 1), entry(2, 2), entry(2, 3));
     appends(c, { commit: 3 });
     expect(() => c.commits(2, 3)).toThrow(
-      /^follows-the-leader: .* all up to 3 to be committed on a word that covers 1/,
+      /^follows-the-leader: .* all up to 3 to be committed on a message that covers 1/,
     );
   });
 

@@ -37,40 +37,40 @@ export class FollowsTheLeader implements Invariant {
           if (event.message.type === MessageType.Heartbeat) this.#checkHeartbeat(subject, event.message);
           return;
         case TraceKind.EntriesAppended:
-          return this.#checkWord(subject, 'appended entries', event.lastIndex, [MessageType.App]);
+          return this.#checkCause(subject, 'appended entries', event.lastIndex, [MessageType.App]);
         case TraceKind.CommitAdvanced:
           return this.#checkCommit(subject, event.commit);
         case TraceKind.SnapshotRestoreStarted:
-          return this.#checkWord(subject, 'took in a snapshot', event.snapshotIndex, [MessageType.Snap]);
+          return this.#checkCause(subject, 'took in a snapshot', event.snapshotIndex, [MessageType.Snap]);
         default:
       }
     }
   }
 
-  #checkWord(replica: ObservedReplica, did: string, index: number, types: readonly MessageType[]): void {
+  #checkCause(replica: ObservedReplica, did: string, index: number, types: readonly MessageType[]): void {
     if (replica.role !== Role.Follower || index <= replica.group.foundingEntries) return;
-    const word = this.#handled.get(replica);
-    if (word !== undefined && word.term === replica.term && types.includes(word.type)) return;
+    const message = this.#handled.get(replica);
+    if (message !== undefined && message.term === replica.term && types.includes(message.type)) return;
     const last =
-      word === undefined
+      message === undefined
         ? 'nobody has said anything'
-        : `the last word was one of node ${word.from} in term ${word.term}`;
+        : `the last message was one of node ${message.from} in term ${message.term}`;
     violated(this.name, `${replica.toString()} ${did} up to ${index}, and ${last}`);
   }
 
   #checkCommit(replica: ObservedReplica, commit: number): void {
-    this.#checkWord(replica, 'took entries to be committed', commit, [
+    this.#checkCause(replica, 'took entries to be committed', commit, [
       MessageType.App,
       MessageType.Heartbeat,
       MessageType.Snap,
     ]);
-    const word = this.#handled.get(replica);
-    if (replica.role !== Role.Follower || word === undefined || commit <= replica.group.foundingEntries) return;
-    const covered = coveredBy(word);
+    const message = this.#handled.get(replica);
+    if (replica.role !== Role.Follower || message === undefined || commit <= replica.group.foundingEntries) return;
+    const covered = coveredBy(message);
     if (commit <= covered) return;
     violated(
       this.name,
-      `${replica.toString()} took all up to ${commit} to be committed on a word that covers ${covered}`,
+      `${replica.toString()} took all up to ${commit} to be committed on a message that covers ${covered}`,
     );
   }
 

@@ -1,7 +1,6 @@
 import type { TraceKind } from '@flotilla/raft-core';
-import type { Observation, ObservationKind } from '../observation/observation.js';
+import type { Observation, ObservationKind, Observer } from '../observation/observation.js';
 import type { ObservedCluster } from '../observation/observed-cluster.js';
-import type { Observer } from '../observation/observer.js';
 import type { Invariant } from './invariant.js';
 
 /** Dispatches each observation to the invariants that subscribe to it. */

@@ -6,7 +6,6 @@ import { CommitOnQuorum } from './commit-on-quorum.js';
 import { ElectionSafety } from './election-safety.js';
 import { EqualState } from './equal-state.js';
 import { FollowsTheLeader } from './follows-the-leader.js';
-import { GroupsKeepRunning } from './groups-keep-running.js';
 import type { Invariant } from './invariant.js';
 import { LeaderAppendOnly } from './leader-append-only.js';
 import { LeaderCompleteness } from './leader-completeness.js';
@@ -14,8 +13,6 @@ import { LogMatching } from './log-matching.js';
 import { MetadataVersions } from './metadata-versions.js';
 import { MonotonicCommit } from './monotonic-commit.js';
 import { MonotonicTermAndVote } from './monotonic-term-and-vote.js';
-import { NoStuckGroup } from './no-stuck-group.js';
-import { NoZombie } from './no-zombie.js';
 import { OneAppendSenderATerm } from './one-append-sender-a-term.js';
 import { OneCluster } from './one-cluster.js';
 import { OneConfigurationChangeAtATime } from './one-configuration-change-at-a-time.js';
@@ -26,13 +23,12 @@ import { OrderlyTransfer } from './orderly-transfer.js';
 import { PromiseAfterDurable } from './promise-after-durable.js';
 import { ReadSafety } from './read-safety.js';
 import { ReadyOnce } from './ready-once.js';
-import { ReplicationFactor } from './replication-factor.js';
 import { RestartFromDisk } from './restart-from-disk.js';
 import { RestartKeepsPromises } from './restart-keeps-promises.js';
+import { GroupsKeepRunning, NoStuckGroup, NoZombie, ReplicationFactor } from './settled-rules.js';
 import { SnapshotOfCommitted } from './snapshot-of-committed.js';
 import { StateMachineSafety } from './state-machine-safety.js';
-import { VotesForCompleteLogs } from './votes-for-complete-logs.js';
-import { YieldsToHigherTerms } from './yields-to-higher-terms.js';
+import { VotesForCompleteLogs, YieldsToHigherTerms } from './vote-rules.js';
 
 /** Creates the application-independent invariants. Those that detect causes come before those that detect effects. */
 export const INVARIANTS: (bounds?: QueueBounds) => readonly Invariant[] = (bounds) => [

@@ -36,13 +36,13 @@ export class MetadataVersions implements Invariant {
         now.routing < before.routing ||
         now.level < before.level)
     ) {
-      violated(this.name, `${node} knew ${words(before)}, and now it knows ${words(now)}`);
+      violated(this.name, `${node} knew ${versionsText(before)}, and now it knows ${versionsText(now)}`);
     }
     if (now.index === 0) return;
     const other = this.#states.get(now.index);
     if (other === undefined) this.#states.set(now.index, now);
     else if (other.topology !== now.topology || other.routing !== now.routing || other.level !== now.level) {
-      violated(this.name, `${node} knows ${words(now)}, and elsewhere it was ${words(other)}`);
+      violated(this.name, `${node} knows ${versionsText(now)}, and elsewhere it was ${versionsText(other)}`);
     }
   }
 }
@@ -51,6 +51,6 @@ function versionsOf({ metadataIndex, topologyVersion, routingVersion, clusterLev
   return { index: metadataIndex, topology: topologyVersion, routing: routingVersion, level: clusterLevel };
 }
 
-function words({ index, topology, routing, level }: Versions): string {
+function versionsText({ index, topology, routing, level }: Versions): string {
   return `topology ${topology}, routing ${routing} and level ${level} at index ${index}`;
 }

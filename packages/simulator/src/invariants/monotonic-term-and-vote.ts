@@ -45,7 +45,7 @@ export class MonotonicTermAndVote implements Invariant {
   #checkRole(replica: ObservedReplica): void {
     const { term, previousTerm, vote, previousVote, role } = replica;
     if (role === Role.PreCandidate && (term !== previousTerm || vote !== previousVote)) {
-      const before = `came from term ${previousTerm} with its vote for ${who(previousVote)}`;
+      const before = `came from term ${previousTerm} with its vote for ${voteText(previousVote)}`;
       violated(this.name, `${replica.toString()} only asks whether it would get votes, and ${before}`);
     }
     if (term < previousTerm) violated(this.name, `the term of ${replica.toString()} fell from ${previousTerm}`);
@@ -55,7 +55,7 @@ export class MonotonicTermAndVote implements Invariant {
   #checkVote(replica: ObservedReplica): void {
     const { term, previousTerm, vote, previousVote } = replica;
     if (term === previousTerm && previousVote !== 0 && vote !== previousVote) {
-      violated(this.name, `${replica.toString()} had voted for ${previousVote}, and now its vote is ${who(vote)}`);
+      violated(this.name, `${replica.toString()} had voted for ${previousVote}, and now its vote is ${voteText(vote)}`);
     }
   }
 
@@ -70,15 +70,18 @@ export class MonotonicTermAndVote implements Invariant {
     const { term, vote, commit } = hardState;
     const forgets = term === before.term && before.vote !== 0 && vote !== before.vote;
     if (term < before.term || forgets || commit < before.commit) {
-      violated(this.name, `what ${machine} writes of group ${group}, ${text(hardState)}, takes back ${text(before)}`);
+      violated(
+        this.name,
+        `what ${machine} writes of group ${group}, ${hardStateText(hardState)}, takes back ${hardStateText(before)}`,
+      );
     }
   }
 }
 
-export function text({ term, vote, commit }: HardState): string {
-  return `term ${term}, vote ${who(vote)}, commit ${commit}`;
+export function hardStateText({ term, vote, commit }: HardState): string {
+  return `term ${term}, vote ${voteText(vote)}, commit ${commit}`;
 }
 
-function who(vote: number): string {
+function voteText(vote: number): string {
   return vote === 0 ? 'nobody' : String(vote);
 }

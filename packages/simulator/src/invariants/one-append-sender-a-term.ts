@@ -22,7 +22,7 @@ export class OneAppendSenderATerm implements Invariant {
     if (observation.kind !== 'trace' || observation.event.kind !== TraceKind.MessageSent || subject === undefined)
       return;
     const { type, term, from } = observation.event.message;
-    if (!isLeaders(type)) return;
+    if (!isLeaderMessage(type)) return;
     const senders = this.#sendersOf(subject.group.id);
     const { life } = subject;
     const machine = subject.machine.name;
@@ -47,7 +47,7 @@ export class OneAppendSenderATerm implements Invariant {
 }
 
 /** Whether only a leader sends messages of this kind. */
-export function isLeaders(type: MessageType): boolean {
+export function isLeaderMessage(type: MessageType): boolean {
   switch (type) {
     case MessageType.App:
     case MessageType.Heartbeat:

@@ -15,13 +15,13 @@ export class OneCluster implements Invariant {
 
   observe(observation: Observation, _cluster: ObservedCluster): void {
     if (observation.kind === 'cluster-event' && observation.event.name === 'founding.founded') {
-      this.#belongs(observation.node, observation.event.clusterId);
+      this.#checkCluster(observation.node, observation.event.clusterId);
     }
     if (observation.kind !== 'polled') return;
     const { node, figures } = observation;
     const { clusterId, id } = figures.status;
     if (clusterId === null) return;
-    this.#belongs(node, clusterId);
+    this.#checkCluster(node, clusterId);
     const other = this.#machines.get(id);
     if (id !== 0 && other !== undefined && other !== node) {
       violated(this.name, `${node} and ${other} are both node ${id}; an id is never given twice`);
@@ -29,7 +29,7 @@ export class OneCluster implements Invariant {
     this.#machines.set(id, node);
   }
 
-  #belongs(node: string, clusterId: string): void {
+  #checkCluster(node: string, clusterId: string): void {
     this.#cluster ??= { id: clusterId, node };
     const { id, node: other } = this.#cluster;
     if (id !== clusterId) violated(this.name, `${node} belongs to cluster ${clusterId}, and ${other} to ${id}`);

@@ -46,18 +46,21 @@ export class OneConfigurationHistory implements Invariant {
     if (index < group.foundingEntries) return;
     const known = group.configurations.madeAt(index);
     if (known !== undefined && !confStatesEqual(known.configuration, after)) {
-      violated(this.name, `${change} and came to ${words(after)}; another came to ${words(known.configuration)}`);
+      violated(
+        this.name,
+        `${change} and came to ${configurationText(after)}; another came to ${configurationText(known.configuration)}`,
+      );
     }
     if (index <= group.foundingEntries) return;
     const earlier = group.configurations.inEffectAt(index - 1);
     if (earlier !== undefined && !confStatesEqual(earlier.configuration, before)) {
       violated(
         this.name,
-        `${change} coming from ${words(before)}; the change at ${earlier.index} had made ${words(earlier.configuration)}`,
+        `${change} coming from ${configurationText(before)}; the change at ${earlier.index} had made ${configurationText(earlier.configuration)}`,
       );
     }
     if (!overlaps(before, after))
-      violated(this.name, `${change}, from ${words(before)} to ${words(after)} in one step`);
+      violated(this.name, `${change}, from ${configurationText(before)} to ${configurationText(after)} in one step`);
   }
 
   #checkSnapshot(
@@ -67,8 +70,8 @@ export class OneConfigurationHistory implements Invariant {
   ): void {
     const known = group.configurations.inEffectAt(index);
     if (index < group.foundingEntries || known === undefined || confStatesEqual(known.configuration, confState)) return;
-    const text = `${what} of group ${group.id} at ${index} says ${words(confState)}`;
-    violated(this.name, `${text}, and the change at ${known.index} had made ${words(known.configuration)}`);
+    const text = `${what} of group ${group.id} at ${index} says ${configurationText(confState)}`;
+    violated(this.name, `${text}, and the change at ${known.index} had made ${configurationText(known.configuration)}`);
   }
 }
 
@@ -86,7 +89,7 @@ function same(a: readonly number[], b: readonly number[]): boolean {
 }
 
 /** A configuration as text, such as `voters 1 2 3, learners 4`. */
-export function words({ voters, learners, votersOutgoing, learnersNext }: ConfState): string {
+export function configurationText({ voters, learners, votersOutgoing, learnersNext }: ConfState): string {
   const parts = [`voters ${voters.join(' ')}`];
   if (votersOutgoing.length > 0) parts.push(`outgoing ${votersOutgoing.join(' ')}`);
   if (learners.length > 0) parts.push(`learners ${learners.join(' ')}`);

@@ -18,14 +18,14 @@ export class OneOwnerPerVshard implements Invariant {
   readonly #owners = new Map<number, number>();
   readonly #children = new Set<number>();
   /** By group: the highest checked index. */
-  readonly #looked = new Map<number, number>();
+  readonly #checkedIndex = new Map<number, number>();
 
   observe(observation: Observation): void {
     if (observation.kind !== 'applied' || observation.replica.group === METADATA_GROUP) return;
     const { group } = observation.replica;
     for (const [at, { index, data }] of observation.commands.entries()) {
-      if (index <= (this.#looked.get(group) ?? 0)) continue;
-      this.#looked.set(group, index);
+      if (index <= (this.#checkedIndex.get(group) ?? 0)) continue;
+      this.#checkedIndex.set(group, index);
       const split = splitOf(data);
       if (split !== undefined) this.#forked(group, split);
       const vshard = appliedVshard(data, observation.results[at]);

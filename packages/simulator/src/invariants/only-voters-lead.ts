@@ -3,7 +3,7 @@ import type { Observation } from '../observation/observation.js';
 import type { ObservedCluster } from '../observation/observed-cluster.js';
 import type { ObservedReplica } from '../observation/observed-replica.js';
 import { type Invariant, violated } from './invariant.js';
-import { isLeaders } from './one-append-sender-a-term.js';
+import { isLeaderMessage } from './one-append-sender-a-term.js';
 
 /**
  * A node campaigns only if it is a voter and has applied all membership changes that it knows to be committed
@@ -35,7 +35,7 @@ export class OnlyVotersLead implements Invariant {
   }
 
   #checkLeader(leader: ObservedReplica, type: MessageType): void {
-    if (isLeaders(type) && !hasVote(leader)) {
+    if (isLeaderMessage(type) && !hasVote(leader)) {
       violated(this.name, `${leader.toString()} sends as leader, and has no vote in its configuration`);
     }
   }

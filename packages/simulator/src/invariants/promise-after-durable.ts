@@ -4,7 +4,7 @@ import type { Observation, ObservationKind } from '../observation/observation.js
 import type { ObservedCluster } from '../observation/observed-cluster.js';
 import type { ObservedReplica } from '../observation/observed-replica.js';
 import { type Invariant, violated } from './invariant.js';
-import { text } from './monotonic-term-and-vote.js';
+import { hardStateText } from './monotonic-term-and-vote.js';
 
 /**
  * What a message promises is on the disk before it leaves (Raft paper, figure 2, persistent state):
@@ -38,7 +38,7 @@ export class PromiseAfterDurable implements Invariant {
     const { hardState } = imageOf(replica);
     if (hardState.term > term || (hardState.term === term && hardState.vote === candidate)) return;
     const what = `${replica.toString()} gives its vote in term ${term} to ${candidate}`;
-    violated(this.name, `${what}, and its disk holds ${text(hardState)}`);
+    violated(this.name, `${what}, and its disk holds ${hardStateText(hardState)}`);
   }
 
   #checkEntries(replica: ObservedReplica, { term, index }: Message): void {

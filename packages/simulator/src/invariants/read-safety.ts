@@ -12,7 +12,7 @@ export class ReadSafety implements Invariant {
   readonly name = 'read-safety';
   readonly hears: readonly TraceKind[] = [TraceKind.MessageReceived, TraceKind.ReadConfirmed];
   /** By replica and the number of the read: what was committed when it was asked for. */
-  readonly #asked = new WeakMap<ObservedReplica, Map<number, number>>();
+  readonly #committedAtRequest = new WeakMap<ObservedReplica, Map<number, number>>();
 
   observe(observation: Observation, { subject }: ObservedCluster): void {
     if (observation.kind !== 'trace' || subject === undefined) return;
@@ -20,10 +20,10 @@ export class ReadSafety implements Invariant {
     if (event.kind === TraceKind.MessageReceived) {
       const { type, from, context } = event.message;
       if (type === MessageType.ReadIndex && from === NO_NODE) {
-        this.#askedOf(subject).set(context, subject.group.committed.lastIndex);
+        this.#requestsOf(subject).set(context, subject.group.committed.lastIndex);
       }
     } else if (event.kind === TraceKind.ReadConfirmed) {
-      const asked = this.#askedOf(subject);
+      const asked = this.#requestsOf(subject);
       const committed = asked.get(event.context) ?? 0;
       asked.delete(event.context);
       if (event.index < committed) {
@@ -33,9 +33,9 @@ export class ReadSafety implements Invariant {
     }
   }
 
-  #askedOf(replica: ObservedReplica): Map<number, number> {
-    let asked = this.#asked.get(replica);
-    if (asked === undefined) this.#asked.set(replica, (asked = new Map()));
+  #requestsOf(replica: ObservedReplica): Map<number, number> {
+    let asked = this.#committedAtRequest.get(replica);
+    if (asked === undefined) this.#committedAtRequest.set(replica, (asked = new Map()));
     return asked;
   }
 }

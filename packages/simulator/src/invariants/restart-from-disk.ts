@@ -6,7 +6,7 @@ import type { ObservedCluster } from '../observation/observed-cluster.js';
 import type { ObservedMachine } from '../observation/observed-machine.js';
 import type { ObservedReplica } from '../observation/observed-replica.js';
 import { type Invariant, violated } from './invariant.js';
-import { text } from './monotonic-term-and-vote.js';
+import { hardStateText } from './monotonic-term-and-vote.js';
 
 /**
  * Recovery finds exactly the durable data plus a prefix of the in-flight batches. Replicas resume with that term, vote
@@ -16,7 +16,7 @@ export class RestartFromDisk implements Invariant {
   readonly name = 'restart-from-disk';
   readonly hears: readonly (TraceKind | ObservationKind)[] = ['recovered', 'message-leaves', TraceKind.NodeStarted];
   /** Replicas whose initial state differs from their disk. This is allowed only if they never take part. */
-  readonly #astray = new WeakMap<ObservedReplica, string>();
+  readonly #mismatched = new WeakMap<ObservedReplica, string>();
 
   observe(observation: Observation, { subject, machine }: ObservedCluster): void {
     switch (observation.kind) {
@@ -24,10 +24,10 @@ export class RestartFromDisk implements Invariant {
         if (machine !== undefined) this.#checkRecovered(machine, observation.groups);
         return;
       case 'trace':
-        if (subject !== undefined) this.#begins(subject, observation);
+        if (subject !== undefined) this.#checkStart(subject, observation);
         return;
       case 'message-leaves': {
-        const why = subject === undefined ? undefined : this.#astray.get(subject);
+        const why = subject === undefined ? undefined : this.#mismatched.get(subject);
         if (why !== undefined) violated(this.name, why);
         return;
       }
@@ -54,15 +54,15 @@ export class RestartFromDisk implements Invariant {
     );
   }
 
-  #begins(replica: ObservedReplica, observation: Extract<Observation, { kind: 'trace' }>): void {
+  #checkStart(replica: ObservedReplica, observation: Extract<Observation, { kind: 'trace' }>): void {
     const { event } = observation;
     if (event.kind !== TraceKind.NodeStarted) return;
     const image = replica.machine.disk.get(replica.group.id) ?? new DiskImage(replica.group.id);
     const { hardState, log } = image;
     if (event.term === hardState.term && event.vote === hardState.vote && event.lastIndex === log.lastIndex) return;
     const own = `term ${event.term}, vote ${event.vote} and a log that ends at ${event.lastIndex}`;
-    const disk = `${text(hardState)}, and a log that ends at ${log.lastIndex}`;
-    this.#astray.set(replica, `${replica.toString()} began with ${own}; its disk holds ${disk}`);
+    const disk = `${hardStateText(hardState)}, and a log that ends at ${log.lastIndex}`;
+    this.#mismatched.set(replica, `${replica.toString()} began with ${own}; its disk holds ${disk}`);
   }
 }
 
@@ -93,7 +93,7 @@ function firstDifference(images: ReadonlyMap<number, DiskImage>, found: readonly
 
 function differenceOf(image: DiskImage, { hardState, snapshotMark, entries }: RecoveredGroup): string | undefined {
   if (!sameHardState(image.hardState, hardState)) {
-    return `${text(image.hardState)} was durable, ${text(hardState)} is there`;
+    return `${hardStateText(image.hardState)} was durable, ${hardStateText(hardState)} is there`;
   }
   const mark = image.snapshotMark?.index ?? 0;
   if (mark !== (snapshotMark?.index ?? 0)) {

@@ -3,7 +3,7 @@ import type { Observation, ObservationKind } from '../observation/observation.js
 import type { ObservedCluster } from '../observation/observed-cluster.js';
 import type { ObservedMachine } from '../observation/observed-machine.js';
 import { type Invariant, violated } from './invariant.js';
-import { text } from './monotonic-term-and-vote.js';
+import { hardStateText } from './monotonic-term-and-vote.js';
 
 /** What a node said of one group. */
 interface Promised {
@@ -62,7 +62,7 @@ export class RestartKeepsPromises implements Invariant {
     const promised = this.#promises.get(name)?.get(group);
     if (promised === undefined) return;
     const { term, candidate, acknowledgedIn } = promised;
-    const found = `life ${life} of ${name} finds ${text(hardState)} of group ${group}`;
+    const found = `life ${life} of ${name} finds ${hardStateText(hardState)} of group ${group}`;
     if (hardState.term < Math.max(term, acknowledgedIn)) {
       violated(this.name, `${found}, and the node took part in term ${Math.max(term, acknowledgedIn)}`);
     }

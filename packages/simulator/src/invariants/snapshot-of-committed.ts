@@ -23,7 +23,7 @@ export class SnapshotOfCommitted implements Invariant {
     } else if (observation.kind === 'trace' && subject !== undefined) {
       const { event } = observation;
       if (event.kind !== TraceKind.SnapshotRestoreStarted) return;
-      this.#checkPlace(subject.group, event.snapshotIndex, event.snapshotTerm, `${subject.toString()} takes in`);
+      this.#checkPosition(subject.group, event.snapshotIndex, event.snapshotTerm, `${subject.toString()} takes in`);
     }
   }
 
@@ -31,7 +31,7 @@ export class SnapshotOfCommitted implements Invariant {
     const replica = group.replicas.get(machine);
     if (snapshotMark !== undefined) {
       const { index, term } = snapshotMark;
-      this.#checkPlace(group, index, term, `group ${group.id} on ${machine} writes`);
+      this.#checkPosition(group, index, term, `group ${group.id} on ${machine} writes`);
       if (resetLog !== true && replica?.isStarted === true && index > replica.watermark) {
         violated(
           this.name,
@@ -45,7 +45,7 @@ export class SnapshotOfCommitted implements Invariant {
     }
   }
 
-  #checkPlace({ committed }: ObservedGroup, index: number, term: number, who: string): void {
+  #checkPosition({ committed }: ObservedGroup, index: number, term: number, who: string): void {
     const text = `${who} a snapshot at ${index} of term ${term}`;
     if (index > committed.lastIndex) violated(this.name, `${text}, and only ${committed.lastIndex} is committed`);
     const known = committed.termAt(index);

@@ -1,8 +1,7 @@
 import { createMessage, type Message, MessageType, Role, TraceKind } from '@flotilla/raft-core';
 import { describe, expect, test } from 'vitest';
 import { entry, SyntheticCluster } from '../../test/synthetic-cluster.js';
-import { VotesForCompleteLogs } from './votes-for-complete-logs.js';
-import { YieldsToHigherTerms } from './yields-to-higher-terms.js';
+import { VotesForCompleteLogs, YieldsToHigherTerms } from './vote-rules.js';
 
 describe('votes for complete logs', () => {
   /** The voter's log ends at 2 in term 3. */

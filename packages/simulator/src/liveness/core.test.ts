@@ -3,7 +3,7 @@ import { describe, expect, test } from 'vitest';
 import { ObservedCluster } from '../observation/observed-cluster.js';
 import { ObservedGroup } from '../observation/observed-group.js';
 import { ObservedMachine } from '../observation/observed-machine.js';
-import { drawCore, insufficiency } from './core.js';
+import { drawCore, whyNoQuorum } from './core.js';
 
 /** Machines n1, n2, … with nodes 1, 2, …, and a group of the voters given, one configuration after another. */
 function observed(
@@ -29,8 +29,8 @@ function observed(
 describe('a part of a cluster that can do without the rest', () => {
   test('has a majority of the voters', () => {
     const cluster = observed(5, [1, 2, 3, 4, 5]);
-    expect(insufficiency(cluster, ['n1', 'n3', 'n5'])).toBeUndefined();
-    expect(insufficiency(cluster, ['n1', 'n3'])).toBe('group 1 needs a majority of 1 2 3 4 5, and there are 1 3');
+    expect(whyNoQuorum(cluster, ['n1', 'n3', 'n5'])).toBeUndefined();
+    expect(whyNoQuorum(cluster, ['n1', 'n3'])).toBe('group 1 needs a majority of 1 2 3 4 5, and there are 1 3');
   });
 
   test('has a majority of both halves of a joint configuration', () => {
@@ -38,21 +38,21 @@ describe('a part of a cluster that can do without the rest', () => {
       [1, 2, 3],
       [3, 4, 5],
     ]);
-    expect(insufficiency(cluster, ['n1', 'n2', 'n3'])).toContain('3 4 5');
-    expect(insufficiency(cluster, ['n1', 'n3', 'n4'])).toBeUndefined();
+    expect(whyNoQuorum(cluster, ['n1', 'n2', 'n3'])).toContain('3 4 5');
+    expect(whyNoQuorum(cluster, ['n1', 'n3', 'n4'])).toBeUndefined();
   });
 
   test('has a majority of the configuration before the newest too, for one may not have applied that', () => {
     const cluster = observed(4, [1, 2], [1, 2, 3], [1, 2, 4]);
-    expect(insufficiency(cluster, ['n1', 'n4'])).toContain('1 2 3');
-    expect(insufficiency(cluster, ['n1', 'n2'])).toBeUndefined();
+    expect(whyNoQuorum(cluster, ['n1', 'n4'])).toContain('1 2 3');
+    expect(whyNoQuorum(cluster, ['n1', 'n2'])).toBeUndefined();
   });
 
   test('counts a machine as the node that it is now, and a node whose disk is gone as nobody', () => {
     const cluster = observed(3, [1, 2, 3]);
     const wiped = cluster.machines.get('n2');
     if (wiped !== undefined) wiped.nodeId = 7;
-    expect(insufficiency(cluster, ['n1', 'n2'])).toContain('there are 1 7');
+    expect(whyNoQuorum(cluster, ['n1', 'n2'])).toContain('there are 1 7');
   });
 
   test('is drawn by chance, is sufficient, and leaves others out; there is none where all together are too few', () => {
@@ -60,7 +60,7 @@ describe('a part of a cluster that can do without the rest', () => {
     const names = [...cluster.machines.keys()];
     const cores = Array.from({ length: 50 }, (_, seed) => drawCore(cluster, names, new Prng(seed)));
     for (const core of cores) {
-      expect(core && insufficiency(cluster, core.inside)).toBeUndefined();
+      expect(core && whyNoQuorum(cluster, core.inside)).toBeUndefined();
       expect([...(core?.inside ?? []), ...(core?.outside ?? [])].toSorted()).toEqual(names);
     }
     expect(new Set(cores.map((core) => core?.inside.join())).size).toBeGreaterThan(8);

@@ -1,5 +1,5 @@
-import type { ConfState } from '@flotilla/raft-core';
 import type { Prng } from '@flotilla/runtime/virtual';
+import { halvesOf } from '../invariants/election-safety.js';
 import type { ObservedCluster } from '../observation/observed-cluster.js';
 
 /** A part of a cluster that can serve without the rest. */
@@ -18,11 +18,11 @@ const OUTSIDE_CHANCE = 0.85;
  * undefined where all machines together have none, as while a lost disk is being replaced.
  */
 export function drawCore(observed: ObservedCluster, machines: readonly string[], prng: Prng): Core | undefined {
-  if (insufficiency(observed, machines) !== undefined) return undefined;
+  if (whyNoQuorum(observed, machines) !== undefined) return undefined;
   let inside = [...machines];
   for (const name of prng.shuffled(machines)) {
     const without = inside.filter((other) => other !== name);
-    if (insufficiency(observed, without) === undefined && prng.chance(OUTSIDE_CHANCE)) inside = without;
+    if (whyNoQuorum(observed, without) === undefined && prng.chance(OUTSIDE_CHANCE)) inside = without;
   }
   return { inside, outside: machines.filter((name) => !inside.includes(name)) };
 }
@@ -31,7 +31,7 @@ export function drawCore(observed: ObservedCluster, machines: readonly string[],
  * Explains why these machines lack a quorum, or returns undefined. The two newest configurations of each group count,
  * since some replicas may not have applied the last one.
  */
-export function insufficiency(observed: ObservedCluster, machines: readonly string[]): string | undefined {
+export function whyNoQuorum(observed: ObservedCluster, machines: readonly string[]): string | undefined {
   const present = new Set<number>();
   for (const name of machines) {
     const machine = observed.machines.get(name);
@@ -39,16 +39,12 @@ export function insufficiency(observed: ObservedCluster, machines: readonly stri
   }
   for (const { id, configurations } of observed.groups.values()) {
     for (const { configuration } of configurations.records.slice(-2)) {
-      const lacking = halves(configuration).find((half) => !isMajority(half, present));
+      const lacking = halvesOf(configuration).find((half) => !isMajority(half, present));
       if (lacking !== undefined)
         return `group ${id} needs a majority of ${lacking.join(' ')}, and there are ${[...present].join(' ')}`;
     }
   }
   return undefined;
-}
-
-function halves({ voters, votersOutgoing }: ConfState): (readonly number[])[] {
-  return votersOutgoing.length === 0 ? [voters] : [voters, votersOutgoing];
 }
 
 function isMajority(voters: readonly number[], present: ReadonlySet<number>): boolean {

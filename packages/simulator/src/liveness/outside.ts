@@ -29,18 +29,18 @@ function outsideNumber(cluster: SimulatedCluster, name: string): number {
 }
 
 /**
- * Breaks each machine outside the core until `mendAll`. Returns whether groups need a write to notice: an idle leader
+ * Breaks each machine outside the core until `healAll`. Returns whether groups need a write to notice: an idle leader
  * with a hung disk keeps leading.
  */
 export function breakOutside(cluster: SimulatedCluster, core: Core, prng: Prng): boolean {
-  let takesWrites = false;
+  let needsWrites = false;
   for (const name of core.outside) {
     const breakage = prng.pick(BREAKAGES);
-    takesWrites ||= breakage === 'hung-disk';
+    needsWrites ||= breakage === 'hung-disk';
     cluster.story.note(`outside the core from now on: ${breakage}`, { node: name });
     breakMachine(cluster, cluster.node(name), breakage, core.inside, prng.fork(name));
   }
-  return takesWrites;
+  return needsWrites;
 }
 
 function breakMachine(
@@ -86,7 +86,7 @@ function breakMachine(
 }
 
 /** Makes the world as good as new: links as at the beginning, disks that answer, nobody paused, everybody up. */
-export function mendAll(cluster: SimulatedCluster, latency: Delay): void {
+export function healAll(cluster: SimulatedCluster, latency: Delay): void {
   const { nodes, network } = cluster;
   network.restore();
   network.setLatency(latency);

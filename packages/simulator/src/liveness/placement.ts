@@ -14,7 +14,7 @@ const DOMAINS_MIN = 3;
  * voters. A small machine holds no more than fits, and the others of one rack vote in equally many data groups, within
  * one.
  */
-export function misplacement(cluster: SimulatedCluster, replicationFactor: number): string | undefined {
+export function whyMisplaced(cluster: SimulatedCluster, replicationFactor: number): string | undefined {
   const machines = new Map<number, string>();
   for (const { name, running } of cluster.nodes.values()) {
     const state = running?.topology().nodes.get(running.nodeId)?.state;
@@ -42,7 +42,7 @@ export function misplacement(cluster: SimulatedCluster, replicationFactor: numbe
     if (exposed !== undefined) return `group ${group} would stop with ${exposed}`;
     if (group !== METADATA_GROUP) for (const name of voters) replicas.set(name, (replicas.get(name) ?? 0) + 1);
   }
-  return machines.size >= replicationFactor && isBalanced ? unevenness(cluster, replicas) : undefined;
+  return machines.size >= replicationFactor && isBalanced ? whyUneven(cluster, replicas) : undefined;
 }
 
 /** The widest domain that holds half of the voters, although `fewest` voters could be placed without such a domain. */
@@ -66,7 +66,7 @@ function exposure(
   return undefined;
 }
 
-function unevenness({ layout }: SimulatedCluster, replicas: ReadonlyMap<string, number>): string | undefined {
+function whyUneven({ layout }: SimulatedCluster, replicas: ReadonlyMap<string, number>): string | undefined {
   const { small } = layout;
   const held = replicas.get(small?.machine ?? '') ?? 0;
   if (small !== undefined && held > small.replicas) return `${small.machine} votes in ${held} data groups`;

@@ -28,13 +28,13 @@ export function unrest(cluster: SimulatedCluster, machines: readonly SimulatedNo
     }
   }
   for (const [group, held] of replicas) {
-    const why = unrestOf(held, new Set(machines.map(({ nodeId }) => nodeId ?? 0)));
+    const why = whyGroupUnsettled(held, new Set(machines.map(({ nodeId }) => nodeId ?? 0)));
     if (why !== undefined) return `group ${group}: ${why}`;
   }
   return undefined;
 }
 
-function unrestOf(replicas: readonly Replica[], present: ReadonlySet<number>): string | undefined {
+function whyGroupUnsettled(replicas: readonly Replica[], present: ReadonlySet<number>): string | undefined {
   const leaders = replicas.filter(({ status }) => status.role === 'leader');
   const [leader, other] = leaders;
   if (leader === undefined) return 'no leader';

@@ -1,7 +1,10 @@
 import { isFlotillaError } from '@flotilla/errors';
+import { METADATA_GROUP } from '@flotilla/routing';
 import { delay } from '@flotilla/runtime';
+import type { Observer } from '../observation/observation.js';
 import type { SimulatedCluster } from '../world/simulated-cluster.js';
 import type { SimulatedNode } from '../world/simulated-node.js';
+import { stateDigest } from '../world/state-digest.js';
 
 /** Wait before a refused request is made again (virtual ms). */
 const RETRY_MS = 200;
@@ -16,11 +19,11 @@ export async function serves(cluster: SimulatedCluster, machines: readonly Simul
       await untilDone(cluster, async () => running?.readIndex(group));
     }
   }
-  await takesMetadata(cluster, machines);
+  await proposeMetadata(cluster, machines);
 }
 
 /** Asks one of these machines for a command of group 0, as often as it takes. */
-export async function takesMetadata(cluster: SimulatedCluster, machines: readonly SimulatedNode[]): Promise<void> {
+export async function proposeMetadata(cluster: SimulatedCluster, machines: readonly SimulatedNode[]): Promise<void> {
   await untilDone(cluster, async () => machines[0]?.running?.metadata.propose(new Uint8Array(1)));
 }
 
@@ -33,6 +36,20 @@ async function untilDone(cluster: SimulatedCluster, request: () => Promise<unkno
       if (isFlotillaError(error, 'GroupNotFound')) return;
       if (!isFlotillaError(error) || error.code === 'Internal') throw error;
       await delay(cluster.director, RETRY_MS);
+    }
+  }
+}
+
+/** Emits a state digest for each data replica on these machines, at its applied index. */
+export async function digestStates(machines: readonly SimulatedNode[], observer: Observer): Promise<void> {
+  for (const { name, life, running } of machines) {
+    if (running === undefined) continue;
+    const { nodeId } = running;
+    for (const { group, appliedIndex } of running.groupStatuses()) {
+      if (group === METADATA_GROUP) continue;
+      const replica = { node: name, life, nodeId, group };
+      const digest = await stateDigest(running.stateMachine(group));
+      observer.observe({ kind: 'state', replica, index: appliedIndex, digest });
     }
   }
 }

@@ -3,7 +3,7 @@ export class CommittedLog {
   /** By one-based index. 0 if unknown. */
   readonly #terms: number[] = [0];
   /** By index: term of the replica that said so first. */
-  readonly #saidIn: number[] = [0];
+  readonly #reportedInTerm: number[] = [0];
 
   /** The highest index that anybody said to be committed. */
   get lastIndex(): number {
@@ -18,13 +18,13 @@ export class CommittedLog {
 
   /** The term in which the entry at `index` was first reported as committed, or -1. */
   saidIn(index: number): number {
-    return this.#saidIn[index] ?? -1;
+    return this.#reportedInTerm[index] ?? -1;
   }
 
   /** The entry after the last one is committed. `term` is -1 where only a snapshot reaches it. */
   extend(term: number, saidIn: number): void {
     this.#terms.push(Math.max(term, 0));
-    this.#saidIn.push(saidIn);
+    this.#reportedInTerm.push(saidIn);
   }
 
   /** Records the term of an entry that was only known through a snapshot. */

@@ -2,12 +2,12 @@ import type { HardState } from '@flotilla/raft-core';
 import type { GroupWrite, RecoveredGroup, SnapshotMark } from '@flotilla/storage';
 import { EntryLog } from './entry-log.js';
 
-const NOTHING_VOTED: HardState = { term: 0, vote: 0, commit: 0 };
+const EMPTY_HARD_STATE: HardState = { term: 0, vote: 0, commit: 0 };
 
 /** The durable state of one group on one disk, rebuilt from the completed batches. */
 export class DiskImage {
   readonly group: number;
-  hardState: HardState = NOTHING_VOTED;
+  hardState: HardState = EMPTY_HARD_STATE;
   snapshotMark: SnapshotMark | undefined = undefined;
   readonly log: EntryLog = new EntryLog();
   /** Something of the group was written; until then it holds what a group begins with. */

@@ -1,7 +1,6 @@
-import type { AppliedConfChange, ClusterEvent, Command } from '@flotilla/cluster';
+import type { AppliedConfChange, ClusterEvent, ClusterNode, Command, GroupLoad, NodeStatus } from '@flotilla/cluster';
 import type { Message, TraceEvent } from '@flotilla/raft-core';
 import type { LogBatch, RecoveredGroup } from '@flotilla/storage';
-import type { NodeFigures } from './node-figures.js';
 
 /** One replica of one group, in one life of the process that holds it. */
 export interface ReplicaId {
@@ -66,6 +65,11 @@ export type Observation =
   | { readonly kind: 'node-started'; readonly node: string; readonly life: number }
   | { readonly kind: 'node-ended'; readonly node: string; readonly life: number; readonly how: NodeEnd };
 
+/** Receives all observations synchronously and in order. */
+export interface Observer {
+  observe(observation: Observation): void;
+}
+
 export type ObservationKind = Observation['kind'];
 
 /** The observation of one kind. */
@@ -73,3 +77,15 @@ export type ObservationOf<K extends ObservationKind> = Extract<Observation, { re
 
 /** How a process ended. `power`: unsynced data may be lost. `wiped`: the disk is now empty. */
 export type NodeEnd = 'stopped' | 'killed' | 'power' | 'wiped';
+
+/** What a node says of itself at one moment. */
+export interface NodeFigures {
+  readonly status: NodeStatus;
+  /** The backlog of each of its groups. */
+  readonly loads: readonly GroupLoad[];
+}
+
+/** Asks a running node. Changes nothing in it. */
+export function figuresOf(node: ClusterNode): NodeFigures {
+  return { status: node.status(), loads: node.groupLoads() };
+}

@@ -1,10 +1,10 @@
 import { type Entry, EntryType, MessageType, type TraceEvent, TraceKind } from '@flotilla/raft-core';
 import type { GroupWrite, LogBatch } from '@flotilla/storage';
 import { DiskImage } from './disk-image.js';
+import type { Observation, ObservationOf, ReplicaId } from './observation.js';
 import { ObservedGroup } from './observed-group.js';
 import { ObservedMachine } from './observed-machine.js';
 import { ObservedReplica } from './observed-replica.js';
-import type { Observation, ObservationOf, ReplicaId } from './observation.js';
 
 /**
  * The cluster as reconstructed from observations: each replica's state, each disk's durable contents, and the committed
@@ -42,14 +42,14 @@ export class ObservedCluster {
       case 'restored':
         return this.#restored(observation.replica);
       case 'watermark':
-        return this.#visible(observation);
+        return this.#watermarkMoved(observation);
       case 'group-dropped':
         return this.#dropped(observation.replica);
       case 'group-stopped':
         this.#subject(observation.replica).stopped = observation.error;
         return;
       case 'append':
-        return this.#handedOver(observation);
+        return this.#submitted(observation);
       case 'durable':
         return this.#durable(observation);
       case 'recovered':
@@ -153,19 +153,19 @@ export class ObservedCluster {
         replica.isRestoring = true;
         return this.#committed(replica, event.snapshotIndex);
       case TraceKind.NodeStarted:
-        return this.#begins(replica, event);
+        return this.#coreStarted(replica, event);
       default:
     }
   }
 
   /** A core starts from its disk's contents. An invariant checks that they match. */
-  #begins(replica: ObservedReplica, event: Extract<TraceEvent, { kind: typeof TraceKind.NodeStarted }>): void {
+  #coreStarted(replica: ObservedReplica, event: Extract<TraceEvent, { kind: typeof TraceKind.NodeStarted }>): void {
     const { machine, group } = replica;
     replica.nodeId = event.id;
     replica.isStarted = true;
     machine.nodeId = event.id;
     const image = this.#imageOf(machine, group.id);
-    this.#belongs(machine, image);
+    this.#registerDisk(machine, image);
     if (event.lastIndex > 0) replica.log.copy(image.log);
     replica.log.compact(Math.min(event.firstIndex - 1, replica.log.lastIndex));
     register(replica, replica.log.entries);
@@ -212,7 +212,7 @@ export class ObservedCluster {
     replica.isRestoring = false;
   }
 
-  #visible({ replica: id, index }: ObservationOf<'watermark'>): void {
+  #watermarkMoved({ replica: id, index }: ObservationOf<'watermark'>): void {
     const replica = this.#subject(id);
     replica.previousWatermark = replica.watermark;
     replica.watermark = index;
@@ -237,13 +237,13 @@ export class ObservedCluster {
     let image = machine.disk.get(group);
     if (image === undefined) {
       machine.disk.set(group, (image = new DiskImage(group)));
-      this.#belongs(machine, image);
+      this.#registerDisk(machine, image);
     }
     return image;
   }
 
   /** The image is that of the machine's node, in place of any that it had before. */
-  #belongs({ nodeId }: ObservedMachine, image: DiskImage): void {
+  #registerDisk({ nodeId }: ObservedMachine, image: DiskImage): void {
     if (nodeId === 0) return;
     const { disks } = this.#group(image.group);
     const former = disks.get(nodeId);
@@ -252,7 +252,7 @@ export class ObservedCluster {
     disks.set(nodeId, image);
   }
 
-  #handedOver({ node, batch }: ObservationOf<'append' | 'durable'>): void {
+  #submitted({ node, batch }: ObservationOf<'append' | 'durable'>): void {
     const machine = this.#machine(node);
     // A batch is submitted again after a full disk.
     if (machine.inFlight.includes(batch)) machine.inFlight = machine.inFlight.filter((other) => other !== batch);
@@ -300,7 +300,7 @@ export class ObservedCluster {
       const image = new DiskImage(group.group);
       image.recovered(group);
       machine.disk.set(group.group, image);
-      this.#belongs(machine, image);
+      this.#registerDisk(machine, image);
     }
     for (const [group, image] of machine.diskBefore) image.isGone = !machine.disk.has(group);
   }

@@ -1,7 +1,6 @@
 import type { LogBatch } from '@flotilla/storage';
 import type { DiskImage } from './disk-image.js';
-import type { NodeFigures } from './node-figures.js';
-import type { NodeEnd } from './observation.js';
+import type { NodeEnd, NodeFigures } from './observation.js';
 import type { ObservedReplica } from './observed-replica.js';
 
 /** What was seen of one machine, its disk, and the processes on it. */

@@ -1,5 +1,4 @@
-import type { Observation } from './observation.js';
-import type { Observer } from './observer.js';
+import type { Observation, Observer } from './observation.js';
 
 const PRIME_A = 0x9e37_79b1;
 const PRIME_B = 0x85eb_ca6b;

@@ -14,12 +14,12 @@ import type {
 
 /** What a caller decides instead of the seed. */
 export interface PlanOverrides {
-  readonly mode?: SimulationMode;
-  readonly nodes?: number;
+  readonly mode?: SimulationMode | undefined;
+  readonly nodes?: number | undefined;
   /** Activates exactly these fault kinds instead of a random subset. An empty list means no faults. */
-  readonly faults?: readonly string[];
+  readonly faults?: readonly string[] | undefined;
   /** Duration of the faults, in virtual ms. */
-  readonly faultsMs?: number;
+  readonly faultsMs?: number | undefined;
   readonly config?: PlannedConfig;
   readonly layout?: MachineLayout;
   readonly workload?: Partial<WorkloadPlan>;
@@ -97,15 +97,15 @@ function drawConfig(prng: Prng, nodes: number, mode: SimulationMode): PlannedCon
   const tickMs = prng.pick([50, 100, 100, 100, 200]);
   const heartbeatMs = tickMs * prng.pick([1, 1, 2]);
   const electionTimeoutMs = tickMs * prng.pick([10, 10, 20]);
-  const careful = mode === 'liveness';
+  const isLiveness = mode === 'liveness';
   return {
     numGroups: prng.integer(1, 5),
     replicationFactor: nodes === 5 ? prng.pick([3, 5]) : 3,
     tickMs,
     heartbeatMs,
     electionTimeoutMs,
-    preVote: careful || prng.chance(0.9),
-    checkQuorum: careful || prng.chance(0.9),
+    preVote: isLiveness || prng.chance(0.9),
+    checkQuorum: isLiveness || prng.chance(0.9),
     snapshotChunkBytes: prng.pick([1_024, 4_096, 65_536]),
     compaction: { entries: prng.pick([1, 3, 10, 50, 1_000]) },
     limits: drawLimits(prng),
@@ -168,7 +168,7 @@ function drawWorkload(prng: Prng): WorkloadPlan {
 
 /** Operations a second of all clients together: few in most runs, since time without operations costs little. */
 function drawRate(prng: Prng): number {
-  const ticket = prng.float();
-  if (ticket < 0.7) return prng.pick([1, 2, 4]);
-  return ticket < 0.9 ? prng.pick([8, 16]) : prng.pick([40, 80]);
+  const draw = prng.float();
+  if (draw < 0.7) return prng.pick([1, 2, 4]);
+  return draw < 0.9 ? prng.pick([8, 16]) : prng.pick([40, 80]);
 }

@@ -1,6 +1,5 @@
 import type { Timer } from '@flotilla/runtime';
-import type { Fault } from '../faults/fault.js';
-import type { FaultAction, FaultTarget } from '../faults/fault-action.js';
+import type { Fault, FaultAction, FaultTarget } from '../faults/fault.js';
 import type { SimulatedCluster } from '../world/simulated-cluster.js';
 
 /** Injects and heals the actions of a plan at their times. */

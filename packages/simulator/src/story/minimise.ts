@@ -1,5 +1,5 @@
-import type { SimulationPlan } from '../plan/simulation-plan.js';
 import { onlyActions } from '../plan/draw-plan.js';
+import type { SimulationPlan } from '../plan/simulation-plan.js';
 import type { SimulationResult } from '../simulation.js';
 
 /** Runs a plan; with its story, if that is asked for. */

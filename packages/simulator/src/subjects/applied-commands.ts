@@ -39,10 +39,10 @@ export class AppliedCommands {
   readonly #now: () => number;
   readonly #stores = new Map<number, ReferenceStore>();
   /** By group: the last checked index. */
-  readonly #looked = new Map<number, number>();
+  readonly #checkedIndex = new Map<number, number>();
   readonly #operations = new Map<number, AppliedOperation>();
   /** Commands of sessions that were applied: group, client, vShard, sequence. */
-  readonly #ofSessions = new Set<string>();
+  readonly #sessionCommands = new Set<string>();
 
   /** `now`: the present instant of the history. */
   constructor(now: () => number) {
@@ -73,16 +73,16 @@ export class AppliedCommands {
   }
 
   #applied({ replica: { group }, commands, results }: ObservationOf<'applied'>): void {
-    let looked = this.#looked.get(group) ?? 0;
+    let checked = this.#checkedIndex.get(group) ?? 0;
     for (const [at, { index, term, data }] of commands.entries()) {
       const result = results[at];
-      if (index <= looked || result === undefined) continue;
-      looked = index;
-      this.#looked.set(group, looked);
+      if (index <= checked || result === undefined) continue;
+      checked = index;
+      this.#checkedIndex.set(group, checked);
       const split = splitOf(data);
       if (split !== undefined && !this.#stores.has(split.child))
         this.#stores.set(split.child, this.store(group).fork(split));
-      const command = this.#taken(group, data, result);
+      const command = this.#executedCommand(group, data, result);
       const answer = result[0] === APPLIED ? answerOf(result.subarray(1)) : undefined;
       if (command === undefined || answer === undefined) continue;
       this.#execute(command, { group, index, term, command: data, ...answer, at: this.#now() });
@@ -90,13 +90,13 @@ export class AppliedCommands {
   }
 
   /** The command that an entry executes. Undefined for session management, duplicates and refusals. */
-  #taken(group: number, data: Uint8Array, result: Uint8Array): Command | undefined {
+  #executedCommand(group: number, data: Uint8Array, result: Uint8Array): Command | undefined {
     const envelope = envelopeOf(data);
     if (envelope?.kind === 'bare') return result[0] === APPLIED ? decodeCommand(envelope.command) : undefined;
     if (envelope?.kind !== 'command' || result[0] !== APPLIED) return undefined;
     const key = sessionCommandKey(group, envelope);
-    if (this.#ofSessions.has(key)) return undefined;
-    this.#ofSessions.add(key);
+    if (this.#sessionCommands.has(key)) return undefined;
+    this.#sessionCommands.add(key);
     return decodeCommand(envelope.command);
   }
 
@@ -106,10 +106,10 @@ export class AppliedCommands {
     const expected = computed(store, command.operation);
     if (expected === undefined) return;
     if (revision !== store.revision || !isSameAnswer(answer, expected)) {
-      const told = `revision ${revision}, ${describe(answer)}`;
+      const got = `revision ${revision}, ${describe(answer)}`;
       violated(
         'reference-store',
-        `command ${index} of group ${group} answered ${told}; it computes revision ${store.revision}, ${describe(expected)}`,
+        `command ${index} of group ${group} answered ${got}; it computes revision ${store.revision}, ${describe(expected)}`,
       );
     }
     const operation = operationOf(command);

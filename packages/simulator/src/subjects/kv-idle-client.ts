@@ -9,7 +9,7 @@ import type { SimulatedCluster } from '../world/simulated-cluster.js';
 
 /** A machine whose node was removed is turned off after this long, as far as this client can see (virtual ms). */
 const TURNED_OFF_AFTER_MS = 30_000;
-const LOOK_MS = 1_000;
+const POLL_MS = 1_000;
 /** A cluster at rest answers within this long (virtual ms). */
 const ANSWER_MS = 60_000;
 const KEY = 'idle';
@@ -36,7 +36,7 @@ export class KvIdleClient {
   readonly #runtime: VirtualRuntime;
   readonly #watch: ConnectedWatch | undefined;
   /** The node that ran on each machine when the client connected. */
-  readonly #met = new Map<string, number>();
+  readonly #initialNodes = new Map<string, number>();
   /** When its node was first seen to be removed. */
   readonly #removedAt = new Map<string, number>();
   /** Machines that are turned off as far as this client can see. Others may run there again, and lead groups. */
@@ -49,14 +49,15 @@ export class KvIdleClient {
     this.#host = host;
     this.#runtime = runtime;
     this.#watch = watches ? client.watch(KEY) : undefined;
-    for (const { name, nodeId } of cluster.nodes.values()) if (nodeId !== undefined) this.#met.set(name, nodeId);
+    for (const { name, nodeId } of cluster.nodes.values())
+      if (nodeId !== undefined) this.#initialNodes.set(name, nodeId);
   }
 
   /** Turns machines off for the client until it is used. */
   async run(): Promise<void> {
     while (!this.#isOver) {
       this.#turnOff();
-      await delay(this.#runtime, LOOK_MS);
+      await delay(this.#runtime, POLL_MS);
     }
   }
 
@@ -65,12 +66,12 @@ export class KvIdleClient {
     const members = this.#cluster.readyNode()?.topology().nodes;
     if (members === undefined) return;
     const now = this.#runtime.now();
-    for (const [name, id] of this.#met) {
+    for (const [name, id] of this.#initialNodes) {
       if ((members.get(id)?.state ?? 'decommissioned') !== 'decommissioned') continue;
       const removedAt = this.#removedAt.get(name) ?? now;
       this.#removedAt.set(name, removedAt);
       // Removed machines rejoin at their addresses, so there must be one that the client has not met.
-      const isServed = [...nodes.values()].some((node) => !this.#met.has(node.name) && isMember(node));
+      const isServed = [...nodes.values()].some((node) => !this.#initialNodes.has(node.name) && isMember(node));
       if (now - removedAt < TURNED_OFF_AFTER_MS || !isServed) continue;
       this.#turnedOff.add(name);
       network.cut(this.#host, name);

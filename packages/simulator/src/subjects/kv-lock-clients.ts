@@ -41,22 +41,22 @@ export class KvLockClients {
   readonly #cluster: SimulatedCluster;
   readonly #prng: Prng;
   readonly #ttlMs: number;
-  readonly #found: (error: unknown) => void;
+  readonly #report: (error: unknown) => void;
   readonly #holders = new Set<Holder>();
   readonly #revoked = new Set<number>();
   /** The group of each vShard that was split off. */
-  readonly #heirs = new Map<number, number>();
+  readonly #owners = new Map<number, number>();
   readonly #end = new AbortController();
   readonly #loops: Promise<void>[] = [];
   #lastToken = 0;
   /** When a leadership was last transferred, or a group split. Below cluster level 3, that restarts leases. */
   #movedAtMs = -Infinity;
 
-  /** @param found Called with each violation */
-  constructor(cluster: SimulatedCluster, prng: Prng, found: (error: unknown) => void) {
+  /** @param report Called with each violation */
+  constructor(cluster: SimulatedCluster, prng: Prng, report: (error: unknown) => void) {
     this.#cluster = cluster;
     this.#prng = prng;
-    this.#found = found;
+    this.#report = report;
     this.#ttlMs = prng.pick([4_000, 6_000]);
   }
 
@@ -73,14 +73,14 @@ export class KvLockClients {
         const lock = await this.#lock(client);
         const holder = { process, lock };
         try {
-          this.#taken(holder);
+          this.#checkAcquired(holder);
           await this.#hold(holder, client, runtime, prng);
         } finally {
           this.#holders.delete(holder);
           await lock.release();
         }
       } catch (error) {
-        if (error instanceof Error && error.name === 'InvariantViolation') this.#found(error);
+        if (error instanceof Error && error.name === 'InvariantViolation') this.#report(error);
       }
       await delay(runtime, prng.integer(1, 500), signal).catch(() => undefined);
     }
@@ -131,19 +131,19 @@ export class KvLockClients {
     }
   }
 
-  #taken(holder: Holder): void {
+  #checkAcquired(holder: Holder): void {
     const { lock } = holder;
     const what = `client ${holder.process} has the lock with token ${lock.token}`;
     if (lock.token <= this.#lastToken) violated('fencing-token', `${what}, after token ${this.#lastToken}`);
     this.#lastToken = lock.token;
     for (const other of this.#holders) {
-      if (this.#isExcused(other.lock.lease) || other.lock.signal.aborted) continue;
+      if (this.#isExempt(other.lock.lease) || other.lock.signal.aborted) continue;
       violated('one-lock-holder', `${what}, and client ${other.process} relies on token ${other.lock.token}`);
     }
     this.#holders.add(holder);
   }
 
-  #isExcused(lease: number): boolean {
+  #isExempt(lease: number): boolean {
     return this.#revoked.has(lease) || (this.#cluster.counts.get(BROKEN_CLOCK) ?? 0) > 0;
   }
 
@@ -155,7 +155,7 @@ export class KvLockClients {
     for (const { data } of observation.commands) {
       const { child = 0, vshards = [] } = splitOf(data) ?? {};
       if (vshards.length > 0) this.#moved();
-      for (const vshard of vshards) this.#heirs.set(vshard, Math.max(child, this.#heirs.get(vshard) ?? 0));
+      for (const vshard of vshards) this.#owners.set(vshard, Math.max(child, this.#owners.get(vshard) ?? 0));
       if (this.#holders.size === 0) continue;
       const envelope = envelopeOf(data);
       if (envelope?.kind !== 'bare') continue;
@@ -163,7 +163,7 @@ export class KvLockClients {
       if (operation.kind !== 'leaseExpire') continue;
       const leases = operation.leases.map(({ lease }) => lease);
       // A parent passes over the leases that it has given away.
-      this.#expired(new Set(leases.filter((lease) => (this.#heirs.get(vshardOfLease(lease)) ?? group) === group)));
+      this.#expired(new Set(leases.filter((lease) => (this.#owners.get(vshardOfLease(lease)) ?? group) === group)));
     }
   }
 
@@ -172,18 +172,18 @@ export class KvLockClients {
   }
 
   #expired(leases: ReadonlySet<number>): void {
-    const holders = [...this.#holders].filter(({ lock }) => leases.has(lock.lease) && !this.#isExcused(lock.lease));
+    const holders = [...this.#holders].filter(({ lock }) => leases.has(lock.lease) && !this.#isExempt(lock.lease));
     // A look at a signal may end a lease, and must wait until the command is applied.
-    if (holders.length > 0) this.#cluster.director.nextTurn(() => this.#mustKnow(holders));
+    if (holders.length > 0) this.#cluster.director.nextTurn(() => this.#checkLossNoticed(holders));
   }
 
-  #mustKnow(holders: readonly Holder[]): void {
+  #checkLossNoticed(holders: readonly Holder[]): void {
     for (const { process, lock } of holders) {
       if (lock.signal.aborted) continue;
       try {
         violated('lease-ends-early', `lease ${lock.lease} has ended, and client ${process} still relies on it`);
       } catch (error) {
-        this.#found(error);
+        this.#report(error);
       }
     }
   }
@@ -195,9 +195,9 @@ export class KvLockClients {
   }
 
   /** With the cluster at rest, what a dead process leaves behind ends in time, so that another client gets the lock. */
-  async probe(deserter: LockClient, client: FlotillaClient): Promise<void> {
-    const { lease } = await deserter.client.lock(NAME, { ttlMs: this.#ttlMs });
-    deserter.runtime.halt();
+  async probe(doomed: LockClient, client: FlotillaClient): Promise<void> {
+    const { lease } = await doomed.client.lock(NAME, { ttlMs: this.#ttlMs });
+    doomed.runtime.halt();
     const keepsTime = [...this.#cluster.nodes.values()].every(({ running }) => running?.mayUse(3) !== false);
     const [lock] = await Promise.all([
       this.#takeOver(client, this.#ttlMs + ABANDONED_MS, keepsTime),

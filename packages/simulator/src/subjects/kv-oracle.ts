@@ -2,7 +2,7 @@ import { utf8Decode, utf8Encode } from '@flotilla/bytes';
 import type { KeyValuePair, WriteResult } from '@flotilla/client';
 import { type KeyValue, prefixRange } from '@flotilla/kv/protocol';
 import { violated } from '../invariants/invariant.js';
-import type { Observer } from '../observation/observer.js';
+import type { Observer } from '../observation/observation.js';
 import {
   asReported,
   type ClientHistory,

@@ -1,5 +1,5 @@
-import { FlotillaClient } from '@flotilla/client';
 import { utf8Encode } from '@flotilla/bytes';
+import { FlotillaClient } from '@flotilla/client';
 import { keyValue } from '@flotilla/linearizability';
 import { groupOfVshard, vshardOfKey } from '@flotilla/routing';
 import type { Prng, VirtualRuntime } from '@flotilla/runtime/virtual';
@@ -182,7 +182,7 @@ class KvWorkload implements Workload {
   async #connectDoomedClient(): Promise<LockClient> {
     const { cluster } = this.#context;
     const runtime = cluster.world.createRuntime();
-    const transports = [cluster.network.transport(`deserter${runtime.source}`, { runtime })];
+    const transports = [cluster.network.transport(`doomed${runtime.source}`, { runtime })];
     const connectTimeoutMs = PROBE_TIMEOUT_MS;
     const { endpoints } = cluster;
     return { client: await FlotillaClient.connect({ endpoints, transports, runtime, connectTimeoutMs }), runtime };

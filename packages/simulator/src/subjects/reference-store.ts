@@ -84,7 +84,7 @@ export class ReferenceStore {
   endLeases(leases: readonly number[]): number {
     const changes: Changes = new Map();
     for (const lease of leases) {
-      const keys = [...this.#versions.keys()].filter((key) => this.#now(key, changes)?.lease === lease);
+      const keys = [...this.#versions.keys()].filter((key) => this.#current(key, changes)?.lease === lease);
       for (const key of keys.sort((left, right) => compare(utf8Encode(left), utf8Encode(right))))
         changes.set(key, undefined);
     }
@@ -125,7 +125,7 @@ export class ReferenceStore {
     switch (operation.kind) {
       case 'put': {
         const key = utf8Decode(operation.key);
-        const before = this.#now(key, changes);
+        const before = this.#current(key, changes);
         const modRevision = this.#revision + 1;
         changes.set(key, {
           key: operation.key.slice(),
@@ -138,18 +138,18 @@ export class ReferenceStore {
         return { kind: 'put', prevKv: operation.prevKv ? before : undefined };
       }
       case 'deleteRange': {
-        const found = this.#select(operation, (key) => this.#now(key, changes), changes);
+        const found = this.#select(operation, (key) => this.#current(key, changes), changes);
         for (const { key } of found) changes.set(utf8Decode(key), undefined);
         return { kind: 'deleteRange', deleted: found.length, prevKvs: operation.prevKv ? found : [] };
       }
       case 'range': {
-        const found = this.#select(operation, (key) => this.#now(key, changes), changes);
+        const found = this.#select(operation, (key) => this.#current(key, changes), changes);
         const { limit, sortTarget, sortOrder } = operation;
         // Only locks sort in a transaction, to find the key that was created last.
         if (sortTarget === 'create') found.sort((left, right) => left.createRevision - right.createRevision);
         if (sortOrder === 'descend') found.reverse();
         const kvs = limit === 0 ? found : found.slice(0, limit);
-        return { kind: 'range', kvs: kvs.map((kv) => shown(kv, operation)), count: found.length, more: false };
+        return { kind: 'range', kvs: kvs.map((kv) => asAnswered(kv, operation)), count: found.length, more: false };
       }
       case 'txn':
         return this.#transaction(operation, changes);
@@ -175,23 +175,23 @@ export class ReferenceStore {
     });
   }
 
-  #now(key: string, changes: Changes): KeyValue | undefined {
+  #current(key: string, changes: Changes): KeyValue | undefined {
     if (this.departureOf(key) !== undefined) return undefined;
     return changes.has(key) ? changes.get(key) : this.at(key, this.#revision);
   }
 
   #select(
     { key, end }: KeyRange,
-    look: (key: string) => KeyValue | undefined,
+    lookup: (key: string) => KeyValue | undefined,
     changes: Changes = new Map(),
   ): KeyValue[] {
-    const only = end === undefined ? look(utf8Decode(key)) : undefined;
+    const only = end === undefined ? lookup(utf8Decode(key)) : undefined;
     if (end === undefined) return only === undefined ? [] : [only];
     const found: KeyValue[] = [];
     for (const name of new Set([...this.#versions.keys(), ...changes.keys()])) {
       const bytes = utf8Encode(name);
       if (compare(bytes, key) < 0 || (!isOpenEnd(end) && compare(bytes, end) >= 0)) continue;
-      const pair = look(name);
+      const pair = lookup(name);
       if (pair !== undefined) found.push(pair);
     }
     return found.sort((left, right) => compare(left.key, right.key));
@@ -199,7 +199,7 @@ export class ReferenceStore {
 }
 
 /** A pair as an answer has it. */
-function shown(pair: KeyValue, { keysOnly }: RangeOperation): KeyValue {
+function asAnswered(pair: KeyValue, { keysOnly }: RangeOperation): KeyValue {
   return keysOnly ? { ...pair, value: new Uint8Array(0) } : pair;
 }
 

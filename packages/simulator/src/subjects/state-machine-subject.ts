@@ -1,5 +1,6 @@
 import type { ClusterNode, StateMachine } from '@flotilla/cluster';
-import { FlotillaError, isFlotillaError } from '@flotilla/errors';
+import { isFlotillaError } from '@flotilla/errors';
+import { timedOut } from '@flotilla/errors/internal';
 import { HistoryRecorder, type Model } from '@flotilla/linearizability';
 import { delay, withDeadline } from '@flotilla/runtime';
 import type { Prng, VirtualRuntime } from '@flotilla/runtime/virtual';
@@ -125,8 +126,7 @@ class StateMachineWorkload<Machine extends StateMachine, State, Input, Output> i
   }
 
   #withTimeout<T>(work: (signal: AbortSignal) => Promise<T>): Promise<T> {
-    const expired = (): Error =>
-      new FlotillaError('Timeout', { message: 'no answer', details: { operation: 'request', ms: ANSWER_MS } });
+    const expired = (): Error => timedOut('request', ANSWER_MS);
     return withDeadline(this.#runtime, { ms: ANSWER_MS, expired }, work);
   }
 

@@ -1,6 +1,6 @@
 import type { Prng } from '@flotilla/runtime/virtual';
-import type { Observation } from '../observation/observation.js';
 import { type Invariant, violated } from '../invariants/invariant.js';
+import type { Observation } from '../observation/observation.js';
 import type { WorkloadPlan } from '../plan/simulation-plan.js';
 import type { Application } from '../world/application.js';
 import type { SimulatedCluster } from '../world/simulated-cluster.js';

@@ -1,5 +1,5 @@
-import { type CompareSpec, compare } from '@flotilla/client';
 import { utf8Decode } from '@flotilla/bytes';
+import { compare, type CompareSpec } from '@flotilla/client';
 import type { Command } from '@flotilla/kv/protocol';
 
 /** Higher than every revision, so that a comparison with it is always true. */

@@ -8,9 +8,8 @@ import {
 import { type FlotillaError, isFlotillaError, toFlotillaError } from '@flotilla/errors';
 import type { VirtualRuntime } from '@flotilla/runtime/virtual';
 import type { MemoryNetwork } from '@flotilla/transport/memory';
-import { noMoveDuringAnElection } from '../invariants/no-move-during-an-election.js';
-import type { NodeEnd, ReplicaId } from '../observation/observation.js';
-import type { Observer } from '../observation/observer.js';
+import { noMoveDuringAnElection } from '../invariants/control-plane-rules.js';
+import type { NodeEnd, Observer, ReplicaId } from '../observation/observation.js';
 import type { Application, ApplicationInstance } from './application.js';
 import { ObservedLog } from './observed-log.js';
 import { observeStateMachine } from './observed-state-machine.js';

@@ -1,5 +1,5 @@
 import type { Durability, LogBatch, LogEngine, LogEngineStats, RecoveredGroup } from '@flotilla/storage';
-import type { Observer } from '../observation/observer.js';
+import type { Observer } from '../observation/observation.js';
 
 /** The log of one life of a node's process, with an observer of what goes into it and what is durable. */
 export class ObservedLog implements LogEngine {

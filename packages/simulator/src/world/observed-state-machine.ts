@@ -1,6 +1,5 @@
 import type { Command, StateMachine } from '@flotilla/cluster';
-import type { ReplicaId } from '../observation/observation.js';
-import type { Observer } from '../observation/observer.js';
+import type { Observer, ReplicaId } from '../observation/observation.js';
 import { stateDigest } from './state-digest.js';
 
 /** States are compared at every index that is a multiple of it: at the same ones on all replicas. */

@@ -1,6 +1,6 @@
 import { type FlotillaError, isFlotillaError, toFlotillaError } from '@flotilla/errors';
 import type { NodeInfo } from '@flotilla/routing';
-import { levelRaisedEarly } from '../invariants/level-understood-by-all.js';
+import { levelRaisedEarly } from '../invariants/control-plane-rules.js';
 import type { SimulatedCluster } from './simulated-cluster.js';
 import type { SimulatedNode } from './simulated-node.js';
 

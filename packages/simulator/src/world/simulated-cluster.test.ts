@@ -1,7 +1,7 @@
 import { utf8Encode } from '@flotilla/bytes';
 import { VirtualWorld } from '@flotilla/runtime/virtual';
 import { describe, expect, test } from 'vitest';
-import { misplacement } from '../liveness/placement.js';
+import { whyMisplaced } from '../liveness/placement.js';
 import { unrest } from '../liveness/rest.js';
 import { serves } from '../liveness/service.js';
 import type { Observation } from '../observation/observation.js';
@@ -42,7 +42,7 @@ async function started(seed: number, nodes = 3): Promise<Watched> {
 async function rest(cluster: SimulatedCluster): Promise<void> {
   const why = (): string | undefined =>
     unrest(cluster, [...cluster.nodes.values()]) ??
-    misplacement(cluster, 3) ??
+    whyMisplaced(cluster, 3) ??
     (cluster.operator.lost.size > 0 ? 'lost' : undefined);
   for (let look = 0; look < 200 && why() !== undefined; look++) await cluster.world.advance(1_000);
   expect(why()).toBeUndefined();
@@ -135,7 +135,7 @@ describe('a simulated cluster', () => {
     const nodes = [...cluster.nodes.values()];
     cluster.node('n3').kill();
     expect(unrest(cluster, nodes)).toBe('n3 is down');
-    expect(misplacement(cluster, 3)).toBe('n3 is no member');
+    expect(whyMisplaced(cluster, 3)).toBe('n3 is no member');
     expect(unrest(cluster, nodes.slice(0, 2))).toBeUndefined();
     cluster.node('n2').kill();
     await cluster.world.advance(10_000);

@@ -4,7 +4,7 @@ import { delay } from '@flotilla/runtime';
 import { Prng, type VirtualRuntime, type VirtualRuntimeOptions, type VirtualWorld } from '@flotilla/runtime/virtual';
 import type { FilesCall } from '@flotilla/storage/memory';
 import { type Delay, MemoryNetwork } from '@flotilla/transport/memory';
-import type { Observer } from '../observation/observer.js';
+import type { Observer } from '../observation/observation.js';
 import type { PlannedStart } from '../plan/simulation-plan.js';
 import type { Story } from '../story/story.js';
 import type { Application } from './application.js';

@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { describe, expect, test } from 'vitest';
-import { applyPatches, PatchDoesNotApply } from './apply-patches.js';
+import { applyPatches, PatchDoesNotApply } from './planted-bug.js';
 import { ALL_BUGS, parseBugs } from './read-bugs.js';
 import { SCENARIOS } from './suite/scenarios/all-scenarios.js';
 

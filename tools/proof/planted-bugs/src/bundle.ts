@@ -1,8 +1,7 @@
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { build, type Plugin } from 'esbuild';
-import { applyPatches, PatchDoesNotApply } from './apply-patches.js';
-import type { PlantedBug } from './planted-bug.js';
+import { applyPatches, PatchDoesNotApply, type PlantedBug } from './planted-bug.js';
 
 const REQUIRE =
   "import { createRequire as requireFrom } from 'node:module'; const require = requireFrom(import.meta.url);";

@@ -4,7 +4,7 @@ const MS_PER_HOUR = 3_600_000;
 
 /** A summary of the runs in one row: seeds, simulated hours, faults by kind, operations, violations. */
 export function row(result: SimulateResult): string {
-  const faults = byCount(result.counts).map(([kind, count]) => `${kind} ${count}`);
+  const faults = byKind(result.counts).map(([kind, count]) => `${kind} ${count}`);
   return [
     `seeds ${result.seeds}`,
     `simulated hours ${hours(result)}`,
@@ -21,14 +21,26 @@ export function violationText(result: SimulationResult, flags: string): string {
 
 /** How often each kind of fault took effect, as a Markdown table. */
 export function faultTable({ counts }: SimulateResult): string {
-  const rows = byCount(counts).map(([kind, count]) => `| ${kind} | ${count} |`);
+  const rows = byKind(counts).map(([kind, count]) => `| ${kind} | ${count} |`);
   return ['| Fault | Times |', '| --- | ---: |', ...rows].join('\n');
+}
+
+/** After this many runs every kind of fault has been planned often. A kind that never took effect must be broken. */
+const RUNS_ENOUGH = 100;
+
+/**
+ * Kinds of fault that should have taken effect but never did: those planned, if there were enough runs, and all that
+ * were requested by name.
+ */
+export function missedFaults(result: SimulateResult, named: readonly string[] = []): string[] {
+  const planned = result.seeds >= RUNS_ENOUGH ? result.neverInjected : [];
+  return [...new Set([...planned, ...named.filter((kind) => !result.counts.has(kind))])];
 }
 
 function hours({ virtualMs }: SimulateResult): string {
   return (virtualMs / MS_PER_HOUR).toFixed(2);
 }
 
-function byCount(counts: ReadonlyMap<string, number>): [string, number][] {
+function byKind(counts: ReadonlyMap<string, number>): [string, number][] {
   return [...counts].sort(([a], [b]) => (a < b ? -1 : a > b ? 1 : 0));
 }

@@ -1,6 +1,6 @@
+import { systemRuntime } from '@flotilla/runtime/system';
 import { type PlanOverrides, type SeedRange, simulate, type SimulationResult, storyText } from '@flotilla/simulator';
 import { Command } from 'commander';
-import { systemRuntime } from '@flotilla/runtime/system';
 import {
   actionNumbers,
   clusterSizes,
@@ -11,10 +11,9 @@ import {
   seedRange,
   wholeNumber,
 } from './arguments.js';
-import { onUnhandledRejection } from './unhandled.js';
-import { row, violationText } from './report.js';
+import { missedFaults, row, violationText } from './report.js';
 import { studyElections, studyGraphs, studyHeartbeats } from './studies.js';
-import { missedFaults } from './verdict.js';
+import { onUnhandledRejection } from './process-guards.js';
 
 const MS_PER_MINUTE = 60_000;
 
@@ -48,12 +47,7 @@ export function withPlanFlags(command: Command): Command {
 }
 
 export function overridesOf({ mode, nodes, faults, faultsMs }: PlanFlags): PlanOverrides {
-  return {
-    ...(mode === undefined ? {} : { mode }),
-    ...(nodes === undefined ? {} : { nodes }),
-    ...(faults === undefined ? {} : { faults }),
-    ...(faultsMs === undefined ? {} : { faultsMs }),
-  };
+  return { mode, nodes, faults, faultsMs };
 }
 
 /** The options as they were given. */
@@ -113,9 +107,9 @@ async function runSeeds(flags: SimulateFlags): Promise<void> {
   const result = await simulate({
     ...overridesOf(flags),
     seeds: seedsOf(flags),
-    ...(flags.only === undefined ? {} : { only: flags.only }),
-    ...(flags.story === undefined ? {} : { story: flags.story }),
-    ...(flags.minimiseRuns === undefined ? {} : { minimiseRuns: flags.minimiseRuns }),
+    only: flags.only,
+    story: flags.story,
+    minimiseRuns: flags.minimiseRuns,
     signal: abort.signal,
     onUnhandled: onUnhandledRejection,
     onRun: (run) => process.stdout.write(runText(run, flags)),

@@ -1,13 +1,12 @@
 import { randomInt } from 'node:crypto';
 import { availableParallelism } from 'node:os';
-import { type SeedRange, SimulationTally } from '@flotilla/simulator';
 import { systemRuntime } from '@flotilla/runtime/system';
+import { type SeedRange, SimulationTally } from '@flotilla/simulator';
 import { Command, Option } from 'commander';
 import { positiveNumber, seedRange, wholeNumber } from './arguments.js';
-import { faultTable, row, violationText } from './report.js';
+import { faultTable, missedFaults, row, violationText } from './report.js';
 import { flagsText, overridesOf, type PlanFlags, withPlanFlags } from './simulate-command.js';
 import { TorturePool } from './torture-pool.js';
-import { missedFaults } from './verdict.js';
 
 const MS_PER_HOUR = 3_600_000;
 const MS_PER_MINUTE = 60_000;
@@ -53,7 +52,7 @@ async function runTorture(flags: TortureFlags, command: Command): Promise<void> 
   const tally = new SimulationTally();
   let next = seeds.from;
   let cpuMsUsed = 0;
-  let saidMs = systemRuntime.now();
+  let printedAtMs = systemRuntime.now();
   const pool = new TorturePool({
     workers: flags.workers,
     overrides: overridesOf(flags),
@@ -67,8 +66,8 @@ async function runTorture(flags: TortureFlags, command: Command): Promise<void> 
       tally.add(run);
       cpuMsUsed += cpuMs;
       if (run.violation !== undefined) process.stdout.write(violationText(run, flagsText(flags)));
-      if (systemRuntime.now() - saidMs < PROGRESS_MS) return;
-      saidMs = systemRuntime.now();
+      if (systemRuntime.now() - printedAtMs < PROGRESS_MS) return;
+      printedAtMs = systemRuntime.now();
       process.stderr.write(`${row(tally.result())}\n`);
     },
   });

@@ -1,7 +1,6 @@
 import { type PlanOverrides, simulate, type SimulationResult } from '@flotilla/simulator';
 import { Command } from 'commander';
-import { onUnhandledRejection } from './unhandled.js';
-import { startWatchdog } from './watchdog.js';
+import { onUnhandledRejection, startWatchdog } from './process-guards.js';
 
 /** One run for a worker. */
 export interface TortureTask {

@@ -5,7 +5,7 @@ import { expect, test } from 'vitest';
 
 /** Runs a program in a process with a watchdog of 500 ms. */
 function watched(program: string): SpawnSyncReturns<string> {
-  const contents = `import { startWatchdog } from './watchdog.ts'; const reset = startWatchdog(500); ${program}`;
+  const contents = `import { startWatchdog } from './process-guards.ts'; const reset = startWatchdog(500); ${program}`;
   const resolveDir = fileURLToPath(new URL('../src', import.meta.url));
   const { outputFiles } = buildSync({ stdin: { contents, resolveDir }, bundle: true, platform: 'node', write: false });
   return spawnSync(process.execPath, { input: outputFiles[0]?.text, encoding: 'utf8', timeout: 100_000 });

@@ -3,28 +3,28 @@ import type { FilesCall, Survival } from '@flotilla/storage/memory';
 import type { SimulatedCluster } from '../../world/simulated-cluster.js';
 import type { OverwrittenRange, SimulatedDisk } from '../../world/simulated-disk.js';
 import type { SimulatedNode } from '../../world/simulated-node.js';
-import type { FaultAction } from '../fault-action.js';
-import type { Fault, FaultScope } from '../fault.js';
-import type { DamagedBytes } from '../in-force/damaged-disks.js';
-import { faultsInForce } from '../in-force/faults-in-force.js';
-import { crashAt, recover } from '../process/crash-at-disk-call.js';
-import { startAgain } from '../process/machines-down.js';
-import { drawMachine, drawSpread, struckMachine } from '../targets.js';
+import { activeFaults, undoFault } from '../active/active-faults.js';
+import type { DamagedBytes } from '../active/damaged-disks.js';
+import type { Fault, FaultAction } from '../fault.js';
+import { crashAt } from '../process/crash-at-disk-call.js';
+import { startAgain, undoAndRestart } from '../process/machines-down.js';
+import { drawAction, drawLogUniform, drawMachine, targetMachine } from '../targets.js';
 
 const SECTOR_BYTES = 512;
 const EVERY_MS = 25_000;
+const drawDamage = drawAction({ target: drawMachine, lastsMs: [100, 10_000] });
 
 /**
  * Flips one bit in one file. The process restarts when the action ends, and the damage must then be detected or
  * harmless.
  */
-export const bitFlip: Fault = rot('bit-flip', 'flip', flipBit);
+export const bitFlip: Fault = silentDamage('bit-flip', 'flip', flipBit);
 
 /**
  * Reverts a sector to its previous contents, although a later write is durable too. It spares the last sector of a file
  * and segment headers, because nothing could detect that loss.
  */
-export const staleSector: Fault = rot('stale-sector', 'stale', bringBack);
+export const staleSector: Fault = silentDamage('stale-sector', 'stale', revertSector);
 
 /**
  * A batch of the log is written in the wrong place: over others before it in the same segment, and not where it
@@ -42,19 +42,19 @@ export const misdirectedWrite: Fault = {
     node.disk.trouble({
       holder: action.number,
       fault: (call) => {
-        if (done || !isBatch(call) || !faultsInForce(cluster).damage.allows(node.name)) return undefined;
+        if (done || !isBatch(call) || !activeFaults(cluster).damage.allows(node.name)) return undefined;
         done = true;
         damaged(cluster, action, node);
         const places = Math.floor((call.position - call.length) / SECTOR_BYTES);
         return { kind: 'misdirect', position: SECTOR_BYTES * (1 + Math.floor(action.choice * places)) };
       },
     });
-    faultsInForce(cluster).undoLater(action, () => {
+    activeFaults(cluster).undoLater(action, () => {
       node.disk.relieve(action.number);
-      if (done) lookAgain(cluster, node);
+      if (done) restartToDetect(cluster, node);
     });
   },
-  heal: lookForDamage,
+  heal: undoFault,
 };
 
 /** The power fails during a write and leaves garbage in one sector. */
@@ -62,30 +62,30 @@ export const garbledWrite: Fault = {
   kind: 'garbled-write',
   family: 'disk',
   everyMs: EVERY_MS,
-  draw: (scope, prng) => ({ ...drawDamage(scope, prng), durationMs: drawSpread(prng, 500, 10_000) }),
+  draw: (scope, prng) => ({ ...drawDamage(scope, prng), durationMs: drawLogUniform(prng, 500, 10_000) }),
   inject: (cluster, action) => {
     const node = damageable(cluster, action);
     if (node === undefined || node.isPaused || !node.isUp) return;
     const mayGarble = (call: FilesCall): boolean => {
-      if (call.operation !== 'writeAt' || !faultsInForce(cluster).damage.allows(node.name)) return false;
-      faultsInForce(cluster).damage.note(node.name);
+      if (call.operation !== 'writeAt' || !activeFaults(cluster).damage.allows(node.name)) return false;
+      activeFaults(cluster).damage.note(node.name);
       return true;
     };
     crashAt(cluster, action, node, mayGarble, garbling(action));
   },
-  heal: recover,
+  heal: undoAndRestart,
 };
 
 /**
  * Creates a fault that silently changes a disk's contents.
  *
- * @param chance Names the random stream that chooses what to change
- * @param spoil Returns the damage, or undefined if there was nothing to damage
+ * @param stream Names the random stream that chooses what to change
+ * @param damage Returns the damage, or undefined if there was nothing to damage
  */
-function rot(
+function silentDamage(
   kind: string,
-  chance: string,
-  spoil: (disk: SimulatedDisk, prng: Prng) => DamagedBytes | undefined,
+  stream: string,
+  damage: (disk: SimulatedDisk, prng: Prng) => DamagedBytes | undefined,
 ): Fault {
   return {
     kind,
@@ -95,45 +95,32 @@ function rot(
     inject: (cluster, action) => {
       const node = damageable(cluster, action);
       if (node === undefined) return;
-      const bytes = spoil(node.disk, new Prng(`${chance}/${action.number}/${action.choice}`));
+      const bytes = damage(node.disk, new Prng(`${stream}/${action.number}/${action.choice}`));
       if (bytes === undefined) return;
       damaged(cluster, action, node, bytes);
-      faultsInForce(cluster).undoLater(action, () => lookAgain(cluster, node));
+      activeFaults(cluster).undoLater(action, () => restartToDetect(cluster, node));
     },
-    heal: lookForDamage,
-  };
-}
-
-function drawDamage(scope: FaultScope, prng: Prng): Omit<FaultAction, 'number' | 'atMs' | 'kind'> {
-  return {
-    target: drawMachine(scope, prng),
-    durationMs: drawSpread(prng, 100, 10_000),
-    amount: 0,
-    choice: prng.float(),
+    heal: undoFault,
   };
 }
 
 /** The machine that is struck, if its disk may be damaged now. */
 function damageable(cluster: SimulatedCluster, action: FaultAction): SimulatedNode | undefined {
-  const node = struckMachine(cluster, action.target);
+  const node = targetMachine(cluster, action.target);
   if (node === undefined || node.life === 0) return undefined;
-  return faultsInForce(cluster).damage.allows(node.name) ? node : undefined;
+  return activeFaults(cluster).damage.allows(node.name) ? node : undefined;
 }
 
 function damaged(cluster: SimulatedCluster, action: FaultAction, node: SimulatedNode, bytes?: DamagedBytes): void {
-  const inForce = faultsInForce(cluster);
-  inForce.damage.note(node.name, bytes);
-  inForce.tookEffect(action);
+  const active = activeFaults(cluster);
+  active.damage.note(node.name, bytes);
+  active.tookEffect(action);
   cluster.story.note(`disk damaged: ${action.kind}`, { node: node.name });
 }
 
-function lookForDamage(cluster: SimulatedCluster, action: FaultAction): void {
-  faultsInForce(cluster).undo(action);
-}
-
 /** The process starts again, and so reads all that its disk holds. */
-function lookAgain(cluster: SimulatedCluster, node: SimulatedNode): void {
-  if (!faultsInForce(cluster).damage.machines.has(node.name) || cluster.operator.lost.has(node.name)) return;
+function restartToDetect(cluster: SimulatedCluster, node: SimulatedNode): void {
+  if (!activeFaults(cluster).damage.machines.has(node.name) || cluster.operator.lost.has(node.name)) return;
   node.kill();
   startAgain(cluster, node.name);
 }
@@ -141,7 +128,7 @@ function lookAgain(cluster: SimulatedCluster, node: SimulatedNode): void {
 /** Flips one bit of a file that is not temporary. */
 function flipBit(disk: SimulatedDisk, prng: Prng): DamagedBytes | undefined {
   const { files } = disk;
-  const paths = files.paths().filter((path) => !isAside(path) && (files.peek(path)?.length ?? 0) > 0);
+  const paths = files.paths().filter((path) => !isTemporary(path) && (files.peek(path)?.length ?? 0) > 0);
   if (paths.length === 0) return undefined;
   const path = prng.pick(paths);
   const content = files.peek(path) ?? new Uint8Array(0);
@@ -157,7 +144,7 @@ function flipBit(disk: SimulatedDisk, prng: Prng): DamagedBytes | undefined {
 }
 
 /** Whether this is a temporary file. Damage to it could not be tracked across its rename. */
-function isAside(path: string): boolean {
+function isTemporary(path: string): boolean {
   return path.endsWith('.new') || (path.includes('snapshots/') && !path.endsWith('.snapshot'));
 }
 
@@ -170,7 +157,7 @@ function writtenSectors(content: Uint8Array): number[] {
 }
 
 /** Gives a sector back what it held before one of the last writes. */
-function bringBack(disk: SimulatedDisk, prng: Prng): DamagedBytes | undefined {
+function revertSector(disk: SimulatedDisk, prng: Prng): DamagedBytes | undefined {
   const { files, writes } = disk;
   const inFlight = new Set(files.choices().map(({ path, sector }) => `${path}/${sector}`));
   const isDurable = ({ path, position, length }: OverwrittenRange): boolean => {

@@ -1,7 +1,7 @@
 import type { FilesCall } from '@flotilla/storage/memory';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import type { FaultAction } from '../fault-action.js';
-import { faultsInForce } from '../in-force/faults-in-force.js';
+import type { FaultAction } from '../fault.js';
+import { activeFaults } from '../active/active-faults.js';
 import { TormentedCluster } from '../../../test/faulty-cluster.js';
 
 let tormented: TormentedCluster;
@@ -11,7 +11,7 @@ beforeEach(async () => {
 }, 60_000);
 
 afterEach(async () => {
-  await tormented.until(() => tormented.isWhole() && faultsInForce(tormented.cluster).damage.machines.size === 0);
+  await tormented.until(() => tormented.isWhole() && activeFaults(tormented.cluster).damage.machines.size === 0);
   await tormented.serves();
   expect(tormented.crashes).toEqual([]);
 }, 60_000);
@@ -194,12 +194,12 @@ describe('damage is found or harmless, and repaired', () => {
     tormented.inject(tormented.action('wipe', on('n2')));
     tormented.inject(tormented.action('stale-sector', on('n3')));
     expect(tormented.count('wipe')).toBe(wipes);
-    expect([...faultsInForce(tormented.cluster).damage.machines]).toEqual(['n1']);
+    expect([...activeFaults(tormented.cluster).damage.machines]).toEqual(['n1']);
     tormented.heal(first);
   });
 
   test('a machine is damaged for as long as the damaged bytes of a snapshot are there, also when it serves again', async () => {
-    const { damage } = faultsInForce(tormented.cluster);
+    const { damage } = activeFaults(tormented.cluster);
     const node = tormented.node('n3');
     await tormented.until(() => node.disk.files.paths().some((each) => each.endsWith('.snapshot')));
     const path = node.disk.files.paths().find((each) => each.endsWith('.snapshot')) ?? '';

@@ -1,7 +1,7 @@
 import type { FilesCall, FilesFault } from '@flotilla/storage/memory';
+import { activeFaults, undoFault } from '../active/active-faults.js';
 import type { Fault } from '../fault.js';
-import { faultsInForce } from '../in-force/faults-in-force.js';
-import { drawMachine, drawSpread, struckMachine } from '../targets.js';
+import { drawAction, drawLogUniform, drawMachine, targetMachine } from '../targets.js';
 
 const SECTOR_BYTES = 512;
 
@@ -30,38 +30,58 @@ export const failingOpen: Fault = failing('failing-open', ({ operation }) => ope
 /** A read fails. */
 export const failingRead: Fault = failing('failing-read', ({ operation }) => operation === 'readAt');
 
+/** A disk is nearly full for a while. In half of the cases the file system copies on write, so overwrites fail too. */
+export const fullDisk: Fault = {
+  kind: 'full-disk',
+  family: 'disk',
+  everyMs: 12_000,
+  draw: drawAction({
+    target: drawMachine,
+    lastsMs: [1_000, 30_000],
+    amount: (prng) => (prng.chance(0.5) ? 0 : drawLogUniform(prng, 512, 65_536)),
+  }),
+  inject: (cluster, action) => {
+    const node = targetMachine(cluster, action.target);
+    if (node === undefined) return;
+    const { disk } = node;
+    disk.trouble({
+      holder: action.number,
+      capacityBytes: disk.files.usedBytes + action.amount,
+      copiesOnWrite: action.choice < 0.5,
+      refused: () => activeFaults(cluster).tookEffect(action),
+    });
+    activeFaults(cluster).undoLater(action, () => disk.relieve(action.number));
+  },
+  heal: undoFault,
+};
+
 /** Fails the `amount`th matching call. Healing cancels the failure if it has not happened yet. */
 function failing(
   kind: string,
-  isMeant: (call: FilesCall) => boolean,
+  matches: (call: FilesCall) => boolean,
   failure: (call: FilesCall, choice: number) => FilesFault = () => ({ kind: 'fail' }),
 ): Fault {
   return {
     kind,
     family: 'disk',
     everyMs: 8_000,
-    draw: (scope, prng) => ({
-      target: drawMachine(scope, prng),
-      durationMs: drawSpread(prng, 2_000, 20_000),
-      amount: prng.integer(1, 8),
-      choice: prng.float(),
-    }),
+    draw: drawAction({ target: drawMachine, lastsMs: [2_000, 20_000], amount: (prng) => prng.integer(1, 8) }),
     inject: (cluster, action) => {
-      const node = struckMachine(cluster, action.target);
+      const node = targetMachine(cluster, action.target);
       if (node === undefined) return;
       let left = action.amount;
       node.disk.trouble({
         holder: action.number,
         fault: (call) => {
-          if (left === 0 || !isMeant(call)) return undefined;
+          if (left === 0 || !matches(call)) return undefined;
           left--;
           if (left > 0) return undefined;
-          faultsInForce(cluster).tookEffect(action);
+          activeFaults(cluster).tookEffect(action);
           return failure(call, action.choice);
         },
       });
-      faultsInForce(cluster).undoLater(action, () => node.disk.relieve(action.number));
+      activeFaults(cluster).undoLater(action, () => node.disk.relieve(action.number));
     },
-    heal: (cluster, action) => faultsInForce(cluster).undo(action),
+    heal: undoFault,
   };
 }

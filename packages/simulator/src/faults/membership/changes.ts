@@ -1,28 +1,35 @@
 import { delay } from '@flotilla/runtime';
 import type { SimulatedCluster } from '../../world/simulated-cluster.js';
 import type { SimulatedNode } from '../../world/simulated-node.js';
-import type { FaultAction } from '../fault-action.js';
-import type { Fault } from '../fault.js';
-import { faultsInForce } from '../in-force/faults-in-force.js';
-import { chosen, drawLeader, drawMachine, drawSpread, struckMachine } from '../targets.js';
+import { activeFaults, undoFault } from '../active/active-faults.js';
+import type { Fault, FaultAction } from '../fault.js';
+import {
+  chosen,
+  drawAction,
+  drawLeader,
+  drawMachine,
+  drawNamedMachine,
+  targetMachine,
+  wholeCluster,
+} from '../targets.js';
 
 /** Maximum number of machines added during a run. */
 const MORE_MACHINES_MAX = 2;
 /** Removals must leave enough members for groups of three voters. */
 const MEMBERS_LEFT_MIN = 3;
-const LOOK_MS = 250;
-const LOOKS_MAX = 160;
+const POLL_MS = 250;
+const POLLS_MAX = 160;
 
 /** A new machine joins: learner first, then voter wherever there are fewer voters than there should be. */
 export const join: Fault = {
   kind: 'join',
   family: 'membership',
   everyMs: 30_000,
-  draw: (_scope, prng) => ({ target: { kind: 'cluster' }, durationMs: 0, amount: 0, choice: prng.float() }),
+  draw: drawAction({ target: wholeCluster }),
   inject: (cluster, action) => {
     const node = newMachine(cluster);
     if (node === undefined) return;
-    const joined = startNew(node).then(() => faultsInForce(cluster).tookEffect(action));
+    const joined = startNew(node).then(() => activeFaults(cluster).tookEffect(action));
     cluster.background(`join of ${node.name}`, joined);
   },
 };
@@ -32,26 +39,21 @@ export const shortVisit: Fault = {
   kind: 'short-visit',
   family: 'membership',
   everyMs: 40_000,
-  draw: (_scope, prng) => ({
-    target: { kind: 'cluster' },
-    durationMs: drawSpread(prng, 10, 5_000),
-    amount: 0,
-    choice: prng.float(),
-  }),
+  draw: drawAction({ target: wholeCluster, lastsMs: [10, 5_000] }),
   inject: (cluster, action) => {
-    const inForce = faultsInForce(cluster);
+    const active = activeFaults(cluster);
     // Two dead ones among five voters are too many for whatever else happens.
     if (!cluster.groups.every((group) => cluster.leaderOf(group) !== undefined) || !cluster.operator.isIdle) return;
-    if (inForce.damage.machines.size + cluster.withoutDisk.size + cluster.visitors.size > 0) return;
+    if (active.damage.machines.size + cluster.withoutDisk.size + cluster.visitors.size > 0) return;
     const { name } = cluster.addMachine(`visitor-${action.number}`);
     cluster.visitors.add(name);
     cluster.background(`start of ${name}`, cluster.node(name).start());
-    inForce.undoLater(action, () => {
+    active.undoLater(action, () => {
       cluster.abandon(name);
-      inForce.tookEffect(action);
+      active.tookEffect(action);
     });
   },
-  heal: (cluster, action) => faultsInForce(cluster).undo(action),
+  heal: undoFault,
 };
 
 /** Removes a member, which then rejoins with an empty disk and a new id. */
@@ -59,13 +61,8 @@ export const remove: Fault = {
   kind: 'remove',
   family: 'membership',
   everyMs: 30_000,
-  draw: (scope, prng) => ({
-    target: { kind: 'node', node: prng.pick(scope.nodes) },
-    durationMs: 0,
-    amount: 0,
-    choice: prng.float(),
-  }),
-  inject: removeStruck,
+  draw: drawAction({ target: drawNamedMachine }),
+  inject: removeTarget,
 };
 
 /** The same, of the member that leads a group. */
@@ -73,8 +70,8 @@ export const removeLeader: Fault = {
   kind: 'remove-leader',
   family: 'membership',
   everyMs: 30_000,
-  draw: (scope, prng) => ({ target: drawLeader(scope, prng), durationMs: 0, amount: 0, choice: prng.float() }),
-  inject: removeStruck,
+  draw: drawAction({ target: drawLeader }),
+  inject: removeTarget,
 };
 
 /** A new machine joins and takes the place of a member, in every group by one joint change. */
@@ -82,9 +79,9 @@ export const replace: Fault = {
   kind: 'replace',
   family: 'membership',
   everyMs: 40_000,
-  draw: (scope, prng) => ({ target: drawMachine(scope, prng), durationMs: 0, amount: 0, choice: prng.float() }),
+  draw: drawAction({ target: drawMachine }),
   inject: (cluster, action) => {
-    const old = struckMachine(cluster, action.target)?.nodeId;
+    const old = targetMachine(cluster, action.target)?.nodeId;
     const node = old === undefined ? undefined : spareMachine(cluster);
     if (node === undefined || old === undefined) return;
     const replaced = (async () => {
@@ -92,7 +89,7 @@ export const replace: Fault = {
       const fresh = node.nodeId;
       if (fresh === undefined || fresh === old) return;
       await cluster.admin.members.replace(old, fresh);
-      faultsInForce(cluster).tookEffect(action);
+      activeFaults(cluster).tookEffect(action);
     })();
     cluster.background(`replacement of node ${old}`, replaced);
   },
@@ -103,21 +100,16 @@ export const calledOffRemoval: Fault = {
   kind: 'called-off-removal',
   family: 'membership',
   everyMs: 30_000,
-  draw: (scope, prng) => ({
-    target: { kind: 'node', node: prng.pick(scope.nodes) },
-    durationMs: drawSpread(prng, 10, 2_000),
-    amount: 0,
-    choice: prng.float(),
-  }),
+  draw: drawAction({ target: drawNamedMachine, lastsMs: [10, 2_000] }),
   inject: (cluster, action) => {
-    const id = struckMachine(cluster, action.target)?.nodeId;
+    const id = targetMachine(cluster, action.target)?.nodeId;
     // Below four members nobody could take its place, and it would not begin to leave.
     if (id === undefined || !cluster.operator.isIdle || activeMembers(cluster) <= MEMBERS_LEFT_MIN) return;
     cluster.background(`removal of node ${id}`, cluster.admin.members.remove(id));
     const kept = (async () => {
       await delay(cluster.director, action.durationMs);
       await cluster.admin.members.keep(id);
-      faultsInForce(cluster).tookEffect(action);
+      activeFaults(cluster).tookEffect(action);
     })();
     cluster.background(`call of node ${id} to stay`, kept);
   },
@@ -128,9 +120,9 @@ export const rebalance: Fault = {
   kind: 'rebalance',
   family: 'membership',
   everyMs: 5_000,
-  draw: (_scope, prng) => ({ target: { kind: 'cluster' }, durationMs: 0, amount: 0, choice: prng.float() }),
+  draw: drawAction({ target: wholeCluster }),
   inject: (cluster, action) => {
-    const done = cluster.admin.rebalance().then(() => faultsInForce(cluster).tookEffect(action));
+    const done = cluster.admin.rebalance().then(() => activeFaults(cluster).tookEffect(action));
     cluster.background('rebalance', done);
   },
 };
@@ -140,10 +132,10 @@ export const transfer: Fault = {
   kind: 'transfer',
   family: 'membership',
   everyMs: 3_000,
-  draw: (scope, prng) => ({ target: drawLeader(scope, prng), durationMs: 0, amount: 0, choice: prng.float() }),
+  draw: drawAction({ target: drawLeader }),
   inject: (cluster, action) => {
     const { target } = action;
-    const leader = struckMachine(cluster, target);
+    const leader = targetMachine(cluster, target);
     if (target.kind !== 'leader' || leader?.running === undefined) return;
     const { members } = leader.running.groupStatus(target.group);
     const to = chosen(
@@ -151,19 +143,19 @@ export const transfer: Fault = {
       members.filter((id) => id !== leader.nodeId),
     );
     if (to === undefined) return;
-    const done = cluster.admin.transfer(target.group, to).then(() => faultsInForce(cluster).tookEffect(action));
+    const done = cluster.admin.transfer(target.group, to).then(() => activeFaults(cluster).tookEffect(action));
     cluster.background(`transfer of group ${target.group} to node ${to}`, done);
   },
 };
 
-function removeStruck(cluster: SimulatedCluster, action: FaultAction): void {
-  const id = struckMachine(cluster, action.target)?.nodeId;
+function removeTarget(cluster: SimulatedCluster, action: FaultAction): void {
+  const id = targetMachine(cluster, action.target)?.nodeId;
   if (id === undefined || !cluster.operator.isIdle) return;
   const removed = (async () => {
     await makeRoom(cluster);
     // The node that is asked may be the one being removed, and may never answer.
     cluster.background(`removal of node ${id}`, cluster.admin.members.remove(id));
-    if (await comesTrue(cluster, () => isOut(cluster, id))) faultsInForce(cluster).tookEffect(action);
+    if (await pollUntil(cluster, () => isRemoved(cluster, id))) activeFaults(cluster).tookEffect(action);
   })();
   cluster.background(`removal of node ${id}`, removed);
 }
@@ -175,19 +167,19 @@ async function makeRoom(cluster: SimulatedCluster): Promise<void> {
   if (node === undefined) return;
   await startNew(node);
   // The node that is asked must already know the new member.
-  await comesTrue(cluster, () => activeMembers(cluster) > MEMBERS_LEFT_MIN);
+  await pollUntil(cluster, () => activeMembers(cluster) > MEMBERS_LEFT_MIN);
 }
 
 /** Resolves to true once the condition holds, or to false after a timeout. */
-async function comesTrue(cluster: SimulatedCluster, condition: () => boolean): Promise<boolean> {
-  for (let looks = 0; looks < LOOKS_MAX; looks++) {
+async function pollUntil(cluster: SimulatedCluster, condition: () => boolean): Promise<boolean> {
+  for (let polls = 0; polls < POLLS_MAX; polls++) {
     if (condition()) return true;
-    await delay(cluster.director, LOOK_MS);
+    await delay(cluster.director, POLL_MS);
   }
   return condition();
 }
 
-function isOut(cluster: SimulatedCluster, id: number): boolean {
+function isRemoved(cluster: SimulatedCluster, id: number): boolean {
   const nodes = cluster.readyNode()?.topology().nodes;
   return nodes !== undefined && (nodes.get(id)?.state ?? 'decommissioned') === 'decommissioned';
 }

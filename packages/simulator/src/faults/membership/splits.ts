@@ -2,12 +2,11 @@ import { utf8Encode } from '@flotilla/bytes';
 import { METADATA_GROUP, vshardOfKey } from '@flotilla/routing';
 import type { Timer } from '@flotilla/runtime';
 import type { SimulatedCluster } from '../../world/simulated-cluster.js';
-import type { FaultAction } from '../fault-action.js';
-import type { Fault } from '../fault.js';
-import { faultsInForce } from '../in-force/faults-in-force.js';
+import { activeFaults, undoFault } from '../active/active-faults.js';
+import type { Fault, FaultAction } from '../fault.js';
 import { survivalOf } from '../process/kills.js';
 import { bringUp, takeAllDown, takeDown } from '../process/machines-down.js';
-import { chosen, drawSpread } from '../targets.js';
+import { chosen, drawAction, drawLogUniform, wholeCluster } from '../targets.js';
 
 /** Splits stop at this many groups, since each one slows the run down. */
 const GROUPS_MAX = 10;
@@ -16,12 +15,7 @@ const STEPS = 5;
 /** Keys and hash tags of the key-value workload. */
 const BUSY_KEYS = ['key 0', 'key 1', 'key 2', 'key 7', '{pair}', '{lock/job}'];
 
-const drawAny: Fault['draw'] = (_scope, prng) => ({
-  target: { kind: 'cluster' },
-  durationMs: 0,
-  amount: prng.integer(0, 1_000),
-  choice: prng.float(),
-});
+const drawAny: Fault['draw'] = drawAction({ target: wholeCluster, amount: (prng) => prng.integer(0, 1_000) });
 
 /** A group is halved. */
 export const split: Fault = {
@@ -32,7 +26,7 @@ export const split: Fault = {
   inject: (cluster, action) => {
     const group = groupToSplit(cluster, action);
     if (group === undefined) return;
-    const done = cluster.admin.split(group).then(() => faultsInForce(cluster).tookEffect(action));
+    const done = cluster.admin.split(group).then(() => activeFaults(cluster).tookEffect(action));
     cluster.background(`split of group ${group}`, done);
   },
 };
@@ -47,7 +41,7 @@ export const migrate: Fault = {
     const node = chosen(action, [...cluster.nodes.values()])?.nodeId;
     if (node === undefined || cluster.groups.length >= GROUPS_MAX) return;
     const vshard = busyVshard(action);
-    const done = cluster.admin.migrate(vshard, node).then(() => faultsInForce(cluster).tookEffect(action));
+    const done = cluster.admin.migrate(vshard, node).then(() => activeFaults(cluster).tookEffect(action));
     cluster.background(`migration of vShard ${vshard} to node ${node}`, done);
   },
 };
@@ -59,7 +53,7 @@ export const crashInSplit: Fault = {
   kind: 'crash-in-split',
   family: 'membership',
   everyMs: 20_000,
-  draw: (scope, prng) => ({ ...drawAny(scope, prng), durationMs: drawSpread(prng, 1_000, 10_000) }),
+  draw: (scope, prng) => ({ ...drawAny(scope, prng), durationMs: drawLogUniform(prng, 1_000, 10_000) }),
   inject: (cluster, action) => {
     const parent = groupToSplit(cluster, action);
     const node = parent === undefined ? undefined : cluster.leader(parent)?.running;
@@ -76,14 +70,14 @@ export const crashInSplit: Fault = {
         crash = cluster.director.setTimer(action.amount % 11, () => cutPower(cluster, action, groups));
       },
     });
-    faultsInForce(cluster).undoLater(action, () => {
+    activeFaults(cluster).undoLater(action, () => {
       unobserve();
       crash?.cancel();
       bringUp(cluster, action);
     });
     cluster.background(`split of group ${parent}`, cluster.admin.split(parent));
   },
-  heal: (cluster, action) => faultsInForce(cluster).undo(action),
+  heal: undoFault,
 };
 
 function cutPower(cluster: SimulatedCluster, action: FaultAction, groups: readonly number[]): void {

@@ -1,9 +1,8 @@
 import type { SimulatedCluster } from '../../world/simulated-cluster.js';
-import type { FaultAction } from '../fault-action.js';
-import type { Fault } from '../fault.js';
-import { faultsInForce } from '../in-force/faults-in-force.js';
-import type { LinkFault } from '../in-force/link-faults.js';
-import { drawSpread } from '../targets.js';
+import { activeFaults, undoFault } from '../active/active-faults.js';
+import type { LinkFault } from '../active/link-faults.js';
+import type { Fault, FaultAction } from '../fault.js';
+import { drawLogUniform } from '../targets.js';
 import { drawSlowLinks, slowLinks } from './delays.js';
 import { linkFault } from './link-fault.js';
 
@@ -28,29 +27,29 @@ export const swizzleClog: Fault = {
     const nodes = prng.shuffled(scope.nodes);
     return {
       target: { kind: 'split', sides: [nodes.slice(0, prng.integer(1, nodes.length + 1))] },
-      durationMs: drawSpread(prng, 1_000, 10_000),
+      durationMs: drawLogUniform(prng, 1_000, 10_000),
       amount: 0,
       choice: prng.float(),
     };
   },
   inject: (cluster, action) => {
     const clogged = swizzledLinks(cluster, action);
-    const { links } = faultsInForce(cluster);
+    const { links } = activeFaults(cluster);
     const { director } = cluster;
     const stepMs = action.durationMs / (2 * clogged.length + 1);
     const clogging = clogged.map((link, at) =>
-      director.setTimer(at * stepMs, () => links.strike(action, [{ ...link, clogged: true }])),
+      director.setTimer(at * stepMs, () => links.inject(action, [{ ...link, clogged: true }])),
     );
     const released = rotated(clogged, action.choice);
     const releasing = released.map(({ from, to }, at) =>
-      director.setTimer((clogged.length + at) * stepMs, () => links.liftOne(action, from, to)),
+      director.setTimer((clogged.length + at) * stepMs, () => links.healLink(action, from, to)),
     );
-    faultsInForce(cluster).undoLater(action, () => {
+    activeFaults(cluster).undoLater(action, () => {
       for (const timer of [...clogging, ...releasing]) timer.cancel();
-      links.lift(action);
+      links.heal(action);
     });
   },
-  heal: (cluster, action) => faultsInForce(cluster).undo(action),
+  heal: undoFault,
 };
 
 function swizzledLinks(cluster: SimulatedCluster, { target }: FaultAction): LinkFault[] {

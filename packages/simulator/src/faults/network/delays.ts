@@ -1,10 +1,9 @@
 import type { Prng } from '@flotilla/runtime/virtual';
 import { type Delay, exponentialDelay, heavyTailedDelay, uniformDelay } from '@flotilla/transport/memory';
 import type { SimulatedCluster } from '../../world/simulated-cluster.js';
-import type { FaultAction, FaultTarget } from '../fault-action.js';
-import type { Fault, FaultScope } from '../fault.js';
-import type { LinkFault } from '../in-force/link-faults.js';
-import { drawLink, drawSpread, struckMachine } from '../targets.js';
+import type { LinkFault } from '../active/link-faults.js';
+import type { Fault, FaultAction, FaultScope, FaultTarget } from '../fault.js';
+import { drawLink, drawLogUniform, targetMachine } from '../targets.js';
 import { linkFault } from './link-fault.js';
 
 const LASTS_MS = [500, 30_000] as const;
@@ -31,7 +30,7 @@ export const lowBandwidth: Fault = linkFault({
   everyMs: 12_000,
   lastsMs: LASTS_MS,
   target: drawSlowLinks,
-  amount: (prng) => drawSpread(prng, 2_000, 200_000),
+  amount: (prng) => drawLogUniform(prng, 2_000, 200_000),
   links: (cluster, action) => slowLinks(cluster, action, { bytesPerSecond: action.amount }),
 });
 
@@ -41,7 +40,7 @@ function delayFault(kind: string, ms: readonly [number, number], delay: (ms: num
     everyMs: 12_000,
     lastsMs: LASTS_MS,
     target: drawSlowLinks,
-    amount: (prng) => drawSpread(prng, ...ms),
+    amount: (prng) => drawLogUniform(prng, ...ms),
     links: (cluster, action) => slowLinks(cluster, action, { latency: delay(action.amount) }),
   });
 }
@@ -60,12 +59,12 @@ export function slowLinks(
   fault: Omit<LinkFault, 'from' | 'to'>,
 ): LinkFault[] {
   if (target.kind === 'link') return [{ from: target.from, to: target.to, ...fault }];
-  const machine = struckMachine(cluster, target)?.name;
+  const machine = targetMachine(cluster, target)?.name;
   if (target.kind !== 'cluster' && machine === undefined) return [];
   return cluster.names.flatMap((from) =>
     cluster.names.flatMap((to): LinkFault[] => {
-      const struck = machine === undefined || from === machine || to === machine;
-      return from === to || !struck ? [] : [{ from, to, ...fault }];
+      const isAffected = machine === undefined || from === machine || to === machine;
+      return from === to || !isAffected ? [] : [{ from, to, ...fault }];
     }),
   );
 }

@@ -1,7 +1,7 @@
 import { uniformDelay } from '@flotilla/transport/memory';
+import { activeFaults } from '../active/active-faults.js';
 import type { Fault } from '../fault.js';
-import { faultsInForce } from '../in-force/faults-in-force.js';
-import { drawLink } from '../targets.js';
+import { drawAction, drawLink } from '../targets.js';
 import { drawSlowLinks, slowLinks } from './delays.js';
 import { linkFault } from './link-fault.js';
 
@@ -42,13 +42,13 @@ function breaking(kind: string, inFlight: 'dropped' | 'delivered'): Fault {
     kind,
     family: 'network',
     everyMs: 1_500,
-    draw: (scope, prng) => ({ target: drawLink(scope, prng), durationMs: 0, amount: 0, choice: prng.float() }),
+    draw: drawAction({ target: drawLink }),
     inject: (cluster, action) => {
       const { target } = action;
       if (target.kind !== 'link') return;
       const before = cluster.network.injected.broken;
       cluster.network.breakConnections(target.from, target.to, { inFlight });
-      if (cluster.network.injected.broken > before) faultsInForce(cluster).tookEffect(action);
+      if (cluster.network.injected.broken > before) activeFaults(cluster).tookEffect(action);
     },
   };
 }

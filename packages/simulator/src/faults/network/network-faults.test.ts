@@ -1,5 +1,5 @@
 import { beforeEach, describe, expect, test } from 'vitest';
-import type { FaultAction, FaultTarget } from '../fault-action.js';
+import type { FaultAction, FaultTarget } from '../fault.js';
 import { TormentedCluster } from '../../../test/faulty-cluster.js';
 
 let tormented: TormentedCluster;

@@ -1,9 +1,8 @@
 import type { Prng } from '@flotilla/runtime/virtual';
-import type { FaultTarget } from '../fault-action.js';
-import type { Fault, FaultScope } from '../fault.js';
-import { faultsInForce } from '../in-force/faults-in-force.js';
-import type { LinkFault } from '../in-force/link-faults.js';
-import { drawLink, drawMachine, drawSpread, struckMachine } from '../targets.js';
+import { activeFaults } from '../active/active-faults.js';
+import type { LinkFault } from '../active/link-faults.js';
+import type { Fault, FaultScope, FaultTarget } from '../fault.js';
+import { drawAction, drawLink, drawMachine, targetMachine } from '../targets.js';
 import { linkFault } from './link-fault.js';
 
 /** From shorter than a heartbeat to many election timeouts. */
@@ -34,7 +33,7 @@ export const deafNode: Fault = linkFault({
   lastsMs: LASTS_MS,
   target: drawMachine,
   links: (cluster, { target }) => {
-    const deaf = struckMachine(cluster, target)?.name;
+    const deaf = targetMachine(cluster, target)?.name;
     return others(cluster.names, deaf).map(([other, machine]) => ({ from: other, to: machine, cut: true }));
   },
 });
@@ -46,7 +45,7 @@ export const muteNode: Fault = linkFault({
   lastsMs: LASTS_MS,
   target: drawMachine,
   links: (cluster, { target }) => {
-    const mute = struckMachine(cluster, target)?.name;
+    const mute = targetMachine(cluster, target)?.name;
     return others(cluster.names, mute).map(([other, machine]) => ({ from: machine, to: other, cut: true }));
   },
 });
@@ -96,18 +95,13 @@ export const isolation: Fault = {
   kind: 'isolation',
   family: 'network',
   everyMs: 8_000,
-  draw: (scope, prng) => ({
-    target: drawMachine(scope, prng),
-    durationMs: drawSpread(prng, ...LASTS_MS),
-    amount: 0,
-    choice: prng.float(),
-  }),
+  draw: drawAction({ target: drawMachine, lastsMs: LASTS_MS }),
   inject: (cluster, action) => {
-    const node = struckMachine(cluster, action.target);
-    const inForce = faultsInForce(cluster);
-    if (node !== undefined) inForce.links.isolate(action, node.name, () => inForce.tookEffect(action));
+    const node = targetMachine(cluster, action.target);
+    const active = activeFaults(cluster);
+    if (node !== undefined) active.links.isolate(action, node.name, () => active.tookEffect(action));
   },
-  heal: (cluster, action) => faultsInForce(cluster).links.lift(action),
+  heal: (cluster, action) => activeFaults(cluster).links.heal(action),
 };
 
 function splitInTwo(scope: Pick<FaultScope, 'nodes'>, prng: Prng): FaultTarget {

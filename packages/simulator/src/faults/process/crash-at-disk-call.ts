@@ -2,11 +2,10 @@ import { Prng } from '@flotilla/runtime/virtual';
 import { type FilesCall, type FilesFault, randomSurvival, type Survival } from '@flotilla/storage/memory';
 import type { SimulatedCluster } from '../../world/simulated-cluster.js';
 import type { SimulatedNode } from '../../world/simulated-node.js';
-import type { FaultAction } from '../fault-action.js';
-import type { Fault } from '../fault.js';
-import { faultsInForce } from '../in-force/faults-in-force.js';
-import { drawMachine, drawSpread, struckMachine } from '../targets.js';
-import { bringUp, startAgain, takeDown } from './machines-down.js';
+import { activeFaults } from '../active/active-faults.js';
+import type { Fault, FaultAction } from '../fault.js';
+import { drawAction, drawMachine, targetMachine } from '../targets.js';
+import { startAgain, takeDown, undoAndRestart } from './machines-down.js';
 
 const DOWN_MS = [200, 10_000] as const;
 const SECTOR_BYTES = 512;
@@ -19,21 +18,16 @@ export const crashDuringStart: Fault = {
   kind: 'crash-during-start',
   family: 'process',
   everyMs: 12_000,
-  draw: (scope, prng) => ({
-    target: drawMachine(scope, prng),
-    durationMs: drawSpread(prng, ...DOWN_MS),
-    amount: prng.integer(1, 60),
-    choice: prng.float(),
-  }),
+  draw: drawAction({ target: drawMachine, lastsMs: DOWN_MS, amount: (prng) => prng.integer(1, 60) }),
   inject: (cluster, action) => {
-    const node = struckMachine(cluster, action.target);
+    const node = targetMachine(cluster, action.target);
     if (node === undefined || !node.isUp || node.isPaused) return;
     let calls = 0;
     crashAt(cluster, action, node, () => ++calls >= action.amount, anySurvival(action));
     node.kill();
     startAgain(cluster, node.name);
   },
-  heal: recover,
+  heal: undoAndRestart,
 };
 
 /** The power goes in the middle of a call that changes the disk. */
@@ -41,19 +35,14 @@ export const crashAtDiskCall: Fault = {
   kind: 'crash-at-disk-call',
   family: 'process',
   everyMs: 8_000,
-  draw: (scope, prng) => ({
-    target: drawMachine(scope, prng),
-    durationMs: drawSpread(prng, ...DOWN_MS),
-    amount: prng.integer(1, 20),
-    choice: prng.float(),
-  }),
+  draw: drawAction({ target: drawMachine, lastsMs: DOWN_MS, amount: (prng) => prng.integer(1, 20) }),
   inject: (cluster, action) => {
-    const node = struckMachine(cluster, action.target);
+    const node = targetMachine(cluster, action.target);
     if (node === undefined || !node.isUp || node.isPaused) return;
     let calls = 0;
     crashAt(cluster, action, node, (call) => isChange(call) && ++calls >= action.amount, anySurvival(action));
   },
-  heal: recover,
+  heal: undoAndRestart,
 };
 
 /**
@@ -64,14 +53,9 @@ export const tornWrite: Fault = {
   kind: 'torn-write',
   family: 'disk',
   everyMs: 8_000,
-  draw: (scope, prng) => ({
-    target: drawMachine(scope, prng),
-    durationMs: drawSpread(prng, ...DOWN_MS),
-    amount: 0,
-    choice: prng.float(),
-  }),
+  draw: drawAction({ target: drawMachine, lastsMs: DOWN_MS }),
   inject: (cluster, action) => {
-    const node = struckMachine(cluster, action.target);
+    const node = targetMachine(cluster, action.target);
     if (node === undefined || !node.isUp || node.isPaused) return;
     const prng = new Prng(`torn/${action.number}/${action.choice}`);
     // The first sector that is asked about survives, the second does not; the rest as it comes.
@@ -86,7 +70,7 @@ export const tornWrite: Fault = {
       operation === 'writeAt' && length >= 2 * SECTOR_BYTES;
     crashAt(cluster, action, node, isLarge, torn);
   },
-  heal: recover,
+  heal: undoAndRestart,
 };
 
 /** Cuts the power during the first disk call that matches `when`, even after a restart. */
@@ -110,13 +94,7 @@ export function crashAt(
       return { kind: 'crash', when: 'during' };
     },
   });
-  faultsInForce(cluster).undoLater(action, () => node.disk.relieve(action.number));
-}
-
-/** Undoes `crashAt`. */
-export function recover(cluster: SimulatedCluster, action: FaultAction): void {
-  faultsInForce(cluster).undo(action);
-  bringUp(cluster, action);
+  activeFaults(cluster).undoLater(action, () => node.disk.relieve(action.number));
 }
 
 function anySurvival({ number, choice }: FaultAction): Survival {

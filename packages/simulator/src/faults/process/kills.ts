@@ -1,8 +1,7 @@
 import { Prng } from '@flotilla/runtime/virtual';
 import { randomSurvival, type Survival } from '@flotilla/storage/memory';
-import type { FaultAction } from '../fault-action.js';
-import type { Fault } from '../fault.js';
-import { drawMachine, drawSpread, struckMachine } from '../targets.js';
+import type { Fault, FaultAction } from '../fault.js';
+import { drawAction, drawMachine, targetMachine, wholeCluster } from '../targets.js';
 import { bringUp, takeAllDown, takeDown } from './machines-down.js';
 
 /** From a quick restart to an absence in which logs are compacted. */
@@ -13,13 +12,8 @@ export const kill: Fault = {
   kind: 'kill',
   family: 'process',
   everyMs: 6_000,
-  draw: (scope, prng) => ({
-    target: drawMachine(scope, prng),
-    durationMs: drawSpread(prng, ...DOWN_MS),
-    amount: 0,
-    choice: prng.float(),
-  }),
-  inject: (cluster, action) => takeDown(cluster, action, struckMachine(cluster, action.target), (node) => node.kill()),
+  draw: drawAction({ target: drawMachine, lastsMs: DOWN_MS }),
+  inject: (cluster, action) => takeDown(cluster, action, targetMachine(cluster, action.target), (node) => node.kill()),
   heal: bringUp,
 };
 
@@ -28,14 +22,9 @@ export const powerCut: Fault = {
   kind: 'power-cut',
   family: 'process',
   everyMs: 8_000,
-  draw: (scope, prng) => ({
-    target: drawMachine(scope, prng),
-    durationMs: drawSpread(prng, ...DOWN_MS),
-    amount: prng.integer(0, 4),
-    choice: prng.float(),
-  }),
+  draw: drawAction({ target: drawMachine, lastsMs: DOWN_MS, amount: (prng) => prng.integer(0, 4) }),
   inject: (cluster, action) =>
-    takeDown(cluster, action, struckMachine(cluster, action.target), (node) => node.powerCut(survivalOf(action))),
+    takeDown(cluster, action, targetMachine(cluster, action.target), (node) => node.powerCut(survivalOf(action))),
   heal: bringUp,
 };
 
@@ -44,14 +33,9 @@ export const halfOpen: Fault = {
   kind: 'half-open',
   family: 'process',
   everyMs: 15_000,
-  draw: (scope, prng) => ({
-    target: drawMachine(scope, prng),
-    durationMs: drawSpread(prng, 8_000, 60_000),
-    amount: 0,
-    choice: prng.float(),
-  }),
+  draw: drawAction({ target: drawMachine, lastsMs: [8_000, 60_000] }),
   inject: (cluster, action) =>
-    takeDown(cluster, action, struckMachine(cluster, action.target), (node) => node.powerCut('all')),
+    takeDown(cluster, action, targetMachine(cluster, action.target), (node) => node.powerCut('all')),
   heal: bringUp,
 };
 
@@ -60,12 +44,7 @@ export const powerCutAll: Fault = {
   kind: 'power-cut-all',
   family: 'process',
   everyMs: 40_000,
-  draw: (_scope, prng) => ({
-    target: { kind: 'cluster' },
-    durationMs: drawSpread(prng, 100, 5_000),
-    amount: prng.integer(0, 4),
-    choice: prng.float(),
-  }),
+  draw: drawAction({ target: wholeCluster, lastsMs: [100, 5_000], amount: (prng) => prng.integer(0, 4) }),
   inject: (cluster, action) => takeAllDown(cluster, action, (node, at) => node.powerCut(survivalOf(action, at))),
   heal: bringUp,
 };
@@ -75,12 +54,7 @@ export const killAll: Fault = {
   kind: 'kill-all',
   family: 'process',
   everyMs: 40_000,
-  draw: (_scope, prng) => ({
-    target: { kind: 'cluster' },
-    durationMs: drawSpread(prng, 50, 5_000),
-    amount: 0,
-    choice: prng.float(),
-  }),
+  draw: drawAction({ target: wholeCluster, lastsMs: [50, 5_000] }),
   inject: (cluster, action) => takeAllDown(cluster, action, (node) => node.kill()),
   heal: bringUp,
 };

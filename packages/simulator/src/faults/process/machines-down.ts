@@ -1,7 +1,7 @@
 import type { SimulatedCluster } from '../../world/simulated-cluster.js';
 import type { SimulatedNode } from '../../world/simulated-node.js';
-import type { FaultAction } from '../fault-action.js';
-import { faultsInForce } from '../in-force/faults-in-force.js';
+import { activeFaults } from '../active/active-faults.js';
+import type { FaultAction } from '../fault.js';
 
 /** Ends a machine's process, if it has one, and keeps it down until the action is undone. */
 export function takeDown(
@@ -11,10 +11,10 @@ export function takeDown(
   end: (node: SimulatedNode) => void,
 ): void {
   if (node === undefined || !node.isUp) return;
-  const inForce = faultsInForce(cluster);
-  inForce.downs.hold(action.number, node.name);
+  const active = activeFaults(cluster);
+  active.downs.hold(action.number, node.name);
   end(node);
-  inForce.tookEffect(action);
+  active.tookEffect(action);
 }
 
 /** The same for all machines at once, each in a way of its own. */
@@ -23,24 +23,30 @@ export function takeAllDown(
   action: FaultAction,
   end: (node: SimulatedNode, at: number) => void,
 ): void {
-  const inForce = faultsInForce(cluster);
+  const active = activeFaults(cluster);
   for (const [at, node] of [...cluster.nodes.values()].entries()) {
     if (!node.isUp) continue;
-    inForce.downs.hold(action.number, node.name);
+    active.downs.hold(action.number, node.name);
     end(node, at);
-    inForce.tookEffect(action);
+    active.tookEffect(action);
   }
 }
 
 /** Starts what the action keeps down, unless another one does so too. */
 export function bringUp(cluster: SimulatedCluster, action: Pick<FaultAction, 'number'>): void {
-  for (const machine of faultsInForce(cluster).downs.release(action.number)) startAgain(cluster, machine);
+  for (const machine of activeFaults(cluster).downs.release(action.number)) startAgain(cluster, machine);
 }
 
 /** Starts a machine, unless a fault keeps it down. */
 export function startAgain(cluster: SimulatedCluster, machine: string): void {
-  if (faultsInForce(cluster).downs.isHeld(machine)) return;
+  if (activeFaults(cluster).downs.isHeld(machine)) return;
   const node = cluster.nodes.get(machine);
   // The node that ran without the disk is lost when the disk returns.
   if (node !== undefined) cluster.background(`start of ${machine}`, node.start());
+}
+
+/** The `heal` method of a fault that calls `undoLater` and also keeps machines down. */
+export function undoAndRestart(cluster: SimulatedCluster, action: FaultAction): void {
+  activeFaults(cluster).undo(action);
+  bringUp(cluster, action);
 }

@@ -1,11 +1,9 @@
 import type { Prng } from '@flotilla/runtime/virtual';
-import type { SimulatedCluster } from '../../world/simulated-cluster.js';
-import type { FaultAction, FaultTarget } from '../fault-action.js';
-import type { Fault, FaultScope } from '../fault.js';
-import { faultsInForce } from '../in-force/faults-in-force.js';
-import { drawMachine, drawSpread, struckMachine } from '../targets.js';
+import { activeFaults } from '../active/active-faults.js';
+import type { Fault, FaultScope, FaultTarget } from '../fault.js';
+import { drawAction, drawMachine, targetMachine, wholeCluster } from '../targets.js';
 import { survivalOf } from './kills.js';
-import { bringUp, takeAllDown, takeDown } from './machines-down.js';
+import { bringUp, takeAllDown, takeDown, undoAndRestart } from './machines-down.js';
 
 /** The others follow the machine that starts first after this long (virtual ms). */
 const LATE_MS = [500, 30_000] as const;
@@ -17,6 +15,25 @@ function drawSeed(scope: FaultScope, prng: Prng): FaultTarget {
 }
 
 /**
+ * A machine loses its disk. Its old node must never vote again, and is replaced under a new id. Skipped while another
+ * disk is damaged or lost.
+ */
+export const wipe: Fault = {
+  kind: 'wipe',
+  family: 'process',
+  everyMs: 40_000,
+  draw: drawAction({ target: drawMachine }),
+  inject: (cluster, action) => {
+    const node = targetMachine(cluster, action.target);
+    const active = activeFaults(cluster);
+    if (node === undefined || node.life === 0 || !active.damage.allows(node.name)) return;
+    active.tookEffect(action);
+    active.damage.note(node.name);
+    cluster.operator.replace(node.name);
+  },
+};
+
+/**
  * All machines lose their power. One starts before the others, and its disk is gone for good: it must not found a
  * second cluster.
  */
@@ -24,15 +41,10 @@ export const lostDiskStartsFirst: Fault = {
   kind: 'lost-disk-starts-first',
   family: 'process',
   everyMs: 60_000,
-  draw: (scope, prng) => ({
-    target: drawSeed(scope, prng),
-    durationMs: drawSpread(prng, ...LATE_MS),
-    amount: prng.integer(0, 4),
-    choice: prng.float(),
-  }),
+  draw: drawAction({ target: drawSeed, lastsMs: LATE_MS, amount: (prng) => prng.integer(0, 4) }),
   inject: (cluster, action) => {
-    const first = struckMachine(cluster, action.target);
-    const { damage } = faultsInForce(cluster);
+    const first = targetMachine(cluster, action.target);
+    const { damage } = activeFaults(cluster);
     if (first === undefined || first.life === 0 || !damage.allows(first.name)) return;
     for (const [at, node] of [...cluster.nodes.values()].entries()) {
       if (node !== first) takeDown(cluster, action, node, () => node.powerCut(survivalOf(action, at)));
@@ -50,22 +62,17 @@ export const diskMissing: Fault = {
   kind: 'disk-missing',
   family: 'process',
   everyMs: 60_000,
-  draw: (scope, prng) => ({
-    target: drawSeed(scope, prng),
-    durationMs: drawSpread(prng, ...LATE_MS),
-    amount: 0,
-    choice: prng.float(),
-  }),
+  draw: drawAction({ target: drawSeed, lastsMs: LATE_MS }),
   inject: (cluster, action) => {
-    const node = struckMachine(cluster, action.target);
-    const inForce = faultsInForce(cluster);
-    if (node === undefined || !node.isUp || inForce.damage.machines.size > 0) return;
+    const node = targetMachine(cluster, action.target);
+    const active = activeFaults(cluster);
+    if (node === undefined || !node.isUp || active.damage.machines.size > 0) return;
     if (!cluster.operator.canLose(node.name)) return;
     takeDown(cluster, action, node, () => node.powerCut(survivalOf(action)));
     cluster.startWithoutDisk(node.name);
-    inForce.undoLater(action, () => cluster.returnDisk(node.name));
+    active.undoLater(action, () => cluster.returnDisk(node.name));
   },
-  heal: disksReturn,
+  heal: undoAndRestart,
 };
 
 /**
@@ -76,30 +83,20 @@ export const allDisksMissing: Fault = {
   kind: 'all-disks-missing',
   family: 'process',
   everyMs: 60_000,
-  draw: (_scope, prng) => ({
-    target: { kind: 'cluster' },
-    durationMs: drawSpread(prng, ...LATE_MS),
-    amount: prng.integer(0, 4),
-    choice: prng.float(),
-  }),
+  draw: drawAction({ target: wholeCluster, lastsMs: LATE_MS, amount: (prng) => prng.integer(0, 4) }),
   inject: (cluster, action) => {
-    const inForce = faultsInForce(cluster);
-    if (cluster.withoutDisk.size > 0 || inForce.damage.machines.size > 0) return;
+    const active = activeFaults(cluster);
+    if (cluster.withoutDisk.size > 0 || active.damage.machines.size > 0) return;
     const names = [...cluster.nodes.values()].filter(({ life }) => life > 0).map(({ name }) => name);
     takeAllDown(cluster, action, (node, at) => node.powerCut(survivalOf(action, at)));
     for (const name of names) {
       // Others may be down already, and must not start beside what runs here now.
-      inForce.downs.hold(action.number, name);
+      active.downs.hold(action.number, name);
       cluster.startWithoutDisk(name, { existingCluster: true });
     }
-    inForce.undoLater(action, () => {
+    active.undoLater(action, () => {
       for (const name of names) cluster.returnDisk(name);
     });
   },
-  heal: disksReturn,
+  heal: undoAndRestart,
 };
-
-function disksReturn(cluster: SimulatedCluster, action: FaultAction): void {
-  faultsInForce(cluster).undo(action);
-  bringUp(cluster, action);
-}

@@ -1,6 +1,6 @@
+import { activeFaults } from '../active/active-faults.js';
 import type { Fault } from '../fault.js';
-import { faultsInForce } from '../in-force/faults-in-force.js';
-import { drawMachine, drawSpread, struckMachine } from '../targets.js';
+import { drawAction, drawMachine, targetMachine } from '../targets.js';
 
 /** Pauses the process while its clock keeps running, like SIGSTOP. */
 export const pause: Fault = pausing('pause', 'goes-on', 5_000);
@@ -14,22 +14,17 @@ function pausing(kind: string, clock: 'goes-on' | 'stands-still', everyMs: numbe
     // A stopped clock counts as a clock fault.
     family: clock === 'goes-on' ? 'process' : 'clock',
     everyMs,
-    draw: (scope, prng) => ({
-      target: drawMachine(scope, prng),
-      durationMs: drawSpread(prng, 100, 15_000),
-      amount: 0,
-      choice: prng.float(),
-    }),
+    draw: drawAction({ target: drawMachine, lastsMs: [100, 15_000] }),
     inject: (cluster, action) => {
-      const node = struckMachine(cluster, action.target);
+      const node = targetMachine(cluster, action.target);
       if (node === undefined || !node.isUp || node.isPaused) return;
-      const { pauses } = faultsInForce(cluster);
+      const { pauses } = activeFaults(cluster);
       pauses.hold(action.number, node.name);
       node.pause(clock);
-      faultsInForce(cluster).tookEffect(action);
+      activeFaults(cluster).tookEffect(action);
     },
     heal: (cluster, action) => {
-      for (const machine of faultsInForce(cluster).pauses.release(action.number)) cluster.node(machine).resume();
+      for (const machine of activeFaults(cluster).pauses.release(action.number)) cluster.node(machine).resume();
     },
   };
 }

@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import type { FaultAction } from '../fault-action.js';
+import type { FaultAction } from '../fault.js';
 import { TormentedCluster } from '../../../test/faulty-cluster.js';
 
 let tormented: TormentedCluster;

@@ -1,9 +1,8 @@
 import type { SimulatedCluster } from '../../world/simulated-cluster.js';
 import type { SimulatedNode } from '../../world/simulated-node.js';
-import type { FaultAction } from '../fault-action.js';
-import type { Fault } from '../fault.js';
-import { faultsInForce } from '../in-force/faults-in-force.js';
-import { drawMachine, drawSpread, struckMachine } from '../targets.js';
+import { activeFaults, undoFault } from '../active/active-faults.js';
+import type { Fault, FaultAction } from '../fault.js';
+import { drawAction, drawMachine, targetMachine, wholeCluster } from '../targets.js';
 import { startAgain } from './machines-down.js';
 
 /** Restarts a node gracefully. */
@@ -11,9 +10,9 @@ export const restart: Fault = {
   kind: 'restart',
   family: 'process',
   everyMs: 10_000,
-  draw: (scope, prng) => ({ target: drawMachine(scope, prng), durationMs: 0, amount: 0, choice: prng.float() }),
+  draw: drawAction({ target: drawMachine }),
   inject: (cluster, action) => {
-    const node = struckMachine(cluster, action.target);
+    const node = targetMachine(cluster, action.target);
     if (node !== undefined) restartOne(cluster, action, node);
   },
 };
@@ -26,23 +25,18 @@ export const earlierRelease: Fault = {
   kind: 'earlier-release',
   family: 'process',
   everyMs: 40_000,
-  draw: (scope, prng) => ({
-    target: drawMachine(scope, prng),
-    durationMs: drawSpread(prng, 1_000, 60_000),
-    amount: 0,
-    choice: prng.float(),
-  }),
+  draw: drawAction({ target: drawMachine, lastsMs: [1_000, 60_000] }),
   inject: (cluster, action) => {
-    const node = struckMachine(cluster, action.target);
+    const node = targetMachine(cluster, action.target);
     const isRaised = [...cluster.nodes.values()].some(({ running }) => running?.mayUse(2) === true);
     if (node === undefined || isRaised || cluster.heldBack.has(node.name)) return;
     cluster.heldBack.add(node.name);
     restartOne(cluster, action, node);
-    faultsInForce(cluster).undoLater(action, () => {
+    activeFaults(cluster).undoLater(action, () => {
       if (cluster.heldBack.delete(node.name)) restartOne(cluster, action, node);
     });
   },
-  heal: (cluster, action) => faultsInForce(cluster).undo(action),
+  heal: undoFault,
 };
 
 /** Restarts all nodes gracefully, one at a time, as in an upgrade. */
@@ -50,28 +44,23 @@ export const rollingRestart: Fault = {
   kind: 'rolling-restart',
   family: 'process',
   everyMs: 40_000,
-  draw: (_scope, prng) => ({
-    target: { kind: 'cluster' },
-    durationMs: drawSpread(prng, 2_000, 20_000),
-    amount: 0,
-    choice: prng.float(),
-  }),
+  draw: drawAction({ target: wholeCluster, lastsMs: [2_000, 20_000] }),
   inject: (cluster, action) => {
     const stepMs = action.durationMs / cluster.names.length;
     const timers = [...cluster.nodes.values()].map((node, at) =>
       cluster.director.setTimer(at * stepMs, () => restartOne(cluster, action, node)),
     );
-    faultsInForce(cluster).undoLater(action, () => {
+    activeFaults(cluster).undoLater(action, () => {
       for (const timer of timers) timer.cancel();
     });
   },
-  heal: (cluster, action) => faultsInForce(cluster).undo(action),
+  heal: undoFault,
 };
 
 /** A node that is ready stops, and starts as soon as it is down. */
 function restartOne(cluster: SimulatedCluster, action: FaultAction, node: SimulatedNode): void {
   if (node.state !== 'running' || node.isPaused) return;
-  faultsInForce(cluster).tookEffect(action);
+  activeFaults(cluster).tookEffect(action);
   const { life } = node;
   const stopped = node.stop().then(() => {
     if (node.life === life) startAgain(cluster, node.name);

@@ -1,5 +1,5 @@
 import { simulate, stateMachineSubject } from '@flotilla/simulator';
-import { onUnhandledRejection } from '../../src/unhandled.js';
+import { onUnhandledRejection } from '../../src/process-guards.js';
 
 /** A register whose tenth command leaves a rejection behind that nobody handles; or throws in a turn of its own. */
 function careless(how: string): void {

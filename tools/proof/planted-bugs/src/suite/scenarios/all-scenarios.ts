@@ -1,30 +1,26 @@
 import { brokenSnapshot } from './broken-snapshot.js';
 import { changeOnAHungDisk } from './change-on-a-hung-disk.js';
+import { failingTransaction, lateAttempt, lostAnswers, silentClients } from './client-requests.js';
 import { compactionUnderASnapshot } from './compaction-under-a-snapshot.js';
 import { crashWhileAReplicaOpens } from './crash-while-a-replica-opens.js';
-import { deafLeader } from './deaf-leader.js';
 import { delayedReadAnswers } from './delayed-read-answers.js';
-import { deposedWithProposals } from './deposed-with-proposals.js';
-import { evenHalves } from './even-halves.js';
-import { failingTransaction } from './failing-transaction.js';
+import { evenHalves, healthyTransfer, lostCampaign, returningFollower } from './elections.js';
 import { figure8 } from './figure-8.js';
-import { frozenLeader } from './frozen-leader.js';
-import { halfSeenLeader } from './half-seen-leader.js';
-import { healthyTransfer } from './healthy-transfer.js';
 import { hungDisk } from './hung-disk.js';
 import { idleLeaderDies } from './idle-leader-dies.js';
-import { isolatedLeader } from './isolated-leader.js';
 import { jointLeaderLost } from './joint-leader-lost.js';
 import { jointWithoutTheOldHalf } from './joint-without-the-old-half.js';
 import { laggingFollower } from './lagging-follower.js';
 import { lateAppends } from './late-appends.js';
-import { lateAttempt } from './late-attempt.js';
 import { longOldTail } from './long-old-tail.js';
-import { lostAnswers } from './lost-answers.js';
-import { lostCampaign } from './lost-campaign.js';
-import { returningFollower } from './returning-follower.js';
+import {
+  deafLeader,
+  deposedWithProposals,
+  frozenLeader,
+  halfSeenLeader,
+  isolatedLeader,
+} from './partitioned-leaders.js';
 import type { Scenario } from './scenario.js';
-import { silentClients } from './silent-clients.js';
 import { slowFollowerDisk } from './slow-follower-disk.js';
 import { snapshotBelowATail } from './snapshot-below-a-tail.js';
 import { snapshotDuringARestore } from './snapshot-during-a-restore.js';

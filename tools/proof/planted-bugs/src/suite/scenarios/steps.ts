@@ -3,13 +3,13 @@ import type { SimulatedCluster, SimulatedNode } from '@flotilla/simulator';
 /** Waits for this many virtual ms. */
 export type Wait = (ms: number) => Promise<void>;
 
-const LOOK_MS = 1;
+const POLL_MS = 1;
 
 /** Waits until a condition holds, checking it every virtual ms. Resolves with whether it held in time. */
 export async function until(wait: Wait, withinMs: number, holds: () => boolean): Promise<boolean> {
-  for (let waited = 0; waited < withinMs; waited += LOOK_MS) {
+  for (let waited = 0; waited < withinMs; waited += POLL_MS) {
     if (holds()) return true;
-    await wait(LOOK_MS);
+    await wait(POLL_MS);
   }
   return holds();
 }

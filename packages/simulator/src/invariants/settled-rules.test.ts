@@ -1,12 +1,9 @@
 import { FlotillaError } from '@flotilla/errors';
 import { Role } from '@flotilla/raft-core';
 import { describe, expect, test } from 'vitest';
-import { GroupsKeepRunning } from './groups-keep-running.js';
-import type { Invariant } from './invariant.js';
-import { NoStuckGroup } from './no-stuck-group.js';
-import { NoZombie } from './no-zombie.js';
-import { ReplicationFactor } from './replication-factor.js';
 import { change, conf, SyntheticCluster } from '../../test/synthetic-cluster.js';
+import type { Invariant } from './invariant.js';
+import { GroupsKeepRunning, NoStuckGroup, NoZombie, ReplicationFactor } from './settled-rules.js';
 
 /** At rest: the first leads, and all have applied a change of membership that made the three voters. */
 function rested(invariant: Invariant, configuration = conf([1, 2, 3])): SyntheticCluster {

@@ -1,7 +1,7 @@
 import type { SimulatedCluster } from '../../world/simulated-cluster.js';
 
 /** Interval between checks of a machine with a damaged disk, in virtual ms. */
-const LOOK_MS = 250;
+const POLL_MS = 250;
 const SNAPSHOTS = 'snapshots/';
 
 /** Bytes of a file as a fault left them. */
@@ -28,7 +28,7 @@ interface Damage {
 export class DamagedDisks {
   readonly #cluster: SimulatedCluster;
   readonly #damaged = new Map<string, Damage>();
-  #looking = false;
+  #isPolling = false;
 
   constructor(cluster: SimulatedCluster) {
     this.#cluster = cluster;
@@ -53,20 +53,20 @@ export class DamagedDisks {
     disk.isDamaged = true;
     const unread = bytes !== undefined && bytes.path.includes(SNAPSHOTS) ? [...before, bytes] : before;
     this.#damaged.set(machine, { life: life + 1, unread });
-    this.#look();
+    this.#poll();
   }
 
-  #look(): void {
-    if (this.#looking || this.#damaged.size === 0) return;
-    this.#looking = true;
-    this.#cluster.director.setTimer(LOOK_MS, () => {
-      this.#looking = false;
-      for (const [name, damage] of this.#damaged) if (this.#isWhole(name, damage)) this.#damaged.delete(name);
-      this.#look();
+  #poll(): void {
+    if (this.#isPolling || this.#damaged.size === 0) return;
+    this.#isPolling = true;
+    this.#cluster.director.setTimer(POLL_MS, () => {
+      this.#isPolling = false;
+      for (const [name, damage] of this.#damaged) if (this.#isHealthy(name, damage)) this.#damaged.delete(name);
+      this.#poll();
     });
   }
 
-  #isWhole(name: string, { life, unread }: Damage): boolean {
+  #isHealthy(name: string, { life, unread }: Damage): boolean {
     const node = this.#cluster.node(name);
     if (this.#cluster.operator.lost.has(name) || node.life < life) return false;
     const { files } = node.disk;

@@ -1,5 +1,5 @@
 import type { Delay, LinkLoss, MemoryNetwork, NetworkEffect } from '@flotilla/transport/memory';
-import type { FaultAction } from '../fault-action.js';
+import type { FaultAction } from '../fault.js';
 
 /** What an action does to one direction between two machines. */
 export interface LinkFault {
@@ -49,7 +49,7 @@ export class LinkFaults {
   }
 
   /** Applies faults to links. */
-  strike(action: FaultAction, faults: readonly LinkFault[]): void {
+  inject(action: FaultAction, faults: readonly LinkFault[]): void {
     for (const fault of faults) {
       if (fault.from === fault.to) continue;
       const key = keyOf(fault.from, fault.to);
@@ -69,7 +69,7 @@ export class LinkFaults {
   }
 
   /** Removes all of an action's faults. */
-  lift(action: Pick<FaultAction, 'number'>): void {
+  heal(action: Pick<FaultAction, 'number'>): void {
     for (const [machine, isolations] of this.#isolations) {
       const left = isolations.filter((isolation) => isolation.action !== action.number);
       if (left.length === isolations.length) continue;
@@ -87,7 +87,7 @@ export class LinkFaults {
   }
 
   /** Unclogs one link, and leaves the rest of the action active. */
-  liftOne(action: Pick<FaultAction, 'number'>, from: string, to: string): void {
+  healLink(action: Pick<FaultAction, 'number'>, from: string, to: string): void {
     const key = keyOf(from, to);
     const held = this.#faults.get(key);
     if (held === undefined) return;

@@ -1,20 +1,34 @@
 import { VirtualDeadline } from '@flotilla/runtime/virtual';
 import { InvariantSet } from '../invariants/invariant-set.js';
 import { type Invariant, InvariantViolation } from '../invariants/invariant.js';
-import type { Observation } from '../observation/observation.js';
+import type { Observation, Observer } from '../observation/observation.js';
 import { ObservedCluster } from '../observation/observed-cluster.js';
-import type { Observer } from '../observation/observer.js';
 import { TraceHash } from '../observation/trace-hash.js';
+import { StoryRecorder } from '../story/story-recorder.js';
 import type { Story } from '../story/story.js';
-import { ToldObservations } from '../story/told-observations.js';
-import type { Violation } from '../violation.js';
+
+/** A rule that did not hold in a run. */
+export interface Violation {
+  /**
+   * The name of an invariant, or one of these. `crash`: code threw. `stuck`: the virtual world stalled or looped, or
+   * the healed cluster did not settle. `liveness`: a part that could serve did not. `undecided`: the
+   * checker could not decide a history.
+   */
+  readonly invariant: string;
+  readonly message: string;
+  /** Virtual ms since the run began. */
+  readonly atMs: number;
+  /** Machine and group that it concerns, where that is known. */
+  readonly node?: string;
+  readonly group?: number;
+}
 
 /** Thrown to end a run after a violation was recorded. */
 class RunEnded extends Error {
   override readonly name = 'RunEnded';
 }
 
-export interface RunJudgeOptions {
+export interface RunCheckerOptions {
   readonly now: () => number;
   readonly story: Story;
   readonly invariants: readonly Invariant[];
@@ -23,22 +37,22 @@ export interface RunJudgeOptions {
 }
 
 /** Sees all that is observed of a run, and keeps the first violation. It never throws into a node. */
-export class RunJudge implements Observer {
+export class RunChecker implements Observer {
   readonly hash: TraceHash;
   readonly observed: ObservedCluster = new ObservedCluster();
   readonly #now: () => number;
   readonly #story: Story;
-  readonly #told: ToldObservations;
+  readonly #recorder: StoryRecorder;
   readonly #invariants: InvariantSet;
   readonly #listener: ((observation: Observation) => void) | undefined;
   #violation: Violation | undefined;
 
-  constructor({ now, story, invariants, listener }: RunJudgeOptions) {
+  constructor({ now, story, invariants, listener }: RunCheckerOptions) {
     this.#listener = listener;
     this.#now = now;
     this.#story = story;
     this.hash = new TraceHash(now);
-    this.#told = new ToldObservations(story);
+    this.#recorder = new StoryRecorder(story);
     this.#invariants = new InvariantSet(invariants, this.observed);
   }
 
@@ -51,7 +65,7 @@ export class RunJudge implements Observer {
     if (this.#violation !== undefined) return;
     try {
       this.hash.observe(observation);
-      if (this.#story.isKept) this.#told.observe(observation);
+      if (this.#story.isKept) this.#recorder.observe(observation);
       this.#invariants.observe(observation);
       this.#listener?.(observation);
     } catch (error) {

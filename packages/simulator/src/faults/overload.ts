@@ -3,13 +3,12 @@ import { Prng } from '@flotilla/runtime/virtual';
 import type { Connection, Handshake } from '@flotilla/transport';
 import type { MessageSocket } from '@flotilla/transport/memory';
 import { decodeRefusal, encodeHello, encodeRefusal, type Hello, WIRE_VERSIONS } from '@flotilla/wire';
-import type { SimulatedCluster } from '../../world/simulated-cluster.js';
-import type { FaultAction } from '../fault-action.js';
-import type { Fault } from '../fault.js';
-import { faultsInForce } from '../in-force/faults-in-force.js';
-import { chosen, drawMachine, drawSpread, struckMachine } from '../targets.js';
+import type { SimulatedCluster } from '../world/simulated-cluster.js';
+import { activeFaults, undoFault } from './active/active-faults.js';
+import type { Fault, FaultAction } from './fault.js';
+import { chosen, drawAction, drawMachine, targetMachine } from './targets.js';
 
-const STRANGER = 'stranger';
+const OUTSIDER = 'stranger';
 const FLOOD_CONNECTIONS = 40;
 /** The kind of a first piece, and its magic number, "FLOT". */
 const HELLO_BEGINNING = [0x01, 0x46, 0x4c, 0x4f, 0x54];
@@ -23,22 +22,17 @@ export const garbageFrames: Fault = {
   kind: 'garbage-frames',
   family: 'overload',
   everyMs: 6_000,
-  draw: (scope, prng) => ({
-    target: drawMachine(scope, prng),
-    durationMs: drawSpread(prng, 500, 5_000),
-    amount: prng.integer(1, 40),
-    choice: prng.float(),
-  }),
+  draw: drawAction({ target: drawMachine, lastsMs: [500, 5_000], amount: (prng) => prng.integer(1, 40) }),
   inject: (cluster, action) => {
-    const node = struckMachine(cluster, action.target);
+    const node = targetMachine(cluster, action.target);
     if (node?.running === undefined) return;
     const prng = new Prng(`garbage/${action.number}/${action.choice}`);
     connect(cluster, action, node.address, (socket) => {
       for (let sent = 0; sent < action.amount; sent++) socket.send(garbage(prng));
-      faultsInForce(cluster).tookEffect(action);
+      activeFaults(cluster).tookEffect(action);
     });
   },
-  heal: (cluster, action) => faultsInForce(cluster).undo(action),
+  heal: undoFault,
 };
 
 /** Opens many connections that stay silent. */
@@ -46,32 +40,27 @@ export const connectionFlood: Fault = {
   kind: 'connection-flood',
   family: 'overload',
   everyMs: 20_000,
-  draw: (scope, prng) => ({
-    target: drawMachine(scope, prng),
-    durationMs: drawSpread(prng, 500, 10_000),
-    amount: FLOOD_CONNECTIONS,
-    choice: prng.float(),
-  }),
+  draw: drawAction({ target: drawMachine, lastsMs: [500, 10_000], amount: () => FLOOD_CONNECTIONS }),
   inject: (cluster, action) => {
-    const node = struckMachine(cluster, action.target);
+    const node = targetMachine(cluster, action.target);
     if (node?.running === undefined) return;
     const sockets: MessageSocket[] = [];
     let over = false;
     for (let dialled = 0; dialled < action.amount; dialled++) {
-      const opened = cluster.network.connectRaw(STRANGER, node.address).then((socket) => {
+      const opened = cluster.network.connectRaw(OUTSIDER, node.address).then((socket) => {
         if (over) return socket.destroy(new Error('the flood is over'));
         socket.attach({ message: () => undefined, sent: () => undefined, closed: () => undefined });
         sockets.push(socket);
-        faultsInForce(cluster).tookEffect(action);
+        activeFaults(cluster).tookEffect(action);
       });
       cluster.background('connection flood', opened);
     }
-    faultsInForce(cluster).undoLater(action, () => {
+    activeFaults(cluster).undoLater(action, () => {
       over = true;
       for (const socket of sockets) socket.destroy(new Error('the flood is over'));
     });
   },
-  heal: (cluster, action) => faultsInForce(cluster).undo(action),
+  heal: undoFault,
 };
 
 /**
@@ -82,14 +71,9 @@ export const foreignPeer: Fault = {
   kind: 'foreign-peer',
   family: 'overload',
   everyMs: 8_000,
-  draw: (scope, prng) => ({
-    target: drawMachine(scope, prng),
-    durationMs: 0,
-    amount: prng.integer(0, 2),
-    choice: prng.float(),
-  }),
+  draw: drawAction({ target: drawMachine, amount: (prng) => prng.integer(0, 2) }),
   inject: (cluster, action) => {
-    const node = struckMachine(cluster, action.target);
+    const node = targetMachine(cluster, action.target);
     const { running } = node ?? {};
     if (node === undefined || running === undefined || running.clusterId === undefined) return;
     const prng = new Prng(`foreign/${action.number}/${action.choice}`);
@@ -115,13 +99,13 @@ async function dialAs(cluster: SimulatedCluster, action: FaultAction, address: s
     refusal: encodeRefusal,
     refused: (refusal) => decodeRefusal(refusal),
   };
-  const transport = cluster.network.transport(STRANGER, { runtime: cluster.director });
+  const transport = cluster.network.transport(OUTSIDER, { runtime: cluster.director });
   const timeout = new AbortController();
   const timer = cluster.director.setTimer(DIAL_TIMEOUT_MS, () => timeout.abort(new Error('no answer')));
   try {
-    letIn(cluster, await transport.dial(address, { handshake, signal: timeout.signal }), hello);
+    reportAccepted(cluster, await transport.dial(address, { handshake, signal: timeout.signal }), hello);
   } catch (error) {
-    if (isRefusal(error)) faultsInForce(cluster).tookEffect(action);
+    if (isRefusal(error)) activeFaults(cluster).tookEffect(action);
     else cluster.story.note(`foreign peer: no answer: ${String(error)}`);
   } finally {
     timer.cancel();
@@ -129,7 +113,7 @@ async function dialAs(cluster: SimulatedCluster, action: FaultAction, address: s
   }
 }
 
-function letIn(cluster: SimulatedCluster, connection: Connection, { nodeId, clusterId }: Hello): void {
+function reportAccepted(cluster: SimulatedCluster, connection: Connection, { nodeId, clusterId }: Hello): void {
   cluster.background('stranger', connection.close());
   const who = `node ${nodeId} of cluster ${clusterId}, which is not who it says`;
   cluster.crashed(new Error(`a stranger was let in as a peer: ${who}`));
@@ -149,14 +133,14 @@ function connect(
 ): void {
   let open: MessageSocket | undefined;
   let over = false;
-  const dialled = cluster.network.connectRaw(STRANGER, address).then((socket) => {
+  const dialled = cluster.network.connectRaw(OUTSIDER, address).then((socket) => {
     if (over) return socket.destroy(new Error('the fault is over'));
     open = socket;
     socket.attach({ message: () => undefined, sent: () => undefined, closed: () => undefined });
     use(socket);
   });
   cluster.background('stranger', dialled);
-  faultsInForce(cluster).undoLater(action, () => {
+  activeFaults(cluster).undoLater(action, () => {
     over = true;
     open?.destroy(new Error('the fault is over'));
   });
@@ -182,7 +166,7 @@ function helloOf(who: Pick<Hello, 'clusterId' | 'nodeId' | 'incarnation'>): Hell
     versions: WIRE_VERSIONS,
     clusterEpoch: 0,
     hostEpoch: 1,
-    addresses: [`mem://${STRANGER}:1`],
+    addresses: [`mem://${OUTSIDER}:1`],
     capabilities: [],
     ...who,
   };

@@ -1,8 +1,8 @@
 import type { Timer } from '@flotilla/runtime';
-import type { SimulatedNode } from '../../world/simulated-node.js';
-import type { Fault } from '../fault.js';
-import { faultsInForce } from '../in-force/faults-in-force.js';
-import { drawMachine, drawSpread, struckMachine } from '../targets.js';
+import type { SimulatedNode } from '../world/simulated-node.js';
+import { activeFaults, undoFault } from './active/active-faults.js';
+import type { Fault } from './fault.js';
+import { drawAction, drawLogUniform, drawMachine, targetMachine } from './targets.js';
 
 /** 20 %, which is more than any working clock drifts. */
 const DRIFT_PPM_MAX = 200_000;
@@ -13,19 +13,18 @@ export const clockDrift: Fault = {
   kind: 'clock-drift',
   family: 'clock',
   everyMs: 10_000,
-  draw: (scope, prng) => ({
-    target: drawMachine(scope, prng),
-    durationMs: drawSpread(prng, 1_000, 60_000),
-    amount: drawSpread(prng, 50, DRIFT_PPM_MAX) * (prng.chance(0.5) ? 1 : -1),
-    choice: prng.float(),
+  draw: drawAction({
+    target: drawMachine,
+    lastsMs: [1_000, 60_000],
+    amount: (prng) => drawLogUniform(prng, 50, DRIFT_PPM_MAX) * (prng.chance(0.5) ? 1 : -1),
   }),
   inject: (cluster, action) => {
-    const node = struckMachine(cluster, action.target);
+    const node = targetMachine(cluster, action.target);
     if (node === undefined || !node.isUp) return;
-    faultsInForce(cluster).drifts.give(action.number, node.name, action.amount);
-    faultsInForce(cluster).tookEffect(action);
+    activeFaults(cluster).drifts.add(action.number, node.name, action.amount);
+    activeFaults(cluster).tookEffect(action);
   },
-  heal: (cluster, action) => faultsInForce(cluster).drifts.takeBack(action.number),
+  heal: (cluster, action) => activeFaults(cluster).drifts.remove(action.number),
 };
 
 /** The monotonic clock jumps ahead, as after a pause that nobody saw: timers that it passes fall due at once. */
@@ -33,17 +32,12 @@ export const clockJump: Fault = {
   kind: 'clock-jump',
   family: 'clock',
   everyMs: 8_000,
-  draw: (scope, prng) => ({
-    target: drawMachine(scope, prng),
-    durationMs: 0,
-    amount: drawSpread(prng, 50, 30_000),
-    choice: prng.float(),
-  }),
+  draw: drawAction({ target: drawMachine, amount: (prng) => drawLogUniform(prng, 50, 30_000) }),
   inject: (cluster, action) => {
-    const node = struckMachine(cluster, action.target);
+    const node = targetMachine(cluster, action.target);
     if (node?.runtime === undefined) return;
     node.runtime.jumpClock(action.amount);
-    faultsInForce(cluster).tookEffect(action);
+    activeFaults(cluster).tookEffect(action);
   },
 };
 
@@ -52,20 +46,19 @@ export const wallClockJump: Fault = {
   kind: 'wall-clock-jump',
   family: 'clock',
   everyMs: 8_000,
-  draw: (scope, prng) => ({
-    target: drawMachine(scope, prng),
-    durationMs: drawSpread(prng, 1_000, 60_000),
-    amount: drawSpread(prng, 10, 10_000_000) * (prng.chance(0.5) ? 1 : -1),
-    choice: prng.float(),
+  draw: drawAction({
+    target: drawMachine,
+    lastsMs: [1_000, 60_000],
+    amount: (prng) => drawLogUniform(prng, 10, 10_000_000) * (prng.chance(0.5) ? 1 : -1),
   }),
   inject: (cluster, action) => {
-    const node = struckMachine(cluster, action.target);
+    const node = targetMachine(cluster, action.target);
     const undo = node === undefined ? undefined : stepWallClock(node, action.amount);
     if (undo === undefined) return;
-    faultsInForce(cluster).tookEffect(action);
-    faultsInForce(cluster).undoLater(action, undo);
+    activeFaults(cluster).tookEffect(action);
+    activeFaults(cluster).undoLater(action, undo);
   },
-  heal: (cluster, action) => faultsInForce(cluster).undo(action),
+  heal: undoFault,
 };
 
 /** The wall clock jumps to and fro, many times a second (Jepsen's strobe). */
@@ -73,14 +66,9 @@ export const clockStrobe: Fault = {
   kind: 'clock-strobe',
   family: 'clock',
   everyMs: 20_000,
-  draw: (scope, prng) => ({
-    target: drawMachine(scope, prng),
-    durationMs: drawSpread(prng, 500, 5_000),
-    amount: drawSpread(prng, 10, 5_000),
-    choice: prng.float(),
-  }),
+  draw: drawAction({ target: drawMachine, lastsMs: [500, 5_000], amount: (prng) => drawLogUniform(prng, 10, 5_000) }),
   inject: (cluster, action) => {
-    const node = struckMachine(cluster, action.target);
+    const node = targetMachine(cluster, action.target);
     if (node === undefined || !node.isUp) return;
     const { director } = cluster;
     let undo: (() => void) | undefined;
@@ -94,13 +82,13 @@ export const clockStrobe: Fault = {
       timer = director.setTimer(STROBE_MS, flip);
     };
     flip();
-    faultsInForce(cluster).tookEffect(action);
-    faultsInForce(cluster).undoLater(action, () => {
+    activeFaults(cluster).tookEffect(action);
+    activeFaults(cluster).undoLater(action, () => {
       timer?.cancel();
       undo?.();
     });
   },
-  heal: (cluster, action) => faultsInForce(cluster).undo(action),
+  heal: undoFault,
 };
 
 /** Shifts the wall clock of the running process. Returns a function that shifts it back if that process still runs. */

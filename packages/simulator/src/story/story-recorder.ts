@@ -1,12 +1,11 @@
 import { Role, TraceKind } from '@flotilla/raft-core';
-import type { Observation, ReplicaId } from '../observation/observation.js';
-import type { Observer } from '../observation/observer.js';
+import type { Observation, Observer, ReplicaId } from '../observation/observation.js';
 import type { Story } from './story.js';
 
 const ROLES: ReadonlyMap<number, string> = new Map(Object.entries(Role).map(([name, role]) => [role, name]));
 
 /** Adds the notable observations to a story: starts and stops, roles, configurations, snapshots and failed groups. */
-export class ToldObservations implements Observer {
+export class StoryRecorder implements Observer {
   readonly #story: Story;
   /** Roles by machine and group, and configurations by group: each change is told once. */
   readonly #roles = new Map<string, Role>();

@@ -1,5 +1,18 @@
 import { Worker } from 'node:worker_threads';
 
+/**
+ * Reports unhandled rejections and uncaught exceptions until the returned function is called. The process keeps
+ * running.
+ */
+export function onUnhandledRejection(listener: (error: unknown) => void): () => void {
+  process.on('unhandledRejection', listener);
+  process.on('uncaughtException', listener);
+  return () => {
+    process.off('unhandledRejection', listener);
+    process.off('uncaughtException', listener);
+  };
+}
+
 /** The thread's program. It is text, so that it also works in a bundle of one file. */
 const WATCH = `
   const { parentPort, workerData: limitMs } = require('node:worker_threads');

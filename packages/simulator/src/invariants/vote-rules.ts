@@ -5,6 +5,30 @@ import type { ObservedReplica } from '../observation/observed-replica.js';
 import { type Invariant, violated } from './invariant.js';
 
 /**
+ * Votes and pre-votes go to candidates whose log is at least as complete as the voter's: the last entry of a later
+ * term, or of the same term and no earlier index (Raft paper, section 5.4.1).
+ */
+export class VotesForCompleteLogs implements Invariant {
+  readonly name = 'votes-for-complete-logs';
+  readonly hears: readonly TraceKind[] = [TraceKind.VoteCast];
+
+  observe(observation: Observation, { subject }: ObservedCluster): void {
+    if (observation.kind !== 'trace' || subject?.isStarted !== true) return;
+    const { event } = observation;
+    if (event.kind !== TraceKind.VoteCast) return;
+    const { candidateTerm, candidateIndex, from } = event;
+    const { lastIndex } = subject.log;
+    const lastTerm = subject.log.termAt(lastIndex);
+    if (candidateTerm > lastTerm || (candidateTerm === lastTerm && candidateIndex >= lastIndex)) return;
+    const theirs = `ends at ${candidateIndex} in term ${candidateTerm}`;
+    violated(
+      this.name,
+      `${subject.toString()} votes for ${from}, whose log ${theirs}; its own ends at ${lastIndex} in term ${lastTerm}`,
+    );
+  }
+}
+
+/**
  * A replica adopts any higher term that it receives (Raft paper, section 5.1). The exceptions are pre-votes, and vote
  * requests while its leader is active (thesis, section 4.2.3).
  */
@@ -16,18 +40,18 @@ export class YieldsToHigherTerms implements Invariant {
     TraceKind.VoteIgnoredInLease,
   ];
   /** The higher term that a replica has just received. */
-  readonly #heard = new WeakMap<ObservedReplica, Message>();
+  readonly #received = new WeakMap<ObservedReplica, Message>();
 
   observe(observation: Observation, { subject }: ObservedCluster): void {
     if (observation.kind !== 'trace' || subject === undefined) return;
     const { event } = observation;
     if (event.kind === TraceKind.VoteIgnoredInLease) {
-      this.#heard.delete(subject);
+      this.#received.delete(subject);
       return;
     }
-    const heard = this.#heard.get(subject);
+    const heard = this.#received.get(subject);
     if (heard !== undefined) {
-      this.#heard.delete(subject);
+      this.#received.delete(subject);
       if (subject.term < heard.term) {
         violated(
           this.name,
@@ -35,14 +59,18 @@ export class YieldsToHigherTerms implements Invariant {
         );
       }
     }
-    if (event.kind === TraceKind.MessageReceived && event.message.term > subject.term && isOfItsTerm(event.message)) {
-      this.#heard.set(subject, event.message);
+    if (
+      event.kind === TraceKind.MessageReceived &&
+      event.message.term > subject.term &&
+      carriesSenderTerm(event.message)
+    ) {
+      this.#received.set(subject, event.message);
     }
   }
 }
 
 /** Whether the message's term has begun, and its sender is in it. */
-function isOfItsTerm({ type, reject }: Message): boolean {
+function carriesSenderTerm({ type, reject }: Message): boolean {
   switch (type) {
     case MessageType.PreVote:
       return false;

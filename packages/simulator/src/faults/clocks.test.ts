@@ -1,6 +1,6 @@
 import { beforeEach, expect, test } from 'vitest';
-import type { FaultAction } from '../fault-action.js';
-import { TormentedCluster } from '../../../test/faulty-cluster.js';
+import type { FaultAction } from './fault.js';
+import { TormentedCluster } from '../../test/faulty-cluster.js';
 
 let tormented: TormentedCluster;
 

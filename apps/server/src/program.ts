@@ -1,6 +1,6 @@
 import { PATH_HOST, type PathHost, VERSION } from '@flotilla/node/internal';
 import { Command, CommanderError } from 'commander';
-import { readValuesAlike } from './cli/flag-values.js';
+import { normalizeValues } from './cli/flag-values.js';
 import { separateCommand } from './cli/trailing-command.js';
 import { ExitCode } from './errors/exit-code.js';
 import { reportError } from './errors/report-error.js';
@@ -21,7 +21,7 @@ export async function runProgram(args: readonly string[]): Promise<number> {
   strict(program, wantsJson(words) ? { ...PATH_HOST, warn: (message) => void heldWarnings.push(message) } : PATH_HOST);
   // The commands set it; nothing else does.
   process.exitCode = ExitCode.ok;
-  endWithTheReader(args[0]);
+  exitOnClosedPipe(args[0]);
   try {
     await program.parseAsync([...words], { from: 'user' });
     for (const message of heldWarnings) PATH_HOST.warn(message);
@@ -36,7 +36,7 @@ export async function runProgram(args: readonly string[]): Promise<number> {
   }
 }
 
-/** Asked of the words themselves, since they may be wrong otherwise. */
+/** Reads the raw arguments, because parsing them may fail. */
 function wantsJson(args: readonly string[]): boolean {
   const end = args.indexOf('--');
   return args.slice(0, end === -1 ? args.length : end).includes('--json');
@@ -44,7 +44,7 @@ function wantsJson(args: readonly string[]): boolean {
 
 /** Wrong usage throws an error that names the nearest right word, instead of printing it and ending the process. */
 function strict(command: Command, host: PathHost): void {
-  readValuesAlike(command, host);
+  normalizeValues(command, host);
   command
     .exitOverride((error) => {
       throw withDashHint(command, error);
@@ -64,7 +64,7 @@ function withDashHint(command: Command, error: CommanderError): CommanderError {
   return new CommanderError(error.exitCode, error.code, `${error.message}\n  ${hint}`);
 }
 
-/** Its words behind "flotilla". */
+/** The full name of a command, without "flotilla". */
 function pathOf(command: Command): string {
   return command.parent === null ? '' : `${pathOf(command.parent)} ${command.name()}`.trim();
 }
@@ -121,23 +121,23 @@ export function sendsChanges(args: readonly string[]): boolean {
 }
 
 /** These commands serve clients, so they keep running when their output is closed. */
-const OUTLIVES_ITS_READER: ReadonlySet<string> = new Set(['dev', 'serve']);
+const IGNORES_CLOSED_PIPE: ReadonlySet<string> = new Set(['dev', 'serve']);
 
 /**
- * Ends a command without a word when the reader of its output has gone, as in `flotilla kv scan | head`. Any other
+ * Ends a command silently when its standard output is closed, as in `flotilla kv scan | head`. Any other
  * failure, such as a full disk, is an error.
  *
  * @param command name of the command that runs
  */
-function endWithTheReader(command: string | undefined): void {
-  const goesOn = command !== undefined && OUTLIVES_ITS_READER.has(command);
+function exitOnClosedPipe(command: string | undefined): void {
+  const isIgnored = command !== undefined && IGNORES_CLOSED_PIPE.has(command);
   process.stdout.on('error', (error: NodeJS.ErrnoException) => {
-    if (goesOn) return;
+    if (isIgnored) return;
     // The exit code is that of what was done so far.
     if (error.code === 'EPIPE') process.exit();
     process.stderr.write(`flotilla: standard output: ${error.message}\n`);
     process.exit(ExitCode.failure);
   });
-  // Remarks and errors that nobody reads change nothing.
+  // A closed standard error does not affect the result.
   process.stderr.on('error', () => undefined);
 }

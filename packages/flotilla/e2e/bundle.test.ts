@@ -57,7 +57,7 @@ test('"kv get" loads the client, but neither the server nor QUIC', async () => {
 test.each(['js', 'cjs'])('the library loads nothing that only the command needs (.%s)', async (extension) => {
   const loaded = await loadedBy('--input-type=module', '--eval', `await import('${built(`index.${extension}`)}')`);
   expect(loaded).toContain(built(`index.${extension}`));
-  const ofCommand =
+  const commandOnly =
     /node_modules\/(commander|cli-|fastest-|@humanwhocodes|@peculiar|reflect-metadata)|^ProcessMetrics$/;
-  expect(loaded.filter((line) => ofCommand.test(line))).toEqual([]);
+  expect(loaded.filter((line) => commandOnly.test(line))).toEqual([]);
 });

@@ -14,7 +14,10 @@ export interface ReplicateOptions extends Omit<
 > {
   /** This process: one of the ids in `members`. */
   readonly id: number;
-  /** Addresses of all members by id, such as `{ 1: 'ws://10.0.0.1:7001', … }`. The ids are the same on all, and never change. */
+  /**
+   * Addresses of all members by id, such as `{ 1: 'ws://10.0.0.1:7001', … }`. The ids are the same on all, and never
+   * change.
+   */
   readonly members: Readonly<Record<number, string>> | ReadonlyMap<number, string>;
   /** Folder for the data of this member alone; made if missing. */
   readonly folder: string;
@@ -28,8 +31,8 @@ export interface ReplicateOptions extends Omit<
 
 /**
  * Runs this process as one member of a replicated state machine: opens the folder, listens, connects to the others and
- * takes part. Resolves before a leader is known; `propose` and `read` wait for one. `stop`, or `await using`, ends it and closes
- * everything.
+ * takes part. Resolves before a leader is known; `propose` and `read` wait for one. `stop`, or `await using`, ends it
+ * and closes everything.
  *
  * Rejects with InvalidArgument, InvalidConfig, AddressInUse, StorageLocked, StorageCorrupt, StorageFailed or
  * IncompatibleVersion.

@@ -44,7 +44,7 @@ test.each<[string, () => Promise<unknown>]>([
   ['members[1] must be a string, got 5', () => replicate({ ...member, members: { 1: wrong(5) } })],
   ['members must be a Map', async () => new MultiRaft(wrong({ id: 1, members: {} }))],
   ['got "node"', () => LocalCluster.start(wrong({ node: 1 }))],
-])('a bad argument is named: %s', async (message, call) => {
+])('a bad argument is refused: %s', async (message, call) => {
   await expect(call()).rejects.toMatchObject({ code: 'InvalidArgument', message: expect.stringContaining(message) });
 });
 

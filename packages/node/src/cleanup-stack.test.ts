@@ -35,7 +35,7 @@ test('a moved stack is closed by its new owner alone', async () => {
   expect(closed).toEqual(['resource']);
 });
 
-test('a failure does not keep the others open, and is thrown', async () => {
+test('if one resource fails to close, the others are closed and the error is thrown', async () => {
   const { closed, step } = recorded();
   const stack = new CleanupStack();
   stack.defer(step('first'));

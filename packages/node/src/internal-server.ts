@@ -2,5 +2,5 @@
 export { GIVEN_HEAP_VARIABLE, memoryCheck, type MemoryStatus } from './server/data-memory.js';
 export { type HostStatus, openNode, type OpenNode } from './server/open-node.js';
 export { bindError, checkAddress } from './server/preconditions.js';
-export { type ServeConfig, validateConfig } from './server/server-config.js';
+export { type ServerConfig, validateConfig } from './server/server-config.js';
 export { readServerIdentity } from './server/tls.js';

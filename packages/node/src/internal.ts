@@ -2,7 +2,7 @@
 // Every command loads this entry point, so it must import neither the server, nor QUIC, nor the X.509 library.
 export { certificateFacts, type CertificateFacts, readCertificates } from './certificates/certificate-facts.js';
 export { certificateHosts } from './certificates/certificate-hosts.js';
-export { type CertificateStatus } from './certificates/identity-keeper.js';
+export { type CertificateStatus } from './certificates/certificate-reloader.js';
 export { CleanupStack } from './cleanup-stack.js';
 export { type Deno, denoHere, type DenoPermission, isNotCapable } from './deno/deno.js';
 export { isMissingPermission, notPermitted } from './deno/deno.js';
@@ -11,5 +11,5 @@ export { parsePath, PATH_HOST, type PathHost } from './files/parse-path.js';
 export { readPemFile, readTextFile } from './files/read-text.js';
 export { createLogger, LOG_LEVELS, type Logger } from './log/logger.js';
 export { printable, printableJson } from './log/printable.js';
-export { requireCertificates, webSocketOf } from './transports/web-socket.js';
+export { requireCertificates, webSocketTransportOf } from './transports/web-socket.js';
 export { VERSION } from './version.js';

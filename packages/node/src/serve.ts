@@ -6,7 +6,7 @@ import { CleanupStack } from './cleanup-stack.js';
 import { parsePath } from './files/parse-path.js';
 import { createLogger, LOG_LEVELS, type LogLevel } from './log/logger.js';
 import { openNode } from './server/open-node.js';
-import { type ServeConfig, validateConfig } from './server/server-config.js';
+import { type ServerConfig, validateConfig } from './server/server-config.js';
 
 /** Options for `serve`: those of the node, and what its process needs. */
 export interface ServeOptions extends Omit<ClusterNodeConfig, 'listen' | 'seeds'> {
@@ -14,9 +14,15 @@ export interface ServeOptions extends Omit<ClusterNodeConfig, 'listen' | 'seeds'
   readonly folder: string;
   /** Addresses for peers and clients, such as `ws://127.0.0.1:7101`. */
   readonly listen: string | readonly string[];
-  /** Addresses of the first servers of the cluster, the same on all of them (default: this server alone, which then founds a cluster of one). */
+  /**
+   * Addresses of the first servers of the cluster, the same on all of them (default: this server alone, which then
+   * founds a cluster of one).
+   */
   readonly seeds?: readonly string[];
-  /** Needed for `wss:` and `quic:` addresses: the folder that `flotilla cert node` made. Renewed certificates are read again every minute. */
+  /**
+   * Needed for `wss:` and `quic:` addresses: the folder that `flotilla cert node` made. Renewed certificates are read
+   * again every minute.
+   */
   readonly tls?: string;
   /** Allows `ws:` beyond this machine, which anybody on the way can read and forge (default false). */
   readonly allowPlain?: boolean;
@@ -52,8 +58,8 @@ const RULES: Rules = {
 };
 
 /**
- * Runs a server inside this program. Resolves once it listens, which is before the cluster has its founders together: await `ready` for that. It
- * installs no signal handlers and writes nothing but its folder.
+ * Runs a server inside this program. Resolves once it listens, which is before the cluster has its founders together:
+ * await `ready` for that. It installs no signal handlers and writes nothing but its folder.
  *
  * @throws {FlotillaError} StorageLocked, StorageCorrupt, StorageFailed, StorageFull, InvalidConfig, AddressInUse, IncompatibleVersion
  */
@@ -79,7 +85,7 @@ export async function serve(options: ServeOptions): Promise<EmbeddedServer> {
   return { node, ready: (signal) => node.whenReady(signal), stop, [Symbol.asyncDispose]: stop };
 }
 
-function embeddedConfig(options: ServeOptions): ServeConfig {
+function embeddedConfig(options: ServeOptions): ServerConfig {
   const { folder, listen, seeds, tls, allowPlain, allowedOrigins, quotaBytes, log: _log, logLevel, ...node } = options;
   const addresses = typeof listen === 'string' ? [listen] : listen;
   const tlsFolder = tls === undefined ? undefined : parsePath(tls, 'tls');

@@ -4,7 +4,7 @@ import { sep } from 'node:path';
 import type { Writable } from 'node:stream';
 import { isatty } from 'node:tty';
 import { createGzip } from 'node:zlib';
-import { AsideFile } from '../files/aside-file.js';
+import { AtomicFile } from '../files/atomic-file.js';
 import { openError, transferError, unusable } from './file-errors.js';
 
 /** Where a backup is written. Disposing of a file before `publish` leaves nothing. */
@@ -61,7 +61,7 @@ async function openPlain(path: string, overwrite: boolean): Promise<OpenedOutput
   }
   if (found?.isBlockDevice() === true) throw unusable('write', path, 'it is a disk. Give the name of a file');
   const isFile = (found === undefined || found.isFile()) && !DESCRIPTOR_PATH.test(path);
-  if (isFile) return { kind: 'file', output: await AsideFile.create(path, overwrite) };
+  if (isFile) return { kind: 'file', output: await AtomicFile.create(path, overwrite) };
   return { kind: 'stream', output: await openStream(path) };
 }
 

@@ -6,7 +6,7 @@ export interface GroupSummary {
   /** All its pairs are as of this revision. */
   readonly revision: number;
   readonly keys: number;
-  /** Of keys and values. */
+  /** Total size of keys and values. */
   readonly bytes: number;
 }
 
@@ -18,16 +18,16 @@ export interface BackupSummary extends Pick<BackupHead, 'clusterId' | 'software'
   readonly groups: readonly GroupSummary[];
 }
 
-/** A group in a backup, and what a restore makes of it. */
+/** A group in a backup, and the part of it that a restore keeps. */
 export interface GroupContent {
   readonly summary: GroupSummary;
-  /** Its place among the `group` parts of the backup, from 0. A stream may begin a group more than once. */
+  /** The position among the `group` parts of the backup, from 0. A stream may begin a group more than once. */
   readonly place: number;
   /** The pairs without a lease. */
   readonly restored: PairCount;
 }
 
-/** What a whole backup holds. */
+/** The contents of a whole backup. */
 export interface BackupContent {
   readonly head: BackupHead;
   readonly summary: BackupSummary;

@@ -12,7 +12,7 @@ import { systemRuntime } from '@flotilla/runtime/system';
 import { isLaterIncarnation } from '@flotilla/wire';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { openStoppedStorage } from '../commands/recover.js';
-import { AsideFile } from '../files/aside-file.js';
+import { AtomicFile } from '../files/atomic-file.js';
 import { openBackupOutput } from './backup-output.js';
 import { restoreBackup, type RestoreBackupOptions, type Restored } from './restore-backup.js';
 
@@ -67,7 +67,7 @@ describe('restoring', () => {
     ['a flipped bit', backup().with(-1, backup().at(-1)! ^ 1)],
     ['a missing end', backup().subarray(0, -9)],
     ['truncated gzip', gzipSync(backup()).subarray(0, -4)],
-  ])('a backup with %s leaves nothing', async (_, bytes) => {
+  ])('a backup with %s is rejected and leaves no files', async (_, bytes) => {
     await expect(restore(bytes)).rejects.toMatchObject({
       code: 'StorageCorrupt',
       message: expect.stringContaining('damaged or incomplete'),
@@ -83,12 +83,12 @@ describe('restoring', () => {
     expect(await readdir(dataFolder)).toEqual(['lost+found']);
   });
 
-  test('a folder with anything else in it is left alone', async () => {
+  test('a folder that is not empty is refused and stays unchanged', async () => {
     await expect(restore(backup(), { dataFolder: folder })).rejects.toThrow(/not empty: it holds backup/);
     expect(await readdir(folder)).toEqual(['backup']);
   });
 
-  test('one backup twice gives later ids and revisions, and never overwrites a restored folder', async () => {
+  test('a second restore of one backup gets later ids and revisions, and never overwrites the first', async () => {
     const into = (name: string): Partial<RestoreBackupOptions> => ({
       dataFolder: join(folder, name),
       replacesCluster: true,
@@ -103,12 +103,12 @@ describe('restoring', () => {
     expect(await stored(join(folder, '2'))).toEqual({ revision: NOW * 1_000 + 1_000, keys: 1 });
   });
 
-  test('a copy gets an id of its own, and a clock before the backup is reported', async () => {
+  test('a copy gets a new cluster id, and a clock that is behind the backup is reported', async () => {
     const { clusterId, isClockBehind } = await restore(backup(), {}, NOW - 3_600_000);
     expect([clusterId.startsWith('ab'.repeat(8)), isClockBehind]).toEqual([false, true]);
   });
 
-  test('data that one server cannot hold is refused with the figures, and fits as shares', async () => {
+  test('data too large for one server is refused with its size, and fits when spread over several', async () => {
     const quotaBytes = 310_000;
     await expect(restore(backup(4), { quotaBytes })).rejects.toThrow(/391\.7 KiB.* 302\.7 KiB.*at least 4 servers/);
     await expect(restore(backup(4), { quotaBytes: 50_000 })).rejects.toThrow(/Group 1 alone takes 97\.9 KiB/);
@@ -119,7 +119,7 @@ describe('restoring', () => {
   });
 });
 
-test('an unusable file name is named as such', async () => {
+test('the error for an unusable file name says what is wrong with it', async () => {
   const write = (name: string): Promise<unknown> => openBackupOutput(name, { overwrite: true, gzip: false });
   await writeFile(join(folder, 'file'), '');
   for (const [attempt, why] of [
@@ -135,15 +135,15 @@ test('an unusable file name is named as such', async () => {
   }
 });
 
-describe('a file that is written aside', () => {
-  test('has its name only once it is whole', async () => {
+describe('an atomic file', () => {
+  test('appears under its name only when it is complete', async () => {
     const path = join(folder, 'file');
     {
-      await using given = await AsideFile.create(path, false);
+      await using given = await AtomicFile.create(path, false);
       await given.write(Uint8Array.of(1, 2, 3));
     }
     expect(await readdir(folder)).toEqual([]);
-    await using file = await AsideFile.create(path, false);
+    await using file = await AtomicFile.create(path, false);
     await file.write(Uint8Array.of(1, 2, 3));
     await file.cut(1);
     await file.write(Uint8Array.of(4));
@@ -152,14 +152,14 @@ describe('a file that is written aside', () => {
     expect([...(await readFile(path))]).toEqual([1, 4]);
   });
 
-  test('replaces another one only where it may, also one that was made meanwhile', async () => {
+  test('replaces an existing file only with overwrite, even one that was created meanwhile', async () => {
     const path = join(folder, 'file');
-    await using late = await AsideFile.create(path, false);
+    await using late = await AtomicFile.create(path, false);
     await writeFile(path, 'kept');
     await expect(late.publish()).rejects.toMatchObject({ code: 'InvalidArgument' });
-    await expect(AsideFile.create(path, false)).rejects.toMatchObject({ code: 'InvalidArgument' });
+    await expect(AtomicFile.create(path, false)).rejects.toMatchObject({ code: 'InvalidArgument' });
     expect(await readFile(path, 'utf8')).toBe('kept');
-    await using allowed = await AsideFile.create(path, true);
+    await using allowed = await AtomicFile.create(path, true);
     await allowed.publish();
     expect(await readFile(path, 'utf8')).toBe('');
   });

@@ -10,7 +10,7 @@ import { type BackupContent, inspectBackup } from './backup-summary.js';
 import { RestoreFolders } from './restore-folders.js';
 import { planShares, type Share } from './restore-shares.js';
 
-/** How a backup is restored. */
+/** Options for `restoreBackup`. */
 export interface RestoreBackupOptions {
   /** `-` is standard input. */
   readonly file: string;
@@ -20,7 +20,7 @@ export interface RestoreBackupOptions {
   readonly servers?: readonly string[] | undefined;
   readonly nodeId?: number | undefined;
   readonly nodeName?: string | undefined;
-  /** As in the backup unless given. */
+  /** Default: as in the backup. */
   readonly replicationFactor?: number | undefined;
   /** Memory that the data of each server may take. */
   readonly quotaBytes: number;
@@ -38,7 +38,7 @@ export interface RestoredServer extends Share {
   readonly dataFolder: string;
 }
 
-/** What a restore has made. */
+/** The result of a restore. */
 export interface Restored {
   readonly clusterId: string;
   readonly content: BackupContent;

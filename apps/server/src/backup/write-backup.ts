@@ -8,7 +8,7 @@ import type { BackupOutput } from './backup-output.js';
 import { type BackupSummary, type GroupSummary, summaryOf } from './backup-summary.js';
 import { newestReplicas, type NewestReplicasOptions, pagesOf } from './newest-replicas.js';
 
-/** How a backup is written. */
+/** Options for `writeBackup`. */
 export interface WriteBackupOptions extends NewestReplicasOptions {
   readonly output: Pick<BackupOutput, 'write' | 'cut'>;
   /** `stale`: the newest replica of each group that can be reached, without asking a majority. */
@@ -24,7 +24,7 @@ export interface WrittenBackup {
   readonly unreachable: readonly string[];
 }
 
-/** What one attempt reads. */
+/** The layout and the pages that one attempt reads. */
 interface BackupSource {
   readonly layout: ClusterLayout;
   readonly answers: readonly NodeAnswer[];
@@ -40,7 +40,7 @@ export async function writeBackup(options: WriteBackupOptions): Promise<WrittenB
   const start = writer.mark;
   let source = await sourceOf(options);
   for (;;) {
-    await goBack(options, writer, start);
+    await rewind(options, writer, start);
     const { layout, answers } = source;
     const { clusterId } = client;
     const head = { clusterId, time, software: VERSION, replicationFactor: replicationFactorOf(answers), ...layout };
@@ -87,7 +87,7 @@ async function writeGroups(
     let summary = { group, revision: 0, keys: 0, bytes: 0 };
     for await (const { first, revision, pairs } of source.pages(group)) {
       if (first) {
-        await goBack(options, writer, mark);
+        await rewind(options, writer, mark);
         await output.write(writer.group(group, revision));
         summary = { group, revision, keys: 0, bytes: 0 };
       }
@@ -106,7 +106,7 @@ async function writeGroups(
 }
 
 /** Drops what a file has behind the mark. A stream keeps it, and its reader drops it when the part begins again. */
-async function goBack({ output }: WriteBackupOptions, writer: BackupWriter, mark: BackupMark): Promise<void> {
+async function rewind({ output }: WriteBackupOptions, writer: BackupWriter, mark: BackupMark): Promise<void> {
   if (output.cut === undefined) return;
   writer.rewind(mark);
   await output.cut(mark.length);

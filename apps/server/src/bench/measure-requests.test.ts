@@ -15,7 +15,7 @@ function measured(times: readonly number[]) {
     if (ms === 0) throw new FlotillaError('Shutdown', { message: 'stopped', details: {} });
     await delay(runtime, ms);
   };
-  return world.settle(measureRequests({ runtime, clients: 1, request, goesOn: () => left.length > 0 }));
+  return world.settle(measureRequests({ runtime, clients: 1, request, shouldContinue: () => left.length > 0 }));
 }
 
 test('failures are counted apart from the rate, and the histogram has no gaps', async () => {

@@ -17,23 +17,30 @@ export interface BenchResult {
 export interface RequestLoad {
   readonly runtime: Runtime;
   readonly clients: number;
-  /** Asked before each request, with the time since the first. */
-  readonly goesOn: (ms: number) => boolean;
+  /** Called before each request, with the time since the first. */
+  readonly shouldContinue: (ms: number) => boolean;
   readonly request: (number: number) => Promise<unknown>;
 }
 
 /** A request may be refused without any I/O. Without a pause, its loop would starve the others. */
 const PAUSE_AFTER_ERROR_MS = 10;
 
-/** Runs loops that each wait for an answer before the next request. Rejects with the last error if all requests fail. */
-export async function measureRequests({ runtime, clients, goesOn, request }: RequestLoad): Promise<BenchResult> {
+/**
+ * Runs loops that each wait for an answer before the next request. Rejects with the last error if all requests fail.
+ */
+export async function measureRequests({
+  runtime,
+  clients,
+  shouldContinue,
+  request,
+}: RequestLoad): Promise<BenchResult> {
   const latencies = new Latencies();
   const errors: Record<string, number> = {};
   const begin = runtime.now();
   let begun = 0;
   let lastError: unknown;
   const loop = async (): Promise<void> => {
-    for (let now = runtime.now(); goesOn(now - begin); now = runtime.now()) {
+    for (let now = runtime.now(); shouldContinue(now - begin); now = runtime.now()) {
       try {
         await request(begun++);
         latencies.add(runtime.now() - now);

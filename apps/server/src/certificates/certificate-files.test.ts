@@ -16,8 +16,8 @@ const file = (name: string, text: string, access: CertificateFile['access'] = 'p
   access,
 });
 
-describe('files of certificates', () => {
-  test('keys can be read by their owner alone, in folders that are made for them', async () => {
+describe('certificate files', () => {
+  test('keys are readable only by their owner, and missing folders are created', async () => {
     await writeFiles([file('new/cert.pem', 'c'), file('new/key.pem', 'k', 'secret')], 'keep');
     const mode = async (path: string) => (await stat(join(folder, path))).mode & 0o777;
     expect(await mode('new/key.pem')).toBe(0o600);
@@ -26,7 +26,7 @@ describe('files of certificates', () => {
     expect((await readdir(join(folder, 'new'))).toSorted()).toEqual(['cert.pem', 'key.pem']);
   });
 
-  test('nothing is replaced, and nothing else is written, where one of them exists', async () => {
+  test('if one file exists, none is written', async () => {
     await writeFile(join(folder, 'key.pem'), 'former');
     const files = [file('cert.pem', 'c'), file('key.pem', 'k', 'secret')];
     await expect(writeFiles(files, 'keep')).rejects.toMatchObject({
@@ -37,13 +37,13 @@ describe('files of certificates', () => {
     expect(await readFile(join(folder, 'key.pem'), 'utf8')).toBe('former');
   });
 
-  test('the same text may be there already', async () => {
+  test('an existing file with the same content is accepted', async () => {
     await writeFile(join(folder, 'ca.pem'), 'a');
     await writeFiles([file('ca.pem', 'a'), file('cert.pem', 'c')], 'keep');
     expect((await readdir(folder)).toSorted()).toEqual(['ca.pem', 'cert.pem']);
   });
 
-  test('where it is asked for they are replaced, and a key that others could read no longer is', async () => {
+  test('overwrite replaces the files, and makes a world-readable key private', async () => {
     await writeFile(join(folder, 'key.pem'), 'former', { mode: 0o644 });
     await writeFiles([file('key.pem', 'k', 'secret')], 'overwrite');
     expect(await readFile(join(folder, 'key.pem'), 'utf8')).toBe('k');
@@ -51,7 +51,7 @@ describe('files of certificates', () => {
     expect(await readdir(folder)).toEqual(['key.pem']);
   });
 
-  test('where a later one cannot be written, the earlier ones are taken back', async () => {
+  test('if a file cannot be written, those written before it are removed', async () => {
     await writeFile(join(folder, 'file'), '');
     await expect(
       writeFiles([file('cert.pem', 'c'), file('file/key.pem', 'k', 'secret')], 'keep'),
@@ -64,7 +64,7 @@ describe('files of certificates', () => {
   test.each([
     ['UTF-16 with CRLF', Buffer.from('\uFEFF-----BEGIN X-----\r\n', 'utf16le')],
     ['UTF-8 with a byte order mark', Buffer.from('\uFEFF-----BEGIN X-----\n')],
-  ])('a file in %s is read as what it says', async (_, bytes) => {
+  ])('a file in %s is decoded correctly', async (_, bytes) => {
     await writeFile(join(folder, 'x'), bytes);
     expect(await readText(join(folder, 'x'), '')).toBe('-----BEGIN X-----\n');
   });
@@ -74,7 +74,7 @@ describe('files of certificates', () => {
     expect(await readText(join(folder, 'x'), '')).toContain('\n-----BEGIN X-----\n');
   });
 
-  test('a file that is not there is named, with what would make it', async () => {
+  test('the error for a missing file names it and says how to create it', async () => {
     await expect(readText(join(folder, 'x'), 'Make it so')).rejects.toMatchObject({
       code: 'InvalidArgument',
       message: expect.stringMatching(/x cannot be read: .*ENOENT.*\. Make it so/),

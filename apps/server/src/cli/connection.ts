@@ -1,41 +1,51 @@
 import { type AdminOptions, FlotillaAdmin, FlotillaClient, type NodeAnswer } from '@flotilla/client';
 import { type FlotillaError, isFlotillaError } from '@flotilla/errors';
 import { invalidArgument } from '@flotilla/errors/internal';
-import { CleanupStack, printable, readPemFile, requireCertificates, webSocketOf } from '@flotilla/node/internal';
+import {
+  CleanupStack,
+  printable,
+  readPemFile,
+  requireCertificates,
+  webSocketTransportOf,
+} from '@flotilla/node/internal';
 import { systemRuntime } from '@flotilla/runtime/system';
 import { nothingApplied } from '../errors/report-error.js';
 import type { ConnectionOptions } from './command-options.js';
 import { endpointsOf } from './endpoints.js';
 
-/** Connects, works, and closes again, whatever happens. Tells within two seconds what is missing. */
+/** Runs `work` with a connected client, and always closes it. A slow request prints why it waits. */
 export async function withClient<T>(
   options: ConnectionOptions,
   work: (client: FlotillaClient) => Promise<T>,
 ): Promise<T> {
   return await withTransports(options, async (how) => {
-    // Standard error is for one JSON object then.
-    const tell = (notice: string): void => void (options.json === true || process.stderr.write(notice));
-    await using client = await connect(how, options.timeoutMs, tell).catch((error: unknown) => {
+    // With --json, standard error carries only the error object.
+    const notify = (notice: string): void => void (options.json === true || process.stderr.write(notice));
+    await using client = await connect(how, options.timeoutMs, notify).catch((error: unknown) => {
       throw nothingApplied(error);
     });
-    return await impatiently(work(client), () => client.waitingFor, tell);
+    return await withWaitNotice(work(client), () => client.waitingFor, notify);
   });
 }
 
-async function connect(how: AdminOptions, timeoutMs: number, tell: (notice: string) => void): Promise<FlotillaClient> {
-  if (timeoutMs <= PATIENCE_MS) return await FlotillaClient.connect(how);
+async function connect(
+  how: AdminOptions,
+  timeoutMs: number,
+  notify: (notice: string) => void,
+): Promise<FlotillaClient> {
+  if (timeoutMs <= SHORT_WAIT_MS) return await FlotillaClient.connect(how);
   try {
-    return await FlotillaClient.connect({ ...how, connectTimeoutMs: PATIENCE_MS });
+    return await FlotillaClient.connect({ ...how, connectTimeoutMs: SHORT_WAIT_MS });
   } catch (error) {
     if (!isFlotillaError(error, 'Unreachable')) throw error;
-    tell(noticeOf(error));
-    return await FlotillaClient.connect({ ...how, connectTimeoutMs: timeoutMs - PATIENCE_MS });
+    notify(noticeOf(error));
+    return await FlotillaClient.connect({ ...how, connectTimeoutMs: timeoutMs - SHORT_WAIT_MS });
   }
 }
 
-/** The statuses of all servers; of those endpoints that answer, where they belong to no cluster yet. */
+/** The statuses of all servers. Before a cluster is founded, only those of the endpoints. */
 export async function statusesOf(options: ConnectionOptions): Promise<readonly NodeAnswer[]> {
-  const timeoutMs = Math.min(options.timeoutMs, PATIENCE_MS);
+  const timeoutMs = Math.min(options.timeoutMs, SHORT_WAIT_MS);
   try {
     return await withTransports(options, async (how) => {
       await using client = await FlotillaClient.connect({ ...how, connectTimeoutMs: timeoutMs });
@@ -49,7 +59,7 @@ export async function statusesOf(options: ConnectionOptions): Promise<readonly N
   return await withClient(options, ({ admin }) => admin.statuses());
 }
 
-/** As `withClient`, for questions to single servers: none of them has to answer. */
+/** Like `withClient`, for requests to single servers. It also works if none is reachable. */
 export async function withAdmin<T>(
   options: ConnectionOptions,
   work: (admin: FlotillaAdmin, endpoints: readonly string[]) => Promise<T>,
@@ -69,7 +79,7 @@ async function withTransports<T>(options: ConnectionOptions, work: (how: AdminOp
   // QUIC needs certificates, so it is not even loaded without them.
   const transports =
     tls === undefined
-      ? [webSocketOf(settings)]
+      ? [webSocketTransportOf(settings)]
       : (await import('@flotilla/node/internal/transports')).transportsOf(settings);
   for (const transport of transports) stack.use(transport);
   return await work({ endpoints, transports, runtime: systemRuntime, requestTimeoutMs: options.timeoutMs });
@@ -98,27 +108,27 @@ async function readTls({
   return { ca: await read(tlsCa), cert: await read(tlsCert), key: await read(tlsKey) };
 }
 
-/** After this long a person wants to know what a command waits for, in ms. */
-export const PATIENCE_MS = 1_200;
-const LOOK_MS = 200;
+/** A command that waits longer than this prints the reason (ms). */
+export const SHORT_WAIT_MS = 1_200;
+const POLL_MS = 200;
 
 /**
  * Waits for work. If it takes long, prints the reason once on standard error and keeps waiting.
  *
  * @param waitingFor Returns what blocks the work, or undefined if nothing does
  */
-async function impatiently<T>(
+async function withWaitNotice<T>(
   work: Promise<T>,
   waitingFor: () => FlotillaError | undefined,
-  tell: (notice: string) => void,
+  notify: (notice: string) => void,
 ): Promise<T> {
   const startedAt = performance.now();
   const timer = setInterval(() => {
     const reason = waitingFor();
-    if (reason === undefined || performance.now() - startedAt < PATIENCE_MS) return;
+    if (reason === undefined || performance.now() - startedAt < SHORT_WAIT_MS) return;
     clearInterval(timer);
-    tell(noticeOf(reason));
-  }, LOOK_MS);
+    notify(noticeOf(reason));
+  }, POLL_MS);
   try {
     return await work;
   } finally {
@@ -126,7 +136,7 @@ async function impatiently<T>(
   }
 }
 
-/** What a command waits for, in a line. */
+/** The line that says why a command waits. */
 function noticeOf(reason: FlotillaError): string {
   return `flotilla: still trying: ${printable(reason.message)}\n`;
 }

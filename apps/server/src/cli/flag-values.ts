@@ -15,7 +15,7 @@ const LIST_PLACEHOLDER = '<a,b,…>';
  * - A number whose name has a unit (`--ttl-ms`, `--value-bytes`) also takes `5s` or `2GB`.
  * - Of any other flag that is given twice, the last value counts, with a warning.
  */
-export function readValuesAlike(command: Command, host: PathHost): void {
+export function normalizeValues(command: Command, host: PathHost): void {
   for (const argument of command.registeredArguments) {
     if (PATH_PLACEHOLDER.test(argument.name())) readAsPath(argument, argument.name(), host);
   }

@@ -77,7 +77,7 @@ async function keysIn({ admin }: FlotillaClient): Promise<number> {
   const keys = new Map<number, number>();
   for (const answer of await admin.statuses()) {
     if (!answer.reachable) continue;
-    // A courtesy: without it the bar only knows what is done.
+    // Best effort: without a total, the bar only counts up.
     for (const store of await admin.stores(answer.endpoint).catch(() => [])) {
       keys.set(store.group, Math.max(store.keys, keys.get(store.group) ?? 0));
     }

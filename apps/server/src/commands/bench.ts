@@ -97,7 +97,7 @@ async function measure(
       runtime,
       clients,
       request,
-      goesOn: (ms) => ms < 1_000 * seconds && !signal.aborted,
+      shouldContinue: (ms) => ms < 1_000 * seconds && !signal.aborted,
     });
   } finally {
     clearInterval(timer);

@@ -15,7 +15,7 @@ const program = new Command('flotilla')
 
 const has = (shell: Shell) => spawnSync(shell, ['-c', 'exit 0']).status === 0;
 
-/** What each shell is told to print the completions of the last word, one a line, to \`words\` that are typed. */
+/** Per shell, a script that prints the completions of the last of `words`, one per line. */
 const ASK: Record<Shell, (script: string, words: readonly string[]) => string> = {
   bash: (script, words) =>
     `${script}\nCOMP_WORDS=(${words.map((word) => `'${word}'`).join(' ')}); COMP_CWORD=${words.length - 1}; _flotilla; printf '%s\\n' "\${COMPREPLY[@]}"`,
@@ -33,7 +33,7 @@ describe.each<Shell>(['bash', 'zsh', 'fish'])('completion in %s', (shell) => {
     ['arguments of a few words', ['flotilla', 'completion', ''], 'zsh'],
     ['options', ['flotilla', 'kv', 'get', '--'], '--json'],
     ['values of options', ['flotilla', 'kv', 'get', '--consistency', ''], 'stale'],
-  ])('knows %s', (_, words, expected) => {
+  ])('completes %s', (_, words, expected) => {
     const asked = ASK[shell](completionScript(shell, commandWords(program)), words);
     const { stdout, stderr } = spawnSync(shell, ['-c', asked], { encoding: 'utf8' });
     expect(stderr).toBe('');

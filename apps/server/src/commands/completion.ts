@@ -28,7 +28,7 @@ export interface ValueOption {
   readonly choices: readonly string[] | undefined;
 }
 
-/** What a shell may complete behind a command. */
+/** The words that a shell can complete after a command. */
 export interface CommandWords {
   /** Words behind `flotilla`, each with a space before it: ` kv get`; the program itself is the empty text. */
   readonly place: string;
@@ -142,8 +142,8 @@ function fishScript(commands: readonly CommandWords[]): string {
       const choices = value?.choices === undefined ? '' : ` -x -a ${quoted(value.choices.join(' '))}`;
       return `${here} -l ${text.slice('--'.length)}${value === undefined ? '' : ' -r'}${choices} -d ${quoted(description)}`;
     };
-    const ofCommand = ({ text, description }: Word): string => `${here} -f -a ${text} -d ${quoted(description)}`;
-    return [...subcommands.map(ofCommand), ...options.map(ofOption)];
+    const commandOnly = ({ text, description }: Word): string => `${here} -f -a ${text} -d ${quoted(description)}`;
+    return [...subcommands.map(commandOnly), ...options.map(ofOption)];
   });
   return `# Completes flotilla in fish. Load it with: flotilla completion fish | source
 function __flotilla_place

@@ -3,7 +3,7 @@ import type { Command } from 'commander';
 import { interruption, withClient } from '../cli/connection.js';
 import { hold } from '../held-command/hold.js';
 import { holdCommand, type HoldOptions } from '../held-command/hold-options.js';
-import { printResult, readerKeepsUp } from '../output/print.js';
+import { printResult, stdoutDrained } from '../output/print.js';
 
 interface ElectOptions extends HoldOptions {
   readonly value?: string;
@@ -36,7 +36,7 @@ async function observe(name: string, options: ElectOptions): Promise<void> {
         printResult(options, { leader: leader ?? null }, [
           leader === undefined ? 'nobody leads' : `${leader.value} leads (token ${leader.token})`,
         ]);
-        await readerKeepsUp();
+        await stdoutDrained();
       }
     } catch (error) {
       if (!isFlotillaError(error, 'Aborted')) throw error;

@@ -26,7 +26,7 @@ interface ServerHealth {
 
 interface Findings {
   readonly servers: readonly ServerHealth[];
-  /** Undefined if the HTTP address does not tell. */
+  /** Undefined if `/status` does not report it. */
   readonly cluster: ClusterHealth | undefined;
 }
 
@@ -83,15 +83,15 @@ async function askOverHttp(address: string, timeoutMs: number): Promise<Findings
     healthOverHttp(address, new URL('/readyz?verbose', href), signal),
     fetch(new URL('/status', href), { signal })
       .then(async (response) => (await response.json()) as Partial<ServerStatus>)
-      // The answer of /readyz says why.
+      // /readyz reports the reason.
       .catch(() => undefined),
   ]);
   return { servers: [server], cluster: status?.health };
 }
 
 /**
- * Where no endpoint is known, as in the container of a server, that server is meant; its HTTP address is in its
- * settings.
+ * If no endpoint is known, as in the container of a server, the check is for the local server. Its HTTP address is in
+ * its settings.
  */
 async function serverOfThisMachine({ endpoints }: HealthOptions): Promise<string | undefined> {
   if (endpoints !== undefined || process.env['FLOTILLA_ENDPOINTS'] !== undefined) return undefined;
@@ -109,7 +109,7 @@ async function healthAt(admin: FlotillaAdmin, server: string, timeoutMs: number)
   }
 }
 
-/** What `/readyz` would say; undefined where all is well. */
+/** The problem that `/readyz` would report; undefined if there is none. */
 function problemOf({ lifecycle, lifecycleDetail, storageProblem, groups }: NodeReport): string | undefined {
   if (lifecycle !== 'ready') return `${lifecycle} ${lifecycleDetail}`.trim();
   if (typeof storageProblem === 'string') return storageProblem;
@@ -134,7 +134,7 @@ async function healthOverHttp(address: string, url: URL, signal: AbortSignal): P
   }
 }
 
-/** `fetch` wraps what happened. */
+/** `fetch` puts the real error into `cause`. */
 function reasonOf(error: unknown): string {
   const { cause, message } = error as Error;
   return cause instanceof Error && cause.message !== '' ? cause.message : message;

@@ -31,7 +31,7 @@ export interface BytesOptions {
   readonly base64?: boolean;
 }
 
-/** Words that say which keys are meant. */
+/** The arguments that select keys. */
 export interface SelectorWords extends BytesOptions {
   readonly key?: string | undefined;
   readonly end?: string | undefined;

@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest';
 import { parseCondition, parseOperation } from './kv-txn.js';
 
 describe('transactions as text', () => {
-  test('conditions', () => {
+  test('conditions are parsed', () => {
     expect(parseCondition('a exists')).toEqual({ key: 'a', target: 'version', relation: '>', operand: 0 });
     expect(parseCondition('a missing')).toEqual({ key: 'a', target: 'version', relation: '=', operand: 0 });
     expect(parseCondition('a mod > 7')).toEqual({ key: 'a', target: 'mod', relation: '>', operand: 7 });
@@ -14,7 +14,7 @@ describe('transactions as text', () => {
     });
   });
 
-  test('operations', () => {
+  test('operations are parsed', () => {
     expect(parseOperation('put a "b c"')).toEqual({ kind: 'put', key: 'a', value: 'b c' });
     expect(parseOperation('get a')).toEqual({ kind: 'range', selector: 'a' });
     expect(parseOperation('del a')).toEqual({ kind: 'delete', selector: 'a' });

@@ -2,7 +2,7 @@ import type { Watch } from '@flotilla/client';
 import { expect, test } from 'vitest';
 import { followWatch, type WatchBounds } from './kv-watch.js';
 
-/** A watch of one group that gives these batches: names of events, none where the group says how far it is. */
+/** A watch of one group that gives these batches: names of events, or none for a progress notification. */
 function watchOf(batches: readonly (readonly string[])[]): Watch {
   let given = 0;
   return {
@@ -29,15 +29,15 @@ async function follow(past: boolean, bounds: WatchBounds, batches: readonly (rea
   return { told: told.join(' '), cursor };
 }
 
-test('events are counted as they happen', async () => {
+test('--count stops after that many live events', async () => {
   expect(await follow(false, { count: 2 }, [['a'], ['b'], ['c']])).toEqual({ told: 'live a b', cursor: 'after 2' });
 });
 
-test('what is replayed of the past is shown and does not count', async () => {
+test('replayed events are printed, but do not count towards --count', async () => {
   const batches = [['a', 'b'], ['c'], [], ['d'], [], ['e'], ['f']];
   expect(await follow(true, { count: 2 }, batches)).toEqual({ told: 'a b c live d e', cursor: 'after 6' });
 });
 
-test('a limit counts events of any time; a cursor from within a batch misses nothing', async () => {
+test('--limit counts replayed events too, and its cursor loses no event of a cut batch', async () => {
   expect(await follow(true, { limit: 2 }, [['a'], ['b', 'c'], []])).toEqual({ told: 'a b', cursor: 'after 1' });
 });

@@ -4,7 +4,7 @@ import type { Command } from 'commander';
 import { interruption, withClient } from '../cli/connection.js';
 import { wholeNumber } from '../cli/flag-values.js';
 import { pairJson, prevJson, textOf } from '../output/bytes-text.js';
-import { json, line, readerKeepsUp } from '../output/print.js';
+import { json, line, stdoutDrained } from '../output/print.js';
 import { keyCommand, type KvOptions, selectorOf } from './kv-options.js';
 
 interface WatchOptions extends KvOptions {
@@ -58,7 +58,7 @@ export function kvWatchCommand(): Command {
             event: async ({ type, kv, prevKv }, group) => {
               if (options.json === true) json({ type, group, kv: pairJson(kv), ...prevJson(prevKv) });
               else line(type === 'put' ? `PUT    ${textOf(kv.key)}\t${textOf(kv.value)}` : `DELETE ${textOf(kv.key)}`);
-              await readerKeepsUp();
+              await stdoutDrained();
             },
           });
         } catch (error) {
@@ -70,7 +70,7 @@ export function kvWatchCommand(): Command {
     });
 }
 
-/** When a watch has shown enough. */
+/** The numbers of events after which a watch ends. */
 export interface WatchBounds {
   /** Events that happen while the watch runs. */
   readonly count?: number | undefined;
@@ -78,7 +78,7 @@ export interface WatchBounds {
   readonly limit?: number | undefined;
 }
 
-/** What `followWatch` tells. */
+/** Callbacks of `followWatch`. */
 export interface WatchListener {
   event(event: WatchedEvent, group: number): void | Promise<void>;
   /** The watch runs, and the past was shown: events count from here on. */
@@ -112,7 +112,7 @@ export async function followWatch(
       return place === events.length - 1 ? watch.cursor : before;
     }
     before = watch.cursor;
-    // The group says how far it is once it has given all events up to then.
+    // An empty batch is the progress notification: the replay is complete.
     if (events.length > 0 || isLive) continue;
     isLive = true;
     listener.live();

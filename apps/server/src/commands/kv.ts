@@ -7,7 +7,7 @@ import { interruption, withClient } from '../cli/connection.js';
 import { wholeNumber } from '../cli/flag-values.js';
 import { NotFound } from '../errors/exit-code.js';
 import { linesOf, pairJson, prevJson, textOf } from '../output/bytes-text.js';
-import { json, line, printResult, readerKeepsUp } from '../output/print.js';
+import { json, line, printResult, stdoutDrained } from '../output/print.js';
 import {
   bytesArgument,
   keyCommand,
@@ -148,7 +148,7 @@ function kvScanCommand(): Command {
     .action(async (prefix: string | undefined, options: ScanOptions) => {
       await withClient(options, async (client) => {
         const { keyspace, consistency } = options;
-        // An end alone has all keys before it, from the first that there can be; nothing at all is every key.
+        // --end alone scans from the lowest possible key. Without any selector, all keys are scanned.
         const { from = options.end === undefined ? undefined : '\0' } = options;
         const selector = selectorOf({ ...options, from, prefix: from === undefined ? (prefix ?? '') : prefix });
         if (options.countOnly === true) {
@@ -169,7 +169,7 @@ function kvScanCommand(): Command {
           else line(keysOnly ? textOf(pair.key) : `${textOf(pair.key)}\t${textOf(pair.value)}`);
           left -= 1;
           if (left === 0) break;
-          await readerKeepsUp();
+          await stdoutDrained();
         }
       });
     });

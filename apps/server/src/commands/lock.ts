@@ -39,7 +39,7 @@ The command finds its fencing token in FLOTILLA_LOCK_TOKEN. Without a command, t
     });
 }
 
-/** What `flotilla locks` shows of this process. */
+/** The description of this process in `flotilla locks`. */
 function identity(): string {
   const mayAsk = (denoHere()?.permission({ name: 'sys', kind: 'hostname' }) ?? 'granted') === 'granted';
   return mayAsk ? `pid ${process.pid} on ${hostname()}` : `pid ${process.pid}`;

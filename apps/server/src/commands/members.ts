@@ -67,7 +67,7 @@ function removeCommand(): Command {
       await withClient(options, async (client) => {
         const { id } = await memberOf(client, node);
         const work = client.admin.members.remove(id, { signal: interruption(), ...givenTimeout(command) });
-        await followed(client, `removing node ${id}`, id, work);
+        await withRemovalProgress(client, `removing node ${id}`, id, work);
         printResult(options, { removed: id }, [`node ${id} is out of the cluster; its process may be stopped`]);
       });
     });
@@ -82,7 +82,7 @@ function replaceCommand(): Command {
         const [before, after] = [await memberOf(client, oldNode), await memberOf(client, newNode)];
         const how = { signal: interruption(), ...givenTimeout(command) };
         const work = client.admin.members.replace(before.id, after.id, how);
-        await followed(client, `replacing node ${before.id} by ${after.id}`, before.id, work);
+        await withRemovalProgress(client, `replacing node ${before.id} by ${after.id}`, before.id, work);
         printResult(options, { removed: before.id, by: after.id }, [
           `node ${after.id} has taken the place of node ${before.id}`,
         ]);
@@ -157,7 +157,12 @@ export async function memberOf({ admin }: FlotillaClient, idOrName: string): Pro
 }
 
 /** Shows progress as the number of groups in which the node no longer votes. */
-async function followed(client: FlotillaClient, title: string, leaving: number, work: Promise<void>): Promise<void> {
+async function withRemovalProgress(
+  client: FlotillaClient,
+  title: string,
+  leaving: number,
+  work: Promise<void>,
+): Promise<void> {
   await withProgress(title, work, async () => {
     const member = (await client.admin.members.list()).find((one) => one.id === leaving);
     return (member?.voterOf.length ?? 0) + (member?.learnerOf.length ?? 0);

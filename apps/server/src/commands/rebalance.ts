@@ -54,7 +54,7 @@ const REASONS: Readonly<Record<string, string>> = {
   load: 'the node has too much to write',
 };
 
-/** What a sweep did, a line for each move, and why it did no more. */
+/** Describes a sweep: one line per move, and why it moved no more. */
 function textsOf({ outcome, remark, moves, split }: RebalanceReport): readonly string[] {
   if (split !== undefined) {
     const why = split.reason === 'size' ? 'it is too large' : 'it is too busy for one leader';

@@ -37,7 +37,7 @@ async function recover(options: RecoverCommandOptions): Promise<void> {
   const groups = groupsWithSessions();
   const recovery = await ClusterRecovery.open({ storage, runtime: systemRuntime, stateMachine: groups.stateMachine });
   const { report } = recovery;
-  // With --yes it goes on: the folder may be an older copy of a cluster of one.
+  // --yes recovers anyway: the folder may be an older copy of a cluster of one.
   if (recovery.isAlone && options.yes !== true) {
     printResult(options, { recovered: false, clusterId: report.clusterId, node: report.node.id }, [
       `Node ${report.node.id} is the whole cluster already; there is nothing to do.`,
@@ -58,7 +58,7 @@ async function recover(options: RecoverCommandOptions): Promise<void> {
       const store = groups.machine(group)?.store;
       highest = Math.max(highest, store?.revision ?? 0);
       store?.skipTo(revisionAfterLoss(store.revision, floor));
-      // Its state is written down next; the other groups need the memory.
+      // The group's snapshot is written next, and the other groups need the memory.
       groups.drop(group);
     },
   });

@@ -5,7 +5,7 @@ import type { Command } from 'commander';
 import { clusterCommand, type ConnectionOptions } from '../cli/command-options.js';
 import { interruption, withClient } from '../cli/connection.js';
 import { wholeNumber } from '../cli/flag-values.js';
-import { json, readerKeepsUp } from '../output/print.js';
+import { json, stdoutDrained } from '../output/print.js';
 import { Screen } from '../top/screen.js';
 import { takeSample, type TopFigures, topFigures } from '../top/top-figures.js';
 import { topLines } from '../top/top-text.js';
@@ -42,7 +42,7 @@ async function print(client: FlotillaClient, options: TopOptions): Promise<void>
     if (options.json === true) json({ at: new Date().toISOString(), ...figures });
     else process.stdout.write(`${printed === 0 ? '' : '\n'}${topLines(figures).join('\n')}\n`);
     if (++printed === (options.count ?? 1)) return;
-    await readerKeepsUp();
+    await stdoutDrained();
   }
 }
 

@@ -4,7 +4,7 @@ import { visibleEnvironment } from './environment.js';
 
 type State = 'granted' | 'prompt' | 'denied';
 
-/** A Deno whose variables are in a state each; `listing` is that of all together. */
+/** A fake Deno with a permission state per variable; `listing` is the state for all of them. */
 function denoWith(
   listing: State,
   ofVariable: (variable: string) => State,
@@ -19,7 +19,7 @@ function notCapable(): Error {
   return Object.assign(new Error('Requires env access'), { name: 'NotCapable' });
 }
 
-/** Variables as Deno shows them that may be read by name only. */
+/** Variables that can be read by name but not listed, as on Deno. */
 function unlistable(variables: Record<string, string>): Record<string, string | undefined> {
   return new Proxy(variables, {
     ownKeys: () => {
@@ -28,30 +28,30 @@ function unlistable(variables: Record<string, string>): Record<string, string | 
   });
 }
 
-test('on Node all variables are seen', () => {
+test('on Node, all variables are visible', () => {
   const all = { FLOTILLA_LISTEN: 'a', PATH: 'b' };
   expect(visibleEnvironment(all, ['FLOTILLA_LISTEN'], undefined)).toBe(all);
 });
 
-test('with --allow-env=FLOTILLA_* --ignore-env the listing has what is allowed', () => {
+test('with --allow-env=FLOTILLA_* --ignore-env, the allowed variables are listed', () => {
   // Deno itself leaves the hidden ones out.
   const all = { FLOTILLA_LISTEN: 'a', FLOTILLA_LISTN: 'b' };
   const deno = denoWith('denied', () => 'granted');
   expect(visibleEnvironment(all, ['FLOTILLA_LISTEN'], deno)).toEqual(all);
 });
 
-test('with --allow-env=FLOTILLA_* alone known names are looked at one by one, and nobody is asked', () => {
+test('with only --allow-env=FLOTILLA_*, known variables are read by name without a prompt', () => {
   const all = unlistable({ FLOTILLA_LISTEN: 'a', PATH: 'b' });
   const deno = denoWith('prompt', (variable) => (variable.startsWith('FLOTILLA_') ? 'granted' : 'prompt'));
   expect(visibleEnvironment(all, ['FLOTILLA_LISTEN'], deno)).toEqual({ FLOTILLA_LISTEN: 'a' });
 });
 
-test('what is denied outright is left alone', () => {
+test('denied variables are not read', () => {
   const deno = denoWith('denied', () => 'denied');
   expect(visibleEnvironment(unlistable({ FLOTILLA_LISTEN: 'a' }), ['FLOTILLA_LISTEN'], deno)).toEqual({});
 });
 
-test('where nothing was said of the variables, one that is set must not be overlooked', () => {
+test('without any env permission, reading fails instead of missing a setting', () => {
   const deno = denoWith('prompt', () => 'prompt');
   expect(() => visibleEnvironment(unlistable({}), ['FLOTILLA_LISTEN'], deno)).toThrow(
     expect.objectContaining({ code: 'InvalidConfig', message: expect.stringContaining('--allow-env=FLOTILLA_*') }),

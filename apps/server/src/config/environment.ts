@@ -19,7 +19,7 @@ export function visibleEnvironment(
   if (listing === 'granted') return all;
   if (listing === 'denied') {
     try {
-      // What --ignore-env hides is absent from the listing.
+      // The listing omits the variables that --ignore-env hides.
       return { ...all };
     } catch (error) {
       if (!isNotCapable(error)) throw error;

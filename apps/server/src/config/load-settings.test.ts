@@ -33,12 +33,12 @@ async function fileWith(text: string | Uint8Array): Promise<string> {
 }
 
 describe('settings', () => {
-  test('one name in three spellings', () => {
+  test('a setting has the same name as a flag, a variable and a key in the file', () => {
     expect(flagOf('electionTimeoutMs')).toBe('--election-timeout-ms');
     expect(variableOf('electionTimeoutMs')).toBe('FLOTILLA_ELECTION_TIMEOUT_MS');
   });
 
-  test('flags win over the environment, that over the file, that over defaults', async () => {
+  test('the precedence is flags, environment, file, defaults', async () => {
     const file = await fileWith('{"electionTimeoutMs": 1, "nodeName": "f", "preVote": false}');
     const environment = { FLOTILLA_ELECTION_TIMEOUT_MS: '2', FLOTILLA_NODE_NAME: 'e' };
     const { values, sources } = await loadSettings({
@@ -76,7 +76,7 @@ describe('settings', () => {
     });
   });
 
-  test('a list is written with commas outside of a file', async () => {
+  test('flags and variables separate list items with commas', async () => {
     const { values } = await loadSettings({ ...nothing, environment: { FLOTILLA_LISTEN: 'ws://a:1, ws://b:2' } });
     expect(values.get('listen')).toEqual(['ws://a:1', 'ws://b:2']);
   });
@@ -98,15 +98,15 @@ describe('settings', () => {
     ['a Windows path that is JSON', { text: String.raw`{"dataFolder": "data\new"}` }, /backslash twice/],
     ['an unknown key in the file', { text: '{"electionTimeout": 1}' }, /electionTimeout.*electionTimeoutMs/],
     ['an unknown variable', { environment: { FLOTILLA_PREVOTE: 'true' } }, /FLOTILLA_PREVOTE.*FLOTILLA_PRE_VOTE/],
-    ['a file that is no JSON', { text: '{' }, /not valid JSON/],
-    ['a line of a file that is no JSON', { text: '{\n  "preVote": true\n  "seeds": []\n}' }, /line 3: /],
+    ['invalid JSON', { text: '{' }, /not valid JSON/],
+    ['a syntax error in line 3', { text: '{\n  "preVote": true\n  "seeds": []\n}' }, /line 3: /],
     ['a setting with two values', { text: '{"preVote": true,\n"preVote": false}' }, /preVote.*line 1 and in line 2/],
-    ['a file that is no object', { text: '[]' }, /one JSON object/],
+    ['JSON that is not an object', { text: '[]' }, /one JSON object/],
     ['a value of the wrong kind in the file', { text: '{"preVote": "yes"}' }, /preVote.*boolean/],
-    ['a number that is none', { environment: { FLOTILLA_ELECTION_TIMEOUT_MS: 'soon' } }, /must be a number/],
-    ['a boolean that is none', { flags: new Map([['preVote', 'maybe']]) }, /true or false/],
+    ['an invalid number', { environment: { FLOTILLA_ELECTION_TIMEOUT_MS: 'soon' } }, /must be a number/],
+    ['an invalid boolean', { flags: new Map([['preVote', 'maybe']]) }, /true or false/],
   ])(
-    '%s is an error that names it',
+    '%s is refused with a helpful message',
     async (
       _,
       {
@@ -122,7 +122,7 @@ describe('settings', () => {
     },
   );
 
-  test('what Kubernetes and Docker say about services named flotilla and flotilla-http is not a setting', async () => {
+  test('service variables of Kubernetes and Docker are not mistaken for settings', async () => {
     const environment = {
       FLOTILLA_SERVICE_HOST: '10.96.0.7',
       FLOTILLA_SERVICE_PORT: '7101',
@@ -155,7 +155,7 @@ describe('settings', () => {
     });
   });
 
-  test('variables of other parts are left alone', async () => {
+  test('FLOTILLA_ variables that are not settings are ignored', async () => {
     const { values } = await loadSettings({
       ...nothing,
       environment: { FLOTILLA_ENDPOINTS: 'ws://x:1', PATH: '/bin' },

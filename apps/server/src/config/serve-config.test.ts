@@ -1,11 +1,11 @@
 import { DEFAULT_GROUP_LIMITS } from '@flotilla/cluster';
-import type { ServeConfig } from '@flotilla/node/internal/server';
+import type { ServerConfig } from '@flotilla/node/internal/server';
 import { expect, test } from 'vitest';
 import { SERVE_SETTINGS } from '../config/serve-settings.js';
 import type { SettingValue } from '../config/setting.js';
 import { serveConfig } from './serve-config.js';
 
-const configOf = (values: Readonly<Record<string, SettingValue>>): ServeConfig =>
+const configOf = (values: Readonly<Record<string, SettingValue>>): ServerConfig =>
   serveConfig(
     new Map(
       Object.entries({
@@ -20,23 +20,23 @@ const configOf = (values: Readonly<Record<string, SettingValue>>): ServeConfig =
     ),
   );
 
-test('listeners for pages are listened on beside the others', () => {
+test('listenPages is added to the listen addresses', () => {
   const { node, listenPages } = configOf({ listenPages: ['wss://10.0.0.1:7102', 'wt://10.0.0.1:7103'] });
   expect(node.listen).toEqual(['wss://10.0.0.1:7101', 'wss://10.0.0.1:7102', 'wt://10.0.0.1:7103']);
   expect(listenPages).toEqual(['wss://10.0.0.1:7102', 'wt://10.0.0.1:7103']);
 });
 
-test('of raw QUIC there are none for pages: browsers do not speak it', () => {
+test('listenPages refuses quic:, which browsers cannot use', () => {
   expect(() => configOf({ listenPages: ['quic://10.0.0.1:7103'] })).toThrow(
     expect.objectContaining({ code: 'InvalidConfig', details: expect.objectContaining({ key: 'listenPages' }) }),
   );
 });
 
-test.each([['tlsCa'], ['tlsCert'], ['tlsKey']])('%s alone is not left out: the three go together', (key) => {
+test.each([['tlsCa'], ['tlsCert'], ['tlsKey']])('TLS settings without %s are refused', (key) => {
   expect(() => configOf({ [key]: undefined as unknown as SettingValue })).toThrow('go together');
 });
 
-test('the mount point of the data folder holds it', () => {
+test('dataMount must contain the data folder', () => {
   expect(configOf({ dataFolder: '/srv/disk/data', dataMount: '/srv/disk/' })).toMatchObject({ dataMount: '/srv/disk' });
   expect(configOf({ dataFolder: '/srv/disk', dataMount: '/srv/disk' })).toMatchObject({ dataMount: '/srv/disk' });
   expect(() => configOf({ dataFolder: '/srv/data', dataMount: '/srv/disk' })).toThrow(
@@ -67,7 +67,7 @@ test('every setting of a node has a flag, and its value reaches the node', () =>
   });
 });
 
-test('every setting has a name of its own', () => {
+test('setting names are unique', () => {
   const names = SERVE_SETTINGS.map(({ name }) => name);
   expect(names).toEqual([...new Set(names)]);
 });

@@ -1,7 +1,7 @@
 import { relative, resolve } from 'node:path';
 import { invalidConfig } from '@flotilla/errors/internal';
 import { LOG_LEVELS } from '@flotilla/node/internal';
-import type { ServeConfig } from '@flotilla/node/internal/server';
+import type { ServerConfig } from '@flotilla/node/internal/server';
 import type { SettingSource } from '../config/load-settings.js';
 import { nodeConfig } from '../config/node-settings.js';
 import type { SettingValue } from '../config/setting.js';
@@ -18,7 +18,7 @@ const MS_MAX = 86_400_000;
 export function serveConfig(
   values: ReadonlyMap<string, SettingValue>,
   sources: ReadonlyMap<string, SettingSource> = new Map(),
-): ServeConfig {
+): ServerConfig {
   const text = (name: string): string | undefined => values.get(name) as string | undefined;
   const number = (name: string): number | undefined => values.get(name) as number | undefined;
   const list = (name: string): readonly string[] | undefined => values.get(name) as readonly string[] | undefined;
@@ -66,7 +66,7 @@ function mountOf(dataFolder: string, mount: string | undefined): string | undefi
   throw invalidConfig('dataMount', `${path} does not contain the data folder, ${dataFolder}`);
 }
 
-function tlsFiles(ca?: string, cert?: string, key?: string): ServeConfig['tls'] {
+function tlsFiles(ca?: string, cert?: string, key?: string): ServerConfig['tls'] {
   if (ca === undefined && cert === undefined && key === undefined) return undefined;
   if (ca === undefined || cert === undefined || key === undefined) {
     throw invalidConfig(

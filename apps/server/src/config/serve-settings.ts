@@ -2,10 +2,13 @@ import { GIVEN_HEAP_VARIABLE } from '@flotilla/node/internal/server';
 import { NODE_SETTINGS } from './node-settings.js';
 import type { Setting } from './setting.js';
 
-/** Where a server listens if nothing is said. A node inside another program has no default. */
+/** The default listen address of the command. An embedded node has none. */
 const LISTEN = ['ws://127.0.0.1:7101'];
 
-/** Every setting of `flotilla serve`: those of the node, and those of its process. Flags, variables and the file have the same names. */
+/**
+ * Every setting of `flotilla serve`: those of the node, and those of its process. Flags, variables and the file have
+ * the same names.
+ */
 export const SERVE_SETTINGS: readonly Setting[] = [
   ...NODE_SETTINGS.map((setting) => (setting.name === 'listen' ? { ...setting, default: LISTEN } : setting)),
   {

@@ -1,6 +1,6 @@
 /**
- * What a setting holds. `list` is written with commas on a command line and in the environment, as an array in a file.
- * A `number` may have the unit that its name says (`unitOf`).
+ * The type of a setting. `list` is written with commas on a command line and in the environment, as an array in a file.
+ * A `number` may have the unit that its name implies (`unitOf`).
  */
 export type SettingKind = 'string' | 'path' | 'number' | 'boolean' | 'list';
 

@@ -33,7 +33,7 @@ test.each([
   expect(parseNumber(text, unitOf(name))).toBeNaN();
 });
 
-test('every setting whose help speaks of bytes takes a size', () => {
+test('every setting in bytes accepts a size with a unit', () => {
   const sizes = SERVE_SETTINGS.filter(({ kind, description }) => kind === 'number' && /\bbytes\b/.test(description));
   expect(new Set(sizes.map(({ name }) => parseNumber('1KiB', unitOf(name))))).toEqual(new Set([1_024]));
 });

@@ -1,4 +1,4 @@
-/** What a number measures, and how people write it. */
+/** A unit of measure, and its notation. */
 export interface Unit {
   /** Completes "must be a number …". */
   readonly expected: string;

@@ -2,7 +2,7 @@ import { FlotillaError } from '@flotilla/errors';
 import { expect, test } from 'vitest';
 import { ExitCode, exitCodeOf } from './exit-code.js';
 
-test('an exit code says what a script can do about it', () => {
+test('the exit code follows from the code and the outcome of an error', () => {
   const notLeader = new FlotillaError('NotLeader', { message: 'm', details: { group: 1 } });
   const locked = new FlotillaError('StorageLocked', { message: 'm', details: { path: 'p' } });
   const timeout = new FlotillaError('Timeout', { message: 'm', details: { operation: 'put', ms: 1 } });

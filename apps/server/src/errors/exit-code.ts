@@ -73,7 +73,7 @@ export class WithExitCode extends Error {
   }
 }
 
-/** The exit code that says best what `error` was. */
+/** The exit code for an error. */
 export function exitCodeOf(error: unknown): ExitCode {
   if (error instanceof NotFound) return ExitCode.notFound;
   if (!isFlotillaError(error)) return ExitCode.failure;

@@ -30,7 +30,7 @@ test.each([
   expect(reported('backup a', storageError('open', 'a', systemError(code))).text).toContain(advice);
 });
 
-test('an error of the system has no stack trace, and a bug has', () => {
+test('a bug is printed with a stack trace, and a system error without', () => {
   expect(reported('cert show a', systemError('ENOENT')).text).toBe('flotilla: ENOENT\n');
   expect(reported('cert show a', new TypeError('a bug')).text).toMatch(/\n {4}at /);
 });

@@ -38,7 +38,7 @@ export function reportError(
     return report.exitCode;
   }
   write(`flotilla: ${printableMessage(isExpected(error) ? report.message : stackOf(error))}\n`);
-  // A delete that is partly done says so itself.
+  // The message of a partial delete already says what was applied.
   if (report.outcome === 'unknown' && !('deleted' in report.details)) write('It may or may not have been applied.\n');
   if (error instanceof CommanderError) write('(see --help)\n');
   return report.exitCode;
@@ -77,14 +77,14 @@ function refusal(code: string, message: string, details: ErrorReport['details'],
 }
 
 function isExpected(error: unknown): boolean {
-  const isOfTheSystem = error instanceof Error && 'syscall' in error;
+  const isSystemError = error instanceof Error && 'syscall' in error;
   return (
     isFlotillaError(error) ||
     error instanceof CommanderError ||
     error instanceof NotFound ||
     error instanceof WithExitCode ||
     isNotCapable(error) ||
-    isOfTheSystem
+    isSystemError
   );
 }
 

@@ -61,7 +61,7 @@ const inGroup1 = (change: object) => (report: NodeReport) => ({
   groups: report.groups.map((group) => (group.group === 1 ? { ...group, ...change } : group)),
 });
 
-test('a cluster without problems is healthy, and one without answers is not', () => {
+test('a cluster without problems is healthy, and one where no node answers is not', () => {
   expect(verdict({})).toEqual(['healthy']);
   expect(verdict({ down: THREE })[0]).toBe('unavailable');
 });
@@ -146,7 +146,7 @@ test.each<[string, Scene, readonly string[]]>([
   expect(verdict(scene)).toEqual(expected);
 });
 
-test('one server judges by what it hears, and stays ready', () => {
+test('a server derives the health of the cluster from its own view, and stays ready', () => {
   const [first] = answersOf({ groups: [THREE, [1], [3]], down: [3] });
   if (first?.reachable !== true) throw new Error('node 1 answers');
   const health = ownHealth(first.report);
@@ -181,7 +181,7 @@ describe('labels', () => {
     ['zone=eu-west-1a', 'zone=eu-west-1b', 'zone=eu-west-2a'],
     ['zone=us-east rack=12', 'zone=us-west rack=21', 'zone=eu-west rack=1'],
     ['', '', ''],
-  ])('%j %j %j are in order', (...labels) => {
+  ])('%j %j %j cause no warning', (...labels) => {
     expect(labelled(...labels)).toEqual([]);
   });
 

@@ -5,7 +5,7 @@ import { labelProblems } from './label-problems.js';
 import { nodeProblems, releaseProblems } from './node-problems.js';
 import type { Problem } from './problem.js';
 
-/** The verdict on a cluster. Every command, page and metric that gives one takes it from `clusterHealth`. */
+/** The health of a cluster. All commands, pages and metrics get it from `clusterHealth`. */
 export interface ClusterHealth {
   /** The worst severity among the problems; `healthy` if there are only warnings. */
   readonly state: 'healthy' | 'degraded' | 'unavailable';
@@ -15,7 +15,10 @@ export interface ClusterHealth {
 
 const WORST_FIRST = ['unavailable', 'degraded', 'warning'] as const;
 
-/** Judges a cluster by the answers of its nodes. With the answer of one node, this is that node's view. */
+/**
+ * Computes the health of a cluster from the answers of its nodes. With the answer of one node, this is that node's
+ * view.
+ */
 export function clusterHealth(answers: readonly NodeAnswer[]): ClusterHealth {
   const reports = reportsOf(withoutRemoved(answers));
   const groups = groupsOf(answers);

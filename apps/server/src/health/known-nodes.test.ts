@@ -7,7 +7,7 @@ const answer = (id: number, name: string, peers: readonly object[]) =>
   ({ reachable: true, endpoint: `ws://${id}`, report: { id, name, peers } }) as unknown as NodeAnswer;
 const silence = (id: number) => ({ reachable: false, endpoint: `ws://${id}`, id }) as unknown as NodeAnswer;
 
-test('a node that does not answer has the name that the others know it by', () => {
+test('the name of an unreachable node comes from the reports of its peers', () => {
   const names = nodeNames([answer(1, 'one', [peer(2, 'two'), peer(3, '')]), silence(2), silence(3)]);
   expect([...names].toSorted()).toEqual([[1, 'one'], [2, 'two']]); // prettier-ignore
 });
@@ -23,7 +23,7 @@ test('nodes that were removed are left out, whether or not they still answer', (
   expect(withoutRemoved(answers).map(({ endpoint }) => endpoint)).toEqual(['ws://1', 'ws://4', 'ws://0']);
 });
 
-test('a voter whose address another node took is not forgotten', () => {
+test('a voter is still listed after another node took its address', () => {
   const groups = [{ group: 1, voters: [1, 5], appliedIndex: 1, term: 1, leader: 1 }];
   const peers = [
     { ...peer(5, ''), addresses: [] },

@@ -54,7 +54,7 @@ function silence({ id, endpoint, error }: Extract<NodeAnswer, { readonly reachab
   return problem('endpoint', reason.includes(endpoint) ? reason : `${endpoint}: ${reason}`);
 }
 
-/** What the other nodes say of a member. */
+/** A member's problems, as its peers report them. */
 function seenByOthers({ id, quotaExceeded }: PeerReport, reports: readonly NodeReport[], nameOf: NameOf): Problem[] {
   const cutOff = reports.filter(({ peers }) => peers.some((peer) => peer.id === id && !(peer.alive ?? peer.connected)));
   const from = cutOff.map((report) => nameOf(report.id)).join(', ');
@@ -64,7 +64,7 @@ function seenByOthers({ id, quotaExceeded }: PeerReport, reports: readonly NodeR
   return [problem('quota_exceeded', `${nameOf(id)}: memory quota EXCEEDED: its groups take only deletes`, about)];
 }
 
-/** What a node says of itself. */
+/** A node's problems, as it reports them itself. */
 function ownProblems(report: NodeReport, name: string): readonly Problem[] {
   const problems: Problem[] = [];
   const add = (kind: ProblemKind, text: string, groups: readonly number[] = []): void => {

@@ -29,7 +29,7 @@ export const SEVERITIES = {
 
 export type ProblemKind = keyof typeof SEVERITIES;
 
-/** Something about a cluster that a person should know. */
+/** A finding about the health of a cluster. */
 export interface Problem {
   readonly kind: ProblemKind;
   readonly severity: (typeof SEVERITIES)[ProblemKind];

@@ -6,7 +6,7 @@ import { WithExitCode } from '../errors/exit-code.js';
 import type { HoldOptions } from './hold-options.js';
 
 /** After the time to wait, how long the cluster has to grant the lock or to show that it is busy, in ms. */
-const VERDICT_MS = 3_000;
+const DECISION_MS = 3_000;
 const PAUSE_MS = 50;
 
 /** The lock or election that a command asks for. */
@@ -14,7 +14,7 @@ export interface Claim {
   readonly name: string;
   readonly election: boolean;
   readonly shared: boolean;
-  /** What others see of the holder. */
+  /** The description of the holder that other clients see. */
   readonly value: string;
 }
 
@@ -40,8 +40,8 @@ export async function acquire(
   // A timeout alone would call a free lock busy if the wait is short, and could not tell a busy lock from an outage.
   const isBusy = async (): Promise<boolean> => {
     await setTimeout(waitMs, undefined, { signal });
-    for (const end = performance.now() + VERDICT_MS; performance.now() < end;) {
-      const timeoutMs = Math.min(VERDICT_MS, options.timeoutMs);
+    for (const end = performance.now() + DECISION_MS; performance.now() < end;) {
+      const timeoutMs = Math.min(DECISION_MS, options.timeoutMs);
       const contenders = await client.contenders(name, { keyspace, election, timeoutMs, signal });
       if (contenders.some(({ holds }) => !holds)) return true;
       await setTimeout(PAUSE_MS, undefined, { signal });

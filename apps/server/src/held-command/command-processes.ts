@@ -24,7 +24,7 @@ table() {
     END { for (pid in row) if (row[pid] != "") print pid, row[pid], (pid in marked) }'
 }`;
 
-/** The same from `ps`, which shows the environment after the arguments. */
+/** The same table from `ps`, which shows the environment after the arguments. */
 const TABLE_FROM_PS = String.raw`
 table() {
   ps axeww -o pid= -o ppid= -o pgid= -o stat= -o lstart= -o command= | awk -v mark="$mark" '

@@ -40,13 +40,13 @@ async function holdWith(
   for (;;) {
     await using lock = await acquire(client, claim, options, interrupted);
     if (lock === undefined) {
-      tell(`${claim.name} is held by another`);
+      notify(`${claim.name} is held by another`);
       return options.conflictExitCode;
     }
     const end =
       command.length === 0
         ? await holdUntilInterrupted(lock, claim, options, interrupted)
-        : await runWhileHeld(command, lock, { ttlMs, waitsForBackground: options.close !== true, interrupted, tell });
+        : await runWhileHeld(command, lock, { ttlMs, waitsForBackground: options.close !== true, interrupted, notify });
     if (end !== 'not started') return end === 'lost' ? options.lostExitCode : end;
   }
 }
@@ -64,10 +64,10 @@ async function holdUntilInterrupted(
   const end = AbortSignal.any([interrupted, lock.signal]);
   if (!end.aborted) await once(end, 'abort');
   if (interrupted.aborted) return ExitCode.ok;
-  tell((lock.signal.reason as Error).message);
+  notify((lock.signal.reason as Error).message);
   return 'lost';
 }
 
-function tell(text: string): void {
+function notify(text: string): void {
   errorLine(`flotilla: ${text}`);
 }

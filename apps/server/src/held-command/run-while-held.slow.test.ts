@@ -7,7 +7,7 @@ import { CommandProcesses } from './command-processes.js';
 import { runWhileHeld } from './run-while-held.js';
 import { sendSignal } from './shell.js';
 
-const OPTIONS = { ttlMs: 1_000, waitsForBackground: true, interrupted: new AbortController().signal, tell: () => {} };
+const OPTIONS = { ttlMs: 1_000, waitsForBackground: true, interrupted: new AbortController().signal, notify: () => {} };
 
 describe.skipIf(process.platform !== 'linux')('the processes of a command', () => {
   test.each(['proc', 'ps'] as const)('are found through %s, and no others', async (source) => {

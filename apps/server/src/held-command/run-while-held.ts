@@ -10,7 +10,7 @@ import { Watchdog } from './watchdog.js';
 
 /** As in a shell, the exit code after a signal is this plus the signal's number. */
 const SIGNALLED = 128;
-/** The pause between two looks for background processes grows from the first to the longest, in ms. */
+/** The pause between two scans for background processes grows from the first to the longest, in ms. */
 const FIRST_PAUSE_MS = 20;
 const LONGEST_PAUSE_MS = 500;
 
@@ -22,7 +22,7 @@ export interface RunOptions {
   /** Aborts if the user no longer wants the command to start. */
   readonly interrupted: AbortSignal;
   /** Prints a remark for the user. */
-  tell(text: string): void;
+  notify(text: string): void;
 }
 
 /**
@@ -41,7 +41,7 @@ export async function runWhileHeld(
   const [running, marked] = await Promise.all([processes.list(), processes.withMarkedLimit(command), relay.settled()]);
   const canScan = running !== undefined;
   if (!canScan && process.platform !== 'win32') {
-    options.tell('cannot list processes with sh, grep and awk; only the first process of the command is guarded');
+    options.notify('cannot list processes with sh, grep and awk; only the first process of the command is guarded');
   }
   await using watchdog = new Watchdog(lock, options.ttlMs, processes, canScan);
   while (!watchdog.hasTime && !lock.signal.aborted) await setTimeout(FIRST_PAUSE_MS);
@@ -50,18 +50,20 @@ export async function runWhileHeld(
   if (lock.signal.aborted) return 'not started';
 
   const { stopping } = watchdog;
-  stopping.addEventListener('abort', () => options.tell(`${(stopping.reason as Error).message}; stopping the command`));
+  stopping.addEventListener('abort', () =>
+    options.notify(`${(stopping.reason as Error).message}; stopping the command`),
+  );
   // Before the start, so that the command never runs unguarded, and again with its process id.
   watchdog.arm();
   const exited = exitOf(marked, processes, lock.token);
   watchdog.arm();
   const { code, signal } = await exited;
   if (canScan && (options.waitsForBackground || stopping.aborted)) {
-    await backgroundEnds(processes, watchdog, relay, options);
+    await waitForBackground(processes, watchdog, relay, options);
   }
   await relay.settled();
   if (stopping.aborted || lock.signal.aborted) return 'lost';
-  if (signal === 'SIGINT' && relay.wasCtrlC) process.once('exit', dieOfCtrlC);
+  if (signal === 'SIGINT' && relay.wasCtrlC) process.once('exit', raiseSigint);
   return signal === null ? (code ?? 1) : SIGNALLED + constants.signals[signal];
 }
 
@@ -83,7 +85,7 @@ async function exitOf(
 }
 
 /** Waits until the processes that the command left behind have ended, or cannot be killed. */
-async function backgroundEnds(
+async function waitForBackground(
   processes: CommandProcesses,
   watchdog: Watchdog,
   relay: SignalRelay,
@@ -94,12 +96,12 @@ async function backgroundEnds(
     const running = await processes.list();
     if (running?.length === 0) return;
     const pids = running?.map(({ pid }) => pid).join(', ') ?? 'unknown';
-    if (hasFinished) return options.tell(`processes of the command could not be killed: ${pids}`);
+    if (hasFinished) return options.notify(`processes of the command could not be killed: ${pids}`);
     if (!relay.hasCommandEnded) {
       relay.hasCommandEnded = true;
       watchdog.arm();
       if (process.stderr.isTTY && !watchdog.stopping.aborted) {
-        options.tell(`background processes keep the lock until they end: ${pids}; Ctrl-C stops them`);
+        options.notify(`background processes keep the lock until they end: ${pids}; Ctrl-C stops them`);
       }
     }
     await setTimeout(pauseMs);
@@ -107,6 +109,6 @@ async function backgroundEnds(
 }
 
 /** A shell ends a loop or script after Ctrl-C only if its child died of the signal. */
-function dieOfCtrlC(): void {
+function raiseSigint(): void {
   if (process.platform !== 'win32') process.removeAllListeners('SIGINT').kill(process.pid, 'SIGINT');
 }

@@ -8,8 +8,8 @@ const GRACE_MAX_MS = 5_000;
 const GRACE = 0.1;
 /** SIGKILL comes this part of the time to live before the client counts the lock as lost and releases it. */
 const MARGIN = 0.05;
-/** The longest time between two looks at the lock, in ms. */
-const LOOK_MAX_MS = 250;
+/** The longest time between two checks of the lock, in ms. */
+const POLL_MAX_MS = 250;
 /** A deadline that moved by less has only been rounded differently, in ms. */
 const MOVED_MS = 20;
 
@@ -66,7 +66,7 @@ export class Watchdog implements AsyncDisposable {
     this.#canScan = canScan;
     this.#graceMs = Math.min(ttlMs * GRACE, GRACE_MAX_MS);
     this.#marginMs = ttlMs * MARGIN;
-    this.#timer = setInterval(() => this.#look(), Math.min(this.#marginMs, LOOK_MAX_MS));
+    this.#timer = setInterval(() => this.#check(), Math.min(this.#marginMs, POLL_MAX_MS));
     lock.signal.addEventListener('abort', this.#onLoss);
   }
 
@@ -100,7 +100,7 @@ export class Watchdog implements AsyncDisposable {
     await countdown?.ended;
   }
 
-  #look(): void {
+  #check(): void {
     const killAt = Date.now() + this.#lock.remainingMs - this.#marginMs;
     if (this.#countdown !== undefined && Math.abs(killAt - this.#killAt) > MOVED_MS) this.arm();
   }
@@ -129,7 +129,7 @@ export class Watchdog implements AsyncDisposable {
     previous?.cancel();
     void countdown.ended.then(() => {
       if (this.#countdown !== countdown) return;
-      // Unless it has done its work, somebody has killed it, and the next look starts another one.
+      // If it has not finished, it was killed, and the next check starts another one.
       this.#hasFinished = this.stopping.aborted;
       this.#killAt = 0;
     });

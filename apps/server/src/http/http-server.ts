@@ -9,7 +9,7 @@ import { isAllowedHost, parseHttpAddress } from './http-address.js';
 import { ProcessMetrics } from './process-metrics.js';
 import { prometheusText, TEXT_FORMAT_TYPE } from './prometheus.js';
 
-/** What the HTTP server shows; every call is answered from local state, with or without a leader. */
+/** The data behind the HTTP endpoints. Every call is answered from local state, with or without a leader. */
 export interface HttpSource {
   /** Why the process should be restarted, or undefined if it is healthy. */
   livenessProblem(): string | undefined;
@@ -40,7 +40,7 @@ export async function startHttp(
   source: HttpSource,
 ): Promise<HttpEndpoint> {
   const url = parseHttpAddress(address);
-  const ofProcess = new ProcessMetrics();
+  const processMetrics = new ProcessMetrics();
   const allowed = [...allowedHosts, url.hostname];
   let checksHosts = true;
   const server = createServer({ connectionsCheckingInterval: 1_000 }, (request, response) => {
@@ -54,7 +54,7 @@ export async function startHttp(
       );
       return;
     }
-    answer(request, response, source, ofProcess).catch((error: unknown) => {
+    answer(request, response, source, processMetrics).catch((error: unknown) => {
       if (!response.headersSent) response.writeHead(500, { 'content-type': PLAIN });
       response.end(`internal error: ${printable((error as Error).message)}\n`);
     });
@@ -115,7 +115,7 @@ async function answer(
   request: IncomingMessage,
   response: ServerResponse,
   source: HttpSource,
-  ofProcess: ProcessMetrics,
+  processMetrics: ProcessMetrics,
 ): Promise<void> {
   const url = URL.parse(request.url ?? '/', 'http://localhost');
   const send = (status: number, type: string, body: string): void => {
@@ -147,7 +147,7 @@ async function answer(
       return;
     }
     case '/metrics':
-      send(200, TEXT_FORMAT_TYPE, await prometheusText(await source.metrics(), ofProcess));
+      send(200, TEXT_FORMAT_TYPE, await prometheusText(await source.metrics(), processMetrics));
       return;
     case '/console':
       return sendConsole(response, request.method === 'HEAD');

@@ -2,12 +2,12 @@ import { memoryUsage } from 'node:process';
 import type { MetricFamily, MetricSample } from '@flotilla/cluster';
 import { collectDefaultMetrics, Counter, Gauge, Registry } from 'prom-client';
 
-/** Before the names that only Flotilla has. */
+/** The prefix of Flotilla's own metrics. */
 const PREFIX = 'flotilla_';
 
 /**
- * Gauges that are named as counters are. Ready-made dashboards ask for them; with the prefix, each exists under a name
- * of its own alone.
+ * Gauges whose names end in `_total`, like counters. Ready-made dashboards use them, so they stay, but they get no
+ * prefixed copy.
  */
 const MISNAMED: ReadonlySet<string> = new Set([
   'nodejs_active_handles_total',
@@ -18,7 +18,7 @@ const MISNAMED: ReadonlySet<string> = new Set([
 const MICROSECONDS = 1e6;
 const MILLISECONDS = 1e3;
 
-/** What is measured of the process: CPU, memory, event loop. */
+/** Metrics of the process: CPU, memory, event loop. */
 export class ProcessMetrics {
   readonly #register = new Registry();
 
@@ -27,7 +27,7 @@ export class ProcessMetrics {
     else collectDefaultMetrics({ register: this.#register });
   }
 
-  /** Each metric under the name that all Node programs have for it, and under the same with `flotilla_` before it. */
+  /** Each metric under its standard name, and again with the prefix `flotilla_`. */
   async read(): Promise<readonly MetricFamily[]> {
     const families = (await this.#register.getMetricsAsJSON()).map(familyOf);
     const own = families.filter(({ name }) => !MISNAMED.has(name));
@@ -41,7 +41,7 @@ function familyOf({ name, help, type, values }: LibraryMetric): MetricFamily {
   return {
     name,
     help,
-    // The library has these alone among what it measures by itself.
+    // The library's default metrics have no other types.
     type: String(type) as MetricFamily['type'],
     samples: values.map(({ value, labels, ...rest }): MetricSample => {
       const series = 'metricName' in rest ? String(rest.metricName) : name;
@@ -52,7 +52,7 @@ function familyOf({ name, help, type, values }: LibraryMetric): MetricFamily {
   };
 }
 
-/** The same under the same names, as far as it needs no /proc: Deno opens that with all permissions only. */
+/** Registers the default metrics that need no /proc, which Deno opens only with all permissions. */
 function registerWithoutProc(register: Registry): void {
   const cpu = (name: string, help: string, read: () => number): void => {
     let before = 0;

@@ -3,8 +3,11 @@ import { printable } from '@flotilla/node/internal';
 import type { ProcessMetrics } from './process-metrics.js';
 
 /** The given metrics and those of the process (CPU, memory, event loop), in the text format of Prometheus. */
-export async function prometheusText(families: Iterable<MetricFamily>, ofProcess: ProcessMetrics): Promise<string> {
-  return [...families, ...(await ofProcess.read())].map(familyText).join('');
+export async function prometheusText(
+  families: Iterable<MetricFamily>,
+  processMetrics: ProcessMetrics,
+): Promise<string> {
+  return [...families, ...(await processMetrics.read())].map(familyText).join('');
 }
 
 /** Media type of the text. */

@@ -1,10 +1,10 @@
 import { VirtualWorld } from '@flotilla/runtime/virtual';
 import { expect, test } from 'vitest';
 import { LogBuffer } from './log-buffer.js';
-import type { LogOutlet } from './log-outlet.js';
+import type { LogSink } from './log-sink.js';
 
-/** An outlet that takes text, refuses it, or leaves whoever writes waiting. */
-class Reader implements LogOutlet {
+/** A sink that accepts text, refuses it, or blocks the writer. */
+class Reader implements LogSink {
   state: 'reading' | 'gone' | 'paused' = 'reading';
   text = '';
   #continue: (() => void)[] = [];
@@ -24,16 +24,16 @@ class Reader implements LogOutlet {
 function bufferFor(reader: Reader, charactersMax?: number): { world: VirtualWorld; log: LogBuffer } {
   const world = new VirtualWorld({ seed: 1 });
   const log = new LogBuffer({
-    outlet: reader,
+    sink: reader,
     runtime: world.createRuntime(),
     resumed: (lines) => log.write(`${lines} dropped\n`),
-    ...(charactersMax === undefined ? {} : { charactersMax }),
+    charactersMax,
   });
   return { world, log };
 }
 
 test.each(['gone', 'paused'] as const)(
-  'while the reader is %s, lines wait up to the bound; when it is back, they come in order with how many are missing',
+  'while the reader is %s, lines are buffered up to the limit; they then arrive in order, and drops are reported',
   async (state) => {
     const reader = new Reader();
     const { world, log } = bufferFor(reader, 30);
@@ -51,7 +51,7 @@ test.each(['gone', 'paused'] as const)(
   },
 );
 
-test('flush says whether all lines are out, and waits no longer than it was told', async () => {
+test('flush respects its timeout, and returns whether all lines were written', async () => {
   const reader = new Reader();
   const { world, log } = bufferFor(reader);
   log.write('a\n');

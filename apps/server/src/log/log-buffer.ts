@@ -1,21 +1,21 @@
 import type { MetricFamily } from '@flotilla/cluster';
 import type { Runtime, Timer } from '@flotilla/runtime';
-import type { LogOutlet } from './log-outlet.js';
+import type { LogSink } from './log-sink.js';
 
-/** What a log buffer is made with. */
+/** Options for `LogBuffer`. */
 export interface LogBufferOptions {
-  readonly outlet: LogOutlet;
+  readonly sink: LogSink;
   readonly runtime: Runtime;
-  /** Lines were dropped, and the outlet takes text again. */
+  /** Lines were dropped, and the sink takes text again. */
   readonly resumed: (droppedLines: number) => void;
   /** Characters that may wait (default 1 MiB). */
-  readonly charactersMax?: number;
+  readonly charactersMax?: number | undefined;
 }
 
 const CHARACTERS_MAX = 1_048_576;
-/** Characters given to the outlet at once. */
+/** Characters given to the sink at once. */
 const BATCH_CHARACTERS = 65_536;
-/** Wait after the outlet refused: its reader is gone, or its disk is full (ms). */
+/** Wait after the sink refused: its reader is gone, or its disk is full (ms). */
 const RETRY_MS = 1_000;
 
 /**
@@ -75,7 +75,7 @@ export class LogBuffer {
     return this.#lines.length === 0;
   }
 
-  /** Resolves when nothing is being written: all is out, or the outlet refused it. */
+  /** Resolves when nothing is being written: all is out, or the sink refused it. */
   async #settled(): Promise<void> {
     while (this.#writing !== undefined) await this.#writing;
   }
@@ -96,7 +96,7 @@ export class LogBuffer {
       characters += length;
     }
     try {
-      await this.#options.outlet.write(this.#lines.slice(0, count).join(''));
+      await this.#options.sink.write(this.#lines.slice(0, count).join(''));
     } catch {
       this.#retry = this.#options.runtime.setTimer(RETRY_MS, () => {
         this.#retry = undefined;

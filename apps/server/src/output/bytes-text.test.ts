@@ -4,7 +4,7 @@ import { jsonField, textOf } from './bytes-text.js';
 
 const bytes = (text: string) => new TextEncoder().encode(text);
 
-/** What a person does who reads a line of ours. */
+/** Decodes a printed line. */
 function read(text: string): Uint8Array {
   if (text.startsWith('base64:')) return Uint8Array.from(Buffer.from(text.slice('base64:'.length), 'base64'));
   return bytes(text.startsWith('"') ? (JSON.parse(text) as string) : text);
@@ -15,7 +15,7 @@ test.each([
   ['text of two lines', 'a\nb', '"a\\nb"'],
   ['a code that colours a terminal', '\u001B[31mred', '"\\u001b[31mred"'],
   ['a control character beyond ASCII', 'a\u009B', '"a\\u009b"'],
-  ['text that begins as base64 does', 'base64:AAAA', '"base64:AAAA"'],
+  ['text with the prefix base64:', 'base64:AAAA', '"base64:AAAA"'],
   ['text in quotes', '"a"', '"\\"a\\""'],
   ['nothing', '', ''],
 ])('%s is shown as text', (_, text, shown) => {
@@ -31,7 +31,7 @@ test('a byte order mark is part of the text', () => {
   expect(jsonField('key', bytes('\uFEFFa'))).toEqual({ key: '\uFEFFa' });
 });
 
-test('any bytes are shown in one line, and can be told again', () => {
+test('any bytes are printed on one line, and can be decoded from it', () => {
   const text = fc.string({ unit: fc.constantFrom(...'ab"\\\n\t\u001B\u0085\uFEFFé🚢') }).map(bytes);
   fc.assert(
     fc.property(fc.oneof(fc.uint8Array({ maxLength: 20 }), text), (value) => {

@@ -18,7 +18,7 @@ export function json(value: unknown): void {
 }
 
 /** Resolves when the reader of standard output has caught up, so that long results do not pile up in memory. */
-export async function readerKeepsUp(): Promise<void> {
+export async function stdoutDrained(): Promise<void> {
   if (process.stdout.writableNeedDrain) await once(process.stdout, 'drain');
 }
 
@@ -32,7 +32,7 @@ export function warn(text: string): void {
   errorLine(`flotilla: warning: ${text}`);
 }
 
-/** What a colour says. */
+/** The meaning of a colour. */
 export type Tone = 'good' | 'bad' | 'heading';
 
 /**
@@ -41,7 +41,9 @@ export type Tone = 'good' | 'bad' | 'heading';
  */
 const STYLES = { good: [32, 39], bad: [31, 39], heading: [1, 22] } as const;
 
-/** Escapes text, and colours it if standard output is a terminal and colours are not disabled (https://no-color.org). */
+/**
+ * Escapes text, and colours it if standard output is a terminal and colours are not disabled (https://no-color.org).
+ */
 export function toned(text: string, tone: Tone): string {
   if (text === '' || !process.stdout.isTTY || isPlain()) return printable(text);
   const [on, off] = STYLES[tone];
@@ -50,14 +52,14 @@ export function toned(text: string, tone: Tone): string {
 
 function isPlain(): boolean {
   const deno = denoHere();
-  // Deno asks before it shows a variable, and says this without being asked.
+  // Reading NO_COLOR needs a permission on Deno, but `noColor` does not.
   if (deno !== undefined) return deno.noColor;
   return (process.env['NO_COLOR'] ?? '') !== '' || process.env['TERM'] === 'dumb';
 }
 
 /**
- * Whether the user agrees to a destructive step: by `--yes`, or by typing "yes" on a terminal. If not, says that nothing
- * was changed, and sets the exit code.
+ * Whether the user agrees to a destructive step: by `--yes`, or by typing "yes" on a terminal. If not, says that
+ * nothing was changed, and sets the exit code.
  */
 export async function confirmed(question: string, { yes }: { readonly yes?: boolean }): Promise<boolean> {
   if (yes === true || (await answerTo(`${printable(question)} Type yes to go on: `)) === 'yes') return true;

@@ -40,7 +40,7 @@ test.each(['text', 'json'] as const)('log lines and errors in %s are one line of
   for (const text of written) expect(text.slice(0, -1)).not.toMatch(OBEYED);
 });
 
-test('a label of a metric is text', () => {
+test('control characters in a metric label are escaped', () => {
   const text = familyText({ name: 'a', help: '', type: 'gauge', samples: [{ labels: { name: EVIL }, value: 1 }] });
   expect(text.split('\n')[2]).toBe(String.raw`a{name="x\\u001b]0;title\\u0007\\u009b2J\\u007f\\u202e\\r\nforged"} 1`);
 });

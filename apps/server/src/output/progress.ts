@@ -1,9 +1,9 @@
 import { printable } from '@flotilla/node/internal';
 import { Presets, SingleBar } from 'cli-progress';
 
-const LOOK_MS = 250;
+const POLL_MS = 250;
 
-/** How far a long piece of work is. */
+/** The progress of a long operation. */
 export interface Progress {
   /** `done` of `total`; the total may change. */
   at(done: number, total: number): void;
@@ -38,21 +38,21 @@ export function progressBar(title: string): Progress {
   };
 }
 
-/** Shows a bar while the work lasts. `stepsLeft` is asked again and again; its highest answer is the total. */
+/** Shows a bar while the work lasts. `stepsLeft` is polled; its highest result is the total. */
 export async function withProgress<T>(title: string, work: Promise<T>, stepsLeft: () => Promise<number>): Promise<T> {
   if (!process.stderr.isTTY) return await work;
   const bar = progressBar(title);
   let total = 0;
   let isOver = false;
-  const look = async (): Promise<void> => {
-    // The bar is a courtesy: what cannot be had now is asked for again.
+  const poll = async (): Promise<void> => {
+    // Best effort: after a failure, the next poll tries again.
     const left = await stepsLeft().catch(() => undefined);
     if (isOver) return;
     total = Math.max(total, left ?? 0);
     if (left !== undefined && total > 0) bar.at(total - left, total);
-    timer = setTimeout(() => void look(), LOOK_MS);
+    timer = setTimeout(() => void poll(), POLL_MS);
   };
-  let timer = setTimeout(() => void look(), 0);
+  let timer = setTimeout(() => void poll(), 0);
   try {
     return await work;
   } finally {

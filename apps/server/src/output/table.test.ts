@@ -9,7 +9,7 @@ test('columns are aligned, numbers to the right', () => {
   expect(table(['ID', 'NAME'], [[1, 'a'], [12, 'bc']])).toBe('ID  NAME\n 1  a\n12  bc\n'); // prettier-ignore
 });
 
-test('a table that is wider than a terminal goes on in further lines, and loses nothing', () => {
+test('a table wider than the terminal wraps without losing text', () => {
   const reason = 'failed because the disk has no room left and nobody noticed it in time';
   const text = table(['ID', 'ADDRESS', 'LIFECYCLE'], [[1, 'wss://node-1.example:7101', reason]]);
   expect(widest(text)).toBeLessThanOrEqual(80);

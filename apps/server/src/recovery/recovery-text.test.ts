@@ -21,7 +21,7 @@ function report(...groups: ReplicaRecovery[]): ClusterRecoveryReport {
   return { clusterId: 'ab'.repeat(16), node: { ...node, id: 3 }, others: [{ ...node, id: 1, name: 'node-1' }], groups };
 }
 
-test('the report names what is lost for sure, what may be lost, and what is kept though it is uncertain', () => {
+test('the report lists lost groups, writes that may be lost, and uncertain entries that are kept', () => {
   const none = { role: 'none', lastIndex: 0, vshards: Array.from({ length: 100 }, (_, at) => 3 * at) } as const;
   const text = recoveryText(
     report(replica(0, { mayMissEntries: false }), replica(1), replica(2, { uncertainEntries: 4 }), replica(3, none)),
@@ -34,7 +34,7 @@ test('the report names what is lost for sure, what may be lost, and what is kept
   expect(text).toContain('Kept: the uncertain entries at the end of group 2.');
 });
 
-test('where nothing can be lost, nothing of it is said', () => {
+test('the report mentions no loss if none is possible', () => {
   const text = recoveryText(
     report(replica(0, { mayMissEntries: false }), replica(1, { mayMissEntries: false })),
     '/data',

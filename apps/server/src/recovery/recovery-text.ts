@@ -15,7 +15,7 @@ export const CLOCK_BEHIND: string =
   'the clock of this machine is behind the data. Revisions and fencing tokens are above those in ' +
   'the data, but perhaps not above those of an earlier restore or recovery. If the clock is wrong, set it and repeat this';
 
-/** What a recovery of a data folder will do and what may be lost by it, for the person who decides on it. */
+/** Describes a recovery and its possible data loss, for the operator to confirm. */
 export function recoveryText(report: ClusterRecoveryReport, folder: string): string {
   const { clusterId, node, others, groups } = report;
   const name = node.name === undefined ? '' : ` (${printable(node.name)})`;

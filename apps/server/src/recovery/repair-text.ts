@@ -4,7 +4,7 @@ import { table } from '../output/table.js';
 
 const SOURCES: Readonly<Record<string, string>> = { parent: 'parent group', none: 'NOTHING' };
 
-/** What a repair will do and what may be lost by it, for the person who decides on it. */
+/** Describes a repair and its possible data loss, for the operator to confirm. */
 export function repairText({ lostNodes, groups }: RepairReport, members: readonly MemberReport[]): string {
   if (groups.length === 0) return 'Every group has a majority; there is nothing to repair.\n';
   const lost = members

@@ -34,7 +34,7 @@ async function flagsFor(steps: number[]): Promise<string[]> {
   return setFlags.mock.calls.flat();
 }
 
-test('the flag follows the data until it is stopped', async () => {
+test('the V8 flag is adjusted as the data grows, until disposal', async () => {
   expect(await flagsFor([0, 0, 12, 500])).toEqual([640, 400, 0].map((percent) => `--heap-growing-percent=${percent}`));
 });
 

@@ -8,7 +8,7 @@ const HEADROOM_BYTES_MAX = 128 * MIB;
 const MEMORY_SHARE = 1 / 16;
 /** The live heap of a server without data. */
 const IDLE_BYTES = 20 * MIB;
-const LOOK_MS = 1_000;
+const POLL_MS = 1_000;
 /** With this value, V8 chooses the growth itself. */
 const V8_DECIDES = 0;
 const FLAG = '--heap-growing-percent';
@@ -35,14 +35,14 @@ export function keepHeapHeadroom(runtime: Runtime, uses: () => readonly QuotaUse
   const isSet = process.execArgv.some((flag) => flag.replaceAll('_', '-').startsWith(FLAG));
   let percent = V8_DECIDES;
   let timer: Timer | undefined;
-  const look = (): void => {
+  const poll = (): void => {
     const memory = runtime.memory?.();
     if (memory === undefined) return;
     const next = growthPercent(memory, uses());
     if (next !== percent) v8.setFlagsFromString(`${FLAG}=${next}`);
     percent = next;
-    timer = runtime.setTimer(LOOK_MS, look);
+    timer = runtime.setTimer(POLL_MS, poll);
   };
-  if (!isSet && !('deno' in process.versions)) look();
+  if (!isSet && !('deno' in process.versions)) poll();
   return { [Symbol.dispose]: () => timer?.cancel() };
 }

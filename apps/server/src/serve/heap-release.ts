@@ -4,9 +4,9 @@ import type { QuotaUse } from '@flotilla/kv';
 import type { Runtime, Timer } from '@flotilla/runtime';
 
 const MIB = 1_048_576;
-const LOOK_MS = 1_000;
-/** The size must be steady for this many looks. A busy server, whose logs grow and shrink, collects by itself. */
-const STEADY_LOOKS = 3;
+const POLL_MS = 1_000;
+/** The size must be steady for this many polls. A busy server, whose logs grow and shrink, collects by itself. */
+const STEADY_POLLS = 3;
 /** A collection is due when the data has shrunk by half, and by this many bytes. */
 const SHRUNK_BYTES_MIN = 32 * MIB;
 /** With more data on the heap, a collection would pause the server for long enough to cause elections. */
@@ -27,22 +27,22 @@ export function releaseHeapAfterDeletes(
 ): Disposable {
   let peakBytes = 0;
   let lastBytes = 0;
-  let steadyLooks = 0;
+  let steadyPolls = 0;
   let timer: Timer;
-  const look = (): void => {
+  const poll = (): void => {
     const quotas = uses();
     const bytes = Math.max(0, ...quotas.map(({ used }) => used));
     const heapBytes = quotas.find(({ quota }) => quota === 'heap')?.used ?? bytes;
-    steadyLooks = Math.abs(lastBytes - bytes) > MIB ? 0 : steadyLooks + 1;
+    steadyPolls = Math.abs(lastBytes - bytes) > MIB ? 0 : steadyPolls + 1;
     lastBytes = bytes;
     peakBytes = Math.max(peakBytes, bytes);
     const hasShrunk = peakBytes - bytes >= Math.max(SHRUNK_BYTES_MIN, bytes);
-    if (hasShrunk && steadyLooks >= STEADY_LOOKS && heapBytes <= HEAP_BYTES_MAX) {
+    if (hasShrunk && steadyPolls >= STEADY_POLLS && heapBytes <= HEAP_BYTES_MAX) {
       peakBytes = bytes;
       collect();
     }
-    timer = runtime.setTimer(LOOK_MS, look);
+    timer = runtime.setTimer(POLL_MS, poll);
   };
-  look();
+  poll();
   return { [Symbol.dispose]: () => timer.cancel() };
 }

@@ -2,9 +2,9 @@ import type { NodeReport } from '@flotilla/client';
 import { expectTypeOf, test } from 'vitest';
 import type { ServerStatus } from './host-status.js';
 
-/** As JSON has it. */
+/** The plain fields, as in JSON. */
 type Fields<T> = { [Name in keyof T]: T[Name] };
 
-test('what a server says of itself is what clients read: neither may import the other, so their types stand in two places', () => {
+test('the type of /status matches NodeReport, which the client declares separately', () => {
   expectTypeOf<Fields<ServerStatus>>().toExtend<NodeReport>();
 });

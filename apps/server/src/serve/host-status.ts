@@ -4,7 +4,7 @@ import type { HostStatus } from '@flotilla/node/internal/server';
 import { type ClusterHealth, clusterHealth, failures } from '../health/cluster-health.js';
 import { SEVERITIES } from '../health/problem.js';
 
-/** What `/status` answers: this node's own view, which needs no leader anywhere. */
+/** The body of `/status`: this node's own view, which needs no leader. */
 export type ServerStatus = NodeStatus & HostStatus & { readonly health: ClusterHealth };
 
 /** The health of the cluster as one server sees it. */

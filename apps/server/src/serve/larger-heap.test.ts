@@ -9,7 +9,7 @@ const next = (heap: number, total: number | undefined): number | undefined =>
     totalBytes: total === undefined ? undefined : total * MIB,
   });
 
-test('a heap that is too small is doubled as long as the machine has the memory, and then never tried again', () => {
+test('the heap is doubled until it reaches its share of the memory', () => {
   expect([next(64, 8_192), next(4_096, 8_192), next(4_900, 8_192), next(64, undefined)]).toEqual([
     128,
     4_915,

@@ -10,13 +10,13 @@ import { systemRuntime } from '@flotilla/runtime/system';
 export async function nodeMetrics({
   node,
   groups,
-  keeper,
+  reloader,
   endpoint,
   snapshots,
 }: OpenNode): Promise<readonly MetricFamily[]> {
   const { id, name, clusterId } = node.status();
   const labels = { cluster_id: clusterId ?? '', version: VERSION, node: String(id), name };
-  // A store that is being closed says nothing more.
+  // Listing fails while the store is being closed.
   const stored = await snapshots.list().catch(() => []);
   return [
     gauge('flotilla_node_info', 'Always 1: what the node is, for joins with other metrics.', 1, labels),
@@ -28,7 +28,7 @@ export async function nodeMetrics({
     ),
     ...endpoint.metrics(),
     ...storeMetrics(groups, systemRuntime.memory?.()),
-    ...(keeper?.metrics() ?? []),
+    ...(reloader?.metrics() ?? []),
   ];
 }
 
@@ -37,14 +37,14 @@ function gauge(name: string, help: string, value: number, labels: Readonly<Recor
 }
 
 /** A disk that hangs must not make a scrape wait for longer (ms). */
-const PATIENCE_MS = 500;
+const STATFS_TIMEOUT_MS = 500;
 
-/** Room on the file system of a folder. */
+/** Free and total space on the file system of a folder. */
 export class DiskSpace {
   readonly #folder: string;
   readonly #runtime: Runtime;
   #latest: { readonly freeBytes: number; readonly sizeBytes: number } | undefined;
-  #looking: Promise<void> | undefined;
+  #reading: Promise<void> | undefined;
 
   constructor(folder: string, runtime: Runtime) {
     this.#folder = folder;
@@ -53,10 +53,10 @@ export class DiskSpace {
 
   /** The current figures, or the last known ones if the disk hangs. None if it has never answered. */
   async metrics(): Promise<readonly MetricFamily[]> {
-    this.#looking ??= this.#look().finally(() => {
-      this.#looking = undefined;
+    this.#reading ??= this.#read().finally(() => {
+      this.#reading = undefined;
     });
-    await Promise.race([this.#looking, delay(this.#runtime, PATIENCE_MS)]);
+    await Promise.race([this.#reading, delay(this.#runtime, STATFS_TIMEOUT_MS)]);
     if (this.#latest === undefined) return [];
     const { freeBytes, sizeBytes } = this.#latest;
     return [
@@ -65,12 +65,12 @@ export class DiskSpace {
     ];
   }
 
-  async #look(): Promise<void> {
+  async #read(): Promise<void> {
     try {
       const { bavail, blocks, bsize } = await statfs(this.#folder);
       this.#latest = { freeBytes: bavail * bsize, sizeBytes: blocks * bsize };
     } catch {
-      // A scrape is no place to report it: what writes to the disk does.
+      // Storage reports disk errors; a scrape only omits the metrics.
       this.#latest = undefined;
     }
   }

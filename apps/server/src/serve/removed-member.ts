@@ -1,12 +1,12 @@
 import { rename } from 'node:fs/promises';
 import type { ClusterNode } from '@flotilla/cluster';
 import type { Logger } from '@flotilla/node/internal';
-import type { OpenNode, ServeConfig } from '@flotilla/node/internal/server';
+import type { OpenNode, ServerConfig } from '@flotilla/node/internal/server';
 import { METADATA_GROUP } from '@flotilla/routing';
 import { systemRuntime } from '@flotilla/runtime/system';
 import { storageError } from '@flotilla/storage-node';
 
-/** Whether the node failed because it was removed. Peers tell that from a wiped or copied disk only by the message. */
+/** Whether the node failed because it was removed. Only the message distinguishes that from a wiped or copied disk. */
 export function isRemoved({ lifecycle }: ClusterNode): boolean {
   return lifecycle.phase === 'failed' && lifecycle.reason.includes('was taken out of the cluster');
 }
@@ -30,7 +30,7 @@ export function afterRemoval({ node, acceptedBy }: OpenNode, logger: Logger): Pr
  * @returns the configuration with which the server joins as a new member
  * @throws {FlotillaError} StorageFailed, for example if the folder is a mount point
  */
-export async function setDataAside(config: ServeConfig, logger: Logger): Promise<ServeConfig> {
+export async function archiveDataFolder(config: ServerConfig, logger: Logger): Promise<ServerConfig> {
   const { dataFolder, node } = config;
   const keptIn = `${dataFolder}.removed-${systemRuntime.wallClock()}`;
   await rename(dataFolder, keptIn).catch((error: unknown) => {

@@ -1,7 +1,7 @@
 import { FlotillaError } from '@flotilla/errors';
 import { VirtualWorld } from '@flotilla/runtime/virtual';
 import { expect, test } from 'vitest';
-import { passingObstacle, whenPossible } from './retry-startup.js';
+import { retryStartup, transientFailure } from './retry-startup.js';
 
 const system = (code: string): Error => Object.assign(new Error(code), { code });
 const wrongConfig = (cause?: unknown): FlotillaError =>
@@ -28,8 +28,8 @@ test.each([
   ['a file where the folder should be', failedStorage('ENOTDIR'), false],
   ['a broken disk', failedStorage('EIO'), false],
   ['a bug', new TypeError('x'), false],
-])('%s: may it pass by itself?', (_, error, passes) => {
-  expect(passingObstacle(error) !== undefined).toBe(passes);
+])('%s is classified as transient or permanent', (_, error, passes) => {
+  expect(transientFailure(error) !== undefined).toBe(passes);
 });
 
 /** Attempts that fail with these errors in turn, and then succeed; what was logged, by second. */
@@ -42,7 +42,7 @@ function waiting(errors: (attempt: number) => Error | undefined) {
   };
   const stop = new AbortController();
   let attempt = 0;
-  const result = whenPossible(
+  const result = retryStartup(
     async () => {
       const error = errors(attempt++);
       if (error !== undefined) throw error;
@@ -58,7 +58,7 @@ function waiting(errors: (attempt: number) => Error | undefined) {
   return { world, result, logged, reasons, stop };
 }
 
-test('what it waits for is logged at once, at growing intervals, and when it changes', async () => {
+test('the reason for waiting is logged at once, at growing intervals, and when it changes', async () => {
   const { world, result, logged, reasons } = waiting((attempt) =>
     attempt < 100 ? wrongConfig(system('EADDRNOTAVAIL')) : attempt < 102 ? failedStorage('EROFS') : undefined,
   );
@@ -75,13 +75,13 @@ test('what it waits for is logged at once, at growing intervals, and when it cha
   expect(reasons.at(-1)).toBeUndefined();
 });
 
-test('a folder in use is waited for a moment only', async () => {
+test('a locked folder is retried only briefly', async () => {
   const { world, result } = waiting(() => locked);
   await expect(world.settle(result)).rejects.toBe(locked);
   expect(world.now()).toBe(5_000);
 });
 
-test('what is wrong for good ends the start at once, also after a wait', async () => {
+test('a permanent error ends the start at once, even after retries', async () => {
   const wrong = wrongConfig();
   const { world, result } = waiting((attempt) => (attempt === 0 ? locked : wrong));
   await expect(world.settle(result)).rejects.toBe(wrong);

@@ -2,13 +2,13 @@ import { isFlotillaError } from '@flotilla/errors';
 import type { Logger } from '@flotilla/node/internal';
 import { delay, type Runtime } from '@flotilla/runtime';
 
-/** What waiting needs. */
-export interface WhenPossibleOptions {
+/** Options for `retryStartup`. */
+export interface RetryOptions {
   readonly runtime: Runtime;
   readonly logger: Pick<Logger, 'info' | 'warn'>;
   /** Ends the wait with its reason. */
   readonly signal: AbortSignal;
-  /** Called with the current obstacle, or undefined when there is none. */
+  /** Called with the current failure, or undefined when there is none. */
   readonly waitingFor: (reason: string | undefined) => void;
 }
 
@@ -21,48 +21,48 @@ const REPORT_AFTER_MAX_MS = 3_600_000;
  *
  * @throws the error of `attempt` if it is permanent or lasts too long
  */
-export async function whenPossible<T>(attempt: () => Promise<T>, options: WhenPossibleOptions): Promise<T> {
+export async function retryStartup<T>(attempt: () => Promise<T>, options: RetryOptions): Promise<T> {
   const { runtime, logger, signal, waitingFor } = options;
   const begunAt = runtime.now();
   const waitedSeconds = (): number => Math.round((runtime.now() - begunAt) / 1_000);
-  let obstacle = { kind: '', since: 0, reportAt: 0, reportAfter: 0 };
+  let current = { kind: '', since: 0, reportAt: 0, reportAfter: 0 };
   for (;;) {
     try {
       const result = await attempt();
-      if (obstacle.kind !== '') logger.info('start.continues', { waitedSeconds: waitedSeconds() });
+      if (current.kind !== '') logger.info('start.continues', { waitedSeconds: waitedSeconds() });
       waitingFor(undefined);
       return result;
     } catch (error) {
       signal.throwIfAborted();
-      const passing = passingObstacle(error);
-      if (passing === undefined) throw error;
+      const transient = transientFailure(error);
+      if (transient === undefined) throw error;
       const now = runtime.now();
-      if (passing.kind !== obstacle.kind) {
-        obstacle = { kind: passing.kind, since: now, reportAt: now, reportAfter: FIRST_REPORT_AFTER_MS };
+      if (transient.kind !== current.kind) {
+        current = { kind: transient.kind, since: now, reportAt: now, reportAfter: FIRST_REPORT_AFTER_MS };
       }
-      if (now - obstacle.since >= passing.patienceMs) throw error;
+      if (now - current.since >= transient.timeoutMs) throw error;
       const reason = (error as Error).message;
       waitingFor(reason);
-      if (now >= obstacle.reportAt) {
+      if (now >= current.reportAt) {
         logger.warn('start.waiting', { for: reason, waitedSeconds: waitedSeconds() });
-        obstacle.reportAt = now + obstacle.reportAfter;
-        obstacle.reportAfter = Math.min(2 * obstacle.reportAfter, REPORT_AFTER_MAX_MS);
+        current.reportAt = now + current.reportAfter;
+        current.reportAfter = Math.min(2 * current.reportAfter, REPORT_AFTER_MAX_MS);
       }
     }
     await delay(runtime, RETRY_MS, signal);
   }
 }
 
-/** Something that keeps a server from starting now, and may go away without anybody changing its settings. */
-export interface PassingObstacle {
-  /** The same for the same obstacle, whatever its message says. */
+/** A startup failure that may go away without a change of the settings. */
+export interface TransientFailure {
+  /** Identifies the failure, independently of its message. */
   readonly kind: string;
-  /** How long to wait for it (ms). */
-  readonly patienceMs: number;
+  /** How long to retry (ms). */
+  readonly timeoutMs: number;
 }
 
-/** The address comes with its network, the name with its server, the certificate's time with a clock that was set. */
-const NOT_THERE_YET: ReadonlySet<string> = new Set([
+/** Errors during boot: the network or DNS is not up yet, or the clock is not set. */
+const NETWORK_NOT_READY: ReadonlySet<string> = new Set([
   'EADDRNOTAVAIL',
   'ENETDOWN',
   'ENETUNREACH',
@@ -72,7 +72,7 @@ const NOT_THERE_YET: ReadonlySet<string> = new Set([
 ]);
 
 /**
- * What a data folder answers while its disk is not mounted, read-only, unreachable or full. Refused permissions belong
+ * Errors of a data folder whose disk is not mounted, read-only, unreachable or full. Refused permissions belong
  * here: administrators protect an empty mount point by making it unwritable.
  */
 const DISK_NOT_READY: ReadonlySet<string> = new Set([
@@ -94,16 +94,16 @@ const DISK_NOT_READY: ReadonlySet<string> = new Set([
 ]);
 
 /** The owner of a locked folder may be the server's predecessor, which is about to end (ms). */
-const LOCKED_PATIENCE_MS = 5_000;
+const LOCKED_TIMEOUT_MS = 5_000;
 
-/** Recognises temporary obstacles. Undefined for an error that needs an operator. */
-export function passingObstacle(error: unknown): PassingObstacle | undefined {
+/** Recognises transient failures. Undefined for an error that needs an operator. */
+export function transientFailure(error: unknown): TransientFailure | undefined {
   if (!isFlotillaError(error)) return undefined;
-  if (error.code === 'StorageLocked') return { kind: error.code, patienceMs: LOCKED_PATIENCE_MS };
-  const isOfDisk = error.code === 'StorageFailed' || error.code === 'StorageFull';
+  if (error.code === 'StorageLocked') return { kind: error.code, timeoutMs: LOCKED_TIMEOUT_MS };
+  const isDiskError = error.code === 'StorageFailed' || error.code === 'StorageFull';
   const code = systemCodeOf(error.cause);
-  if (code === undefined || !(isOfDisk ? DISK_NOT_READY : NOT_THERE_YET).has(code)) return undefined;
-  return { kind: `${error.code} ${code}`, patienceMs: Infinity };
+  if (code === undefined || !(isDiskError ? DISK_NOT_READY : NETWORK_NOT_READY).has(code)) return undefined;
+  return { kind: `${error.code} ${code}`, timeoutMs: Infinity };
 }
 
 /** The code that the system gave, such as EADDRNOTAVAIL, of an error or of what caused it. */

@@ -1,25 +1,25 @@
 import { createLogger } from '@flotilla/node/internal';
-import type { ServeConfig } from '@flotilla/node/internal/server';
+import type { ServerConfig } from '@flotilla/node/internal/server';
 import { systemRuntime } from '@flotilla/runtime/system';
 import { ExitCode } from '../errors/exit-code.js';
 import { reportError } from '../errors/report-error.js';
 import { LogBuffer } from '../log/log-buffer.js';
-import { standardError } from '../log/log-outlet.js';
-import { setDataAside } from './removed-member.js';
+import { standardError } from '../log/log-sink.js';
+import { archiveDataFolder } from './removed-member.js';
 import { type Server, startServer } from './start-server.js';
 
 /** Time limit for flushing the log at exit (ms). */
 const LAST_LINES_MS = 1_000;
 
 /**
- * Runs a server until SIGINT, SIGTERM or a failure. A log that nobody reads neither slows the server nor keeps the
+ * Runs a server until SIGINT, SIGTERM or a failure. An unread log neither slows the server nor keeps the
  * process alive.
  *
  * @param serviceVariables variables that look like settings and were ignored
  */
-export async function runServer(config: ServeConfig, serviceVariables: readonly string[]): Promise<number> {
+export async function runServer(config: ServerConfig, serviceVariables: readonly string[]): Promise<number> {
   const log = new LogBuffer({
-    outlet: standardError(),
+    sink: standardError(),
     runtime: systemRuntime,
     resumed: (lines) => logger.warn('log.lines_dropped', { lines, note: 'nobody took them' }),
   });
@@ -35,7 +35,7 @@ export async function runServer(config: ServeConfig, serviceVariables: readonly 
   // Without a listener this signal ends a process: a terminal that closes sends it, and so do people who want files to
   // be read again.
   process.on('SIGHUP', () => void server?.reloadCertificates());
-  const run = async (current: ServeConfig): Promise<void> => {
+  const run = async (current: ServerConfig): Promise<void> => {
     server = await startServer(current, {
       logger,
       signal,
@@ -44,7 +44,7 @@ export async function runServer(config: ServeConfig, serviceVariables: readonly 
     });
     const failure = await Promise.race([server.failed, aborted(signal)]);
     await server.stop();
-    if (failure === 'rejoin') await run(await setDataAside(current, logger));
+    if (failure === 'rejoin') await run(await archiveDataFolder(current, logger));
     else if (failure !== undefined) throw failure;
   };
   let code: number = ExitCode.ok;

@@ -7,7 +7,7 @@ import {
   memoryCheck,
   type OpenNode,
   openNode,
-  type ServeConfig,
+  type ServerConfig,
   validateConfig,
 } from '@flotilla/node/internal/server';
 import { systemRuntime } from '@flotilla/runtime/system';
@@ -19,25 +19,25 @@ import { healthCheck, healthMetric, ownHealth, type ServerStatus } from './host-
 import { startWithLargerHeap } from './larger-heap.js';
 import { DiskSpace, nodeMetrics } from './node-metrics.js';
 import { afterRemoval, isRemoved } from './removed-member.js';
-import { whenPossible } from './retry-startup.js';
-import { checkOwnSeeds, reportShape } from './startup-checks.js';
+import { retryStartup } from './retry-startup.js';
+import { checkOwnSeeds, warnOfIgnoredSettings } from './startup-checks.js';
 
 /** A running server. */
 export interface Server {
   /** Resolves to the error if the node fails, or to `rejoin` if it is to start again as a new member. */
   readonly failed: Promise<FlotillaError | 'rejoin'>;
-  /** Looks for renewed certificates now; without TLS there are none. Never rejects. */
+  /** Reloads the certificates now, if the server has any. Never rejects. */
   reloadCertificates(): Promise<void>;
   /** Hands over leadership, then stops. */
   stop(): Promise<void>;
 }
 
-/** What a start needs beside its configuration. */
+/** Options for `startServer`. */
 export interface StartOptions {
   readonly logger: Logger;
   /** Ends a start that waits for something, with its reason. */
   readonly signal: AbortSignal;
-  /** Numbers of the process, for `/metrics`. */
+  /** Additional metrics for `/metrics`. */
   readonly metrics: () => readonly MetricFamily[];
   /** Resolves when pending log lines are written, or the output is not being read. */
   readonly flush: () => Promise<unknown>;
@@ -54,7 +54,7 @@ const HANDOVER_MS = 5_000;
  * IncompatibleVersion
  */
 export async function startServer(
-  config: ServeConfig,
+  config: ServerConfig,
   { logger, signal, metrics, flush }: StartOptions,
 ): Promise<Server> {
   const startedAt = systemRuntime.now();
@@ -85,7 +85,7 @@ export async function startServer(
   const quotaUses = (): readonly QuotaUse[] => state.open?.groups.quota.uses ?? [];
   stack.use(keepHeapHeadroom(systemRuntime, quotaUses));
   stack.use(releaseHeapAfterDeletes(systemRuntime, quotaUses));
-  const http = await whenPossible(async () => {
+  const http = await retryStartup(async () => {
     const host = httpUrl.hostname.replaceAll(/^\[|\]$/g, '');
     await checkAddress({ key: 'http', address: config.http, host, port: Number(httpUrl.port) });
     return await startHttp(config.http, config.allowedHosts, {
@@ -105,9 +105,9 @@ export async function startServer(
     });
   }, wait);
   stack.defer(() => http.close());
-  const open = stack.use(await whenPossible(() => openNode(config, { logger, startedAt, http: http.address }), wait));
+  const open = stack.use(await retryStartup(() => openNode(config, { logger, startedAt, http: http.address }), wait));
   state.open = open;
-  const { node, keeper } = open;
+  const { node, reloader } = open;
   if (node.nodeId === 0) await checkOwnSeeds(config.node.seeds ?? [], [...node.listening, ...node.addresses]);
   logger.info('server.started', {
     version: VERSION,
@@ -116,7 +116,7 @@ export async function startServer(
     http: http.address,
     dataFolder: config.dataFolder,
   });
-  reportShape(config, node, logger);
+  warnOfIgnoredSettings(config, node, logger);
   const failed = failureOf(node).then(async (error) =>
     config.rejoinAfterRemoval && isRemoved(node) ? await afterRemoval(open, logger) : error,
   );
@@ -124,9 +124,9 @@ export async function startServer(
   return {
     failed: Promise.race([failed, open.outgrown.then((memory) => startWithLargerHeap(memory, logger, flush))]),
     reloadCertificates: async () => {
-      if (keeper === undefined)
+      if (reloader === undefined)
         logger.info('certificate.none', { note: 'SIGHUP reads certificates again; there are none' });
-      else await keeper.reload();
+      else await reloader.reload();
     },
     stop: async () => {
       logger.info('server.stopping');
@@ -138,7 +138,7 @@ export async function startServer(
   };
 }
 
-function livenessProblem(node: ClusterNode, config: ServeConfig): string | undefined {
+function livenessProblem(node: ClusterNode, config: ServerConfig): string | undefined {
   if (config.rejoinAfterRemoval && isRemoved(node)) return undefined;
   const { lifecycle } = node;
   return lifecycle.phase === 'failed' ? `the node failed: ${lifecycle.reason}` : undefined;
@@ -154,12 +154,12 @@ function starting(waitingFor: string | undefined): ReadinessCheck {
 
 function failureOf(node: ClusterNode): Promise<FlotillaError> {
   return new Promise((resolve) => {
-    const look = (): void => {
+    const check = (): void => {
       // The lifecycle keeps the error itself for those who wait for readiness.
       if (node.lifecycle.phase === 'failed')
         node.whenReady().catch((error: unknown) => resolve(toFlotillaError(error)));
     };
-    node.watchLifecycle(look);
-    look();
+    node.watchLifecycle(check);
+    check();
   });
 }

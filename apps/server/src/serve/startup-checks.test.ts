@@ -21,7 +21,7 @@ const own = () => [`ws://127.0.0.1:${port}`];
 
 describe('seeds', () => {
   test.skipIf(outer === undefined)(
-    'that name this machine, where the server does not listen, are refused',
+    'are refused if they name an address of this machine that the server does not listen on',
     async () => {
       await expect(checkOwnSeeds([`ws://${outer}:${port}`], own())).rejects.toMatchObject({
         code: 'InvalidConfig',
@@ -32,12 +32,12 @@ describe('seeds', () => {
 
   test.each([
     ['its own address among them', () => [`ws://${outer ?? '::1'}:${port}`, `ws://127.0.0.1:${port}`]],
-    ['an address at which somebody listens', () => [`ws://localhost:${port}`]],
+    ['an address that has a listener', () => [`ws://localhost:${port}`]],
     ['other servers on loopback addresses', () => [`ws://127.0.0.2:${port}`]],
     ['other ports of this machine', () => [`ws://${outer ?? '::1'}:1`]],
     ['addresses that this machine does not have', () => [`ws://192.0.2.1:${port}`]],
     ['none', () => []],
-  ])('are taken with %s', async (_, seeds) => {
+  ])('are accepted with %s', async (_, seeds) => {
     await checkOwnSeeds(seeds(), own());
   });
 });

@@ -1,14 +1,14 @@
 import type { ClusterNode } from '@flotilla/cluster';
 import { invalidConfig } from '@flotilla/errors/internal';
 import type { Logger } from '@flotilla/node/internal';
-import { bindError, type ServeConfig } from '@flotilla/node/internal/server';
+import { bindError, type ServerConfig } from '@flotilla/node/internal/server';
 import { METADATA_GROUP, parentOf, parseAddress } from '@flotilla/routing';
 
 /**
  * Refuses seeds that mean this server by an address at which it does not listen: it would wait for itself for ever. The
  * node recognises every other spelling of its own address by asking there.
  *
- * An address where a listener can be opened belongs to this machine, and nobody listens there. Addresses of 127.0.0.0/8
+ * An address where a listener can be opened belongs to this machine, and has no listener. Addresses of 127.0.0.0/8
  * are left out: machines that run several servers give each its own.
  *
  * @param own Where the server listens, and what it advertises
@@ -23,10 +23,10 @@ export async function checkOwnSeeds(seeds: readonly string[], own: readonly stri
     return scheme.startsWith('ws') && isOwnPort(port) && host !== 'localhost' && !host.startsWith('127.');
   });
   const errors = await Promise.all(candidates.map(({ host, port }) => bindError(host, port)));
-  const unheard = candidates.find((_, at) => errors[at] === undefined);
-  if (unheard === undefined || errors.some((error) => error?.code === 'EADDRINUSE')) return;
+  const unused = candidates.find((_, at) => errors[at] === undefined);
+  if (unused === undefined || errors.some((error) => error?.code === 'EADDRINUSE')) return;
   const reason =
-    `no seed is this server's own address. ${unheard.text} is on this machine, but the server listens on ${[...new Set(own)].join(', ')}. ` +
+    `no seed is this server's own address. ${unused.text} is on this machine, but the server listens on ${[...new Set(own)].join(', ')}. ` +
     'Listen on that address, or correct the seeds';
   throw invalidConfig('seeds', reason);
 }
@@ -37,8 +37,8 @@ const NOTES = {
 } as const;
 
 /** Warns once the node is ready if a setting that only founds a cluster differs from what its cluster has. */
-export function reportShape(
-  { node: config, given }: Pick<ServeConfig, 'node' | 'given'>,
+export function warnOfIgnoredSettings(
+  { node: config, given }: Pick<ServerConfig, 'node' | 'given'>,
   node: Pick<ClusterNode, 'whenReady' | 'status' | 'routing'>,
   logger: Pick<Logger, 'warn'>,
 ): void {
@@ -58,6 +58,6 @@ export function reportShape(
       });
     }
   };
-  // A node that fails or stops says so elsewhere.
+  // A failure or stop of the node is reported elsewhere.
   node.whenReady().then(report, () => undefined);
 }

@@ -5,7 +5,7 @@ const HOME = '\u001B[H';
 const CLEAR_LINE = '\u001B[K';
 const CLEAR_BELOW = '\u001B[J';
 const CTRL_C = '\u0003';
-/** Rows of a terminal that does not say how many it has. */
+/** The height of a terminal that does not report it. */
 const ROWS = 24;
 
 /** The whole terminal, redrawn in place. Disposing restores its previous content. */

@@ -29,7 +29,7 @@ test('a group counts each write once, also while a replica catches up, and the r
   expect(groups).toMatchObject([{ writesPerSecond: 50, readsPerSecond: 30, lag: 200 }]);
 });
 
-test('a node that was restarted, or that does not say how busy it is, has no such figure', () => {
+test('the busy share is missing for a node that restarted or does not report it', () => {
   const [early, late] = [
     { uptimeMs: 0, busyMs: 0 },
     { uptimeMs: 2_000, busyMs: 500 },
@@ -41,7 +41,7 @@ test('a node that was restarted, or that does not say how busy it is, has no suc
   expect(nodes.map(({ busy }) => busy)).toEqual([0.25, null, null]);
 });
 
-test('a small screen keeps the latest moves, and a group of which no replica answers', () => {
+test('a small screen still shows the latest moves and any group without a reachable replica', () => {
   const moves = [{ group: 1, from: [2], to: [3], phase: 'copying' as const }];
   const otherGroups = [2, 3].map((group) => ({ ...PLACED, group }));
   const answers = [node(1, 0, 0, { moves: [] }), node(2, 0, 0, { metadataIndex: 2, moves, otherGroups })];

@@ -7,12 +7,12 @@ import {
   type NodeReport,
   type StoreReport,
 } from '@flotilla/client';
-import { PATIENCE_MS } from '../cli/connection.js';
+import { SHORT_WAIT_MS } from '../cli/connection.js';
 import { type ClusterHealth, clusterHealth } from '../health/cluster-health.js';
 import { nodeNames, reportsOf, votersWithoutAddress, withoutRemoved } from '../health/known-nodes.js';
 import { movesOf, newestReport } from '../moves/moves.js';
 
-/** What the nodes said at one moment. Their counters only grow, so rates need two samples. */
+/** The reports of all nodes at one moment. Their counters only grow, so rates need two samples. */
 export interface TopSample {
   readonly atMs: number;
   readonly answers: readonly NodeAnswer[];
@@ -28,7 +28,7 @@ export async function takeSample(admin: FlotillaClient['admin']): Promise<TopSam
     .filter((answer) => answer.reachable)
     .map(
       async ({ endpoint, report }) =>
-        [report.id, await admin.stores(endpoint, { timeoutMs: PATIENCE_MS }).catch(() => [])] as const,
+        [report.id, await admin.stores(endpoint, { timeoutMs: SHORT_WAIT_MS }).catch(() => [])] as const,
     );
   return { atMs, answers, stores: new Map(await Promise.all(asked)) };
 }

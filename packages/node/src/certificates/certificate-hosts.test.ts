@@ -36,6 +36,6 @@ test.each([
   'NODE-1.node.flotilla',
   '*.flotilla',
   'flotilla',
-])('"%s" is none', (text) => {
+])('"%s" is not a host', (text) => {
   expect(() => certificateHost(text)).toThrow(expect.objectContaining({ code: 'InvalidArgument' }));
 });

@@ -34,7 +34,7 @@ beforeAll(async () => {
 const factsOf = (pem: string) => certificateFacts(readCertificates(pem, 'it')[0]);
 const code = (argument: unknown): unknown => expect.objectContaining({ code: 'InvalidArgument', message: argument });
 
-/** Who shows this certificate listens, the other dials it by `serverName`: the error's code, or `none`. */
+/** Runs a TLS handshake with `serverName`. Resolves to the error's code, or `none`. */
 async function connects(listening: WebSocketTls, dialling: WebSocketTls): Promise<string> {
   await using listener = webSocketTransport({ runtime: systemRuntime, tls: listening });
   await using dialler = webSocketTransport({ runtime: systemRuntime, tls: dialling });
@@ -70,7 +70,7 @@ describe('an authority', () => {
     expect(new X509Certificate(leaf.cert).checkIssued(certificate)).toBe(false);
   });
 
-  test('can be read again with its key only', async () => {
+  test('can be opened only with its own key', async () => {
     const other = await createAuthority('other', 10, now);
     const leaf = await createLeaf(authority, node, now);
     await expect(openAuthority(made.cert, other.key)).rejects.toEqual(
@@ -85,7 +85,7 @@ describe('an authority', () => {
     await expect(openAuthority(broken, made.key)).rejects.toEqual(code(expect.stringContaining('cannot be read')));
   });
 
-  test('that has expired signs nobody, and can still renew itself', async () => {
+  test('that has expired signs no leaf, but can still renew itself', async () => {
     const short = await createAuthority('short', 10, now);
     const expired = await openAuthority(short.cert, short.key);
     const later = now + 11 * DAY_MS;
@@ -102,7 +102,7 @@ describe('an authority', () => {
     expect(factsOf(cert).notAfter.getTime()).toBe(Math.floor((now + 36_500 * DAY_MS) / 1_000) * 1_000);
   });
 
-  test('renews itself with the same key: what it signed stays good', async () => {
+  test('renews itself with the same key, so its leaves stay valid', async () => {
     const leaf = await createLeaf(authority, node, now);
     const renewed = await renewCertificate(authority, made.cert, { days: 2_000 }, now);
     expect(factsOf(renewed)).toMatchObject({ role: 'authority', spkiPin: authority.facts.spkiPin });
@@ -119,7 +119,7 @@ describe('an authority', () => {
 });
 
 describe('a leaf', () => {
-  test('of a node names what it is, the node, and its hosts, and is good for both sides of TLS', async () => {
+  test('for a node has its role, id and hosts, and works as TLS client and server', async () => {
     const leaf = await createLeaf(authority, node, now);
     expect(factsOf(leaf.cert)).toMatchObject({
       role: 'node',
@@ -137,7 +137,7 @@ describe('a leaf', () => {
     expect(await connects(tls, { ...tls, serverName: 'node-4.node.flotilla' })).toBe('Unauthorized');
   });
 
-  test('of a client dials nodes, and can be no listener', async () => {
+  test('for a client works as TLS client, but not as server', async () => {
     const ofNode = { ca: made.cert, ...(await createLeaf(authority, node, now)) };
     const ann = await createLeaf(authority, { role: 'client', name: 'ann', days: undefined }, now);
     expect(factsOf(ann.cert)).toMatchObject({ role: 'client', nodeIds: [], names: ['client.flotilla'] });
@@ -167,7 +167,7 @@ describe('a leaf', () => {
     );
   });
 
-  test('cannot take a name that says what a bearer is', async () => {
+  test('cannot have a reserved or ambiguous common name', async () => {
     const reserved = ['node.flotilla', 'Node-1.Node.Flotilla', 'x.flotilla'];
     const unclear = ['', ' ', 'a\nb', 'x'.repeat(65), 'a, CN=node.flotilla', 'a"q"', 'a+O=b', 'a\\b', '#0403', '<a>'];
     for (const name of [...reserved, ...unclear]) {
@@ -177,7 +177,7 @@ describe('a leaf', () => {
     }
   });
 
-  test('keeps a name as it is', async () => {
+  test('keeps Unicode and punctuation in its common name', async () => {
     const name = "Jürgen 李 O'Neill (ops): a_b-c/d@e.f";
     const { cert } = await createLeaf(authority, { role: 'client', name, days: 1 }, now);
     expect(certificateFacts(new X509Certificate(cert)).claims).toEqual({ kind: 'other' });
@@ -186,7 +186,7 @@ describe('a leaf', () => {
 });
 
 describe('a renewal', () => {
-  test('keeps key, names and role, and begins anew', async () => {
+  test('keeps key, names and role, and starts a new validity period', async () => {
     for (const request of [node, { role: 'client', name: 'ann', days: 5 } as const]) {
       const leaf = await createLeaf(authority, request, now - 4 * DAY_MS);
       const before = factsOf(leaf.cert);
@@ -206,7 +206,7 @@ describe('a renewal', () => {
     }
   });
 
-  test('by another authority is good for those who believe that one', async () => {
+  test('by another authority is valid for peers that trust that authority', async () => {
     const leaf = await createLeaf(authority, node, now);
     const next = await createAuthority('next', 100, now);
     const cert = await renewCertificate(await openAuthority(next.cert, next.key), leaf.cert, { days: 7 }, now);
@@ -217,7 +217,7 @@ describe('a renewal', () => {
     expect(await connects(renewed, { ca: made.cert, ...leaf })).toBe('Unauthorized');
   });
 
-  test('gives other hosts, and binds what was not bound; a bound one is no other node’s', async () => {
+  test('can change the hosts and bind a node id, but cannot change a bound id', async () => {
     const loose = await createLeaf(authority, { ...node, nodeId: undefined }, now);
     const changes = { days: 7, nodeId: 9, hosts: [certificateHost('10.0.0.9')] };
     expect(factsOf(await renewCertificate(authority, loose.cert, changes, now))).toMatchObject({
@@ -238,8 +238,8 @@ describe('a renewal', () => {
 
 const hasOpenssl = spawnSync('openssl', ['version']).status === 0;
 
-describe.runIf(hasOpenssl)('OpenSSL, strictly', () => {
-  test('believes nodes for both purposes, clients for theirs', async () => {
+describe.runIf(hasOpenssl)('OpenSSL in strict mode', () => {
+  test('accepts node certificates as server and client, and client certificates only as client', async () => {
     const folder = await mkdtemp(join(tmpdir(), 'flotilla-certificates-'));
     try {
       const write = async (name: string, text: string): Promise<string> => {

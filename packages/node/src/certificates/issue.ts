@@ -99,7 +99,7 @@ export async function createLeaf(
   return { cert, key: await keyPem(keys) };
 }
 
-/** What a renewal may change; all else stays. */
+/** The fields that a renewal can change. */
 export interface RenewalChanges {
   readonly days: number;
   /** Replaces the hosts. */

@@ -8,7 +8,7 @@ const HOUR_MS = 3_600_000;
 const nonce = new Uint8Array(32).fill(9);
 const names = ['node.flotilla', 'node-4.node.flotilla'];
 
-describe('the judge of proofs', () => {
+describe('the proof verifier', () => {
   let authority: TestCertificate;
   let server: TestCertificate;
   let page: TestCertificate;
@@ -46,7 +46,7 @@ describe('the judge of proofs', () => {
     }
   };
 
-  test('a good one gives the key and the names of the certificate, as TLS would', async () => {
+  test('returns the key and names of the certificate for a valid proof, as TLS would', async () => {
     const { spkiSha256, names: proven } = verifier.verify(await proof(page), nonce);
     expect(proven).toEqual(['page', ...names]);
     expect(spkiSha256).toEqual(
@@ -60,18 +60,18 @@ describe('the judge of proofs', () => {
     'wss://a.pages.example:443',
     'wss://proxy.example:443',
     'wt://[2001:db8::1]:7101',
-  ])('a name of this server, by its certificate or its addresses: %s', async (address) => {
+  ])('accepts a proof for a host in the certificate or addresses of this server: %s', async (address) => {
     expect(refusal(await proof(page, address))).toBe('believed');
   });
 
   test.each(['wss://elsewhere.example:7101', 'wss://a.b.pages.example:443', 'wss://10.0.0.2:7101'])(
-    'what was proven to another host is not passed on: %s',
+    'rejects a proof that was made for another host: %s',
     async (address) => {
       expect(refusal(await proof(page, address))).toMatch(/Unauthorized.*not a name of this server/);
     },
   );
 
-  test('another challenge, another key, a changed byte', async () => {
+  test('rejects a wrong nonce, a wrong key and a changed byte', async () => {
     const good = await proof(page);
     expect(refusal(good, verifier, new Uint8Array(32))).toMatch(/not signed by the key/);
     const other = await makeCertificate({ commonName: 'other', issuer: authority });
@@ -86,7 +86,7 @@ describe('the judge of proofs', () => {
     expect(refusal(good)).toBe('believed');
   });
 
-  test('a certificate of another authority, of itself, of an authority', async () => {
+  test('rejects a foreign, a self-signed and an authority certificate', async () => {
     const stranger = await makeCertificate({ commonName: 'authority', authority: true });
     const foreign = await makeCertificate({ commonName: 'page', issuer: stranger });
     const selfSigned = await makeCertificate({ commonName: 'page' });
@@ -99,7 +99,7 @@ describe('the judge of proofs', () => {
     );
   });
 
-  test('a certificate that expired, or is to come, or is for servers only', async () => {
+  test('rejects a certificate that has expired, is not valid yet, or is only for servers', async () => {
     const common = { commonName: 'page', issuer: authority };
     const late = await makeCertificate({ ...common, fromMs: -2 * HOUR_MS, toMs: -HOUR_MS });
     const early = await makeCertificate({ ...common, fromMs: HOUR_MS });
@@ -112,7 +112,7 @@ describe('the judge of proofs', () => {
     nowMs -= 30 * 24 * HOUR_MS;
   });
 
-  test('an authority that was renewed with its key is believed beside its former certificate, which has expired', async () => {
+  test('trusts a renewed authority that is listed with its expired certificate', async () => {
     const past = { fromMs: -3 * HOUR_MS, toMs: -HOUR_MS };
     const former = await makeCertificate({ commonName: 'authority', authority: true, keys: authority.keys, ...past });
     for (const ca of [former.cert + authority.cert, authority.cert + former.cert]) {
@@ -121,7 +121,7 @@ describe('the judge of proofs', () => {
     expect(refusal(await proof(page), verifierOf(former))).toMatch(/is valid from/);
   });
 
-  test('a key of another kind, whatever its signature', async () => {
+  test('rejects a key that is not P-256', async () => {
     const { subtle } = crypto;
     const others = [
       await subtle.generateKey({ name: 'ECDSA', namedCurve: 'P-384' }, true, ['sign', 'verify']),
@@ -143,13 +143,13 @@ describe('the judge of proofs', () => {
     }
   });
 
-  test('bytes that are no proof, and a certificate that is none', () => {
+  test('rejects a malformed proof and a malformed certificate', () => {
     expect(refusal(new Uint8Array(0))).toMatch(/^MalformedFrame/);
     const none = { certificate: new Uint8Array(100), host: 'flotilla.example', signature: new Uint8Array(64) };
     expect(refusal(encodeProof(none))).toMatch(/cannot be read/);
   });
 
-  test('after a reload the new authority is believed, and the former no more', async () => {
+  test('trusts only the new authority after a reload', async () => {
     const next = await makeCertificate({ commonName: 'next', authority: true });
     const reloading = verifierOf(authority);
     reloading.reloadTls({ ca: next.cert, cert: server.cert });

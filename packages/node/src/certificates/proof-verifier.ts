@@ -48,7 +48,7 @@ export class CertificateProofVerifier implements ProofVerifier {
   verify(bytes: Uint8Array, nonce: Uint8Array): TlsIdentity {
     const { certificate: der, host, signature } = decodeProof(bytes);
     const certificate = certificateOf(der);
-    this.#judgeCertificate(certificate);
+    this.#validateCertificate(certificate);
     const { publicKey } = certificate;
     const signed = provenBytes(nonce, host);
     const isP256 = publicKey.asymmetricKeyType === 'ec' && signature.length === 64;
@@ -63,7 +63,7 @@ export class CertificateProofVerifier implements ProofVerifier {
     return certificateIdentity(certificate.toString());
   }
 
-  #judgeCertificate(certificate: X509Certificate): void {
+  #validateCertificate(certificate: X509Certificate): void {
     const nowMs = this.#options.wallClock();
     if (certificate.ca) throw unauthorized('the certificate belongs to an authority (CA:TRUE)');
     const issuers = this.#trusted.authorities.filter(

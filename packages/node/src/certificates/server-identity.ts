@@ -13,7 +13,7 @@ export interface IdentityFiles {
   readonly key: string;
 }
 
-/** Their contents. */
+/** The contents of {@link IdentityFiles}. */
 export interface IdentityTexts {
   readonly ca: string;
   readonly cert: string;
@@ -58,7 +58,7 @@ export async function readIdentityTexts(files: IdentityFiles): Promise<IdentityT
  *
  * @throws {FlotillaError} InvalidConfig naming the setting
  */
-export function judgeIdentity(tls: IdentityTexts, context: IdentityContext): ServerIdentity {
+export function validateIdentity(tls: IdentityTexts, context: IdentityContext): ServerIdentity {
   const trusted = certificatesOf('tlsCa', tls.ca);
   const authorities = trusted.map(certificateFacts);
   for (const facts of authorities) {
@@ -70,8 +70,8 @@ export function judgeIdentity(tls: IdentityTexts, context: IdentityContext): Ser
   if (!leaf.checkPrivateKey(privateKeyOf(tls.key))) {
     throw invalidConfig('tlsKey', `not the key of the certificate in tlsCert ("${facts.commonName}")`);
   }
-  judgeRole(facts, context);
-  judgeTimes('tlsCert', facts, context.nowMs);
+  validateRole(facts, context);
+  validateDates('tlsCert', facts, context.nowMs);
   const issuer = issuerOf(leaf, chain, trusted, context.nowMs);
   if (issuer === undefined) {
     const names = authorities.map(({ commonName }) => `"${commonName}"`).join(', ');
@@ -80,7 +80,7 @@ export function judgeIdentity(tls: IdentityTexts, context: IdentityContext): Ser
       `"${facts.commonName}" is signed by "${facts.issuer}", which is not in tlsCa (${names})`,
     );
   }
-  judgeTimes('tlsCa', certificateFacts(issuer), context.nowMs);
+  validateDates('tlsCa', certificateFacts(issuer), context.nowMs);
   return { tls, certificate: facts, authorities };
 }
 
@@ -110,7 +110,7 @@ export function namesHost(facts: CertificateFacts, host: string): boolean {
   return names.includes(host) || (rest.length > 0 && names.includes(`*.${rest.join('.')}`));
 }
 
-function judgeRole(facts: CertificateFacts, { nodeId, addresses = [] }: IdentityContext): void {
+function validateRole(facts: CertificateFacts, { nodeId, addresses = [] }: IdentityContext): void {
   const { role, claims, nodeIds, commonName } = facts;
   if (role === 'authority') {
     throw invalidConfig('tlsCert', `"${commonName}" is the certificate of an authority (CA:TRUE), not of a node`);
@@ -135,11 +135,15 @@ function judgeRole(facts: CertificateFacts, { nodeId, addresses = [] }: Identity
   );
 }
 
-function judgeTimes(key: IdentitySetting, { commonName, notBefore, notAfter }: CertificateFacts, nowMs: number): void {
+function validateDates(
+  key: IdentitySetting,
+  { commonName, notBefore, notAfter }: CertificateFacts,
+  nowMs: number,
+): void {
   const now = `now is ${new Date(nowMs).toISOString()}`;
   if (nowMs < notBefore.getTime()) {
-    // The code by which TLS itself reports it. A clock that was not set yet is the usual reason, so that a start waits
-    // for it.
+    // TLS uses the same code. The usual reason is a clock that is not set yet, so startup retries
+    // on this code.
     const cause = Object.assign(new Error('the certificate is not valid yet'), { code: 'CERT_NOT_YET_VALID' });
     throw invalidConfig(key, `"${commonName}" is not valid before ${notBefore.toISOString()}; ${now}`, { cause });
   }
@@ -164,9 +168,9 @@ function issuerOf(
     const issued = certificate;
     const signed = (by: X509Certificate): boolean => issued.checkIssued(by) && issued.verify(by.publicKey);
     const authorities = trusted.filter(signed);
-    const isTimely = ({ validFrom, validTo }: X509Certificate): boolean =>
+    const isValidNow = ({ validFrom, validTo }: X509Certificate): boolean =>
       nowMs >= Date.parse(validFrom) && nowMs <= Date.parse(validTo);
-    const authority = authorities.find(isTimely) ?? authorities[0];
+    const authority = authorities.find(isValidNow) ?? authorities[0];
     if (authority !== undefined) return authority;
     const next = chain.find((each) => each.ca && signed(each));
     if (next === undefined) return undefined;

@@ -13,7 +13,7 @@ const config = {
   tls: { ca: '/etc/ca.pem', cert: '/etc/cert.pem', key: '/etc/key.pem' },
 };
 
-/** The flags that are said to be missing where `has` is what is granted. */
+/** The flags that are reported as missing if `has` is granted. */
 function missing(
   has: (needed: DenoPermission) => boolean,
   exists: (path: string) => boolean = () => true,
@@ -29,7 +29,7 @@ function missing(
   }
 }
 
-test('a server that was given nothing is told all that it needs, in one go', () => {
+test('without any permission, one error lists all the flags that the server needs', () => {
   expect(missing(() => false).split(' ')).toEqual([
     // A name is looked up, which Deno allows for the whole name only; an address without a port has the usual one.
     '--allow-net=10.0.0.1:7101,[::1]:7102,node2.example,10.0.0.3:443,127.0.0.1:7201',
@@ -39,18 +39,18 @@ test('a server that was given nothing is told all that it needs, in one go', () 
   ]);
 });
 
-test('with all of it nothing is missing', () => {
+test('with all these flags, the check passes', () => {
   expect(missing(() => true)).toBe('');
 });
 
-test('one that is missing is named alone', () => {
+test('the error names only the missing permission', () => {
   expect(missing((needed) => needed.name !== 'sys')).toBe('--allow-sys=statfs');
   expect(missing((needed) => !(needed.name === 'net' && needed.host.endsWith(':7201')))).toBe(
     '--allow-net=127.0.0.1:7201',
   );
 });
 
-test('a mount point is read, and the folder above it', () => {
+test('dataMount needs read permission for the mount point and its parent', () => {
   const deno = {
     permission: ({ name }: DenoPermission) => (name === 'read' ? ('prompt' as const) : ('granted' as const)),
     hasQuic: false,
@@ -60,7 +60,7 @@ test('a mount point is read, and the folder above it', () => {
   );
 });
 
-test('QUIC has a flag of its own, and dials from a port of its own', () => {
+test('QUIC needs --unstable-net, and permission for the port that it dials from', () => {
   const listen = ['quic://10.0.0.1:7101'];
   expect(missing(() => true, undefined, listen)).toBe('--unstable-net');
   expect(missing((needed) => needed.name !== 'net', undefined, listen)).toMatch(
@@ -68,7 +68,7 @@ test('QUIC has a flag of its own, and dials from a port of its own', () => {
   );
 });
 
-test('a data folder that is yet to be made needs the folders above it, which are looked at only as far as allowed', () => {
+test('a missing data folder needs read permission for its parents, and none is read without it', () => {
   const looked: string[] = [];
   const exists = (path: string): boolean => {
     looked.push(path);
@@ -81,7 +81,7 @@ test('a data folder that is yet to be made needs the folders above it, which are
   expect(missing(mayRead(['/var/lib/flotilla', '/var/lib', '/var']), exists)).toBe('');
 });
 
-test('a server inside another program has no address for health checks', () => {
+test('an embedded server needs no permission for HTTP', () => {
   const deno = { permission: () => 'granted' as const, hasQuic: false };
   expect(() => requireServePermissions({ ...config, http: '' }, deno, () => true)).not.toThrow();
 });

@@ -3,7 +3,7 @@ import { dirname } from 'node:path';
 import { isQuicAddress } from '../transports/web-socket.js';
 import { type Deno, type DenoPermission, notPermitted } from './deno.js';
 
-/** What a server uses. */
+/** The addresses and paths that a server uses. */
 export interface Resources {
   readonly node: { readonly listen: readonly string[]; readonly seeds?: readonly string[] | undefined };
   /** Empty if it has no HTTP address. */
@@ -26,8 +26,8 @@ export function requireServePermissions(
   exists: (path: string) => boolean = existsSync,
 ): void {
   const missing = neededBy(config).filter((needed) => deno.permission(needed) !== 'granted');
-  const mayLook = missing.every((needed) => needed.name !== 'read');
-  if (mayLook) missing.push(...neededToMake(config.dataFolder, deno, exists));
+  const mayRead = missing.every((needed) => needed.name !== 'read');
+  if (mayRead) missing.push(...neededToCreate(config.dataFolder, deno, exists));
   const flags = flagsOf(missing);
   if (usesQuic(config) && !deno.hasQuic) flags.push('--unstable-net');
   if (flags.length > 0) throw notPermitted(flags);
@@ -38,7 +38,7 @@ function usesQuic({ node: { listen, seeds = [] } }: Pick<Resources, 'node'>): bo
   return listen.some(isQuicAddress) || (seeds.length > 0 && seeds.every(isQuicAddress));
 }
 
-/** What Deno's own QUIC binds to dial. */
+/** The address that Deno's QUIC binds for outgoing connections. */
 const QUIC_DIALS_FROM: DenoPermission = { name: 'net', host: '0.0.0.0:0' };
 
 function neededBy({ node, http, dataFolder, dataMount, tls }: Resources): DenoPermission[] {
@@ -56,7 +56,7 @@ function neededBy({ node, http, dataFolder, dataMount, tls }: Resources): DenoPe
 }
 
 /** Creating a data folder syncs its parent folders, which requires opening them. */
-function neededToMake(
+function neededToCreate(
   dataFolder: string,
   deno: Pick<Deno, 'permission'>,
   exists: (path: string) => boolean,

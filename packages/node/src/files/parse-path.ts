@@ -5,7 +5,7 @@ import { invalidConfig } from '@flotilla/errors/internal';
 import { denoHere } from '../deno/deno.js';
 import { printable } from '../log/printable.js';
 
-/** What the meaning of a path depends on. */
+/** The environment in which a path is resolved. */
 export interface PathHost {
   readonly isWindows: boolean;
   /** Undefined if it is unknown, or Deno hides it. */
@@ -28,7 +28,7 @@ export const PATH_HOST: PathHost = {
 
 /**
  * Reads a path that no shell has expanded: a leading `~` is the home folder. Refuses a path that would create a folder
- * with a name that nobody meant, such as `$HOME` or `C:\data` on Linux. If such a path exists as it is written, it is
+ * with an unintended name, such as `$HOME` or `C:\data` on Linux. If such a path exists as it is written, it is
  * used with a warning, because earlier releases stored data there.
  *
  * @param name The flag, variable or option, for messages

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { createLogger, logTransportEvent } from './logger.js';
 
-test('of a transport a port that is not served any more is a warning; what peers cause is for who looks for it', () => {
+test('a failed listener is logged as a warning, and events that peers cause only at debug level', () => {
   const lines: string[] = [];
   const logger = createLogger({ level: 'info', format: 'text', write: (line) => lines.push(line), wallClock: () => 0 });
   const address = 'quic://10.0.0.1:7101';

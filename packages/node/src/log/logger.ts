@@ -1,7 +1,7 @@
 import type { TransportEvent } from '@flotilla/transport';
 import { printable, printableJson } from './printable.js';
 
-/** How much is logged. */
+/** The log levels, from the most verbose. */
 export const LOG_LEVELS = ['debug', 'info', 'warn', 'error'] as const;
 export type LogLevel = (typeof LOG_LEVELS)[number];
 

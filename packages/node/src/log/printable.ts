@@ -10,7 +10,9 @@ export function printable(text: string): string {
   );
 }
 
-/** JSON that a terminal only displays. `JSON.stringify` alone leaves DEL, C1 controls and direction marks as they are. */
+/**
+ * JSON that a terminal only displays. `JSON.stringify` alone leaves DEL, C1 controls and direction marks as they are.
+ */
 export function printableJson(value: unknown): string {
   return printable(JSON.stringify(value) ?? 'null');
 }

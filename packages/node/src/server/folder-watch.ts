@@ -3,9 +3,9 @@ import type { ReadinessCheck } from '@flotilla/cluster';
 import type { Runtime, Timer } from '@flotilla/runtime';
 import type { Logger } from '../log/logger.js';
 
-const LOOK_EVERY_MS = 2_000;
+const POLL_MS = 2_000;
 
-/** What a person can still do: the files are gone at the end of the process, and its data with them. */
+/** Advice for the operator: the open files, and the data in them, are lost when the process ends. */
 const ADVICE =
   'It goes on with open files that are lost when it stops. If no other server has its data, run "flotilla backup" first. ' +
   'Then restart it, and replace its node';
@@ -22,15 +22,15 @@ export class FolderWatch implements Disposable {
   #isStopped = false;
   #problem: string | undefined;
 
-  /** Begins to look; the folder must be there. */
+  /** Starts polling. The folder must exist. */
   constructor(folder: string, runtime: Runtime, logger: Pick<Logger, 'error'>) {
     this.#folder = folder;
     this.#runtime = runtime;
     this.#logger = logger;
-    void this.#look();
+    void this.#check();
   }
 
-  /** What happened to the folder; undefined while it is there. */
+  /** Describes the loss of the folder; undefined while it exists. */
   get problem(): string | undefined {
     return this.#problem;
   }
@@ -45,7 +45,7 @@ export class FolderWatch implements Disposable {
     };
   }
 
-  async #look(): Promise<void> {
+  async #check(): Promise<void> {
     const found = await inodeOf(this.#folder);
     if (this.#isStopped) return;
     this.#inode ??= found === 'none' ? undefined : found;
@@ -54,7 +54,7 @@ export class FolderWatch implements Disposable {
       this.#logger.error('data_folder.gone', { folder: this.#folder, note: ADVICE });
       return;
     }
-    this.#timer = this.#runtime.setTimer(LOOK_EVERY_MS, () => void this.#look());
+    this.#timer = this.#runtime.setTimer(POLL_MS, () => void this.#check());
   }
 
   [Symbol.dispose](): void {

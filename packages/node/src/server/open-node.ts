@@ -6,7 +6,7 @@ import { systemRuntime } from '@flotilla/runtime/system';
 import type { SnapshotStore } from '@flotilla/storage';
 import { openNodeStorage } from '@flotilla/storage-node';
 import { parseAddress } from '@flotilla/transport/multiplex';
-import type { CertificateStatus, IdentityKeeper } from '../certificates/identity-keeper.js';
+import type { CertificateReloader, CertificateStatus } from '../certificates/certificate-reloader.js';
 import { CertificateProofVerifier } from '../certificates/proof-verifier.js';
 import { CleanupStack } from '../cleanup-stack.js';
 import { denoHere } from '../deno/deno.js';
@@ -16,8 +16,8 @@ import { VERSION } from '../version.js';
 import { givenMemory, logQuota, logUnknownMemory, memoryStatus, type MemoryStatus } from './data-memory.js';
 import { FolderWatch } from './folder-watch.js';
 import { checkAddress, checkDataFolder, checkMount } from './preconditions.js';
-import type { ServeConfig } from './server-config.js';
-import { certifiedIdError, keepIdentity, pinOption, readServerIdentity, withCertifiedId } from './tls.js';
+import type { ServerConfig } from './server-config.js';
+import { certifiedIdError, pinOption, readServerIdentity, startCertificateReloader, withCertifiedId } from './tls.js';
 
 /** The fields that the server process adds to the node's status. */
 export interface HostStatus {
@@ -27,7 +27,7 @@ export interface HostStatus {
   readonly http: string;
   /** Absolute path. */
   readonly dataFolder: string;
-  /** What happened to it while the server runs; null: it is there. */
+  /** Describes the loss of the data folder; null while it exists. */
   readonly dataFolderProblem: string | null;
   readonly uptimeMs: number;
   /** Time in which its thread was not idle; null if the runtime does not measure it. */
@@ -50,7 +50,7 @@ export interface HostProcess {
 export interface OpenNode extends AsyncDisposable {
   readonly node: ClusterNode;
   /** Undefined without TLS. */
-  readonly keeper: IdentityKeeper | undefined;
+  readonly reloader: CertificateReloader | undefined;
   readonly groups: KvGroups;
   readonly folder: FolderWatch;
   readonly endpoint: KvEndpoint;
@@ -69,11 +69,11 @@ export interface OpenNode extends AsyncDisposable {
  * @throws {FlotillaError} StorageLocked, StorageCorrupt, StorageFailed, StorageFull, InvalidConfig, AddressInUse,
  * IncompatibleVersion
  */
-export async function openNode(config: ServeConfig, { logger, startedAt, http }: HostProcess): Promise<OpenNode> {
+export async function openNode(config: ServerConfig, { logger, startedAt, http }: HostProcess): Promise<OpenNode> {
   // First, since certificates may be on that disk, too.
   if (config.dataMount !== undefined) await checkMount(config.dataMount);
   const identity = await readServerIdentity(config);
-  // Deno asks for more permissions than a server needs before it tells whether a folder can be written; there, opening the storage finds out.
+  // On Deno this check would need more permissions than the server, so opening the storage reports the problem.
   if (denoHere() === undefined) await checkDataFolder(config.dataFolder);
   const { advertise, listen } = config.node;
   for (const address of listen) {
@@ -107,7 +107,7 @@ export async function openNode(config: ServeConfig, { logger, startedAt, http }:
   const { quotaBytes } = config;
   const outgrown = quotaBytes === 0 ? new Promise<never>(() => undefined) : outgrownHeap(groups);
   const acceptedBy = new Set<number>();
-  let keeper: IdentityKeeper | undefined;
+  let reloader: CertificateReloader | undefined;
   const hostStatus = (): Readonly<Record<string, unknown>> & HostStatus => ({
     pid: process.pid,
     version: VERSION,
@@ -116,7 +116,7 @@ export async function openNode(config: ServeConfig, { logger, startedAt, http }:
     dataFolderProblem: folder.problem ?? null,
     uptimeMs: Math.round(systemRuntime.now() - startedAt),
     busyMs: systemRuntime.busyMs?.() || null,
-    certificate: keeper?.status() ?? null,
+    certificate: reloader?.status() ?? null,
     memory: memoryStatus(groups),
   });
   const { node, endpoint } = stack.use(
@@ -139,7 +139,9 @@ export async function openNode(config: ServeConfig, { logger, startedAt, http }:
   );
   if (identity !== undefined && config.tls !== undefined) {
     const files = { files: config.tls, pollMs: config.tlsReloadMs, identity };
-    keeper = stack.use(keepIdentity(files, node, [...transports, ...(proofs === undefined ? [] : [proofs])], logger));
+    reloader = stack.use(
+      startCertificateReloader(files, node, [...transports, ...(proofs === undefined ? [] : [proofs])], logger),
+    );
   }
   logQuota(groups, logger);
   if (quotaBytes === undefined) logUnknownMemory(systemRuntime.memory?.(), logger);
@@ -147,7 +149,7 @@ export async function openNode(config: ServeConfig, { logger, startedAt, http }:
   const { snapshots } = storage;
   return {
     node,
-    keeper,
+    reloader,
     groups,
     folder,
     endpoint,
@@ -174,8 +176,8 @@ function outgrownHeap({ quota }: KvGroups): Promise<HostMemory> {
   });
 }
 
-/** Events that a person should look at. */
-const LOUD: ReadonlySet<string> = new Set<ClusterEvent['name']>([
+/** Events that are logged as warnings. */
+const WARNING_EVENTS: ReadonlySet<string> = new Set<ClusterEvent['name']>([
   'group.stopped',
   'repair.deferred',
   'catalog.save_failed',
@@ -188,6 +190,6 @@ const LOUD: ReadonlySet<string> = new Set<ClusterEvent['name']>([
 ]);
 
 function logEvent(logger: Logger, { name, ...fields }: ClusterEvent): void {
-  if (LOUD.has(name)) logger.warn(name, fields);
+  if (WARNING_EVENTS.has(name)) logger.warn(name, fields);
   else logger.info(name, fields);
 }

@@ -25,7 +25,7 @@ export async function checkDataFolder(folder: string): Promise<void> {
     if ((error as NodeJS.ErrnoException).code === 'ENOENT' && dirname(folder) !== folder) {
       return checkDataFolder(dirname(folder));
     }
-    // Something else than a folder is in the way: opening the storage says what.
+    // A parent is not a folder. Opening the storage reports which.
     if ((error as NodeJS.ErrnoException).code === 'ENOTDIR') return;
     throw diskNotReady(folder, `the data folder cannot be used: ${(error as Error).message}`, error);
   }

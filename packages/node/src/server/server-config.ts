@@ -10,7 +10,7 @@ import type { LogLevel } from '../log/logger.js';
 import { requireCertificates } from '../transports/web-socket.js';
 
 /** The settings of a server, divided into those of the node and those of the process. */
-export interface ServeConfig {
+export interface ServerConfig {
   readonly node: ClusterNodeConfig;
   /** Address of health checks and metrics; empty for a server inside another program, which has none. */
   readonly http: string;
@@ -30,7 +30,9 @@ export interface ServeConfig {
   readonly tls: IdentityFiles | undefined;
   /** How often these files are checked for renewal, in ms. 0: only on request. */
   readonly tlsReloadMs: number;
-  /** Memory that the data may take, in bytes; 0: without a quota; undefined: it follows from the memory of the process. */
+  /**
+   * Memory that the data may take, in bytes; 0: without a quota; undefined: it follows from the memory of the process.
+   */
   readonly quotaBytes: number | undefined;
   readonly allowPlain: boolean;
   /** Origins of the pages that may connect. */
@@ -41,8 +43,10 @@ export interface ServeConfig {
   readonly logFormat: 'text' | 'json';
 }
 
-/** Validates everything but the HTTP address, without any I/O. @throws {FlotillaError} InvalidConfig naming the setting */
-export function validateConfig(config: ServeConfig): void {
+/**
+ * Validates everything but the HTTP address, without any I/O. @throws {FlotillaError} InvalidConfig naming the setting
+ */
+export function validateConfig(config: ServerConfig): void {
   checkClusterConfig(config.node, canonicalAddress);
   checkListenAddresses(config);
   requireCertificates('seeds', config.node.seeds ?? [], config.tls);
@@ -58,7 +62,7 @@ const SCHEMES: ReadonlySet<string> = new Set(['ws:', 'wss:', 'quic:', 'wt:']);
  *
  * @throws {FlotillaError} InvalidConfig naming the setting
  */
-export function checkListenAddresses({ node, listenPages, tls, allowPlain }: ServeConfig): void {
+export function checkListenAddresses({ node, listenPages, tls, allowPlain }: ServerConfig): void {
   const seen = new Set<string>();
   for (const address of node.listen) {
     const key = listenPages.includes(address) ? 'listenPages' : 'listen';
@@ -71,13 +75,13 @@ export function checkListenAddresses({ node, listenPages, tls, allowPlain }: Ser
         `plain ${address} is for loopback only: use wss: with certificates ("flotilla cert" makes them), or allow it with --allow-plain`,
       );
     }
-    if (isOfManyMachines(host))
+    if (isMulticastOrReserved(host))
       throw invalidConfig(key, `${address} cannot be listened on: it is a multicast or reserved address`);
     // QUIC uses UDP, so its ports do not collide with WebSocket's.
     const place = `${scheme.startsWith('ws') ? 'TCP' : 'UDP'} ${host} ${port}`;
     if (port !== 0 && seen.has(place)) throw invalidConfig(key, `${address} is listened on twice`);
     seen.add(place);
-    if (isEveryAddress(host) && node.advertise === undefined) {
+    if (isWildcard(host) && node.advertise === undefined) {
       throw invalidConfig(
         'advertise',
         `${address} is every address of this machine: advertise the one that other nodes can reach`,
@@ -86,7 +90,7 @@ export function checkListenAddresses({ node, listenPages, tls, allowPlain }: Ser
   }
   for (const address of node.advertise ?? []) {
     const { host, port = 0 } = parseAddress(address);
-    if (isEveryAddress(host) || port === 0) {
+    if (isWildcard(host) || port === 0) {
       throw invalidConfig(
         'advertise',
         `${address} cannot be dialled by other nodes: give a host and a port of this machine`,
@@ -96,10 +100,10 @@ export function checkListenAddresses({ node, listenPages, tls, allowPlain }: Ser
 }
 
 /** Multicast, reserved and broadcast addresses (RFC 6890): no machine can own one. */
-function isOfManyMachines(host: string): boolean {
+function isMulticastOrReserved(host: string): boolean {
   return /^(22[4-9]|2[3-5]\d)\.|^ff[0-9a-f]{2}:/.test(host);
 }
 
-function isEveryAddress(host: string): boolean {
+function isWildcard(host: string): boolean {
   return host === '0.0.0.0' || host === '::';
 }

@@ -2,19 +2,19 @@ import type { ClusterNode, ClusterNodeConfig } from '@flotilla/cluster';
 import { isFlotillaError } from '@flotilla/errors';
 import { invalidConfig } from '@flotilla/errors/internal';
 import { systemRuntime } from '@flotilla/runtime/system';
-import { IdentityKeeper, type NodeRecord } from '../certificates/identity-keeper.js';
+import { CertificateReloader, type NodeRecord } from '../certificates/certificate-reloader.js';
 import {
   hostsNotNamed,
   type IdentityFiles,
   type IdentityTexts,
-  judgeIdentity,
   readIdentityTexts,
   type ServerIdentity,
+  validateIdentity,
 } from '../certificates/server-identity.js';
 import type { Logger } from '../log/logger.js';
-import type { ServeConfig } from './server-config.js';
+import type { ServerConfig } from './server-config.js';
 
-/** What browsers allow for `serverCertificateHashes` (W3C WebTransport, custom certificate requirements). */
+/** The longest validity for `serverCertificateHashes` (W3C WebTransport, custom certificate requirements). */
 const BROWSER_LIFETIME_MS = 14 * 86_400_000;
 
 /** A transport whose certificates can be exchanged. */
@@ -24,9 +24,9 @@ export interface ReloadableTls {
 }
 
 /** Reads and validates the server's certificates, if it has any. @throws {FlotillaError} InvalidConfig */
-export async function readServerIdentity({ tls, node }: ServeConfig): Promise<ServerIdentity | undefined> {
+export async function readServerIdentity({ tls, node }: ServerConfig): Promise<ServerIdentity | undefined> {
   if (tls === undefined) return undefined;
-  return judgeIdentity(await readIdentityTexts(tls), {
+  return validateIdentity(await readIdentityTexts(tls), {
     nowMs: systemRuntime.wallClock(),
     nodeId: node.nodeId,
     addresses: [...node.listen, ...(node.advertise ?? [])],
@@ -66,8 +66,8 @@ export function pinOption(
   return { spkiPin: Uint8Array.from(Buffer.from(identity.certificate.spkiPin, 'hex')) };
 }
 
-/** Keeps the certificates of a running node fresh in all its transports. */
-export function keepIdentity(
+/** Starts reloading renewed certificates into all transports of a running node. */
+export function startCertificateReloader(
   {
     files,
     pollMs,
@@ -76,7 +76,7 @@ export function keepIdentity(
   node: ClusterNode,
   transports: readonly ReloadableTls[],
   logger: Logger,
-): IdentityKeeper {
+): CertificateReloader {
   const record = (): NodeRecord => ({
     nodeId: node.nodeId,
     spkiPins: node.topology().nodes.get(node.nodeId)?.spkiPins ?? [],
@@ -94,7 +94,7 @@ export function keepIdentity(
       note: 'browsers accept a certificate by its hash only if it is valid for at most 14 days; make one with "flotilla cert node --browser"',
     });
   }
-  const keeper = new IdentityKeeper({
+  const reloader = new CertificateReloader({
     runtime: systemRuntime,
     logger,
     identity,
@@ -106,7 +106,7 @@ export function keepIdentity(
     pollMs,
     addresses: [...node.listening, ...node.addresses],
   });
-  node.watchMetadata(() => keeper.recordChanged());
-  keeper.recordChanged();
-  return keeper;
+  node.watchMetadata(() => reloader.recordChanged());
+  reloader.recordChanged();
+  return reloader;
 }

@@ -1,6 +1,6 @@
 import { systemRuntime } from '@flotilla/runtime/system';
 import { quicTransport } from '@flotilla/transport-quic';
-import { type CertifiedTransport, type TransportSettings, webSocketOf } from './web-socket.js';
+import { type CertifiedTransport, type TransportSettings, webSocketTransportOf } from './web-socket.js';
 
 /**
  * Creates the WebSocket transport, and the QUIC transport if there are certificates. QUIC's native library is loaded on
@@ -8,7 +8,7 @@ import { type CertifiedTransport, type TransportSettings, webSocketOf } from './
  */
 export function transportsOf(settings: TransportSettings): CertifiedTransport[] {
   const { tls, allowedOrigins = [], proofs, observe } = settings;
-  const webSocket = webSocketOf(settings);
+  const webSocket = webSocketTransportOf(settings);
   if (tls === undefined) return [webSocket];
   const quic = quicTransport({
     runtime: systemRuntime,

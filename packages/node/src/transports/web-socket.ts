@@ -34,7 +34,7 @@ export type CertifiedTransport = Transport & {
 };
 
 /** Creates the WebSocket transport. */
-export function webSocketOf(settings: TransportSettings): CertifiedTransport {
+export function webSocketTransportOf(settings: TransportSettings): CertifiedTransport {
   const { tls, allowPlain, allowedOrigins = [], proofs, listenPages = [], observe, warn } = settings;
   return webSocketTransport({
     runtime: systemRuntime,

@@ -2,7 +2,7 @@ import { fstatSync, write } from 'node:fs';
 import { denoHere } from '@flotilla/node/internal';
 
 /** Takes the text of a log. */
-export interface LogOutlet {
+export interface LogSink {
   /**
    * Resolves when the text has left the process. Never blocks the process; rejects with the system's error, after which
    * it may be tried again.
@@ -13,7 +13,7 @@ export interface LogOutlet {
 const STANDARD_ERROR = 2;
 
 /** Standard error, whatever it is connected to. */
-export function standardError(): LogOutlet {
+export function standardError(): LogSink {
   const deno = denoHere();
   if (deno !== undefined) return { write: (text) => writeAll(text, (bytes) => deno.writeError(bytes)) };
   // A write to a file blocks while its disk does, so that it is given to another thread.
@@ -24,7 +24,7 @@ export function standardError(): LogOutlet {
 /**
  * Pipes, sockets and terminals. Node keeps `process.stderr` usable after an error, such as a pipe whose reader is gone.
  */
-function stream(target: NodeJS.WriteStream): LogOutlet {
+function stream(target: NodeJS.WriteStream): LogSink {
   // An error without a listener would end the process; the callback below reports it.
   target.on('error', () => undefined);
   // Node makes terminals blocking. One that is paused (Ctrl-S, a frozen ssh) would then stop the whole server.

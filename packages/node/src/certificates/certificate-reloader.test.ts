@@ -2,7 +2,7 @@ import { FlotillaError } from '@flotilla/errors';
 import { VirtualWorld } from '@flotilla/runtime/virtual';
 import { beforeEach, describe, expect, test } from 'vitest';
 import { createLogger } from '../log/logger.js';
-import { IdentityKeeper, type NodeRecord } from './identity-keeper.js';
+import { CertificateReloader, type NodeRecord } from './certificate-reloader.js';
 import {
   type Authority,
   createAuthority,
@@ -11,7 +11,7 @@ import {
   openAuthority,
   renewCertificate,
 } from './issue.js';
-import { type IdentityTexts, judgeIdentity } from './server-identity.js';
+import { type IdentityTexts, validateIdentity } from './server-identity.js';
 
 const DAY_MS = 86_400_000;
 const POLL_MS = 60_000;
@@ -33,7 +33,7 @@ class World {
   files: IdentityTexts | Error;
   record: NodeRecord = { nodeId: 3, spkiPins: [] };
   unusable: string | undefined;
-  readonly keeper: IdentityKeeper;
+  readonly reloader: CertificateReloader;
 
   readonly authority: Authority;
   readonly first: IdentityTexts;
@@ -42,7 +42,7 @@ class World {
     this.authority = authority;
     this.first = first;
     this.files = first;
-    this.keeper = new IdentityKeeper({
+    this.reloader = new CertificateReloader({
       runtime: this.runtime,
       logger: createLogger({
         level: 'info',
@@ -50,7 +50,7 @@ class World {
         write: (line) => this.log.push(line.replace(/^\S+ (\w+) +/, '$1 ').trim()),
         wallClock: () => 0,
       }),
-      identity: judgeIdentity(first, { nowMs: this.runtime.wallClock(), nodeId: 3 }),
+      identity: validateIdentity(first, { nowMs: this.runtime.wallClock(), nodeId: 3 }),
       read: () => (this.files instanceof Error ? Promise.reject(this.files) : Promise.resolve(this.files)),
       record: () => this.record,
       apply: (tls) => {
@@ -79,7 +79,7 @@ class World {
   }
 
   family(name: string): unknown {
-    return this.keeper
+    return this.reloader
       .metrics()
       .find((family) => family.name === name)
       ?.samples.map(({ labels, value }) => [...Object.values(labels), value]);
@@ -92,7 +92,7 @@ beforeEach(async () => {
 });
 
 describe('certificates of a running server', () => {
-  test('are taken once they were renewed, at the next look and at a signal', async () => {
+  test('are reloaded after a renewal, at the next poll or on request', async () => {
     await world.virtual.advance(3 * POLL_MS);
     expect(world.applied).toEqual([]);
     const renewed = await world.renewed();
@@ -101,7 +101,7 @@ describe('certificates of a running server', () => {
     expect(world.applied).toEqual([renewed]);
     expect(world.log.at(-1)).toMatch(/^info certificate\.taken commonName=it spkiPin=/);
     world.files = await world.renewed();
-    await world.keeper.reload();
+    await world.reloader.reload();
     expect(world.applied).toHaveLength(2);
     expect(world.family('flotilla_certificate_reloads_total')).toEqual([
       ['taken', 2],
@@ -109,16 +109,16 @@ describe('certificates of a running server', () => {
     ]);
   });
 
-  test('are looked at only when asked, where they are not polled', async () => {
+  test('are reloaded only on request if polling is off', async () => {
     world = await World.start(100, 0);
     world.files = await world.renewed();
     await world.virtual.advance(DAY_MS);
     expect(world.applied).toEqual([]);
-    await world.keeper.reload();
+    await world.reloader.reload();
     expect(world.applied).toHaveLength(1);
   });
 
-  test('stay where new ones cannot be used, which is said once, until they can', async () => {
+  test('stay in use while the new files are invalid, which is logged once', async () => {
     const other = await world.otherKey();
     world.files = { ...world.first, cert: other.cert };
     await world.virtual.advance(5 * POLL_MS);
@@ -133,33 +133,33 @@ describe('certificates of a running server', () => {
     expect(world.log.filter((line) => line.includes('gone'))).toHaveLength(1);
   });
 
-  test('stay where a transport cannot use new ones: all transports then have the former', async () => {
+  test('are restored in all transports if one transport rejects the new ones', async () => {
     const renewed = await world.renewed();
     world.unusable = renewed.cert;
     world.files = renewed;
     await world.virtual.advance(POLL_MS);
     expect(world.applied).toEqual([renewed, world.first]);
-    expect(world.keeper.status().sha256).toBe(
-      judgeIdentity(world.first, { nowMs: world.runtime.wallClock(), nodeId: 3 }).certificate.sha256,
+    expect(world.reloader.status().sha256).toBe(
+      validateIdentity(world.first, { nowMs: world.runtime.wallClock(), nodeId: 3 }).certificate.sha256,
     );
     expect(world.log.at(-1)).toContain('a transport says no');
   });
 
-  test('stay where new ones are of another node', async () => {
+  test('stay in use if the new ones belong to another node', async () => {
     const now = world.runtime.wallClock();
     world.files = {
       ...world.first,
       ...(await createLeaf(world.authority, { ...request(9), nodeId: 4 } as LeafRequest, now)),
     };
-    await world.keeper.reload();
+    await world.reloader.reload();
     expect(world.applied).toEqual([]);
     expect(world.log.at(-1)).toContain('certificate of node 4, and this is node 3');
   });
 
-  test('with another key are taken once that is on record, and not before: others would refuse the node', async () => {
+  test('with a new key are loaded only after that key is pinned', async () => {
     const other = await world.otherKey();
-    const { spkiPin } = judgeIdentity(other, { nowMs: world.runtime.wallClock(), nodeId: 3 }).certificate;
-    world.record = { nodeId: 3, spkiPins: [world.keeper.status().spkiPin] };
+    const { spkiPin } = validateIdentity(other, { nowMs: world.runtime.wallClock(), nodeId: 3 }).certificate;
+    world.record = { nodeId: 3, spkiPins: [world.reloader.status().spkiPin] };
     world.files = other;
     await world.virtual.advance(3 * POLL_MS);
     expect(world.applied).toEqual([]);
@@ -169,22 +169,22 @@ describe('certificates of a running server', () => {
     expect(world.applied).toEqual([other]);
   });
 
-  test('whose key is not on record are told of, once for each record', () => {
+  test('with an unpinned key are logged once per set of pins', () => {
     const missing = (): string[] => world.log.filter((line) => line.startsWith('error certificate.key_not_on_record'));
-    world.keeper.recordChanged();
+    world.reloader.recordChanged();
     expect(missing()).toEqual([]);
     world.record = { nodeId: 3, spkiPins: ['ab'.repeat(32)] };
-    world.keeper.recordChanged();
-    world.keeper.recordChanged();
+    world.reloader.recordChanged();
+    world.reloader.recordChanged();
     expect(missing()).toHaveLength(1);
-    world.record = { nodeId: 3, spkiPins: ['ab'.repeat(32), world.keeper.status().spkiPin] };
-    world.keeper.recordChanged();
+    world.record = { nodeId: 3, spkiPins: ['ab'.repeat(32), world.reloader.status().spkiPin] };
+    world.reloader.recordChanged();
     expect(missing()).toHaveLength(1);
   });
 
-  test('that run out are told of once a day from 30 days before, and at once when they have', async () => {
+  test('cause a daily warning in their last 30 days, and an error as soon as they expire', async () => {
     const said = (what: string): number => world.log.filter((line) => line.includes(what)).length;
-    // A timer a minute over a hundred days is not what is tested.
+    // Polling every minute for a hundred days would only slow the test.
     world = await World.start(100, 0);
     await world.virtual.advance(69 * DAY_MS);
     expect(said('certificate.expires_soon')).toBe(0);
@@ -195,18 +195,18 @@ describe('certificates of a running server', () => {
     expect(said('certificate.expires_soon')).toBeLessThanOrEqual(11);
     await world.virtual.advance(16 * DAY_MS + 7_200_000);
     expect(said('error certificate.expired')).toBe(1);
-    expect(world.keeper.status().expiresInSeconds).toBeLessThan(0);
+    expect(world.reloader.status().expiresInSeconds).toBeLessThan(0);
     world.files = await world.renewed();
-    await world.keeper.reload();
-    expect(world.keeper.status().expiresInSeconds).toBe(50 * 86_400);
+    await world.reloader.reload();
+    expect(world.reloader.status().expiresInSeconds).toBe(50 * 86_400);
     expect(world.family('flotilla_certificate_expiry_seconds')).toEqual([
       ['node', 50 * 86_400],
       ['authority', expect.any(Number)],
     ]);
   });
 
-  test('are let alone once the server stops', async () => {
-    world.keeper[Symbol.dispose]();
+  test('are no longer polled after the server stops', async () => {
+    world.reloader[Symbol.dispose]();
     world.files = await world.renewed();
     await world.virtual.advance(DAY_MS);
     expect(world.applied).toEqual([]);

@@ -4,9 +4,9 @@ import { invalidConfig } from '@flotilla/errors/internal';
 import type { Runtime, Timer } from '@flotilla/runtime';
 import type { Logger } from '../log/logger.js';
 import type { CertificateFacts } from './certificate-facts.js';
-import { type IdentityContext, type IdentityTexts, judgeIdentity, type ServerIdentity } from './server-identity.js';
+import { type IdentityContext, type IdentityTexts, type ServerIdentity, validateIdentity } from './server-identity.js';
 
-/** What the cluster knows of this node. */
+/** This node's entry in the topology. */
 export interface NodeRecord {
   /** 0: it has no id yet. */
   readonly nodeId: number;
@@ -14,7 +14,7 @@ export interface NodeRecord {
   readonly spkiPins: readonly string[];
 }
 
-export interface IdentityKeeperOptions {
+export interface CertificateReloaderOptions {
   readonly runtime: Runtime;
   readonly logger: Logger;
   readonly identity: ServerIdentity;
@@ -26,7 +26,7 @@ export interface IdentityKeeperOptions {
   readonly apply: (tls: IdentityTexts) => void;
   /** How often the files are checked, in ms. 0: only on request. */
   readonly pollMs: number;
-  /** What the server listens on and advertises. */
+  /** The listen and advertise addresses. */
   readonly addresses: readonly string[];
 }
 
@@ -55,8 +55,8 @@ const CLOCK_MS = 3_600_000;
  * Loads renewed certificates without a restart, if they are valid and the cluster would accept them. Warns about expiry
  * in the log, the status and the metrics.
  */
-export class IdentityKeeper implements Disposable {
-  readonly #options: IdentityKeeperOptions;
+export class CertificateReloader implements Disposable {
+  readonly #options: CertificateReloaderOptions;
   #identity: ServerIdentity;
   /** The last refusal, so that it is logged only once. */
   #refused = '';
@@ -64,10 +64,10 @@ export class IdentityKeeper implements Disposable {
   #reloads = { taken: 0, refused: 0 };
   #unpinned = '';
   #timer: Timer | undefined;
-  #looking: Promise<void> | undefined;
+  #checking: Promise<void> | undefined;
   #stopped = false;
 
-  constructor(options: IdentityKeeperOptions) {
+  constructor(options: CertificateReloaderOptions) {
     this.#options = options;
     this.#identity = options.identity;
     this.#warnOfExpiry();
@@ -76,10 +76,10 @@ export class IdentityKeeper implements Disposable {
 
   /** Checks the files now. Never rejects: invalid files are logged, and the previous certificate stays in use. */
   reload(): Promise<void> {
-    this.#looking ??= this.#look().finally(() => {
-      this.#looking = undefined;
+    this.#checking ??= this.#check().finally(() => {
+      this.#checking = undefined;
     });
-    return this.#looking;
+    return this.#checking;
   }
 
   /** Warns once per record if this node's key is not pinned, as peers will refuse the node. */
@@ -148,13 +148,13 @@ export class IdentityKeeper implements Disposable {
     });
   }
 
-  async #look(): Promise<void> {
+  async #check(): Promise<void> {
     let texts: IdentityTexts | undefined;
     try {
       texts = await this.#options.read();
       if (this.#stopped) return;
       // Check a refused certificate again: it may have become valid, or its key may have been pinned.
-      if (!isSame(texts, this.#identity.tls)) this.#take(texts);
+      if (!isSame(texts, this.#identity.tls)) this.#install(texts);
       this.#refused = '';
     } catch (error) {
       const reason = toFlotillaError(error).message;
@@ -170,7 +170,7 @@ export class IdentityKeeper implements Disposable {
   }
 
   /** @throws {FlotillaError} if the certificates are invalid; the previous ones stay in use */
-  #take(texts: IdentityTexts): void {
+  #install(texts: IdentityTexts): void {
     const { runtime, record, apply, logger } = this.#options;
     const { nodeId, spkiPins } = record();
     const context: IdentityContext = {
@@ -178,7 +178,7 @@ export class IdentityKeeper implements Disposable {
       nodeId: nodeId === 0 ? undefined : nodeId,
       addresses: this.#options.addresses,
     };
-    const identity = judgeIdentity(texts, context);
+    const identity = validateIdentity(texts, context);
     const { spkiPin, commonName, notAfter } = identity.certificate;
     if (spkiPins.length > 0 && !spkiPins.includes(spkiPin)) {
       const reason = notPinned(nodeId, spkiPin);

@@ -11,7 +11,7 @@ const MODE = 0o600;
  * A large file that is written aside and gets its name once it is whole and durable. Disposing of it before that leaves
  * nothing.
  */
-export class AsideFile implements AsyncDisposable {
+export class AtomicFile implements AsyncDisposable {
   readonly path: string;
   readonly #aside: string;
   readonly #overwrite: boolean;
@@ -25,12 +25,15 @@ export class AsideFile implements AsyncDisposable {
     this.#file = file;
   }
 
-  /** @throws InvalidArgument where the file exists and is not to be overwritten; the system's error if it cannot be created */
-  static async create(path: string, overwrite: boolean): Promise<AsideFile> {
+  /**
+   * @throws InvalidArgument where the file exists and is not to be overwritten; the system's error if it cannot be
+   * created
+   */
+  static async create(path: string, overwrite: boolean): Promise<AtomicFile> {
     const full = resolve(path);
     if (!overwrite && (await isThere(full))) throw exists(full);
     const aside = join(dirname(full), `.${basename(full)}.${process.pid}.new`);
-    return new AsideFile(full, aside, overwrite, await open(aside, 'w', MODE));
+    return new AtomicFile(full, aside, overwrite, await open(aside, 'w', MODE));
   }
 
   /** Appends. @throws StorageFull, StorageFailed */

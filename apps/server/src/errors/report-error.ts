@@ -1,8 +1,7 @@
 import { FlotillaError, isFlotillaError, toFlotillaError } from '@flotilla/errors';
 import { isNotCapable, printable, printableJson } from '@flotilla/node/internal';
 import { CommanderError } from 'commander';
-import { ExitCode, exitCodeOf, WithExitCode } from '../errors/exit-code.js';
-import { NotFound } from './exit-code.js';
+import { ExitCode, exitCodeOf, NotFound, WithExitCode } from './exit-code.js';
 
 /** An error as `--json` prints it on standard error, in one line; docs/errors.md describes it. */
 interface ErrorReport {

@@ -24,7 +24,8 @@ export async function stdoutDrained(): Promise<void> {
 
 /** Prints the result of a command: `value` with `--json`, and otherwise `lines`. */
 export function printResult(options: { readonly json?: boolean }, value: unknown, lines: readonly string[]): void {
-  printResult(options, value, lines);
+  if (options.json === true) json(value);
+  else for (const text of lines) line(text);
 }
 
 /** Writes a warning to standard error. */

@@ -32,7 +32,7 @@ import type {
 } from './lock/lock-api.js';
 import { LockKeys, type QueueKind } from './lock/lock-keys.js';
 import { LockQueue, type LockQueueOptions, type LockRequest } from './lock/lock-queue.js';
-import { observeLeader } from './lock/observed-leader.js';
+import { observeLeader } from './lock/queue-readers.js';
 import { KeptRegistration } from './presence/kept-registration.js';
 import { LivePairs, type ObserverParts } from './presence/live-pairs.js';
 import type { LiveView, Registration, RegisterOptions } from './presence/presence-api.js';

@@ -11,7 +11,7 @@ import type { CloseReason, Connection, Handshake, Transport } from '@flotilla/tr
 import { decodeHello } from '@flotilla/wire';
 import { noAnswer } from '../client-errors.js';
 import { LinkDial } from './link-dial.js';
-import { LinkPulse } from './link-pulse.js';
+import { LinkPulse } from './link-monitor.js';
 import type { LinkRequest, LinkWatch } from './link-traffic.js';
 
 /** Options for a link. */

@@ -5,7 +5,7 @@ import { type ClientMessage, readClientFrame, type WatchMessage } from '../proto
 import type { CommandAnswer } from '../protocol/operation.js';
 import type { WatchChunk, Watcher } from '../watch/watch-hub.js';
 import type { EndpointLimits } from './endpoint-limits.js';
-import { Outbox } from './outbox.js';
+import { Outbox } from './send-buffer.js';
 import type { Proposals } from './proposals.js';
 import type { Reads } from './reads.js';
 import { overloaded } from './refusals.js';

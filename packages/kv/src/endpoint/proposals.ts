@@ -12,7 +12,7 @@ import type { FullNode } from './endpoint-node.js';
 import { checkOwner, explained } from './refusals.js';
 import { type Metered, type MeteredOperation, meteredOperation, type RequestMeter } from './request-meter.js';
 import type { Requester } from './requester.js';
-import { SlotTable } from './slot-table.js';
+import { SlotTable } from './pending-requests.js';
 
 interface Waiting extends Metered {
   readonly requester: Requester;

@@ -19,11 +19,11 @@ import type { EndpointLimits } from './endpoint-limits.js';
 import type { FullNode } from './endpoint-node.js';
 import type { HistoryReaders } from './history-readers.js';
 import type { LeaseKeeper } from './lease-keeper.js';
-import type { Leadership } from './leadership.js';
+import type { Leadership } from './leader-cache.js';
 import { checkOwner, diskStuck, explained, groupNotFound, overloaded, quorumLost } from './refusals.js';
 import { type Metered, meteredOperation, type RequestMeter } from './request-meter.js';
 import type { Requester } from './requester.js';
-import { SlotTable } from './slot-table.js';
+import { SlotTable } from './pending-requests.js';
 
 interface Read extends Metered {
   readonly requester: Requester;

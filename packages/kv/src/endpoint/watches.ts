@@ -11,9 +11,9 @@ import type { EndpointLimits } from './endpoint-limits.js';
 import type { FullNode } from './endpoint-node.js';
 import { GroupWatches, type GroupWatchSink } from './group-watches.js';
 import type { HistoryReaders } from './history-readers.js';
-import type { Leadership } from './leadership.js';
+import type { Leadership } from './leader-cache.js';
 import { checkOwner, diskStuck, explained, groupNotFound, notLeader } from './refusals.js';
-import { SlotTable } from './slot-table.js';
+import { SlotTable } from './pending-requests.js';
 
 /** Where the events of one watch go. */
 export interface WatchRequester extends GroupWatchSink {

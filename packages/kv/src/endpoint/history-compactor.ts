@@ -12,7 +12,7 @@ import type { KvStore } from '../store/kv-store.js';
 import { VERSION_BYTES } from '../store/version.js';
 import type { FullNode } from './endpoint-node.js';
 import type { HistoryReaders } from './history-readers.js';
-import type { Leadership } from './leadership.js';
+import type { Leadership } from './leader-cache.js';
 import type { Watches } from './watches.js';
 
 /** How much history each group keeps for readers of old revisions and for watches that were away. */

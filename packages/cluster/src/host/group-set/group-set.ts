@@ -1,4 +1,4 @@
-import { FlotillaError } from '@flotilla/errors';
+import type { FlotillaError } from '@flotilla/errors';
 import { Role } from '@flotilla/raft-core';
 import type { GroupOptions } from '../group/group-core.js';
 import type { GroupLog, LogBytes } from '../group/group-log.js';

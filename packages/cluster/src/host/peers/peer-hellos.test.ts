@@ -42,7 +42,7 @@ describe('links between nodes with certificates', () => {
       certificate(2, 'node-1.node.flotilla'),
       false,
     ],
-    ["a client's", certificate(1, 'node.flotilla'), certificate(2, 'ann', 'client.flotilla'), false],
+    ["one has a client's", certificate(1, 'node.flotilla'), certificate(2, 'ann', 'client.flotilla'), false],
   ])('connect only if both certificates are valid: %s', async (_, ofOne, ofTwo, linked) => {
     const world = new LinkWorld(1, 2);
     const one = await world.start(1, 1, ofOne);

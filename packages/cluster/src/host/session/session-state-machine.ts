@@ -3,7 +3,7 @@ import { FlotillaError, isFlotillaError } from '@flotilla/errors';
 import type { Split, SplitHistory } from '@flotilla/routing';
 import { decodeSessionEnvelope, type SessionCommand, type SessionEnvelope } from '@flotilla/wire';
 import { applyChecked } from '../group/machine-checks.js';
-import { GroupSplits, HeldFork, NEVER_SPLIT } from '../split/group-splits.js';
+import { GroupSplits, type HeldFork, NEVER_SPLIT } from '../split/group-splits.js';
 import { decodeSplitCommand } from '../split/split-command.js';
 import type { Command, ForkedState, PinnedSnapshot, StateMachine } from '../state-machine.js';
 import { EMPTY_RESULT, failedResult, okResult } from './session-result.js';

@@ -28,10 +28,14 @@ export {
   type GroupTiming,
 } from './host/group/group-options.js';
 export type { GroupStatus, LeaderChange, PeerProgress, ReachableVoters, RoleName } from './host/group/group-status.js';
-export { LIFECYCLE_PHASES, type LifecyclePhase, type LifecycleState } from './manager/lifecycle/lifecycle-state.js';
-export { type LifecycleListener, oneHot } from './manager/events/lifecycle.js';
-export type { FullMember } from './manager/members/full-members.js';
-export type { QuotaReport } from './manager/members/quota-report.js';
+export {
+  LIFECYCLE_PHASES,
+  type LifecycleListener,
+  type LifecyclePhase,
+  type LifecycleState,
+  oneHot,
+} from './manager/events/lifecycle.js';
+export type { FullMember, QuotaReport } from './manager/members/full-members.js';
 export type { Handover } from './manager/leaders/leadership-handover.js';
 export type { AddedMember, Member, Members, PinChange } from './manager/members/members.js';
 export { CLUSTER_LEVEL } from './manager/metadata/cluster-level.js';
@@ -40,8 +44,8 @@ export type { MetadataState } from './manager/metadata/metadata-state.js';
 export { MultiRaft, type MultiRaftOptions, type MultiRaftStatus } from './host/multi-raft.js';
 export type { ConfChanged, WaitOptions } from './host/group-set/hosted-groups.js';
 export type { ClusterEvent, ClusterEventListener, ClusterEventName } from './manager/events/cluster-event.js';
-export { histogramSamples } from './manager/observability/histogram-samples.js';
 export {
+  histogramSamples,
   type MetricFamily,
   type MetricReader,
   type MetricSample,
@@ -51,7 +55,8 @@ export {
 } from './manager/observability/metrics-registry.js';
 export type { GroupLoad } from './host/group/group-status.js';
 export { DurationHistogram } from './host/raft-loop/duration-histogram.js';
-export type { GroupReport, NodeStatus, PeerReport, ReadinessCheck } from './manager/observability/node-status.js';
+export type { GroupReport, NodeStatus, PeerReport } from './manager/observability/node-report.js';
+export type { ReadinessCheck } from './manager/observability/readiness.js';
 export { SERVERS_MAX } from './manager/bootstrap/node-limits.js';
 export {
   ClusterRecovery,

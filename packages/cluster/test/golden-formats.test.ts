@@ -9,13 +9,13 @@ import { PROPOSE_TO_GROUP } from '../src/host/standalone/leader-requests.js';
 import { FORWARDED_JOIN, JOIN } from '../src/manager/bootstrap/join-request.js';
 import { NodeCatalog } from '../src/manager/bootstrap/node-catalog.js';
 import * as requests from '../src/manager/control/member-requests.js';
-import { QUOTA_REPORT } from '../src/manager/members/quota-report.js';
+import { QUOTA_REPORT } from '../src/manager/members/full-members.js';
 import type { TopologyChange } from '../src/manager/metadata/cluster-change.js';
 import { decodeMetadataEntry, encodeMetadataEntry } from '../src/manager/metadata/metadata-entry.js';
 import { decodeMetadataResult, encodeMetadataResult } from '../src/manager/metadata/metadata-result.js';
 import { decodeMetadataState, EMPTY_METADATA, encodeMetadataState } from '../src/manager/metadata/metadata-state.js';
 import { NODE_LOAD, NODE_LOAD_WITH_MEMORY } from '../src/manager/rebalancer/node-load.js';
-import { REBALANCE } from '../src/manager/rebalancer/rebalance-request.js';
+import { REBALANCE } from '../src/manager/rebalancer/sweep-report.js';
 import { VSHARD_SIZES } from '../src/manager/rebalancer/vshard-sizes.js';
 import { REPLICA_SURVEY } from '../src/manager/repair/replica-survey.js';
 
@@ -222,7 +222,7 @@ test('the values of the catalog are written and read as in earlier releases', as
     ],
     metadata: EMPTY_METADATA,
     staged: [{ group: 1, index: 2, term: 3, size: 4 }],
-    refounding: { replaces: 'ef'.repeat(16) },
+    recovery: { replaces: 'ef'.repeat(16) },
   };
   await catalog.saveStart(incarnation, 7);
   await catalog.saveMembership(record);

@@ -9,27 +9,12 @@ import {
 } from '@flotilla/routing';
 import type { SnapshotMark } from '@flotilla/storage';
 import type { Connection } from '@flotilla/transport';
-import { checkChange, checkProposal, checkWait } from '../host/options/argument-checks.js';
-import type { ClusterNodeOptions } from './node/node-options.js';
+import type { HostedGroups, WaitOptions } from '../host/group-set/hosted-groups.js';
 import type { ProposalSink, Proposed, ReadSink } from '../host/group/completion-sink.js';
 import type { GroupObserver } from '../host/group/group-observer.js';
 import type { GroupLoad, GroupStatus, PeerProgress, ReachableVoters } from '../host/group/group-status.js';
-import type { LifecycleState } from './lifecycle/lifecycle-state.js';
-import type { LifecycleListener } from './events/lifecycle.js';
-import type { Handover } from './leaders/leadership-handover.js';
-import type { FullMember } from './members/full-members.js';
-import type { Members } from './members/members.js';
-import type { QuotaReport } from './members/quota-report.js';
-import type { MetadataProposed } from './metadata/metadata-result.js';
-import type { HostedGroups, WaitOptions } from '../host/group-set/hosted-groups.js';
-import type { NodeLifecycle } from './node/node-lifecycle.js';
-import { startNode } from './node/node-start.js';
-import { registerClusterMetrics } from './observability/cluster-metrics.js';
-import type { PendingSplit } from './metadata/metadata-state.js';
-import { MetricsRegistry } from './observability/metrics-registry.js';
-import { nodeStatusOf } from './observability/node-report.js';
-import type { NodeStatus, ReadinessCheck } from './observability/node-status.js';
-import { readinessChecks } from './observability/readiness.js';
+import { checkChange, checkProposal, checkWait } from '../host/options/argument-checks.js';
+import type { StateMachine } from '../host/state-machine.js';
 import type {
   MigrateOptions,
   MigrationResult,
@@ -37,10 +22,22 @@ import type {
   SplitOptions,
   SplitResult,
 } from './admin/manual-moves.js';
-import type { SweepOptions } from './rebalancer/sweeper.js';
-import type { SweepReport } from './rebalancer/sweep-report.js';
 import type { RepairOptions, RepairResult } from './admin/repair-commands.js';
-import type { StateMachine } from '../host/state-machine.js';
+import type { LifecycleListener, LifecycleState } from './events/lifecycle.js';
+import type { Handover } from './leaders/leadership-handover.js';
+import type { FullMember, QuotaReport } from './members/full-members.js';
+import type { Members } from './members/members.js';
+import type { MetadataProposed } from './metadata/metadata-result.js';
+import type { PendingSplit } from './metadata/metadata-state.js';
+import type { NodeLifecycle } from './node/node-lifecycle.js';
+import type { ClusterNodeOptions } from './node/node-options.js';
+import { startNode } from './node/node-start.js';
+import { registerClusterMetrics } from './observability/cluster-metrics.js';
+import { MetricsRegistry } from './observability/metrics-registry.js';
+import { type NodeStatus, nodeStatusOf } from './observability/node-report.js';
+import { type ReadinessCheck, readinessChecks } from './observability/readiness.js';
+import type { SweepReport } from './rebalancer/sweep-report.js';
+import type { SweepOptions } from './rebalancer/sweeper.js';
 
 /** Where a group's leader is, as far as this node knows. */
 export interface LeaderHint {

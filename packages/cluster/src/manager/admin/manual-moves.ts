@@ -12,7 +12,7 @@ import {
 } from '@flotilla/routing';
 import type { MetadataAuthority } from '../control/metadata-group.js';
 import { checkLevel } from '../metadata/cluster-level.js';
-import { type MetadataView, sameKnowledge } from '../metadata/metadata-view.js';
+import { type MetadataView, sameVersions } from '../metadata/metadata-view.js';
 import { isStalePlan } from '../metadata/metadata-changes.js';
 import type { MetadataEntry } from '../metadata/metadata-entry.js';
 import type { MetadataState } from '../metadata/metadata-state.js';
@@ -212,7 +212,7 @@ export class ManualMoves {
       if (!isStalePlan(error)) throw error;
       isApplied = false;
     }
-    await this.#until(wait, (now) => !sameKnowledge(now, state));
+    await this.#until(wait, (now) => !sameVersions(now, state));
     return isApplied;
   }
 

@@ -1,3 +1,4 @@
+import { invalidArgument } from '@flotilla/errors/internal';
 import { check, checkOptions, FlotillaError, WHOLE } from '@flotilla/errors';
 import { METADATA_GROUP, nodesInState } from '@flotilla/routing';
 import { checkDrainLevel } from '../members/drain-changes.js';
@@ -90,7 +91,7 @@ export class MemberCommands implements Members {
 function checkPin(key: string): void {
   if (/^[0-9a-f]{64}$/.test(key)) return;
   const reason = `${JSON.stringify(key.slice(0, 80))} is not a SHA-256 of a public key in 64 lower-case hexadecimal digits`;
-  throw new FlotillaError('InvalidArgument', { message: reason, details: { argument: 'pin', reason } });
+  throw invalidArgument('pin', reason);
 }
 
 function calledOff(node: number): FlotillaError {

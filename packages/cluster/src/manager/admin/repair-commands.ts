@@ -2,14 +2,15 @@ import { FlotillaError } from '@flotilla/errors';
 import { notReady } from '@flotilla/errors/internal';
 import { hasQuorum, METADATA_GROUP } from '@flotilla/routing';
 import { delay, type Runtime } from '@flotilla/runtime';
-import type { Peers } from '../control/peers.js';
+import type { HostedGroups, WaitOptions } from '../../host/group-set/hosted-groups.js';
 import type { MetadataAuthority } from '../control/metadata-group.js';
-import { dataGroups } from '../placement/placement-step.js';
+import type { Peers } from '../control/peers.js';
+import { quorumLost } from '../metadata/cluster-errors.js';
 import { checkLevel } from '../metadata/cluster-level.js';
 import { isStalePlan } from '../metadata/metadata-changes.js';
-import type { MetadataState } from '../metadata/metadata-state.js';
-import { type GroupRepair, REPAIR_LEVEL, repairOf } from '../metadata/repair-changes.js';
-import type { HostedGroups, WaitOptions } from '../../host/group-set/hosted-groups.js';
+import type { GroupRepair, MetadataState } from '../metadata/metadata-state.js';
+import { REPAIR_LEVEL, repairOf } from '../metadata/repair-changes.js';
+import { dataGroups } from '../placement/placement-plan.js';
 import type { LoadProvider } from '../rebalancer/load-provider.js';
 import { repairEntry } from '../repair/repair-entry.js';
 import { describeRepairs, planRepair, type RepairedGroup, type RepairPlan } from '../repair/repair-plan.js';
@@ -137,13 +138,11 @@ function checkMetadataQuorum({ routing }: MetadataState, alive: ReadonlySet<numb
   if (hasQuorum({ table: routing, reachable: alive }, METADATA_GROUP)) return;
   const voters = routing.groups.get(METADATA_GROUP)?.voters ?? [];
   const reachable = voters.filter((node) => alive.has(node)).length;
-  throw new FlotillaError('QuorumLost', {
-    message:
-      `a repair needs a majority of group 0, and ${reachable} of its ${voters.length} voters can be reached. Nothing ` +
+  throw quorumLost(
+    { group: METADATA_GROUP, reachable, voters: voters.length },
+    `a repair needs a majority of group 0, and ${reachable} of its ${voters.length} voters can be reached. Nothing ` +
       'was changed; if the others are lost for good, stop all servers and use "flotilla recover"',
-    details: { group: METADATA_GROUP, reachable, voters: voters.length },
-    outcome: 'definite',
-  });
+  );
 }
 
 /** @throws {FlotillaError} UnsafeMembershipChange if the plan loses more than the caller accepts */

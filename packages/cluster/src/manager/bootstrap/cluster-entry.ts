@@ -1,23 +1,22 @@
 import { FlotillaError } from '@flotilla/errors';
+import { unexpectedResponse } from '@flotilla/errors/internal';
 import { METADATA_GROUP, type NodeInfo, sortedAddresses } from '@flotilla/routing';
 import type { Runtime } from '@flotilla/runtime';
 import { WIRE_VERSIONS } from '@flotilla/wire';
-import type { CheckedClusterConfig } from '../config/cluster-config.js';
-import type { Lifecycle } from '../events/lifecycle.js';
+import type { HeldGroup } from '../../host/catalog/host-catalog.js';
 import { unexpected } from '../../host/peers/link-errors.js';
 import type { PeerLinks } from '../../host/peers/peer-links.js';
 import type { PeerRequests } from '../../host/peers/peer-requests.js';
-import type { HeldGroup } from '../../host/catalog/host-catalog.js';
-import { groupsToEnter } from '../placement/placement-step.js';
+import type { CheckedClusterConfig } from '../config/cluster-config.js';
+import type { ClusterEventListener } from '../events/cluster-event.js';
+import type { Lifecycle } from '../events/lifecycle.js';
 import type { MetadataState } from '../metadata/metadata-state.js';
+import { groupsToEnter } from '../placement/placement-plan.js';
 import { foundCluster, foundingGroups } from './founding.js';
 import { agreeOnFounding } from './founding-agreement.js';
-import type { FoundingEvent } from './founding-event.js';
 import { join, noSeeds } from './join-client.js';
-import type { JoinEvent } from './join-event.js';
 import { FORWARD_JOIN, JOIN, type JoinAnswer } from './join-request.js';
-import { isOtherLoopbackName } from './own-seeds.js';
-import { helloAt, type SeedFinding, type SeedFindings, surveySeeds } from './seed-survey.js';
+import { helloAt, isOtherLoopbackName, type SeedFinding, type SeedFindings, surveySeeds } from './seed-survey.js';
 
 /** Options for a `ClusterEntry`. */
 export interface ClusterEntryOptions {
@@ -35,7 +34,7 @@ export interface ClusterEntryOptions {
   readonly requests: PeerRequests;
   /** Shows the id of a cluster that this node is about to found to nodes that dial it; undefined: no longer. */
   readonly claim: (clusterId: string | undefined) => void;
-  readonly onEvent: (event: JoinEvent | FoundingEvent) => void;
+  readonly onEvent: ClusterEventListener;
   /** The node stops. */
   readonly signal: AbortSignal;
 }
@@ -163,10 +162,7 @@ export class ClusterEntry {
       metadata.routing.groups.has(METADATA_GROUP)
     )
       return;
-    throw new FlotillaError('UnexpectedResponse', {
-      message: `${from} let this node in as node ${node}, and its topology does not say so`,
-      details: { from },
-    });
+    throw unexpectedResponse(from, `${from} let this node in as node ${node}, and its topology does not say so`);
   }
 
   #describe(id: number): Omit<NodeInfo, 'state' | 'spkiPins'> {

@@ -1,10 +1,10 @@
 import { toHex } from '@flotilla/bytes';
-import { FlotillaError } from '@flotilla/errors';
 import { delay, type Runtime } from '@flotilla/runtime';
+import { CLUSTER_ID_BYTES } from '@flotilla/wire';
+import { joinRejected } from '../metadata/cluster-errors.js';
 import { decideFounding, type FoundingDecision } from './founding-decision.js';
 import type { SeedFindings } from './seed-survey.js';
 
-const CLUSTER_ID_BYTES = 16;
 /**
  * Wait before the seeds are asked again: doubled each time, up to the maximum (ms). The smallest seed, for which the
  * others wait, is quicker; they find the cluster there when they ask again, in the order in which they started.
@@ -101,9 +101,9 @@ async function ask(
   }
   if (decision.kind !== 'refused') return decision;
   const { by, error } = decision;
-  throw new FlotillaError('JoinRejected', {
-    message: `${by} refused this node, and may belong to a cluster: no other one is founded beside it. It said: ${error.message}`,
-    details: { by, reason: error.message },
-    cause: error,
-  });
+  throw joinRejected(
+    by,
+    error,
+    `${by} refused this node, and may belong to a cluster: no other one is founded beside it. It said: ${error.message}`,
+  );
 }

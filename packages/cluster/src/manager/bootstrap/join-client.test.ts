@@ -1,9 +1,9 @@
 import { FlotillaError } from '@flotilla/errors';
 import { VirtualWorld } from '@flotilla/runtime/virtual';
 import { describe, expect, test } from 'vitest';
+import type { ClusterEvent } from '../events/cluster-event.js';
 import { EMPTY_METADATA } from '../metadata/metadata-state.js';
-import { join, redirectOf } from './join-client.js';
-import type { JoinEvent } from './join-event.js';
+import { join, joinDelayMs, redirectOf } from './join-client.js';
 import type { JoinAnswer } from './join-request.js';
 
 const answer: JoinAnswer = { node: 4, metadata: EMPTY_METADATA };
@@ -19,7 +19,7 @@ interface Run {
   readonly asked: string[];
   /** Who was asked to forward. */
   readonly forwarders: string[];
-  readonly events: JoinEvent[];
+  readonly events: ClusterEvent[];
   readonly attempts: [number, number][];
   readonly outcome: JoinAnswer | FlotillaError;
 }
@@ -35,7 +35,7 @@ async function run(
   const world = new VirtualWorld();
   const asked: string[] = [];
   const forwarders: string[] = [];
-  const events: JoinEvent[] = [];
+  const events: ClusterEvent[] = [];
   const attempts: [number, number][] = [];
   const joining = join({
     runtime: world.createRuntime(),
@@ -240,5 +240,33 @@ describe('a redirect', () => {
     expect(redirectOf(redirect(undefined))).toBeUndefined();
     expect(redirectOf(notReady())).toBeUndefined();
     expect(redirectOf(new Error('not leader; retry at ws://127.0.0.1:7001'))).toBeUndefined();
+  });
+});
+
+describe('the retry schedule of a join', () => {
+  const byDefault = { maxAttempts: 8, maxBackoffMs: 32_000 };
+
+  test('by default 250 ms, 500 ms, 1, 2, 4, 8, 16, 32 s', () => {
+    expect([1, 2, 3, 4, 5, 6, 7, 8].map((attempt) => joinDelayMs(attempt, byDefault))).toEqual([
+      250, 500, 1000, 2000, 4000, 8000, 16_000, 32_000,
+    ]);
+  });
+
+  test('attempt 0 and any above the maximum wait 0', () => {
+    expect(joinDelayMs(0, byDefault)).toBe(0);
+    expect(joinDelayMs(9, byDefault)).toBe(0);
+    expect(joinDelayMs(100, byDefault)).toBe(0);
+  });
+
+  test('with a ceiling of 2 s all waits together stay under 5 s', () => {
+    const short = { maxAttempts: 8, maxBackoffMs: 2000 };
+    let total = 0;
+    for (let attempt = 0; attempt <= 8; attempt++) total += joinDelayMs(attempt, short);
+    expect(joinDelayMs(8, short)).toBe(2000);
+    expect(total).toBeLessThan(5000);
+  });
+
+  test('a wait is at least 1 ms', () => {
+    expect(joinDelayMs(1, { maxAttempts: 8, maxBackoffMs: 10 })).toBe(1);
   });
 });

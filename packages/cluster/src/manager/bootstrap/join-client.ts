@@ -1,14 +1,16 @@
 import { type ErrorCode, FlotillaError, isFlotillaError, toFlotillaError } from '@flotilla/errors';
+import { notReady } from '@flotilla/errors/internal';
 import { canonicalAddress, sortedAddresses } from '@flotilla/routing';
-import { delay, type Runtime } from '@flotilla/runtime';
-import type { JoinEvent } from './join-event.js';
+import { backoffMs, delay, type Runtime } from '@flotilla/runtime';
+import type { JoinRetryConfig } from '../config/cluster-config.js';
+import type { ClusterEventListener } from '../events/cluster-event.js';
+import { joinRejected } from '../metadata/cluster-errors.js';
 import type { JoinAnswer } from './join-request.js';
-import { joinDelayMs, type JoinSchedule } from './join-schedule.js';
 
 /** Options for `join`. */
 export interface JoinClientOptions {
   readonly runtime: Runtime;
-  readonly schedule: JoinSchedule;
+  readonly schedule: JoinRetryConfig;
   /** Canonical, without the own address. */
   readonly seeds: readonly string[];
   /** Whether there is a transport for an address. Pages support only some schemes. */
@@ -19,7 +21,7 @@ export interface JoinClientOptions {
   readonly askToForward: (address: string, signal: AbortSignal) => Promise<JoinAnswer>;
   /** Called before each attempt's delay, with a zero-based count. */
   readonly attempt: (attempt: number) => void;
-  readonly onEvent: (event: JoinEvent) => void;
+  readonly onEvent: ClusterEventListener;
   readonly signal: AbortSignal;
 }
 
@@ -86,10 +88,7 @@ async function walk(seeds: readonly string[], options: JoinClientOptions): Promi
   const notReached = new Set<string>();
   const redirected = new Map<string, string | undefined>();
   let redirects = 0;
-  let last = new FlotillaError('NotReady', {
-    message: 'nobody was asked',
-    details: { reason: 'no address' },
-  }) as FlotillaError;
+  let last: FlotillaError = notReady('no address', { message: 'no seed was asked' });
   for (let address = queue.shift(); address !== undefined; address = queue.shift()) {
     if (visited.has(address)) continue;
     visited.add(address);
@@ -142,11 +141,7 @@ export function redirectOf(error: unknown): string | undefined {
 
 function refusal(address: string, error: FlotillaError): FlotillaError {
   if (error.code === 'UnknownIncarnation' || error.code === 'JoinRejected') return error;
-  return new FlotillaError('JoinRejected', {
-    message: `${address} refused this node permanently: ${error.message}`,
-    details: { by: address, reason: error.message },
-    cause: error,
-  });
+  return joinRejected(address, error, `${address} refused this node permanently: ${error.message}`);
 }
 
 /** The error for a node that has no seeds and may not found a cluster. */
@@ -156,4 +151,16 @@ export function noSeeds(): FlotillaError {
       'no seeds are set. Set seeds to the addresses of the servers of the cluster, this one among them if it may found a new cluster',
     details: {},
   });
+}
+
+/**
+ * Wait before an attempt (ms): the ceiling halved once for each attempt that is still to come, at least 1 ms. Attempt 0
+ * is made at once; so would be any above the maximum, which is never made. With 8 attempts and a ceiling of 32 s: 250
+ * ms, 500 ms, 1, 2, 4, 8, 16, 32 s.
+ */
+export function joinDelayMs(attempt: number, schedule: JoinRetryConfig): number {
+  if (attempt <= 0 || attempt > schedule.maxAttempts) return 0;
+  const { maxAttempts, maxBackoffMs } = schedule;
+  const backoff = { firstMs: maxBackoffMs / 2 ** (maxAttempts - 1), maxMs: maxBackoffMs };
+  return Math.max(1, Math.floor(backoffMs(backoff, attempt)));
 }

@@ -3,8 +3,8 @@ import { VirtualWorld } from '@flotilla/runtime/virtual';
 import { WIRE_VERSIONS } from '@flotilla/wire';
 import { expect, test } from 'vitest';
 import type { RequestSender } from '../../host/peers/peer-requests.js';
-import { MetadataView } from '../metadata/metadata-view.js';
 import { EMPTY_METADATA } from '../metadata/metadata-state.js';
+import { MetadataView } from '../metadata/metadata-view.js';
 import { JoinServer } from './join-server.js';
 import { NODES_MAX, SERVERS_MAX } from './node-limits.js';
 

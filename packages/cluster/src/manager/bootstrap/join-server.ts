@@ -1,22 +1,22 @@
 import { toHex } from '@flotilla/bytes';
 import { FlotillaError } from '@flotilla/errors';
-import { notReady } from '@flotilla/errors/internal';
+import { notReady, timedOut } from '@flotilla/errors/internal';
 import { METADATA_GROUP } from '@flotilla/routing';
 import { type Runtime, withDeadline } from '@flotilla/runtime';
 import { negotiateVersion, understoodLevel, WIRE_VERSIONS } from '@flotilla/wire';
+import { waitUntil } from '../../host/async/waits.js';
+import { abortedByCaller } from '../../host/errors.js';
+import type { WaitOptions } from '../../host/group-set/hosted-groups.js';
 import { validateLevel, validateRequestedId } from '../../host/peers/hello-validation.js';
 import type { RequestSender } from '../../host/peers/peer-requests.js';
-import { groupsMissing } from '../placement/placement-step.js';
-import type { MetadataView } from '../metadata/metadata-view.js';
-import type { MetadataEntry } from '../metadata/metadata-entry.js';
-import type { MetadataState } from '../metadata/metadata-state.js';
 import { leaderUnknown } from '../control/through-leader.js';
+import type { MetadataEntry } from '../metadata/metadata-entry.js';
 import type { MetadataOutcome } from '../metadata/metadata-result.js';
-import type { WaitOptions } from '../../host/group-set/hosted-groups.js';
+import type { MetadataState } from '../metadata/metadata-state.js';
+import type { MetadataView } from '../metadata/metadata-view.js';
+import { groupsMissing } from '../placement/placement-plan.js';
 import type { ForwardedJoin, JoinAnswer, JoinRequest } from './join-request.js';
 import { checkNodeLimits, type CountedNode } from './node-limits.js';
-import { abortedByCaller } from '../../host/errors.js';
-import { waitUntil } from '../../host/async/waits.js';
 
 /** Options for a `JoinServer`. */
 export interface JoinServerOptions {
@@ -150,10 +150,9 @@ function schemeOf(address: string): string {
 }
 
 function notPlaced(node: number, missing: readonly number[]): FlotillaError {
-  return new FlotillaError('Timeout', {
+  return timedOut('join', JOIN_APPLIED_TIMEOUT_MS, {
     message:
       `node ${node} is known, but groups ${missing.join(', ')} did not take it in within ${JOIN_APPLIED_TIMEOUT_MS} ms. ` +
       'It is safe to try again',
-    details: { operation: 'join', ms: JOIN_APPLIED_TIMEOUT_MS },
   });
 }

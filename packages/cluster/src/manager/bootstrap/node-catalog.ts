@@ -1,4 +1,5 @@
 import { convert, hex, list, rest, struct, trailing, varint } from '@flotilla/bytes/internal';
+import type { SnapshotStore } from '@flotilla/storage';
 import {
   type CatalogChange,
   CatalogKey,
@@ -11,7 +12,7 @@ import {
   type HostRecord,
   readHostRecord,
 } from '../../host/catalog/host-catalog.js';
-import type { StagedSnapshot } from '../../host/snapshot/staged-snapshot.js';
+import { publishStaged, type StagedSnapshot } from '../../host/snapshot/staged-snapshot.js';
 import {
   decodeMetadataState,
   EMPTY_METADATA,
@@ -20,7 +21,7 @@ import {
 } from '../metadata/metadata-state.js';
 
 /** How a restore or a recovery made a node's cluster. */
-interface Refounding {
+interface Recovery {
   /** The id of the cluster that it continues; undefined for a copy with an id of its own. */
   readonly replaces: string | undefined;
 }
@@ -37,7 +38,7 @@ export interface NodeRecord extends HostRecord {
   /** Snapshots of an interrupted recovery. They must be published before any group opens. */
   readonly staged: readonly StagedSnapshot[];
   /** Undefined unless the folder was restored or recovered. */
-  readonly refounding?: Refounding | undefined;
+  readonly recovery?: Recovery | undefined;
 }
 
 const INCARNATION = new CatalogKey('incarnation', hex(8));
@@ -47,7 +48,7 @@ const HOST_EPOCH = new CatalogKey('host-epoch', varint);
 const METADATA = new CatalogKey('metadata', convert(rest, decodeMetadataState, encodeMetadataState));
 const STAGED_SNAPSHOT = struct<StagedSnapshot>({ group: varint, index: varint, term: varint, size: varint });
 const STAGED = new CatalogKey('staged-snapshots', firstVersion('the list of staged snapshots', list(STAGED_SNAPSHOT)));
-const REFOUNDING = new CatalogKey('refounding', struct<Refounding>({ replaces: trailing(hex(CLUSTER_ID_BYTES)) }));
+const RECOVERY = new CatalogKey('refounding', struct<Recovery>({ replaces: trailing(hex(CLUSTER_ID_BYTES)) }));
 
 /** The catalog of a member of a cluster: the host's values, and those of the cluster manager. */
 export class NodeCatalog extends HostCatalog {
@@ -64,7 +65,7 @@ export class NodeCatalog extends HostCatalog {
       hostEpoch: HOST_EPOCH.read(values) ?? 0,
       metadata: METADATA.read(values) ?? EMPTY_METADATA,
       staged: STAGED.read(values) ?? [],
-      refounding: REFOUNDING.read(values),
+      recovery: RECOVERY.read(values),
     };
   }
 
@@ -82,12 +83,12 @@ export class NodeCatalog extends HostCatalog {
     readonly metadata: MetadataState;
     /** See `NodeRecord.staged`. */
     readonly staged?: readonly StagedSnapshot[];
-    readonly refounding?: Refounding;
+    readonly recovery?: Recovery;
   }): Promise<void> {
-    const { staged, refounding } = record;
+    const { staged, recovery } = record;
     return this.save([
       ...(staged === undefined ? [] : [STAGED.set(staged)]),
-      ...(refounding === undefined ? [] : [REFOUNDING.set(refounding)]),
+      ...(recovery === undefined ? [] : [RECOVERY.set(recovery)]),
       CLUSTER_ID.set(record.clusterId),
       NODE_ID.set(record.nodeId),
       CLUSTER_EPOCH.set(record.clusterEpoch),
@@ -119,4 +120,22 @@ export class NodeCatalog extends HostCatalog {
     this.#offeredMetadata = undefined;
     return super.save(offered === undefined ? changes : [METADATA.set(offered), ...changes]);
   }
+}
+
+/**
+ * Finishes an interrupted recovery or restore by publishing its staged snapshots, if any. Resolves to the updated
+ * record.
+ *
+ * @throws StorageCorrupt, StorageFailed
+ */
+export async function finishStaged(
+  catalog: NodeCatalog,
+  snapshots: SnapshotStore,
+  record: NodeRecord,
+): Promise<NodeRecord> {
+  if (record.staged.length === 0) return record;
+  const votersOf = (group: number): readonly number[] => record.metadata.routing.groups.get(group)?.voters ?? [];
+  await publishStaged(snapshots, votersOf, record.staged);
+  await catalog.forgetStaged();
+  return { ...record, staged: [] };
 }

@@ -1,4 +1,4 @@
-import { FlotillaError } from '@flotilla/errors';
+import { limitExceeded } from '@flotilla/errors/internal';
 import type { ClusterTopology, NodeInfo } from '@flotilla/routing';
 
 /** Each server exchanges heartbeats with every other node, so their cost grows with the square of this number. */
@@ -30,8 +30,10 @@ function isServer({ voter, addresses }: CountedNode): boolean {
 
 function checkRoom(what: string, count: number, maximum: number): void {
   if (count < maximum) return;
-  throw new FlotillaError('LimitExceeded', {
-    message: `the cluster has ${count} ${what}, and the limit is ${maximum}. Take one out first (members remove)`,
-    details: { limit: `${what} of a cluster`, maximum, actual: count + 1 },
-  });
+  throw limitExceeded(
+    `${what} of a cluster`,
+    maximum,
+    count + 1,
+    `the cluster has ${count} ${what}, and the limit is ${maximum}. Take one out first (members remove)`,
+  );
 }

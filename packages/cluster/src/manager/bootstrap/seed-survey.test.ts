@@ -1,7 +1,7 @@
 import { FlotillaError } from '@flotilla/errors';
 import { type Hello, WIRE_VERSIONS } from '@flotilla/wire';
 import { expect, test } from 'vitest';
-import { surveySeeds } from './seed-survey.js';
+import { isOtherLoopbackName, surveySeeds } from './seed-survey.js';
 
 const OWN = 'aa'.repeat(8);
 
@@ -49,4 +49,15 @@ test('each seed is what its hello says, or why there was none', async () => {
     ['absent', { kind: 'silent' }],
     ['starting', { kind: 'silent' }],
   ]);
+});
+
+test.each([
+  ['ws://[::1]:7101', true],
+  ['ws://localhost:7101', true],
+  ['ws://127.0.0.2:7101', false],
+  ['ws://[::1]:7102', false],
+  ['wss://[::1]:7101', false],
+  ['ws://10.0.0.1:7101', false],
+])('%s means a node that listens on ws://127.0.0.1:7101: %s', (seed, expected) => {
+  expect(isOtherLoopbackName(seed, ['ws://127.0.0.1:7101'])).toBe(expected);
 });

@@ -1,4 +1,6 @@
 import { type ErrorCode, FlotillaError, toFlotillaError } from '@flotilla/errors';
+import { timedOut } from '@flotilla/errors/internal';
+import { parseAddress } from '@flotilla/routing';
 import { type Runtime, withDeadline } from '@flotilla/runtime';
 import type { Hello } from '@flotilla/wire';
 import type { PeerLinks } from '../../host/peers/peer-links.js';
@@ -53,10 +55,7 @@ export function helloAt(
   { runtime, links, signal }: { readonly runtime: Runtime; readonly links: PeerLinks; readonly signal: AbortSignal },
 ): Promise<Hello> {
   const expired = (): Error =>
-    new FlotillaError('Timeout', {
-      message: `${address} does not say what it is`,
-      details: { operation: 'survey of the seeds', ms: SURVEY_TIMEOUT_MS },
-    });
+    timedOut('survey of the seeds', SURVEY_TIMEOUT_MS, { message: `${address} does not say what it is` });
   return withDeadline(runtime, { ms: SURVEY_TIMEOUT_MS, signal, expired }, async (dialSignal) => {
     const link = await links.dialForJoin(address, dialSignal);
     link.close();
@@ -70,4 +69,22 @@ function findingOf({ clusterId, nodeId, incarnation }: Hello, own: string): Seed
   if (clusterId === undefined) return nodeId === 0 ? { kind: 'free', incarnation } : { kind: 'founding' };
   // A member has an id. A founder shows the id of its cluster before it has one of its own.
   return { kind: nodeId === 0 ? 'founding' : 'member' };
+}
+
+/**
+ * Names of the one loopback address that servers usually listen on. Others of 127.0.0.0/8 may each have a server of
+ * their own.
+ */
+const LOOPBACK: ReadonlySet<string> = new Set(['localhost', '127.0.0.1', '::1']);
+
+/**
+ * Whether an unreachable seed refers to this node by the loopback address of the other IP version, as `ws://[::1]:7101`
+ * does for `ws://127.0.0.1:7101`.
+ *
+ * @param own The listening addresses of this node
+ */
+export function isOtherLoopbackName(seed: string, own: readonly string[]): boolean {
+  const { scheme, host, port } = parseAddress(seed);
+  if (!LOOPBACK.has(host)) return false;
+  return own.map(parseAddress).some((each) => each.scheme === scheme && each.port === port && LOOPBACK.has(each.host));
 }

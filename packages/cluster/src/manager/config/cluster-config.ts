@@ -1,3 +1,4 @@
+import { GROUP_LIMITS, type GroupLimits } from '../../host/group/group-options.js';
 import {
   addresses,
   boolean,
@@ -10,9 +11,8 @@ import {
   text,
   withoutDefaults,
 } from '../../host/options/config-setting.js';
-import { GROUP_LIMITS, type GroupLimits } from '../../host/group/group-options.js';
-import { CLUSTER_LEVEL } from '../metadata/cluster-level.js';
 import { refuseOption } from '../../host/options/option-checks.js';
+import { CLUSTER_LEVEL } from '../metadata/cluster-level.js';
 
 /** How a node that could not join tries again. */
 export interface JoinRetryConfig {

@@ -1,6 +1,6 @@
 import { toFlotillaError } from '@flotilla/errors';
 import type { EpochMark } from '../../host/peers/peer-network.js';
-import type { EpochEvent } from '../metadata/epoch-event.js';
+import type { ClusterEventListener } from '../events/cluster-event.js';
 
 /** Options for `ClusterEpoch`. */
 export interface ClusterEpochOptions {
@@ -8,7 +8,7 @@ export interface ClusterEpochOptions {
   readonly initial: number;
   /** Makes a mark durable. Marks may be skipped where a later one follows at once. */
   readonly save: (epoch: number) => Promise<void>;
-  readonly onEvent: (event: EpochEvent) => void;
+  readonly onEvent: ClusterEventListener;
 }
 
 /**

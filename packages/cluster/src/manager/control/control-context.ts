@@ -1,11 +1,11 @@
 import type { Runtime } from '@flotilla/runtime';
 import type { HostedGroups } from '../../host/group-set/hosted-groups.js';
 import type { CheckedClusterConfig } from '../config/cluster-config.js';
-import type { LeaderFinder } from './through-leader.js';
+import type { ClusterEventListener } from '../events/cluster-event.js';
 import type { MetadataView } from '../metadata/metadata-view.js';
 import type { MetadataAuthority } from './metadata-group.js';
-import type { ClusterEventListener } from '../events/cluster-event.js';
 import type { Peers } from './peers.js';
+import type { LeaderFinder } from './through-leader.js';
 
 /** What the steps of the reconcile loop work with. */
 export interface ControlContext {

@@ -1,9 +1,9 @@
 import { blob, convert, list, merge, nothing, oneOf, struct, union, varint } from '@flotilla/bytes/internal';
 import { RequestId, type RequestKind } from '../../host/peers/peer-requests.js';
 import { IDS, PINS } from '../metadata/cluster-change.js';
-import type { LeaderRequest } from './through-leader.js';
 import type { MetadataProposed } from '../metadata/metadata-result.js';
 import { METADATA_STATE, type MetadataState } from '../metadata/metadata-state.js';
+import type { LeaderRequest } from './through-leader.js';
 
 /** A command for group 0, sent to its leader. */
 export const METADATA_PROPOSE: LeaderRequest<Uint8Array, MetadataProposed> = {

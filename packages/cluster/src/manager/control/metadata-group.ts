@@ -1,13 +1,13 @@
 import { METADATA_GROUP } from '@flotilla/routing';
-import type { Peers } from './peers.js';
-import type { MetadataView } from '../metadata/metadata-view.js';
+import type { HostedGroups, WaitOptions } from '../../host/group-set/hosted-groups.js';
 import { encodeMetadataEntry, type MetadataEntry } from '../metadata/metadata-entry.js';
-import type { MetadataLeadership } from './metadata-leadership.js';
 import { decodeMetadataResult, type MetadataOutcome, type MetadataProposed } from '../metadata/metadata-result.js';
 import type { MetadataState } from '../metadata/metadata-state.js';
-import { type LeaderCall, type LeaderFinder, redirect, serveOnLeader } from './through-leader.js';
-import type { HostedGroups, WaitOptions } from '../../host/group-set/hosted-groups.js';
+import type { MetadataView } from '../metadata/metadata-view.js';
 import { METADATA_PROPOSE } from './member-requests.js';
+import type { MetadataLeadership } from './metadata-leadership.js';
+import type { Peers } from './peers.js';
+import { type LeaderCall, type LeaderFinder, redirect, serveOnLeader } from './through-leader.js';
 
 /** Options for a `MetadataGroup`. */
 export interface MetadataGroupOptions {

@@ -4,8 +4,8 @@ import { VirtualWorld } from '@flotilla/runtime/virtual';
 import { expect, test } from 'vitest';
 import type { ProposalSink } from '../../host/group/completion-sink.js';
 import { ReconcileLoop } from '../control/reconcile-loop.js';
-import { MetadataLeadership } from './metadata-leadership.js';
 import { EMPTY_METADATA } from '../metadata/metadata-state.js';
+import { MetadataLeadership } from './metadata-leadership.js';
 
 /** A leader of group 0 whose proposals are refused by `refusal` for one virtual second; how many it made. */
 async function proposalsRefusedWith(refusal: FlotillaError<ErrorCode>): Promise<number> {

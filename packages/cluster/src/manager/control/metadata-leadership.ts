@@ -5,7 +5,7 @@ import type { HostedGroups } from '../../host/group-set/hosted-groups.js';
 import type { ProposalSink } from '../../host/group/completion-sink.js';
 import type { LeaderChange } from '../../host/group/group-status.js';
 import type { Pass } from '../control/reconcile-loop.js';
-import type { EpochEvent } from '../metadata/epoch-event.js';
+import type { ClusterEventListener } from '../events/cluster-event.js';
 import { encodeMetadataEntry, type MetadataEntry } from '../metadata/metadata-entry.js';
 import type { MetadataState } from '../metadata/metadata-state.js';
 
@@ -20,7 +20,7 @@ export interface MetadataLeadershipOptions {
   readonly stopping: AbortSignal;
   /** Wakes the reconcile loop. */
   readonly wake: () => void;
-  readonly onEvent: (event: EpochEvent) => void;
+  readonly onEvent: ClusterEventListener;
 }
 
 /** Wait before a first command that was refused is proposed again (ms). */

@@ -1,9 +1,9 @@
 import { METADATA_GROUP } from '@flotilla/routing';
 import type { Runtime } from '@flotilla/runtime';
-import type { Peers } from './peers.js';
+import type { HostedGroups } from '../../host/group-set/hosted-groups.js';
 import type { MetadataView } from '../metadata/metadata-view.js';
-import type { GroupHost } from '../placement/group-host.js';
 import { METADATA_PULL } from './member-requests.js';
+import type { Peers } from './peers.js';
 
 interface Versions {
   readonly topologyVersion: number;
@@ -14,7 +14,7 @@ interface Versions {
 export interface MetadataPullsOptions {
   readonly runtime: Runtime;
   readonly view: MetadataView;
-  readonly groups: GroupHost;
+  readonly groups: HostedGroups;
   readonly peers: Peers;
   /** How long a node with a replica of group 0 waits before it asks (ms): the replica usually catches up by itself. */
   readonly replicaPatienceMs: number;

@@ -1,8 +1,8 @@
 import { VirtualWorld } from '@flotilla/runtime/virtual';
 import { expect, test } from 'vitest';
 import { ReconcileLoop } from '../control/reconcile-loop.js';
-import { MetadataSaves, SAVE_DELAY_MS } from './metadata-saves.js';
 import { EMPTY_METADATA, type MetadataState } from '../metadata/metadata-state.js';
+import { MetadataSaves, SAVE_DELAY_MS } from './metadata-saves.js';
 
 async function afterFirstSave() {
   const world = new VirtualWorld();

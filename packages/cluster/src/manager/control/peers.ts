@@ -1,8 +1,8 @@
 import type { NodeInfo } from '@flotilla/routing';
-import type { MetadataView } from '../metadata/metadata-view.js';
 import type { HostLiveness } from '../../host/peers/host-liveness.js';
 import type { PeerLinks } from '../../host/peers/peer-links.js';
 import type { PeerRequests, RequestHandler, RequestKind } from '../../host/peers/peer-requests.js';
+import type { MetadataView } from '../metadata/metadata-view.js';
 
 /** How long a member may take to answer a request (ms). */
 export const REQUEST_TIMEOUT_MS = 5_000;

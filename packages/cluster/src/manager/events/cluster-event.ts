@@ -1,16 +1,9 @@
-import type { FoundingEvent } from '../bootstrap/founding-event.js';
-import type { JoinEvent } from '../bootstrap/join-event.js';
-import type { LifecyclePhase } from '../lifecycle/lifecycle-state.js';
+import type { MoveReason } from '@flotilla/routing';
 import type { PeerEvent } from '../../host/peers/peer-network.js';
-import type { MembershipEvent } from '../placement/membership-event.js';
-import type { RebalancerEvent } from '../rebalancer/rebalancer-event.js';
-import type { EpochEvent } from '../metadata/epoch-event.js';
-import type { RepairEvent } from '../repair/group-rebuilder.js';
-import type { SplitEvent } from '../split/split-event.js';
-import type { MetricSample } from '../observability/metrics-registry.js';
+import type { LifecyclePhase } from './lifecycle.js';
 
 /** What happens to the groups of this node. */
-export type GroupEvent =
+type GroupEvent =
   | { readonly name: 'group.added'; readonly group: number }
   | { readonly name: 'group.removed'; readonly group: number }
   /** A group stopped by itself: its state machine threw, or an invariant was violated. */
@@ -29,7 +22,7 @@ export type GroupEvent =
   | { readonly name: 'snapshot.failed'; readonly group: number; readonly peer: number; readonly error: string };
 
 /** What happens to the node as a whole. */
-export type NodeEvent =
+type NodeEvent =
   | { readonly name: 'lifecycle.changed'; readonly phase: LifecyclePhase; readonly detail: string }
   | { readonly name: 'catalog.save_failed'; readonly error: string }
   /**
@@ -38,6 +31,83 @@ export type NodeEvent =
    */
   | { readonly name: 'storage.full'; readonly worker: number; readonly error: string }
   | { readonly name: 'storage.room'; readonly worker: number };
+
+/** Changes of the cluster epoch. */
+type EpochEvent =
+  /** This node acquired group 0's leadership, and its bump was applied. */
+  | { readonly name: 'epoch.bumped'; readonly epoch: number }
+  /** The catalog could not be written. The mark in memory has still advanced. */
+  | { readonly name: 'epoch.persist_failed'; readonly epoch: number; readonly error: string };
+
+/** What happens on the way to a new cluster. */
+type FoundingEvent =
+  /** A seed waits for the cluster to be founded. Emitted whenever the reason changes. */
+  | { readonly name: 'founding.waiting'; readonly reason: string }
+  /** This node founded a cluster, and will remember it. */
+  | { readonly name: 'founding.founded'; readonly clusterId: string; readonly forced: boolean };
+
+/** The progress of a node that joins a cluster. */
+type JoinEvent =
+  | { readonly name: 'join.started'; readonly seeds: readonly string[] }
+  | { readonly name: 'join.backoff'; readonly attempt: number; readonly delayMs: number }
+  | { readonly name: 'join.attempt_failed'; readonly attempt: number; readonly error: string }
+  | { readonly name: 'join.redirect'; readonly from: string; readonly to: string }
+  | { readonly name: 'join.redirect_refused'; readonly redirects: number }
+  | { readonly name: 'join.seed_unreachable'; readonly address: string }
+  | { readonly name: 'join.forward_asked'; readonly by: string }
+  | { readonly name: 'join.joined'; readonly nodes: number; readonly groups: number };
+
+/** What happens to members, and to learners of groups that this node leads. */
+type MembershipEvent =
+  | {
+      readonly name: 'learner.promotion_proposed';
+      readonly group: number;
+      readonly learner: number;
+      readonly index: number;
+    }
+  | {
+      readonly name: 'learner.promotion_deferred';
+      readonly group: number;
+      readonly learner: number;
+      readonly error: string;
+    }
+  /** The leader of group 0 removed an unreachable node that had lost its address to the node `owner`. */
+  | { readonly name: 'member.stray_removed'; readonly node: number; readonly owner: number };
+
+/** What the rebalancer did. */
+type RebalancerEvent =
+  /**
+   * A sweep moved replicas, or had another outcome than the previous one. `remark` explains missing or delayed moves.
+   */
+  | { readonly name: 'rebalancer.swept'; readonly outcome: string; readonly moves: number; readonly remark: string }
+  /** A move of a replica was decided. */
+  | {
+      readonly name: 'rebalancer.move';
+      readonly group: number;
+      /** 0: the group gains a replica. */
+      readonly from: number;
+      /** 0: the group loses a replica. */
+      readonly to: number;
+      readonly reason: MoveReason;
+    };
+
+/** The steps of a split. Every node reports those that it sees in group 0, and its own failures. */
+type SplitEvent =
+  /** `vshards` is the number of vShards that leave. */
+  | {
+      readonly name: 'split.begun' | 'split.ended';
+      readonly group: number;
+      readonly child: number;
+      readonly vshards: number;
+    }
+  /** A step failed on this node and will be retried. */
+  | { readonly name: 'split.deferred'; readonly group: number; readonly error: string };
+
+/** The steps of a repair on the node that carries it out. */
+type RepairEvent =
+  | { readonly name: 'repair.begun' | 'repair.ended'; readonly group: number }
+  /** A step failed and will be retried. */
+  | { readonly name: 'repair.deferred'; readonly group: number; readonly error: string };
 
 /** A structured event of a node. Names and fields are stable, and fields are only ever added. */
 export type ClusterEvent =
@@ -66,7 +136,7 @@ export class EventCounts {
     this.#counts.set(event.name, (this.#counts.get(event.name) ?? 0) + 1);
   }
 
-  samples(): MetricSample[] {
-    return [...this.#counts].map(([event, value]) => ({ labels: { event }, value }));
+  get byName(): ReadonlyMap<ClusterEventName, number> {
+    return this.#counts;
   }
 }

@@ -1,7 +1,6 @@
 import { FlotillaError } from '@flotilla/errors';
 import { describe, expect, test } from 'vitest';
-import { Lifecycle, oneHot } from './lifecycle.js';
-import { LIFECYCLE_PHASES, type LifecycleState } from '../lifecycle/lifecycle-state.js';
+import { Lifecycle, LIFECYCLE_PHASES, type LifecycleState, oneHot } from './lifecycle.js';
 
 describe('lifecycle', () => {
   test('starts at starting, and tells listeners of each transition once, with the state before', () => {

@@ -1,7 +1,54 @@
 import { FlotillaError } from '@flotilla/errors';
+import { internalError } from '@flotilla/errors/internal';
 import { waitUntil } from '../../host/async/waits.js';
 import { abortedByCaller, nodeStops } from '../../host/errors.js';
-import type { LifecyclePhase, LifecycleState } from '../lifecycle/lifecycle-state.js';
+
+/** The phase of a node's life. */
+export type LifecycleState =
+  /** Reading the catalog, opening storage and listeners. */
+  | { readonly phase: 'starting' }
+  /** The catalog names a cluster: groups are being opened from disk. */
+  | { readonly phase: 'restarting' }
+  /** This node or another seed is founding the cluster. `waitingFor` names any missing condition. */
+  | { readonly phase: 'bootstrapping'; readonly waitingFor?: string | undefined }
+  /** Asking the seeds; `attempt` counts from 0. `waitingFor` says why the last attempt failed. */
+  | { readonly phase: 'joining'; readonly attempt: number; readonly waitingFor?: string | undefined }
+  /** Serving. `nodes` is the cluster's size at the last update. */
+  | { readonly phase: 'ready'; readonly nodes: number }
+  /** The node gave up, or its disk failed, or it was removed; it serves nothing. */
+  | { readonly phase: 'failed'; readonly reason: string }
+  /** `stop` was called. */
+  | { readonly phase: 'stopping' };
+
+/** The word for a state, stable: it is a label of the one-hot gauge. */
+export type LifecyclePhase = LifecycleState['phase'];
+
+/** All phases, in the order in which a node meets them. */
+export const LIFECYCLE_PHASES: readonly LifecyclePhase[] = [
+  'starting',
+  'restarting',
+  'bootstrapping',
+  'joining',
+  'ready',
+  'failed',
+  'stopping',
+];
+
+/** The detail of a phase as text: what the node waits for, its attempt, the number of nodes, or why it failed. */
+export function lifecycleDetail(state: LifecycleState): string {
+  switch (state.phase) {
+    case 'bootstrapping':
+      return state.waitingFor ?? '';
+    case 'joining':
+      return `attempt ${state.attempt}${state.waitingFor === undefined ? '' : `: ${state.waitingFor}`}`;
+    case 'ready':
+      return `${state.nodes} nodes`;
+    case 'failed':
+      return state.reason;
+    default:
+      return '';
+  }
+}
 
 /** Called synchronously for each transition, in order. Must not throw. */
 export type LifecycleListener = (state: LifecycleState, previous: LifecycleState) => void;
@@ -54,7 +101,7 @@ export class Lifecycle {
       watch: (listener) => this.watch(listener),
       check: () => {
         const { phase } = this.#state;
-        if (phase === 'failed') throw this.#failure ?? notExplained();
+        if (phase === 'failed') throw this.#failure ?? internalError('the node failed without an error');
         if (phase === 'stopping') throw nodeStops();
         return phase === 'ready' ? phase : undefined;
       },
@@ -82,8 +129,4 @@ function same(a: LifecycleState, b: LifecycleState): boolean {
   if (a.phase === 'ready' && b.phase === 'ready') return a.nodes === b.nodes;
   if (a.phase === 'failed' && b.phase === 'failed') return a.reason === b.reason;
   return a.phase === b.phase;
-}
-
-function notExplained(): FlotillaError {
-  return new FlotillaError('Internal', { message: 'the node failed', details: { reason: 'no error was kept' } });
 }

@@ -1,8 +1,8 @@
 import { type LeaderHint, LeaderHints } from '@flotilla/routing';
 import type { LeaderChange } from '../../host/group/group-status.js';
 import type { Peers } from '../control/peers.js';
-import type { MetadataView } from '../metadata/metadata-view.js';
 import type { LeaderFinder } from '../control/through-leader.js';
+import type { MetadataView } from '../metadata/metadata-view.js';
 
 /** The last known leader of each group: from the local replica or the latest announcement, whichever is newer. */
 export class KnownLeaders implements LeaderFinder {

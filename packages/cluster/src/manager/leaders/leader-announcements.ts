@@ -1,6 +1,6 @@
 import type { ControlContext } from '../control/control-context.js';
-import type { Step } from '../control/reconcile-loop.js';
 import { LEADER_ANNOUNCEMENT, type LeaderAnnouncement } from '../control/member-requests.js';
+import type { Step } from '../control/reconcile-loop.js';
 
 /** Election timeouts after which leaders announce themselves again. */
 const REPEAT_ELECTIONS = 120;

@@ -7,12 +7,12 @@ import {
   planLoadExchange,
 } from '@flotilla/routing';
 import type { Runtime } from '@flotilla/runtime';
+import type { MetadataAuthority } from '../control/metadata-group.js';
 import type { Change, Pass } from '../control/reconcile-loop.js';
 import type { MetadataState } from '../metadata/metadata-state.js';
-import type { KnownLeaders } from './known-leaders.js';
-import type { MetadataAuthority } from '../control/metadata-group.js';
-import { dataGroups } from '../placement/placement-step.js';
+import { dataGroups } from '../placement/placement-plan.js';
 import type { ReplicaCommands } from '../placement/replica-commands.js';
+import type { KnownLeaders } from './known-leaders.js';
 
 /** Options for a `LeaderBalancer`. */
 export interface LeaderBalancerOptions {

@@ -1,7 +1,7 @@
 import { METADATA_GROUP } from '@flotilla/routing';
 import { delay, type Runtime } from '@flotilla/runtime';
-import type { Peers } from '../control/peers.js';
 import type { HostedGroups } from '../../host/group-set/hosted-groups.js';
+import type { Peers } from '../control/peers.js';
 
 /** Outcome of a handover: group ids, ascending. */
 export interface Handover {

@@ -1,13 +1,13 @@
 import { FlotillaError, isFlotillaError } from '@flotilla/errors';
 import { type GroupTarget, METADATA_GROUP, planDeparture } from '@flotilla/routing';
-import { isStalePlan } from '../metadata/metadata-changes.js';
-import type { MetadataState } from '../metadata/metadata-state.js';
-import { beforeDrain, type DecidingLeader, reachableNodes } from './drain-changes.js';
 import type { WaitOptions } from '../../host/group-set/hosted-groups.js';
 import type { MemberCommand, MemberDecision } from '../control/member-requests.js';
+import { quorumLost, unsafeChange } from '../metadata/cluster-errors.js';
+import { isStalePlan } from '../metadata/metadata-changes.js';
+import type { MetadataState } from '../metadata/metadata-state.js';
+import { isMajority, placementInput } from '../placement/placement-plan.js';
+import { beforeDrain, type DecidingLeader, reachableNodes } from './drain-changes.js';
 import { raiseLevelWithout } from './level-raiser.js';
-import { placementInput } from '../placement/placement-input.js';
-import { isQuorumHeard } from '../placement/quorum-kept.js';
 
 /** The cluster level that targets decided by group 0's leader need. */
 const DEPARTURE_LEVEL = 2;
@@ -95,13 +95,11 @@ function checkMajorities(node: number, leader: DecidingLeader): void {
   for (const { group, voters } of leader.metadata.state.routing.groups.values()) {
     const reachable = voters.filter((voter) => alive.includes(voter)).length;
     if (group === METADATA_GROUP || !voters.includes(node) || reachable * 2 > voters.length) continue;
-    throw new FlotillaError('QuorumLost', {
-      message:
-        `group ${group} has no majority to take node ${node} out: ${reachable} of its ${voters.length} voters can be ` +
+    throw quorumLost(
+      { group, reachable, voters: voters.length },
+      `group ${group} has no majority to take node ${node} out: ${reachable} of its ${voters.length} voters can be ` +
         'reached. Nothing was changed; bring voters back, or run "flotilla repair" if they are lost for good',
-      details: { group, reachable, voters: voters.length },
-      outcome: 'definite',
-    });
+    );
   }
 }
 
@@ -127,7 +125,7 @@ function excusedNodes(state: MetadataState, node: number, replacement: number, r
   const actual = [...state.routing.groups.values()].map(({ voters }) => voters);
   const intended = [...state.targets.values()].flatMap(({ voters }) => (voters.includes(node) ? voters : []));
   if (!isReachable(replacement) || intended.includes(replacement)) return [];
-  if (!actual.every((voters) => isQuorumHeard(voters, isReachable))) return [];
+  if (!actual.every((voters) => isMajority(voters, isReachable))) return [];
   const voting = new Set(actual.flat());
   return [...new Set(intended)].filter((id) => !isReachable(id) && !voting.has(id));
 }
@@ -137,12 +135,11 @@ function refusedReplacement(refusal: TooFewVoters, replacement: number, { metada
   if (refusal.code !== 'UnsafeMembershipChange') return refusal;
   const { node, group } = refusal.details;
   if (metadata.state.targets.get(group)?.voters.includes(replacement) !== true) return refusal;
-  return new FlotillaError('UnsafeMembershipChange', {
-    message:
-      `node ${replacement} already belongs to group ${group}, so it cannot replace node ${node}. Nothing was changed; ` +
+  return unsafeChange(
+    refusal.details,
+    `node ${replacement} already belongs to group ${group}, so it cannot replace node ${node}. Nothing was changed; ` +
       `add another node, or remove node ${node} if it is dead (members remove)`,
-    details: refusal.details,
-  });
+  );
 }
 
 function planWithout(node: number, leader: DecidingLeader): GroupTarget[] {
@@ -156,10 +153,9 @@ function decisionOf({ node, index }: MemberDecision): MemberDecision {
 function needsUpgrade(node: number, { details }: TooFewVoters, heldBackBy: readonly number[]): FlotillaError {
   const { group, voters } = details;
   const required = 'required' in details ? details.required : Math.floor(voters / 2) + 1;
-  return new FlotillaError('UnsafeMembershipChange', {
-    message:
-      `node ${node} counts as a voter of group ${group} for nodes of an earlier release. It can be taken out once node ` +
+  return unsafeChange(
+    { node, group, voters, required },
+    `node ${node} counts as a voter of group ${group} for nodes of an earlier release. It can be taken out once node ` +
       `${heldBackBy.join(', ')} is connected and runs this release. Nothing was changed`,
-    details: { node, group, voters, required },
-  });
+  );
 }

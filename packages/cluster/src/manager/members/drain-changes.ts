@@ -1,11 +1,12 @@
-import { FlotillaError } from '@flotilla/errors';
+import { invalidArgument } from '@flotilla/errors/internal';
 import { type GroupTarget, planReturn } from '@flotilla/routing';
-import type { MetadataState } from '../metadata/metadata-state.js';
 import type { WaitOptions } from '../../host/group-set/hosted-groups.js';
+import type { MemberDecision } from '../control/member-requests.js';
 import type { MetadataGroup } from '../control/metadata-group.js';
 import type { Peers } from '../control/peers.js';
-import type { NodeFacts } from '../placement/placement-input.js';
-import type { MemberDecision } from '../control/member-requests.js';
+import { levelMismatch } from '../metadata/cluster-errors.js';
+import type { MetadataState } from '../metadata/metadata-state.js';
+import type { NodeFacts } from '../placement/placement-plan.js';
 
 /** The cluster level that calling off or redirecting a drain needs. */
 export const DRAIN_CHANGES_LEVEL = 2;
@@ -35,7 +36,7 @@ export async function keepNode(node: number, leader: DecidingLeader, wait: WaitO
   const info = state.topology.nodes.get(node);
   if (info === undefined || info.state === 'decommissioned') {
     const reason = info === undefined ? `there is no node ${node}` : `node ${node} is out of the cluster already`;
-    throw new FlotillaError('InvalidArgument', { message: reason, details: { argument: 'node', reason } });
+    throw invalidArgument('node', reason);
   }
   if (info.state !== 'draining') return { node: 0, index: state.index };
   checkDrainLevel(state);
@@ -83,10 +84,10 @@ function targetsWith({ topology, targets, routing, replicationFactor }: Metadata
 /** @throws {FlotillaError} IncompatibleVersion */
 export function checkDrainLevel({ level }: MetadataState): void {
   if (level >= DRAIN_CHANGES_LEVEL) return;
-  throw new FlotillaError('IncompatibleVersion', {
-    message:
-      `a removal can be changed once the cluster is at level ${DRAIN_CHANGES_LEVEL}, and it is at ${level}. Nothing was changed; upgrade all ` +
+  throw levelMismatch(
+    DRAIN_CHANGES_LEVEL,
+    level,
+    `a removal can be changed once the cluster is at level ${DRAIN_CHANGES_LEVEL}, and it is at ${level}. Nothing was changed; upgrade all ` +
       'nodes first (flotilla status names those that are missing)',
-    details: { ours: `cluster level ${DRAIN_CHANGES_LEVEL}`, theirs: `cluster level ${level}` },
-  });
+  );
 }

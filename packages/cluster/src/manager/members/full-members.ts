@@ -1,6 +1,30 @@
+import { nothing, optional, struct, utf8, varint } from '@flotilla/bytes/internal';
+import type { HostedGroups } from '../../host/group-set/hosted-groups.js';
+import { RequestId, type RequestKind } from '../../host/peers/peer-requests.js';
 import type { Peers } from '../control/peers.js';
-import type { GroupHost } from '../placement/group-host.js';
-import { QUOTA_REPORT, QUOTA_REPORT_LEVEL, type QuotaReport } from './quota-report.js';
+
+/** The cluster level that the report needs. */
+const QUOTA_REPORT_LEVEL = 2;
+
+/** A quota on memory that is used up. */
+export interface QuotaReport {
+  /** Its name, for people. */
+  readonly quota: string;
+  readonly used: number;
+  readonly limit: number;
+}
+
+const NAME_BYTES_MAX = 64;
+
+/** Tells other members that the sender is out of memory. Undefined: it has room again. */
+export const QUOTA_REPORT: RequestKind<QuotaReport | undefined, undefined> = {
+  id: RequestId.QuotaReport,
+  name: 'report of a quota',
+  fenced: false,
+  open: false,
+  question: optional(struct({ quota: utf8(NAME_BYTES_MAX), used: varint, limit: varint })),
+  answer: nothing,
+};
 
 /** A member whose data takes as much memory as it may. */
 export interface FullMember extends QuotaReport {
@@ -12,12 +36,12 @@ export interface FullMember extends QuotaReport {
  * state on every new connection. A report is valid only while that connection lasts.
  */
 export class FullMembers {
-  readonly #groups: GroupHost;
+  readonly #groups: HostedGroups;
   readonly #peers: Peers;
   readonly #full = new Map<number, QuotaReport>();
   #own: QuotaReport | undefined;
 
-  constructor(groups: GroupHost, peers: Peers) {
+  constructor(groups: HostedGroups, peers: Peers) {
     this.#groups = groups;
     this.#peers = peers;
   }

@@ -1,6 +1,6 @@
 import type { WaitOptions } from '../../host/group-set/hosted-groups.js';
-import { type LeaderCall, type LeaderFinder, serveOnLeader } from '../control/through-leader.js';
 import { MEMBER_COMMAND, type MemberCommand, type MemberDecision } from '../control/member-requests.js';
+import { type LeaderCall, type LeaderFinder, serveOnLeader } from '../control/through-leader.js';
 import type { TopologyChange } from '../metadata/cluster-change.js';
 import { decideDeparture } from './departure.js';
 import { type DecidingLeader, keepNode } from './drain-changes.js';

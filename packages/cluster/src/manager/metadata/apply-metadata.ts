@@ -1,5 +1,5 @@
 import { FlotillaError, isFlotillaError } from '@flotilla/errors';
-import { notReady } from '@flotilla/errors/internal';
+import { invalidArgument, notReady } from '@flotilla/errors/internal';
 import type { GroupPlacement, RoutingTable } from '@flotilla/routing';
 import { admitEmpty, applyChange, departing, placed } from './metadata-changes.js';
 import type { MetadataEntry } from './metadata-entry.js';
@@ -35,47 +35,36 @@ export function applyMetadata(before: MetadataState, entry: MetadataEntry, place
 }
 
 function applied(state: MetadataState, entry: MetadataEntry, place: EntryPlace): AppliedEntry {
+  if (entry.kind === 'epoch-bump') return { state: bumped(state, place.term), result: APPLIED };
+  if (entry.kind === 'found') return { state: founded(state, entry), result: APPLIED };
+  if (entry.kind === 'user') return { state, result: APPLIED };
+  if (state.clusterId === undefined) throw notReady('the cluster is not founded yet');
   switch (entry.kind) {
-    case 'epoch-bump':
-      return { state: bumped(state, place.term), result: APPLIED };
-    case 'found':
-      return { state: founded(state, entry), result: APPLIED };
-    case 'user':
-      return { state, result: APPLIED };
     case 'level':
-      mustBeFounded(state);
       return { state: raised(state, entry), result: APPLIED };
     case 'admit-empty':
-      mustBeFounded(state);
       return admitEmpty(state, entry.request);
     case 'departure':
-      mustBeFounded(state);
       return { state: departing(state, entry), result: APPLIED };
     case 'placement':
-      mustBeFounded(state);
       return { state: placed(state, entry), result: APPLIED };
     case 'replication-factor': {
-      mustBeFounded(state);
       const next = placed(state, { ...entry, kind: 'placement', kept: 0 });
       return { state: { ...next, replicationFactor: entry.replicationFactor }, result: APPLIED };
     }
     case 'repair-begin':
     case 'repair-end':
-      mustBeFounded(state);
       return { state: applyRepairEntry(state, entry), result: APPLIED };
     case 'split-begin':
     case 'split-route':
     case 'split-end':
-      mustBeFounded(state);
       return applySplitEntry(state, entry);
     case 'batch': {
-      mustBeFounded(state);
       let next = state;
       for (const change of entry.changes) next = applyChange(next, change).state;
       return { state: next, result: APPLIED };
     }
     default:
-      mustBeFounded(state);
       return applyChange(state, entry);
   }
 }
@@ -95,7 +84,7 @@ function raised(state: MetadataState, { level, nodes }: MetadataEntry & { readon
   if (level <= state.level) return state;
   if (nodes !== topology.nodes.size) {
     const reason = `the level was decided for ${nodes} nodes, and there are ${topology.nodes.size}`;
-    throw new FlotillaError('InvalidArgument', { message: reason, details: { argument: 'level', reason } });
+    throw invalidArgument('level', reason);
   }
   return { ...state, level, topology: { ...topology, version: topology.version + 1 } };
 }
@@ -115,8 +104,4 @@ function founded(state: MetadataState, entry: MetadataEntry & { readonly kind: '
 /** The targets of a fresh cluster: each group stays where it is founded. */
 export function targetsOf(routing: RoutingTable): Map<number, GroupPlacement> {
   return new Map([...routing.groups].map(([group, placement]) => [group, { ...placement, confIndex: 0 }]));
-}
-
-function mustBeFounded(state: MetadataState): void {
-  if (state.clusterId === undefined) throw notReady('the cluster is not founded yet');
 }

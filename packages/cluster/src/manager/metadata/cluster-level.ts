@@ -1,5 +1,5 @@
-import { FlotillaError } from '@flotilla/errors';
 import type { ClusterTopology } from '@flotilla/routing';
+import { levelMismatch } from './cluster-errors.js';
 
 /**
  * The cluster level of this build. Raise it by one when a release needs log entries, formats or requests that the
@@ -42,10 +42,10 @@ export function levelOutlook(
 /** @throws {FlotillaError} IncompatibleVersion if the cluster is below the level that `operation` needs */
 export function checkLevel({ level }: { readonly level: number }, needed: number, operation: string): void {
   if (level >= needed) return;
-  throw new FlotillaError('IncompatibleVersion', {
-    message:
-      `${operation} needs cluster level ${needed}, and the cluster is at level ${level}. Nothing was changed; upgrade ` +
+  throw levelMismatch(
+    needed,
+    level,
+    `${operation} needs cluster level ${needed}, and the cluster is at level ${level}. Nothing was changed; upgrade ` +
       'all nodes first (flotilla status names those that are missing)',
-    details: { ours: `cluster level ${needed}`, theirs: `cluster level ${level}` },
-  });
+  );
 }

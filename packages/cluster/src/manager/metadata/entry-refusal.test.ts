@@ -1,11 +1,12 @@
-import fc from 'fast-check';
 import { EMPTY_TOPOLOGY, initialRoutingTable, type NodeInfo, withNode } from '@flotilla/routing';
 import { describe, expect, test } from 'vitest';
 import { applyMetadata } from './apply-metadata.js';
+import type { ClusterChange } from './cluster-change.js';
 import { entryRefusal, NODE_ID_MAX } from './entry-refusal.js';
-import { type ClusterChange } from './cluster-change.js';
 import { decodeMetadataEntry, encodeMetadataEntry, type MetadataEntry } from './metadata-entry.js';
 import { decodeMetadataState, EMPTY_METADATA, encodeMetadataState } from './metadata-state.js';
+
+import fc from 'fast-check';
 
 const moved: ClusterChange = { kind: 'routing', change: { kind: 'move-vshard', vshard: 5, group: 2 } };
 const reserved = (node: number): ClusterChange => ({ kind: 'topology', change: { kind: 'reserve', node } });

@@ -1,7 +1,8 @@
 import { FlotillaError } from '@flotilla/errors';
 import { invalidArgument } from '@flotilla/errors/internal';
-import { CLUSTER_LEVEL } from './cluster-level.js';
 import type { ClusterChange } from './cluster-change.js';
+import { levelMismatch } from './cluster-errors.js';
+import { CLUSTER_LEVEL } from './cluster-level.js';
 import type { MetadataEntry } from './metadata-entry.js';
 
 /** Ids are given by counting up from the highest one, so a new node must leave room above it. */
@@ -62,8 +63,9 @@ function refusalOfChange(entry: ClusterChange): FlotillaError | undefined {
 }
 
 function laterLevel(level: number): FlotillaError {
-  return new FlotillaError('IncompatibleVersion', {
-    message: `cluster level ${level} is above ${CLUSTER_LEVEL}, the highest that this node understands. Upgrade this node`,
-    details: { ours: `cluster level ${CLUSTER_LEVEL}`, theirs: `cluster level ${level}` },
-  });
+  return levelMismatch(
+    CLUSTER_LEVEL,
+    level,
+    `cluster level ${level} is above ${CLUSTER_LEVEL}, the highest that this node understands. Upgrade this node`,
+  );
 }

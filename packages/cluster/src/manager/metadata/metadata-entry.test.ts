@@ -1,9 +1,10 @@
 import { toHex } from '@flotilla/bytes';
-import { initialRoutingTable, type NodeInfo, EMPTY_TOPOLOGY, withNode } from '@flotilla/routing';
-import fc from 'fast-check';
+import { EMPTY_TOPOLOGY, initialRoutingTable, type NodeInfo, withNode } from '@flotilla/routing';
 import { describe, expect, test } from 'vitest';
-import { type ClusterChange } from './cluster-change.js';
+import type { ClusterChange } from './cluster-change.js';
 import { decodeMetadataEntry, encodeMetadataEntry, type MetadataEntry } from './metadata-entry.js';
+
+import fc from 'fast-check';
 
 const hex = (bytes: number) => fc.uint8Array({ minLength: bytes, maxLength: bytes }).map(toHex);
 const id = fc.integer({ min: 1, max: 2 ** 40 });

@@ -9,9 +9,30 @@ import {
   ROUTING_CHANGE,
   TOPOLOGY_CHANGE,
 } from './cluster-change.js';
-import { CLUSTER_ID, ROUTING_TABLE, TOPOLOGY } from './metadata-state.js';
-import { GROUP_REPAIRS, type RepairEntry } from './repair-changes.js';
-import type { SplitEntry } from './split-changes.js';
+import { CLUSTER_ID, GROUP_REPAIRS, type GroupRepair, ROUTING_TABLE, TOPOLOGY } from './metadata-state.js';
+
+/** The steps of a split in group 0's log. They need cluster level 2. */
+export type SplitEntry =
+  /** Reserves a child for these vShards. The result is the child's id. */
+  | { readonly kind: 'split-begin'; readonly parent: number; readonly vshards: readonly number[] }
+  /** A quorum of the child has its first state on disk: the routing names the child from here on. */
+  | { readonly kind: 'split-route'; readonly child: number }
+  /** The parent has released the fork: both groups may move and split again. */
+  | { readonly kind: 'split-end'; readonly child: number };
+
+/** The steps of a repair in group 0's log. They need cluster level 3. */
+export type RepairEntry =
+  /** Takes the lost nodes out of the cluster, and gives each group its voter. Planned at these versions. */
+  | {
+      readonly kind: 'repair-begin';
+      readonly topologyVersion: number;
+      readonly routingVersion: number;
+      readonly targets: readonly GroupTarget[];
+      readonly lostNodes: readonly number[];
+      readonly repairs: readonly GroupRepair[];
+    }
+  /** The voter has the snapshot at `index` on its disk, and leads the group. Repeating it changes nothing. */
+  | { readonly kind: 'repair-end'; readonly group: number; readonly index: number };
 
 /** One command of group 0. */
 export type MetadataEntry =

@@ -1,7 +1,7 @@
 import type { StateMachine } from '../../host/state-machine.js';
-import type { MetadataView } from './metadata-view.js';
 import type { MetadataState } from './metadata-state.js';
 import { MetadataStateMachine } from './metadata-state-machine.js';
+import type { MetadataView } from './metadata-view.js';
 
 /**
  * Group 0's state machine on this node, which is made again each time the group is opened. What it applies, the view

@@ -7,6 +7,7 @@ import {
   hex,
   list,
   merge,
+  oneOf,
   optional,
   refine,
   struct,
@@ -27,12 +28,38 @@ import {
 } from '@flotilla/routing';
 import { SPLIT } from '@flotilla/routing/internal';
 import { ascends, IDS } from './cluster-change.js';
-import { GROUP_REPAIRS, type GroupRepair } from './repair-changes.js';
 
 /** A split that has begun and not ended. It cannot be cancelled. */
 export interface PendingSplit extends Split {
   readonly parent: number;
 }
+
+const SOURCES = ['replica', 'parent', 'none'] as const;
+
+/** A group that lost its majority, and starts again with one voter. */
+export interface GroupRepair {
+  readonly group: number;
+  /** The only voter. */
+  readonly node: number;
+  /** The other survivors. They keep their logs until the voter has replaced them. */
+  readonly learners: readonly number[];
+  /** Where the voter finds the data: in its replica, in its replica of the group's parent, or nowhere. */
+  readonly source: (typeof SOURCES)[number];
+  /** The position of the snapshot that starts the new history. Both are above those of every old replica. */
+  readonly index: number;
+  readonly term: number;
+}
+
+export const GROUP_REPAIRS: Codec<readonly GroupRepair[]> = list(
+  struct({
+    group: varint,
+    node: varint,
+    learners: IDS,
+    source: oneOf('source of a repair', SOURCES),
+    index: varint,
+    term: varint,
+  }),
+);
 
 /** What group 0 knows of the cluster. Immutable: every command makes the next one. */
 export interface MetadataState {

@@ -1,7 +1,7 @@
 import { EMPTY_METADATA, type MetadataState } from './metadata-state.js';
 
 /** Whether two states describe the same cluster. User commands only change the index. */
-export function sameKnowledge(a: MetadataState, b: MetadataState): boolean {
+export function sameVersions(a: MetadataState, b: MetadataState): boolean {
   return (
     a.clusterId === b.clusterId &&
     a.epoch === b.epoch &&
@@ -34,7 +34,7 @@ export class MetadataView {
     if (state.index <= this.#state.index || state.clusterId === undefined) return false;
     const previous = this.#state;
     this.#state = state;
-    if (!sameKnowledge(state, previous)) for (const listener of this.#listeners) listener(state, previous);
+    if (!sameVersions(state, previous)) for (const listener of this.#listeners) listener(state, previous);
     return true;
   }
 

@@ -8,21 +8,13 @@ import {
   withSplitRouted,
 } from '@flotilla/routing';
 import type { Changed } from './metadata-changes.js';
+import type { SplitEntry } from './metadata-entry.js';
 import { APPLIED } from './metadata-result.js';
 import type { MetadataState, PendingSplit } from './metadata-state.js';
 import { repairOf } from './repair-changes.js';
 
 /** Splits that may be pending at one time. Each holds a second copy of the leaving data in memory. */
 const PENDING_SPLITS_MAX = 4;
-
-/** The steps of a split in group 0's log. They need cluster level 2. */
-export type SplitEntry =
-  /** Reserves a child for these vShards. The result is the child's id. */
-  | { readonly kind: 'split-begin'; readonly parent: number; readonly vshards: readonly number[] }
-  /** A quorum of the child has its first state on disk: the routing names the child from here on. */
-  | { readonly kind: 'split-route'; readonly child: number }
-  /** The parent has released the fork: both groups may move and split again. */
-  | { readonly kind: 'split-end'; readonly child: number };
 
 /** Applies a step. Repeating one of the last two changes nothing. @throws {FlotillaError} as `checkSplit` */
 export function applySplitEntry(state: MetadataState, entry: SplitEntry): Changed {

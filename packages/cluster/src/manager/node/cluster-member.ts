@@ -1,32 +1,66 @@
 import { type FlotillaError, toFlotillaError } from '@flotilla/errors';
-import { METADATA_GROUP } from '@flotilla/routing';
+import { METADATA_GROUP, vshardCounts } from '@flotilla/routing';
+import type { LogEngine } from '@flotilla/storage';
+import type { HeldGroup } from '../../host/catalog/host-catalog.js';
+import { nodeStops } from '../../host/errors.js';
+import { HostedGroups } from '../../host/group-set/hosted-groups.js';
+import type { GroupObserver } from '../../host/group/group-observer.js';
+import type { ReachableVoters } from '../../host/group/group-status.js';
+import { LogGuard } from '../../host/log/log-guard.js';
+import { belowLevel, removedFromCluster } from '../../host/peers/hello-validation.js';
+import { HostLiveness, livenessTiming } from '../../host/peers/host-liveness.js';
+import type { PeerLinks } from '../../host/peers/peer-links.js';
+import type { PeerRequests } from '../../host/peers/peer-requests.js';
+import { RaftLoop } from '../../host/raft-loop/raft-loop.js';
+import { SessionExpiry } from '../../host/session/session-expiry.js';
+import type { SnapshotOptions } from '../../host/snapshot/snapshot-options.js';
 import { ManualMoves } from '../admin/manual-moves.js';
 import { MemberCommands } from '../admin/member-commands.js';
 import { RepairCommands } from '../admin/repair-commands.js';
 import { foundingEntry } from '../bootstrap/founding.js';
-import type { ClusterMemberOptions } from '../cluster-member-options.js';
-import { ControlPlane } from './control-plane.js';
-import type { RaftLoop } from '../../host/raft-loop/raft-loop.js';
-import type { GroupObserver } from '../../host/group/group-observer.js';
-import type { ReachableVoters } from '../../host/group/group-status.js';
-import { belowLevel, removedFromCluster } from '../../host/peers/hello-validation.js';
-import { HostLiveness, livenessTiming } from '../../host/peers/host-liveness.js';
-import { Peers } from '../control/peers.js';
-import { answerRequests } from './member-handlers.js';
-import { memberDataPlane } from '../member-data-plane.js';
-import { ReplicaKeeper } from '../placement/replica-keeper.js';
-import { CLUSTER_LEVEL, levelOutlook } from '../metadata/cluster-level.js';
-import type { Pass } from '../control/reconcile-loop.js';
+import type { NodeCatalog } from '../bootstrap/node-catalog.js';
+import type { ClusterEpoch } from '../control/cluster-epoch.js';
 import { MetadataPulls } from '../control/metadata-pulls.js';
-import { MetadataReplica } from '../metadata/metadata-replica.js';
 import { MetadataSaves } from '../control/metadata-saves.js';
-import { ReadinessLatch } from '../metadata/readiness-latch.js';
-import { SessionExpiry } from '../../host/session/session-expiry.js';
-import { nodeStops } from '../../host/errors.js';
+import { Peers } from '../control/peers.js';
+import type { Pass } from '../control/reconcile-loop.js';
+import type { ClusterEvent } from '../events/cluster-event.js';
+import { CLUSTER_LEVEL, levelOutlook } from '../metadata/cluster-level.js';
+import { MetadataReplica } from '../metadata/metadata-replica.js';
+import { PromotionPolicy } from '../placement/promotion-policy.js';
+import { mayVote, ReplicaKeeper } from '../placement/replica-keeper.js';
+import { RestartFence } from '../repair/restart-fence.js';
+import { ControlPlane, type ControlPlaneOptions } from './control-plane.js';
+import { answerRequests } from './member-handlers.js';
+import type { ResolvedNodeOptions } from './node-options.js';
+
+/** Options for a `ClusterMember`: those of its node, and what the node has once it belongs to a cluster. */
+export interface ClusterMemberOptions
+  extends
+    Pick<ResolvedNodeOptions, 'snapshots' | 'stateMachine' | 'metadataStateMachine' | 'trace'>,
+    Omit<ControlPlaneOptions, 'groups' | 'peers' | 'replica' | 'replicas' | 'firstSnapshots' | 'stopping' | 'isReady'> {
+  readonly nodeId: number;
+  readonly hostEpoch: number;
+  readonly epoch: ClusterEpoch;
+  readonly links: PeerLinks;
+  readonly requests: PeerRequests;
+  readonly catalog: NodeCatalog;
+  /** The replicas that the catalog lists. */
+  readonly held: readonly HeldGroup[];
+  readonly log: LogEngine;
+  readonly observers: GroupObserver;
+  /**
+   * Called when this node begins to serve, and after each later change of the metadata. It serves once group 0 has
+   * applied something here, or at once without a replica of group 0.
+   */
+  readonly ready: () => void;
+  /** This node must stop: the cluster removed it, or its disk failed. */
+  readonly failed: (error: FlotillaError) => void;
+}
 
 /**
- * A node as a member of its cluster, in two parts. The data plane replicates: groups, log, loop, snapshots. The control plane decides where groups live
- * and who leads them. Between the two stand `replicas`, the list of groups that this node holds, and the liveness of other nodes, which both need.
+ * A node as a member of its cluster. The data plane replicates groups, and the control plane decides where they live and
+ * who leads them. Both use the list of local replicas and the liveness of the other nodes.
  */
 export class ClusterMember {
   readonly data: RaftLoop;
@@ -40,8 +74,10 @@ export class ClusterMember {
   readonly #metadataSaves: MetadataSaves;
   readonly #pulls: MetadataPulls;
   readonly #expiry: SessionExpiry;
-  readonly #latch = new ReadinessLatch();
   readonly #abort = new AbortController();
+  #isStarted = false;
+  /** Whether group 0 has applied anything here since the start, or has left this node. */
+  #hasMetadata = false;
   #ready = false;
   #stopping: Promise<void> | undefined;
 
@@ -65,7 +101,7 @@ export class ClusterMember {
       stopping,
     });
     const replica = new MetadataReplica(view, options.metadataStateMachine);
-    const data = memberDataPlane(options, peers, replica);
+    const data = newRaftLoop(options, peers, replica);
     const { groups, firstSnapshots } = data;
     this.#expiry = new SessionExpiry({ groups, runtime });
     const replicas = new ReplicaKeeper({
@@ -77,16 +113,8 @@ export class ClusterMember {
     });
     this.#pulls = new MetadataPulls({ runtime, view, groups, peers, replicaPatienceMs: config.electionTimeoutMs });
     const isReady = (): boolean => this.#ready;
-    this.control = new ControlPlane({
-      ...options,
-      replica,
-      groups,
-      firstSnapshots,
-      replicas,
-      peers,
-      stopping,
-      isReady,
-    });
+    const context = { ...options, replica, groups, firstSnapshots, replicas, peers, stopping, isReady };
+    this.control = new ControlPlane(context);
     const { metadata, leaders, commands, decisions, rebalancer } = this.control;
     const { loads, sizes } = rebalancer;
     this.admin = {
@@ -98,7 +126,7 @@ export class ClusterMember {
     this.data = data;
     this.replicas = replicas;
     for (const observer of [this.control, this.#observer(), options.observers]) groups.observe(observer);
-    answerRequests(this, options);
+    answerRequests({ ...context, requests }, this.control);
   }
 
   #newLiveness(): HostLiveness {
@@ -140,7 +168,7 @@ export class ClusterMember {
     return {
       appliedTo: (group) => {
         this.replicas.established(group);
-        if (group === METADATA_GROUP) this.#latch.open();
+        if (group === METADATA_GROUP) this.#metadataArrived();
       },
       snapshotSent: (group, peer, error) => {
         if (error === undefined) onEvent({ name: 'snapshot.sent', group, peer });
@@ -151,7 +179,7 @@ export class ClusterMember {
       groupRemoved: (group) => {
         onEvent({ name: 'group.removed', group });
         // A node without group 0 has nothing to wait for.
-        if (group === METADATA_GROUP) this.#latch.open();
+        if (group === METADATA_GROUP) this.#metadataArrived();
       },
     };
   }
@@ -173,10 +201,10 @@ export class ClusterMember {
     }
     this.liveness.start();
     this.control.start([(pass) => this.#metadataSaves.reconcile(pass), (pass) => this.#followMetadata(pass)]);
-    if (!groups.hasGroup(METADATA_GROUP)) return this.#becomeReady();
-    // A restored snapshot was applied too, and nothing may follow it for long.
-    if (groups.status(METADATA_GROUP).appliedIndex > 0) this.#latch.open();
-    this.#latch.whenOpen(() => this.#becomeReady());
+    this.#isStarted = true;
+    // A restored snapshot counts as applied: no entry may follow it for a long time.
+    const mustWait = groups.hasGroup(METADATA_GROUP) && groups.status(METADATA_GROUP).appliedIndex === 0;
+    if (this.#hasMetadata || !mustWait) this.#metadataArrived();
   }
 
   /** Stops taking part; what waits fails with Shutdown. Idempotent. */
@@ -198,13 +226,9 @@ export class ClusterMember {
     return this.#abort.signal.aborted;
   }
 
-  /** Whether this node serves. */
-  get isReady(): boolean {
-    return this.#ready;
-  }
-
-  #becomeReady(): void {
-    if (this.#ready || this.#isStopped) return;
+  #metadataArrived(): void {
+    this.#hasMetadata = true;
+    if (!this.#isStarted || this.#ready || this.#isStopped) return;
     this.#ready = true;
     this.#options.ready();
     this.control.loop.wake();
@@ -295,4 +319,67 @@ export class ClusterMember {
     if (level >= CLUSTER_LEVEL) return [];
     return levelOutlook(topology, CLUSTER_LEVEL, (node) => this.peers.understoodLevelOf(node)).heldBackBy;
   }
+}
+
+function newRaftLoop(options: ClusterMemberOptions, peers: Peers, metadata: MetadataReplica): RaftLoop {
+  const { runtime, config, links, epoch, view, log, snapshots, held, onEvent } = options;
+  const established = held.filter((group) => group.established).map(({ group }) => group);
+  return new RaftLoop({
+    groups: newHostedGroups(options, peers, metadata),
+    log: new LogGuard(log, established),
+    snapshots,
+    peers: links.network(),
+    runtime,
+    tickMs: config.tickMs,
+    epoch,
+    promotion: new PromotionPolicy({ view, peers, onEvent }),
+    onRoom: (error) => onEvent(roomEvent(error)),
+    onFailed: (error) => options.failed(error),
+    snapshotting: snapshotting(options),
+  });
+}
+
+function newHostedGroups(options: ClusterMemberOptions, peers: Peers, metadata: MetadataReplica): HostedGroups {
+  const { runtime, config, view, trace } = options;
+  const fence = new RestartFence(runtime, view, peers, config.electionTimeoutMs);
+  return new HostedGroups({
+    nodeId: peers.nodeId,
+    runtime,
+    stateMachine: (group) => (group === METADATA_GROUP ? metadata.newStateMachine() : options.stateMachine(group)),
+    timing: {
+      electionTicks: config.electionTimeoutMs / config.tickMs,
+      heartbeatTicks: config.heartbeatMs / config.tickMs,
+    },
+    rules: { preVote: config.preVote, checkQuorum: config.checkQuorum, leaseReads: config.leaseReads },
+    limits: config.limits,
+    tickMs: config.tickMs,
+    vshardCount: (group) => vshardCounts(view.state.routing).get(group) ?? 0,
+    keepsVotes: true,
+    mayVote: (group, lastIndex) =>
+      fence.mayVote(group) && mayVote(view.state.routing.groups.get(group), peers.nodeId, lastIndex),
+    addresses: peers,
+    hosts: peers,
+    trace,
+  });
+}
+
+function snapshotting({ config }: ClusterMemberOptions): Partial<SnapshotOptions> {
+  const { compaction, limits, snapshotChunkBytes, orphanPartialMaxAgeMs } = config;
+  return {
+    policy: {
+      entriesMax: compaction.entries,
+      bytesMax: compaction.bytes,
+      keepEntries: Math.ceil(compaction.entries / 4),
+      keepBytes: Math.ceil(compaction.bytes / 4),
+    },
+    ...(limits.nodeLogBytesMax === undefined ? {} : { nodeBytesMax: limits.nodeLogBytesMax }),
+    chunkBytes: snapshotChunkBytes,
+    orphanPartialMaxAgeMs,
+  };
+}
+
+/** `worker` is 0: a node has one log. */
+function roomEvent(error: FlotillaError | undefined): ClusterEvent {
+  if (error === undefined) return { name: 'storage.room', worker: 0 };
+  return { name: 'storage.full', worker: 0, error: `${error.code}: ${error.message}` };
 }

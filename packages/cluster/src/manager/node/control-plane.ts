@@ -5,7 +5,10 @@ import type { LeaderChange } from '../../host/group/group-status.js';
 import type { FirstSnapshots } from '../../host/snapshot/first-snapshots.js';
 import { foundingEntry } from '../bootstrap/founding.js';
 import type { ControlContext } from '../control/control-context.js';
+import { MetadataGroup } from '../control/metadata-group.js';
+import { MetadataLeadership } from '../control/metadata-leadership.js';
 import { ReconcileLoop, type Step } from '../control/reconcile-loop.js';
+import type { ClusterEvent } from '../events/cluster-event.js';
 import { KnownLeaders } from '../leaders/known-leaders.js';
 import { announceLeaders } from '../leaders/leader-announcements.js';
 import { LeaderBalancer } from '../leaders/leader-balancer.js';
@@ -15,17 +18,14 @@ import { raiseClusterLevel } from '../members/level-raiser.js';
 import { MemberDecisions } from '../members/member-decisions.js';
 import { registerNode, type Registration } from '../members/registration.js';
 import { StrayRemoval } from '../members/stray-removal.js';
-import { MetadataGroup } from '../control/metadata-group.js';
-import { MetadataLeadership } from '../control/metadata-leadership.js';
 import type { MetadataReplica } from '../metadata/metadata-replica.js';
-import { confChangeEvent } from '../observability/conf-change-event.js';
 import { reportMemberships } from '../placement/membership-reports.js';
 import { PlacementDriver } from '../placement/placement-driver.js';
 import { ReplicaCommands } from '../placement/replica-commands.js';
 import type { ReplicaKeeper } from '../placement/replica-keeper.js';
 import { demoteVoters } from '../placement/voter-demotion.js';
-import type { ClientTraffic } from '../rebalancer/client-traffic.js';
 import { factsOf } from '../rebalancer/node-facts.js';
+import type { ClientTraffic } from '../rebalancer/own-load.js';
 import { Rebalancer, type ReplaceRebalancerParts } from '../rebalancer/rebalancer.js';
 import { GroupRebuilder } from '../repair/group-rebuilder.js';
 import { SplitDriver } from '../split/split-driver.js';
@@ -189,4 +189,13 @@ export class ControlPlane implements GroupObserver {
     if (!this.#options.peers.isReachable(node)) this.leaders.hints.forgetNode(node);
     this.loop.wake({ kind: 'peer-dead', node });
   }
+}
+
+/** The event of a conf change that was applied. */
+function confChangeEvent(change: AppliedConfChange): ClusterEvent {
+  const { group, before, after, targets } = change;
+  const isJoint = after.votersOutgoing.length > 0;
+  const wasJoint = before.votersOutgoing.length > 0;
+  const type = isJoint ? 'joint' : wasJoint ? 'leave-joint' : 'simple';
+  return { name: 'conf_change.applied', group, type, target: targets, peers: after.voters };
 }

@@ -1,9 +1,7 @@
 import { METADATA_GROUP } from '@flotilla/routing';
+import type { PeerRequests } from '../../host/peers/peer-requests.js';
 import { FORWARD_JOIN, FORWARDED_JOIN, JOIN } from '../bootstrap/join-request.js';
 import { FORWARDED_JOIN_TIMEOUT_MS, JoinServer } from '../bootstrap/join-server.js';
-import type { ClusterMember } from './cluster-member.js';
-import type { ClusterMemberOptions } from '../cluster-member-options.js';
-import { changeMembership } from '../placement/membership-changes.js';
 import {
   CATCH_UP,
   CHANGE_MEMBERSHIP,
@@ -12,17 +10,19 @@ import {
   OPEN_REPLICA,
   TRANSFER,
 } from '../control/member-requests.js';
-import { QUOTA_REPORT } from '../members/quota-report.js';
-import { transferTo } from '../placement/replica-commands.js';
 import { redirect, throughLeader } from '../control/through-leader.js';
+import { QUOTA_REPORT } from '../members/full-members.js';
+import { changeMembership } from '../placement/membership-changes.js';
+import { transferTo } from '../placement/replica-commands.js';
 import { REPLICA_SURVEY, surveyReplicas } from '../repair/replica-survey.js';
+import type { ControlPlane, ControlPlaneOptions } from './control-plane.js';
+
+type HandlerContext = ControlPlaneOptions & { readonly requests: PeerRequests };
 
 /** Answers the requests of other nodes to a member, from now on. */
-export function answerRequests(member: ClusterMember, options: ClusterMemberOptions): void {
-  const { requests, view } = options;
-  const { control, replicas } = member;
-  const { groups } = member.data;
-  const joins = joinServer(member, options);
+export function answerRequests(context: HandlerContext, control: ControlPlane): void {
+  const { requests, view, groups, replicas } = context;
+  const joins = joinServer(context, control);
   requests.handle(JOIN, (request, from, signal) => joins.join(request, from, signal));
   requests.handle(FORWARD_JOIN, (request, from, signal) => joins.forward(request, from, signal));
   requests.handle(FORWARDED_JOIN, (join, from, signal) => joins.joinForwarded(join, from, signal));
@@ -55,12 +55,12 @@ export function answerRequests(member: ClusterMember, options: ClusterMemberOpti
   });
 }
 
-function joinServer(member: ClusterMember, { runtime, requests, view }: ClusterMemberOptions): JoinServer {
-  const { leaders, metadata, loop, rebalancer } = member.control;
+function joinServer({ runtime, requests, view, isReady }: HandlerContext, control: ControlPlane): JoinServer {
+  const { leaders, metadata, loop, rebalancer } = control;
   return new JoinServer({
     runtime,
     view,
-    notReady: () => (member.isReady ? undefined : 'this node is still starting'),
+    notReady: () => (isReady() ? undefined : 'this node is still starting'),
     acting: () => metadata.acting,
     leader: () => {
       const node = leaders.leaderOf(METADATA_GROUP);

@@ -1,35 +1,33 @@
 import { toHex } from '@flotilla/bytes';
 import { type FlotillaError, isFlotillaError, toFlotillaError } from '@flotilla/errors';
 import { notReady } from '@flotilla/errors/internal';
+import type { NodeMemory } from '@flotilla/routing';
 import type { LogEngine } from '@flotilla/storage';
 import type { Connection } from '@flotilla/transport';
-import { decodeHello, FrameKind, frameKind } from '@flotilla/wire';
+import { decodeHello, FrameKind, frameKind, INCARNATION_BYTES } from '@flotilla/wire';
+import type { HeldGroup } from '../../host/catalog/host-catalog.js';
+import { nodeStops } from '../../host/errors.js';
+import { Observers } from '../../host/group-set/observers.js';
+import { removedFromCluster, validateLevel } from '../../host/peers/hello-validation.js';
+import { PeerLinks } from '../../host/peers/peer-links.js';
+import { PeerRequests, type RequestCarrier } from '../../host/peers/peer-requests.js';
 import { ClusterEntry, memberCount, type Membership } from '../bootstrap/cluster-entry.js';
 import { FORWARD_JOIN, JOIN } from '../bootstrap/join-request.js';
 import type { NodeCatalog, NodeRecord } from '../bootstrap/node-catalog.js';
 import { RivalClusters } from '../bootstrap/rival-clusters.js';
 import { helloAt } from '../bootstrap/seed-survey.js';
 import type { CheckedClusterConfig } from '../config/cluster-config.js';
+import { ClusterEpoch } from '../control/cluster-epoch.js';
+import { METADATA_PULL } from '../control/member-requests.js';
+import { type ClusterEvent, EventCounts } from '../events/cluster-event.js';
+import { Lifecycle, lifecycleDetail } from '../events/lifecycle.js';
+import { MetadataView } from '../metadata/metadata-view.js';
+import { ClientTraffic } from '../rebalancer/own-load.js';
 import { ClusterMember } from './cluster-member.js';
 import type { ResolvedNodeOptions } from './node-options.js';
-import { lifecycleDetail } from '../lifecycle/lifecycle-state.js';
-import { Lifecycle } from '../events/lifecycle.js';
-import { validateLevel, removedFromCluster } from '../../host/peers/hello-validation.js';
-import { PeerLinks } from '../../host/peers/peer-links.js';
-import { PeerRequests, type RequestCarrier } from '../../host/peers/peer-requests.js';
-import type { HeldGroup } from '../../host/catalog/host-catalog.js';
-import { METADATA_PULL } from '../control/member-requests.js';
-import { ClusterEpoch } from '../control/cluster-epoch.js';
-import { MetadataView } from '../metadata/metadata-view.js';
-import { Observers } from '../../host/group-set/observers.js';
-import { type ClusterEvent, EventCounts } from '../events/cluster-event.js';
-import type { NodeMemory } from '@flotilla/routing';
-import { ClientTraffic } from '../rebalancer/client-traffic.js';
-import { nodeStops } from '../../host/errors.js';
 
 /** A member that is not known here is asked for no longer than this (ms). */
 const PULL_TIMEOUT_MS = 1_000;
-const INCARNATION_BYTES = 8;
 
 /** Runs a node from startup through membership to shutdown. */
 export class NodeLifecycle extends Lifecycle {
@@ -162,7 +160,7 @@ export class NodeLifecycle extends Lifecycle {
   /** Whether this node was restored or recovered, is still alone, and has seeds that may have been too. */
   get #mayHaveRivals(): boolean {
     const isAlone = this.view.state.topology.nodes.size === 1;
-    return this.#record.refounding !== undefined && isAlone && this.config.seeds.length > 0;
+    return this.#record.recovery !== undefined && isAlone && this.config.seeds.length > 0;
   }
 
   /** Why this node hides its cluster; undefined if it does not. */
@@ -179,7 +177,7 @@ export class NodeLifecycle extends Lifecycle {
       runtime,
       seeds: this.config.seeds.filter((seed) => !own.includes(seed)),
       self: { clusterId, incarnation: this.incarnation, addresses: this.#addresses },
-      replaces: this.#record.refounding?.replaces,
+      replaces: this.#record.recovery?.replaces,
       hello: (address) => helloAt(address, { runtime, links: this.links, signal }),
       signal,
     });
@@ -233,15 +231,14 @@ export class NodeLifecycle extends Lifecycle {
     this.#abort.signal.throwIfAborted();
     const log = this.#log;
     if (log === undefined) throw this.#notMember();
-    const { runtime, snapshots, stateMachine, metadataStateMachine } = this.#options;
     const member = new ClusterMember({
-      runtime,
+      ...this.#options,
       config: this.config,
       nodeId: this.#nodeId,
       incarnation: this.incarnation,
       hostEpoch: this.hostEpoch,
       addresses: this.#addresses,
-      isRestored: this.#record.refounding !== undefined,
+      isRestored: this.#record.recovery !== undefined,
       view: this.view,
       epoch: this.epoch,
       links: this.links,
@@ -249,12 +246,7 @@ export class NodeLifecycle extends Lifecycle {
       catalog: this.#catalog,
       held,
       log,
-      snapshots,
-      stateMachine,
-      metadataStateMachine,
       observers: this.observers,
-      trace: this.#options.trace,
-      rebalancerParts: this.#options.rebalancerParts,
       traffic: this.traffic,
       memory: () => this.measureMemory?.(),
       onEvent: (event) => this.#emit(event),

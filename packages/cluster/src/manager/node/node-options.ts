@@ -2,13 +2,13 @@ import type { Runtime } from '@flotilla/runtime';
 import { systemRuntime } from '@flotilla/runtime/system';
 import type { Catalog, LogEngine, NodeStorage, SnapshotStore } from '@flotilla/storage';
 import type { Transport } from '@flotilla/transport';
-import type { ClusterNodeConfig } from '../config/cluster-config.js';
-import type { GroupObserver, GroupTraceSink } from '../../host/group/group-observer.js';
 import { closeAll } from '../../host/async/waits.js';
-import type { ClusterEventListener } from '../events/cluster-event.js';
 import { argumentError } from '../../host/errors.js';
-import type { ReplaceRebalancerParts } from '../rebalancer/rebalancer.js';
+import type { GroupObserver, GroupTraceSink } from '../../host/group/group-observer.js';
 import type { StateMachine } from '../../host/state-machine.js';
+import type { ClusterNodeConfig } from '../config/cluster-config.js';
+import type { ClusterEventListener } from '../events/cluster-event.js';
+import type { ReplaceRebalancerParts } from '../rebalancer/rebalancer.js';
 
 /** Options for a ClusterNode. `stop` closes the storage and the transports given here. */
 export interface ClusterNodeOptions {

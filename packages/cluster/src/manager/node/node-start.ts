@@ -1,11 +1,10 @@
 import { check, FUNCTION, LIST, record } from '@flotilla/errors';
 import { invalidConfig } from '@flotilla/errors/internal';
 import { canonicalAddress } from '@flotilla/routing';
-import { finishStaged } from '../bootstrap/finish-staged.js';
-import { NodeCatalog, type NodeRecord } from '../bootstrap/node-catalog.js';
+import { finishStaged, NodeCatalog, type NodeRecord } from '../bootstrap/node-catalog.js';
 import { checkClusterConfig, type CheckedClusterConfig } from '../config/cluster-config.js';
-import { type ClusterNodeOptions, resolveNodeOptions } from './node-options.js';
 import { NodeLifecycle } from './node-lifecycle.js';
+import { type ClusterNodeOptions, resolveNodeOptions } from './node-options.js';
 
 /** Validates the options against the data folder, and opens the node. A failed start closes what it was given. */
 export async function startNode(options: ClusterNodeOptions): Promise<NodeLifecycle> {

@@ -1,10 +1,8 @@
 import type { GroupStatus, RoleName } from '../../host/group/group-status.js';
-import { LIFECYCLE_PHASES } from '../lifecycle/lifecycle-state.js';
-import { oneHot } from '../events/lifecycle.js';
 import { LOOP_ERROR_KINDS, type LoopMetrics } from '../../host/raft-loop/loop-metrics.js';
+import { LIFECYCLE_PHASES, oneHot } from '../events/lifecycle.js';
 import type { NodeLifecycle } from '../node/node-lifecycle.js';
-import { histogramSamples } from './histogram-samples.js';
-import type { MetricSample, MetricsRegistry } from './metrics-registry.js';
+import { histogramSamples, type MetricSample, type MetricsRegistry } from './metrics-registry.js';
 
 /** A node has one loop and one log. The label remains for existing queries. */
 const LOOP_LABELS = { worker: '0' };
@@ -31,7 +29,25 @@ const LOOP_COUNTERS = [
   ['budgetExhausted', 'flotilla_raft_loop_budget_exhausted_total', 'Turns that ended with work left.'],
 ] as const;
 
-/** Registers all numbers of a node. Labels are bounded: groups held here, peers, and closed sets of words. */
+const LOOP_GAUGES = [
+  ['up', 'flotilla_raft_loop_up', 'Whether the loop runs.'],
+  [
+    'lastIterationDurationSeconds',
+    'flotilla_raft_loop_last_iteration_duration_seconds',
+    'How long the last turn took.',
+  ],
+] as const;
+
+/** Gauges with one series for each local group. */
+const GROUP_GAUGES: readonly (readonly [string, string, (status: GroupStatus) => number])[] = [
+  ['flotilla_group_term', 'Term of the group.', ({ term }) => term],
+  ['flotilla_group_commit_index', 'Highest index known to be committed.', ({ commitIndex }) => commitIndex],
+  ['flotilla_group_applied_index', 'Highest index whose effects are visible.', ({ appliedIndex }) => appliedIndex],
+  ['flotilla_group_is_leader', 'Whether this node leads the group.', ({ role }) => Number(role === 'leader')],
+  ['flotilla_group_stopped', 'Whether the group stopped by itself.', ({ stopped }) => Number(stopped !== undefined)],
+];
+
+/** Registers all metrics of a node. Labels are bounded: groups held here, peers, and closed sets of words. */
 export function registerClusterMetrics(registry: MetricsRegistry, node: NodeLifecycle): void {
   registerLoop(registry, node);
   registerGroups(registry, node);
@@ -53,7 +69,9 @@ export function registerClusterMetrics(registry: MetricsRegistry, node: NodeLife
     'Committed entries that the node does not have yet, in that group led here in which it trails most.',
     () => peerLag(node),
   );
-  registry.register('counter', 'flotilla_events_total', 'Events by name.', () => node.events.samples());
+  registry.register('counter', 'flotilla_events_total', 'Events by name.', () =>
+    [...node.events.byName].map(([event, value]) => ({ labels: { event }, value })),
+  );
 }
 
 function registerLoop(registry: MetricsRegistry, node: NodeLifecycle): void {
@@ -63,27 +81,10 @@ function registerLoop(registry: MetricsRegistry, node: NodeLifecycle): void {
       const metrics = node.member?.data.metrics;
       return metrics === undefined ? [] : read(metrics);
     };
-  const single = (read: (metrics: Readonly<LoopMetrics>) => number): (() => MetricSample[]) =>
-    samples((metrics) => [{ labels: LOOP_LABELS, value: read(metrics) }]);
-  for (const [field, name, help] of LOOP_COUNTERS)
-    registry.register(
-      'counter',
-      name,
-      help,
-      single((metrics) => metrics[field]),
-    );
-  registry.register(
-    'gauge',
-    'flotilla_raft_loop_up',
-    'Whether the loop runs.',
-    single((metrics) => metrics.up),
-  );
-  registry.register(
-    'gauge',
-    'flotilla_raft_loop_last_iteration_duration_seconds',
-    'How long the last turn took.',
-    single((metrics) => metrics.lastIterationDurationSeconds),
-  );
+  const single = (field: (typeof LOOP_COUNTERS | typeof LOOP_GAUGES)[number][0]): (() => MetricSample[]) =>
+    samples((metrics) => [{ labels: LOOP_LABELS, value: metrics[field] }]);
+  for (const [field, name, help] of LOOP_COUNTERS) registry.register('counter', name, help, single(field));
+  for (const [field, name, help] of LOOP_GAUGES) registry.register('gauge', name, help, single(field));
   registry.register(
     'histogram',
     'flotilla_log_write_duration_seconds',
@@ -146,30 +147,7 @@ function registerGroups(registry: MetricsRegistry, node: NodeLifecycle): void {
   registry.register('gauge', 'flotilla_groups', 'Groups held here, by role.', () =>
     ROLES.map((role) => ({ labels: { role }, value: groups().filter((status) => status.role === role).length })),
   );
-  registry.register(
-    'gauge',
-    'flotilla_group_term',
-    'Term of the group.',
-    perGroup(({ term }) => term),
-  );
-  registry.register(
-    'gauge',
-    'flotilla_group_commit_index',
-    'Highest index known to be committed.',
-    perGroup(({ commitIndex }) => commitIndex),
-  );
-  registry.register(
-    'gauge',
-    'flotilla_group_applied_index',
-    'Highest index whose effects are visible.',
-    perGroup(({ appliedIndex }) => appliedIndex),
-  );
-  registry.register(
-    'gauge',
-    'flotilla_group_is_leader',
-    'Whether this node leads the group.',
-    perGroup(({ role }) => (role === 'leader' ? 1 : 0)),
-  );
+  for (const [name, help, read] of GROUP_GAUGES) registry.register('gauge', name, help, perGroup(read));
   registry.register(
     'gauge',
     'flotilla_group_has_leader',
@@ -180,11 +158,5 @@ function registerGroups(registry: MetricsRegistry, node: NodeLifecycle): void {
         labels: { group: String(group) },
         value: node.member?.servingLeader(group) === undefined ? 0 : 1,
       })),
-  );
-  registry.register(
-    'gauge',
-    'flotilla_group_stopped',
-    'Whether the group stopped by itself.',
-    perGroup(({ stopped }) => (stopped === undefined ? 0 : 1)),
   );
 }

@@ -1,4 +1,5 @@
-import { FlotillaError } from '@flotilla/errors';
+import { invalidArgument } from '@flotilla/errors/internal';
+import type { DurationHistogram } from '../../host/raft-loop/duration-histogram.js';
 
 /** What a metric is. */
 export type MetricType = 'counter' | 'gauge' | 'histogram';
@@ -43,10 +44,10 @@ export class MetricsRegistry implements Iterable<MetricFamily> {
   /** @throws InvalidArgument if the name is invalid or used by another metric type */
   register(type: MetricType, name: string, help: string, read: MetricReader): void {
     if (!/^[a-z][a-z0-9_]*$/.test(name) || (type === 'counter') !== name.endsWith('_total')) {
-      throw invalid(`${name} is not a valid name for a ${type}`);
+      throw invalidArgument('name', `${name} is not a valid name for a ${type}`);
     }
     const known = this.#families.get(name);
-    if (known !== undefined && known.type !== type) throw invalid(`${name} is a ${known.type} already`);
+    if (known !== undefined && known.type !== type) throw invalidArgument('name', `${name} is a ${known.type} already`);
     this.#families.set(name, { name, help, type, read });
   }
 
@@ -64,6 +65,12 @@ export class MetricsRegistry implements Iterable<MetricFamily> {
   }
 }
 
-function invalid(reason: string): FlotillaError {
-  return new FlotillaError('InvalidArgument', { message: reason, details: { argument: 'name', reason } });
+/** A histogram as the samples of a family: a series for each bucket, the sum and the count. */
+export function histogramSamples(histogram: DurationHistogram, labels: MetricSample['labels']): MetricSample[] {
+  const buckets = histogram.buckets.map(({ bound, count }) => ({
+    labels: { ...labels, le: Number.isFinite(bound) ? String(bound) : '+Inf' },
+    value: count,
+    part: 'bucket' as const,
+  }));
+  return [...buckets, { labels, value: histogram.sum, part: 'sum' }, { labels, value: histogram.count, part: 'count' }];
 }

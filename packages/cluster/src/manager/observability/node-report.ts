@@ -1,10 +1,28 @@
-import { vshardCounts } from '@flotilla/routing';
-import type { OtherGroupReport } from '@flotilla/wire';
-import type { GroupStatus } from '../../host/group/group-status.js';
-import { lifecycleDetail } from '../lifecycle/lifecycle-state.js';
+import { isSettled, vshardCounts } from '@flotilla/routing';
+import type {
+  GroupReport as WireGroupReport,
+  MoveReport,
+  NodeReport,
+  OtherGroupReport,
+  PeerReport,
+} from '@flotilla/wire';
+import type { GroupStatus, RoleName } from '../../host/group/group-status.js';
+import { lifecycleDetail, type LifecyclePhase } from '../events/lifecycle.js';
+import type { MetadataState } from '../metadata/metadata-state.js';
 import type { NodeLifecycle } from '../node/node-lifecycle.js';
-import { moveReports } from './move-reports.js';
-import type { GroupReport, NodeStatus, PeerReport } from './node-status.js';
+
+export type { PeerReport };
+
+/** One group as this node sees it. */
+export interface GroupReport extends WireGroupReport {
+  readonly role: RoleName;
+}
+
+/** The status of this node as plain JSON data. Works without a leader. */
+export interface NodeStatus extends NodeReport {
+  readonly lifecycle: LifecyclePhase;
+  readonly groups: readonly GroupReport[];
+}
 
 /** The status of a node as plain data. */
 export function nodeStatusOf(node: NodeLifecycle): NodeStatus {
@@ -99,4 +117,17 @@ function peerReports({ nodeId, view, links, member }: NodeLifecycle): PeerReport
         error: link?.error ?? null,
       };
     });
+}
+
+/** The groups that are away from their targets. */
+export function moveReports({ routing, targets, replicationFactor }: MetadataState): MoveReport[] {
+  return [...targets.values()].flatMap((target): MoveReport[] => {
+    const { group } = target;
+    const actual = routing.groups.get(group);
+    if (actual === undefined || isSettled({ table: routing, replicationFactor }, target)) return [];
+    const from = actual.voters.filter((node) => !target.voters.includes(node));
+    const to = target.voters.filter((node) => !actual.voters.includes(node));
+    if (to.length === 0) return [{ group, from, to, phase: 'leaving' }];
+    return [{ group, from, to, phase: to.every((node) => actual.learners.includes(node)) ? 'copying' : 'starting' }];
+  });
 }

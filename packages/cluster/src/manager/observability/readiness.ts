@@ -1,8 +1,17 @@
 import type { GroupStatus } from '../../host/group/group-status.js';
-import { lifecycleDetail } from '../lifecycle/lifecycle-state.js';
+import { lifecycleDetail } from '../events/lifecycle.js';
 import type { NodeLifecycle } from '../node/node-lifecycle.js';
 import { storageProblemOf } from './node-report.js';
-import type { ReadinessCheck } from './node-status.js';
+
+/** One named check of readiness, for `/readyz?verbose`. */
+export interface ReadinessCheck {
+  readonly name: 'lifecycle' | 'storage' | 'metadata' | 'leaders' | 'groups' | 'memory' | 'folder' | 'cluster';
+  readonly ok: boolean;
+  /** It is well enough to serve, and needs a person's attention. */
+  readonly warning?: boolean;
+  /** The finding, whether or not the check passed. */
+  readonly detail: string;
+}
 
 /** Named checks; a node is ready to serve when all are ok. */
 export function readinessChecks(node: NodeLifecycle): ReadinessCheck[] {

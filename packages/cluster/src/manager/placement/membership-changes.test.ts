@@ -1,10 +1,10 @@
 import { EMPTY_CONFIGURATION } from '@flotilla/raft-core';
 import { expect, test } from 'vitest';
-import type { GroupHost } from './group-host.js';
+import type { HostedGroups } from '../../host/group-set/hosted-groups.js';
 import { changeMembership } from './membership-changes.js';
 
 /** The leader of a group of five voters, node 1, that hears of some of them; what it proposes is applied. */
-function leaderThatHearsOf(...active: readonly number[]): { readonly host: GroupHost; readonly removed: number[] } {
+function leaderThatHearsOf(...active: readonly number[]): { readonly host: HostedGroups; readonly removed: number[] } {
   const removed: number[] = [];
   const confState = { ...EMPTY_CONFIGURATION, voters: [1, 2, 3, 4, 5] };
   const status = { role: 'leader', incarnation: 0, appliedIndex: 9, confState, quiescent: false };
@@ -17,10 +17,10 @@ function leaderThatHearsOf(...active: readonly number[]): { readonly host: Group
       return Promise.resolve({ group: 1, index: 10, term: 2, confState });
     },
   };
-  return { host: host as unknown as GroupHost, removed };
+  return { host: host as unknown as HostedGroups, removed };
 }
 
-function remove(host: GroupHost, node: number, voters = [1, 2, 3, 4, 5].filter((voter) => voter !== node)) {
+function remove(host: HostedGroups, node: number, voters = [1, 2, 3, 4, 5].filter((voter) => voter !== node)) {
   const targets = new Map([[1, { group: 1, incarnation: 0, voters, learners: [], confIndex: 0 }]]);
   return changeMembership(host, { targets }, { group: 1, incarnation: 0, change: 'remove', node });
 }

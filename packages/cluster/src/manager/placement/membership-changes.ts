@@ -2,13 +2,11 @@ import { FlotillaError } from '@flotilla/errors';
 import { notReady } from '@flotilla/errors/internal';
 import { ConfChangeType, type ConfState } from '@flotilla/raft-core';
 import { notLeader } from '../../host/errors.js';
-import type { MetadataState } from '../metadata/metadata-state.js';
-import type { WaitOptions } from '../../host/group-set/hosted-groups.js';
-import type { GroupHost } from './group-host.js';
+import type { HostedGroups, WaitOptions } from '../../host/group-set/hosted-groups.js';
 import type { MembershipAnswer, MembershipCommand } from '../control/member-requests.js';
-import { isQuorumHeard } from './quorum-kept.js';
-
-const NO_CONTEXT = new Uint8Array(0);
+import { quorumLost } from '../metadata/cluster-errors.js';
+import type { MetadataState } from '../metadata/metadata-state.js';
+import { isMajority, simpleChange } from './placement-plan.js';
 
 /**
  * Changes the members of a group that this node leads, and resolves once applied. Idempotent. A leader that must leave
@@ -18,7 +16,7 @@ const NO_CONTEXT = new Uint8Array(0);
  * error
  */
 export async function changeMembership(
-  host: GroupHost,
+  host: HostedGroups,
   { targets }: Pick<MetadataState, 'targets'>,
   command: MembershipCommand,
   options: WaitOptions = {},
@@ -43,7 +41,7 @@ export async function changeMembership(
   }
   if (change === 'remove' && !status.quiescent) checkQuorumLeft(host, group, conf, node);
   const type = change === 'add-learner' ? ConfChangeType.AddLearnerNode : ConfChangeType.RemoveNode;
-  const applied = await host.proposeConfChange(group, { kind: 'v1', type, nodeId: node, context: NO_CONTEXT }, options);
+  const applied = await host.proposeConfChange(group, simpleChange(type, node), options);
   return answerOf(applied.index, applied.confState);
 }
 
@@ -58,7 +56,7 @@ function checkReplaced(group: number, node: number, { voters }: ConfState, targe
 }
 
 async function handOver(
-  host: GroupHost,
+  host: HostedGroups,
   group: number,
   staying: readonly number[],
   options: WaitOptions,
@@ -81,20 +79,18 @@ async function handOver(
  * Refuses to remove a voter if the remaining active voters are not a quorum. A group only sleeps while all its voters
  * are alive.
  */
-function checkQuorumLeft(host: GroupHost, group: number, { voters }: ConfState, node: number): void {
+function checkQuorumLeft(host: HostedGroups, group: number, { voters }: ConfState, node: number): void {
   if (!voters.includes(node)) return;
   const progress = host.progress(group);
   const left = voters.filter((voter) => voter !== node);
-  const isHeard = (voter: number): boolean => voter === host.nodeId || progress?.get(voter)?.recentlyActive === true;
-  if (isQuorumHeard(left, isHeard)) return;
-  const reachable = left.filter(isHeard).length;
-  throw new FlotillaError('QuorumLost', {
-    message:
-      `without node ${node} group ${group} has ${left.length} voters, and ${reachable} of them can be reached. ` +
+  const isActive = (voter: number): boolean => voter === host.nodeId || progress?.get(voter)?.recentlyActive === true;
+  if (isMajority(left, isActive)) return;
+  const reachable = left.filter(isActive).length;
+  throw quorumLost(
+    { group, reachable, voters: left.length },
+    `without node ${node} group ${group} has ${left.length} voters, and ${reachable} of them can be reached. ` +
       'Nothing was changed; bring voters back first',
-    details: { group, reachable, voters: left.length },
-    outcome: 'definite',
-  });
+  );
 }
 
 function isLearner(conf: ConfState, node: number): boolean {

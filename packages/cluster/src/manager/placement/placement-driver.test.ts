@@ -34,7 +34,7 @@ function unchangedState(): MetadataState {
   };
 }
 
-test('a wake while two groups are busy repeats the steps of each only once', async () => {
+test('a wake while two groups are busy repeats the actions of each only once', async () => {
   const world = new VirtualWorld({ seed: 1, eventsPerInstantMax: 10_000 });
   const runtime = world.createRuntime();
   const state = unchangedState();
@@ -58,7 +58,7 @@ test('a wake while two groups are busy repeats the steps of each only once', asy
   loop.run([(pass) => driver.reconcile(pass)], new AbortController().signal);
   loop.wake();
   await world.advance(1_000);
-  // Each group did its step, and once more for the wake that came while it was busy.
+  // Each group did its action, and once more for the wake that came while it was busy.
   expect(changes).toBe(4);
 });
 

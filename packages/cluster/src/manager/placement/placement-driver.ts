@@ -1,11 +1,11 @@
 import { isFlotillaError } from '@flotilla/errors';
 import { nodesInState } from '@flotilla/routing';
-import type { Pass } from '../control/reconcile-loop.js';
-import { type LeaderFinder, leaderUnknown } from '../control/through-leader.js';
 import type { MetadataAuthority } from '../control/metadata-group.js';
 import type { Peers } from '../control/peers.js';
+import type { Pass } from '../control/reconcile-loop.js';
+import { type LeaderFinder, leaderUnknown } from '../control/through-leader.js';
 import { MovePace } from './move-pace.js';
-import { isEmptied, type PlacementStep, placementSteps } from './placement-step.js';
+import { isDrained, type PlacementAction, placementActions } from './placement-plan.js';
 import type { ReplicaCommands } from './replica-commands.js';
 
 /** Options for a `PlacementDriver`. */
@@ -20,8 +20,8 @@ export interface PlacementDriverOptions {
 const RETRY_MS = 300;
 
 /**
- * Moves groups towards their targets while this node leads group 0. Each step goes to the group's leader. Groups
- * advance independently, one step at a time. Steps are idempotent, so a new leader of group 0 can resume from the log.
+ * Moves groups towards their targets while this node leads group 0. Each action goes to the group's leader. Groups
+ * advance independently, one action at a time. Actions are idempotent, so a new leader of group 0 can resume from the log.
  */
 export class PlacementDriver {
   readonly pace: MovePace = new MovePace();
@@ -42,12 +42,12 @@ export class PlacementDriver {
     for (const group of state.targets.keys()) {
       const key = `move ${group}`;
       if (pass.isRunning(key)) continue;
-      const steps = this.#possibleSteps(group);
-      if (!this.#mayStart(group, steps, pass.nowMs)) pass.runAt(pass.nowMs + RETRY_MS);
-      else if (steps.length > 0) pass.attempt(key, RETRY_MS, () => this.#runAll(steps));
+      const actions = this.#possibleActions(group);
+      if (!this.#mayStart(group, actions, pass.nowMs)) pass.runAt(pass.nowMs + RETRY_MS);
+      else if (actions.length > 0) pass.attempt(key, RETRY_MS, () => this.#runAll(actions));
     }
     for (const { id: node } of nodesInState(state.topology, 'draining')) {
-      if (!isEmptied(state, node)) continue;
+      if (!isDrained(state, node)) continue;
       pass.attempt(`decommission ${node}`, RETRY_MS, () =>
         metadata.propose({ kind: 'topology', change: { kind: 'decommission', node } }),
       );
@@ -60,50 +60,50 @@ export class PlacementDriver {
   }
 
   /** Only new replicas on existing members are paced: a joining node waits for its answer. */
-  #mayStart(group: number, steps: readonly PlacementStep[], nowMs: number): boolean {
-    if (steps.some((step) => step.kind === 'add-learner' && step.open)) {
+  #mayStart(group: number, actions: readonly PlacementAction[], nowMs: number): boolean {
+    if (actions.some((action) => action.kind === 'add-learner' && action.open)) {
       return this.pace.isDue(group, this.#options.metadata.state.targets.size, nowMs);
     }
     this.pace.forget(group);
     return true;
   }
 
-  /** A step that opens a replica waits until its node is reachable. */
-  #possibleSteps(group: number): readonly PlacementStep[] {
+  /** An action that opens a replica waits until its node is reachable. */
+  #possibleActions(group: number): readonly PlacementAction[] {
     const { metadata, peers } = this.#options;
     const { state } = metadata;
     const incarnation = state.routing.groups.get(group)?.incarnation ?? 0;
-    return placementSteps(state, group).filter((step) => {
-      if (step.kind === 'remove' || (step.kind === 'add-learner' && !step.open)) return true;
-      const isDone = step.kind === 'open' && this.#opened.has(replicaKey(group, incarnation, step.node));
-      return !isDone && peers.isReachable(step.node);
+    return placementActions(state, group).filter((action) => {
+      if (action.kind === 'remove' || (action.kind === 'add-learner' && !action.open)) return true;
+      const isDone = action.kind === 'open' && this.#opened.has(replicaKey(group, incarnation, action.node));
+      return !isDone && peers.isReachable(action.node);
     });
   }
 
-  /** Tries every step, and then throws the first error. */
-  async #runAll(steps: readonly PlacementStep[]): Promise<void> {
+  /** Tries every action, and then throws the first error. */
+  async #runAll(actions: readonly PlacementAction[]): Promise<void> {
     const errors: unknown[] = [];
-    for (const step of steps) {
-      if (this.#options.metadata.acting) await this.#run(step).catch((error: unknown) => errors.push(error));
+    for (const action of actions) {
+      if (this.#options.metadata.acting) await this.#run(action).catch((error: unknown) => errors.push(error));
     }
     if (errors.length > 0) throw errors[0];
   }
 
-  async #run(step: PlacementStep): Promise<void> {
-    const { group, node } = step;
+  async #run(action: PlacementAction): Promise<void> {
+    const { group, node } = action;
     const { metadata, leaders, commands } = this.#options;
     const { state } = metadata;
     const actual = state.routing.groups.get(group);
     const leader = leaders.leaderOf(group);
     if (actual === undefined || leader === undefined) throw leaderUnknown(group);
     const { incarnation, voters, learners } = actual;
-    if (step.kind === 'open' || (step.kind === 'add-learner' && step.open)) {
+    if (action.kind === 'open' || (action.kind === 'add-learner' && action.open)) {
       await commands.openReplica(node, { group, incarnation, voters, learners, metadataIndex: state.index });
       this.#opened.add(replicaKey(group, incarnation, node));
     }
-    if (step.kind === 'open') return;
+    if (action.kind === 'open') return;
     try {
-      await commands.changeMembership(leader, { group, incarnation, change: step.kind, node });
+      await commands.changeMembership(leader, { group, incarnation, change: action.kind, node });
     } catch (error) {
       // A late refusal must not erase what a new leader has announced meanwhile.
       const isCurrent = isFlotillaError(error, 'NotLeader') && leaders.leaderOf(group) === leader;

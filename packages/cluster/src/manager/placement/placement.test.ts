@@ -2,7 +2,7 @@ import { ConfChangeTransition, ConfChangeType, type ConfState } from '@flotilla/
 import { EMPTY_TOPOLOGY, type GroupPlacement, initialRoutingTable, type NodeState, withNode } from '@flotilla/routing';
 import { describe, expect, test } from 'vitest';
 import { EMPTY_METADATA, type MetadataState } from '../metadata/metadata-state.js';
-import { belongsTo, groupsMissing, isEmptied, placementSteps } from './placement-step.js';
+import { belongsTo, groupsMissing, isDrained, placementActions } from './placement-plan.js';
 import { promotionOf } from './promotion-policy.js';
 import { demotionOf } from './voter-demotion.js';
 
@@ -63,7 +63,7 @@ const conf = (
 describe('steps towards a target', () => {
   test('a wanted node becomes a learner first; a running one opens its replica before', () => {
     const state = stateOf({ 1: { voters: [1] } }, { 1: { voters: [1, 2, 3] } }, { 3: 'joining' });
-    expect(placementSteps(state, 1)).toEqual([
+    expect(placementActions(state, 1)).toEqual([
       { kind: 'add-learner', group: 1, node: 2, open: true },
       { kind: 'add-learner', group: 1, node: 3, open: false },
     ]);
@@ -71,12 +71,12 @@ describe('steps towards a target', () => {
 
   test('a learner that has joined meanwhile is told to open its replica: its answer may have been older than the target', () => {
     const places = [{ 1: { voters: [1, 2, 3], learners: [4] } }, { 1: { voters: [1, 2, 4] } }] as const;
-    expect(placementSteps(stateOf(...places, { 4: 'joining' }), 1)).toEqual([]);
-    expect(placementSteps(stateOf(...places), 1)).toEqual([{ kind: 'open', group: 1, node: 4 }]);
+    expect(placementActions(stateOf(...places, { 4: 'joining' }), 1)).toEqual([]);
+    expect(placementActions(stateOf(...places), 1)).toEqual([{ kind: 'open', group: 1, node: 4 }]);
   });
   test('learners that nobody wants go; wanted ones wait for their promotion', () => {
     const state = stateOf({ 1: { voters: [1, 2], learners: [3, 4] } }, { 1: { voters: [1, 2, 3] } });
-    expect(placementSteps(state, 1)).toEqual([
+    expect(placementActions(state, 1)).toEqual([
       { kind: 'open', group: 1, node: 3 },
       { kind: 'remove', group: 1, node: 4 },
     ]);
@@ -84,26 +84,26 @@ describe('steps towards a target', () => {
 
   test('a voter goes only once all that are wanted vote', () => {
     const waiting = stateOf({ 1: { voters: [1, 2, 3], learners: [4] } }, { 1: { voters: [1, 2, 4] } });
-    expect(placementSteps(waiting, 1)).toEqual([{ kind: 'open', group: 1, node: 4 }]);
+    expect(placementActions(waiting, 1)).toEqual([{ kind: 'open', group: 1, node: 4 }]);
     const there = stateOf({ 1: { voters: [1, 2, 3, 4] } }, { 1: { voters: [1, 2, 4] } });
-    expect(placementSteps(there, 1)).toEqual([{ kind: 'remove', group: 1, node: 3 }]);
+    expect(placementActions(there, 1)).toEqual([{ kind: 'remove', group: 1, node: 3 }]);
   });
 
   test('group 0 last: a node that leaves the cluster leaves it when it is out of every data group', () => {
     const target = { 0: { voters: [1, 2, 4] }, 1: { voters: [1, 2, 4] } };
     const actual = { 0: { voters: [1, 2, 3, 4] }, 1: { voters: [1, 2, 3] } };
-    expect(placementSteps(stateOf(actual, target, { 3: 'draining' }), 0)).toEqual([]);
-    expect(placementSteps(stateOf(actual, target), 0)).toEqual([{ kind: 'remove', group: 0, node: 3 }]);
+    expect(placementActions(stateOf(actual, target, { 3: 'draining' }), 0)).toEqual([]);
+    expect(placementActions(stateOf(actual, target), 0)).toEqual([{ kind: 'remove', group: 0, node: 3 }]);
     const late = stateOf({ ...actual, 1: { voters: [1, 2, 4] } }, target, { 3: 'draining' });
-    expect(placementSteps(late, 0)).toEqual([{ kind: 'remove', group: 0, node: 3 }]);
+    expect(placementActions(late, 0)).toEqual([{ kind: 'remove', group: 0, node: 3 }]);
   });
 
   test('a group at its target, and one of another incarnation, need nothing', () => {
     const there = stateOf({ 1: { voters: [1, 2, 3] } }, { 1: { voters: [1, 2, 3] } });
-    expect(placementSteps(there, 1)).toEqual([]);
+    expect(placementActions(there, 1)).toEqual([]);
     const target = there.targets.get(1) as GroupPlacement;
     const later = { ...there, targets: new Map([[1, { ...target, incarnation: 9, voters: [5] }]]) };
-    expect(placementSteps(later, 1)).toEqual([]);
+    expect(placementActions(later, 1)).toEqual([]);
   });
 
   test('what a joiner still waits for, and when a drained node is empty', () => {
@@ -115,15 +115,15 @@ describe('steps towards a target', () => {
     expect(belongsTo(state, 1, 2)).toBe(true);
     expect(belongsTo(state, 1, 3)).toBe(false);
     const drained = stateOf({ 1: { voters: [1, 2] } }, { 1: { voters: [1] } }, { 2: 'draining', 3: 'draining' });
-    expect(isEmptied(drained, 2)).toBe(false);
-    expect(isEmptied(drained, 3)).toBe(true);
-    expect(isEmptied(drained, 4)).toBe(false);
+    expect(isDrained(drained, 2)).toBe(false);
+    expect(isDrained(drained, 3)).toBe(true);
+    expect(isDrained(drained, 4)).toBe(false);
   });
 });
 
 describe('an even number of voters', () => {
   const demoted = (state: MetadataState, members: ConfState, silent: readonly number[] = []) =>
-    demotionOf(state, { group: 0, leader: 1, conf: members, isHeard: (node) => !silent.includes(node) });
+    demotionOf(state, { group: 0, leader: 1, conf: members, isActive: (node) => !silent.includes(node) });
   const four = stateOf({}, { 0: { voters: [1, 2, 3, 4] } });
 
   test('becomes odd again: a voter that is silent learns, or else the last one, and never the leader', () => {
@@ -173,9 +173,9 @@ describe('promotion of a learner that has caught up', () => {
     silent: readonly number[] = [],
     behind: readonly number[] = [],
   ): unknown => {
-    const isHeard = (node: number) => !silent.includes(node);
-    const caughtUp = members.learners.filter((node) => isHeard(node) && !behind.includes(node));
-    return promotionOf(state, { group, leader, conf: members, isHeard, caughtUp, mayReplace: () => true }, learner);
+    const isActive = (node: number) => !silent.includes(node);
+    const caughtUp = members.learners.filter((node) => isActive(node) && !behind.includes(node));
+    return promotionOf(state, { group, leader, conf: members, isActive, caughtUp, mayReplace: () => true }, learner);
   };
 
   test('a second voter comes only with a third: alone it would be one more node whose death stops the group', () => {

@@ -1,3 +1,4 @@
+import { isFlotillaError } from '@flotilla/errors';
 import {
   type ConfChange,
   ConfChangeTransition,
@@ -5,24 +6,21 @@ import {
   type ConfChangeV2,
   type ConfState,
 } from '@flotilla/raft-core';
-import { isSteadyVoterCount, METADATA_GROUP, votersMax } from '@flotilla/routing';
-import type { Peers } from '../control/peers.js';
-import type { MetadataView } from '../metadata/metadata-view.js';
-import type { MetadataState } from '../metadata/metadata-state.js';
-import { isSplitting } from '../metadata/split-changes.js';
+import { isSteadyVoterCount, votersMax } from '@flotilla/routing';
 import type { LearnerPromotion } from '../../host/raft-loop/learner-promotion.js';
-import type { MembershipEvent } from './membership-event.js';
-import { CATCH_UP_LEVEL } from '../control/member-requests.js';
-import { isQuorumHeard } from './quorum-kept.js';
-import { ReadyLearners } from './ready-learners.js';
-
-const NO_CONTEXT = new Uint8Array(0);
+import { CATCH_UP, CATCH_UP_LEVEL } from '../control/member-requests.js';
+import type { Peers } from '../control/peers.js';
+import type { ClusterEventListener } from '../events/cluster-event.js';
+import type { MetadataState } from '../metadata/metadata-state.js';
+import type { MetadataView } from '../metadata/metadata-view.js';
+import { isSplitting } from '../metadata/split-changes.js';
+import { isMajority, mayLeave, simpleChange } from './placement-plan.js';
 
 /** Options for a `PromotionPolicy`. */
 export interface PromotionPolicyOptions {
   readonly view: MetadataView;
   readonly peers: Peers;
-  readonly onEvent: (event: MembershipEvent) => void;
+  readonly onEvent: ClusterEventListener;
 }
 
 /**
@@ -49,7 +47,7 @@ export class PromotionPolicy implements LearnerPromotion {
     group: number,
     learner: number,
     conf: ConfState,
-    isHeard: (node: number) => boolean,
+    isActive: (node: number) => boolean,
     caughtUp: readonly number[],
   ): ConfChange | ConfChangeV2 | 'later' | undefined {
     const { view, peers } = this.#options;
@@ -58,7 +56,7 @@ export class PromotionPolicy implements LearnerPromotion {
     const there = caughtUp.filter(isUp);
     const mayReplace = (voter: number): boolean =>
       state.level < CATCH_UP_LEVEL || !isUp(voter) || this.#learners.isReady(group, learner);
-    const led = { group, leader: peers.nodeId, conf, isHeard, caughtUp: there, mayReplace };
+    const led = { group, leader: peers.nodeId, conf, isActive, caughtUp: there, mayReplace };
     const change = promotionOf(state, led, learner);
     // A node whose process just ended counts as active for a moment longer.
     return change === undefined && there.length < caughtUp.length ? 'later' : change;
@@ -71,12 +69,12 @@ export class PromotionPolicy implements LearnerPromotion {
 }
 
 /** A led group, as its leader sees it. */
-export interface LedGroup {
+export interface LeaderView {
   readonly group: number;
   readonly leader: number;
   readonly conf: ConfState;
   /** Whether the leader has heard of a member lately. */
-  readonly isHeard: (node: number) => boolean;
+  readonly isActive: (node: number) => boolean;
   /** Learners that have caught up and are heard of. */
   readonly caughtUp: readonly number[];
   /** Whether the learner may take this voter's place now. */
@@ -86,10 +84,10 @@ export interface LedGroup {
 /** The change that promotes a caught-up learner. Undefined: no promotion. `later`: ask again soon. */
 export function promotionOf(
   state: MetadataState,
-  led: LedGroup,
+  led: LeaderView,
   learner: number,
 ): ConfChange | ConfChangeV2 | 'later' | undefined {
-  const { group, leader, conf, isHeard } = led;
+  const { group, leader, conf, isActive } = led;
   const target = state.targets.get(group);
   if (target === undefined || !isWanted(state, group, learner) || isSplitting(state, group)) return undefined;
   if (conf.votersOutgoing.length > 0 || conf.voters.includes(learner)) return undefined;
@@ -97,11 +95,11 @@ export function promotionOf(
   if (leaving.length === 0) return growth(state, led, learner);
   const added = [...conf.voters, learner];
   const isOnlyVoterLeaving = conf.voters.length === 1 && leaving.includes(leader) && mayLeave(state, group, leader);
-  if (isOnlyVoterLeaving) return isQuorumHeard(added, isHeard) ? promote(learner) : 'later';
+  if (isOnlyVoterLeaving) return isMajority(added, isActive) ? promote(learner) : 'later';
   const mayGo = leaving.filter((voter) => voter !== leader && mayLeave(state, group, voter));
   if (mayGo.length === 0) return undefined;
   const without = (out: number): readonly number[] => added.filter((voter) => voter !== out);
-  const out = mayGo.find((voter) => isQuorumHeard(without(voter), isHeard));
+  const out = mayGo.find((voter) => isMajority(without(voter), isActive));
   return out !== undefined && led.mayReplace(out) ? replace(out, learner) : 'later';
 }
 
@@ -112,19 +110,19 @@ function isWanted(state: MetadataState, group: number, node: number): boolean {
 
 function growth(
   state: MetadataState,
-  { group, conf, isHeard, caughtUp }: LedGroup,
+  { group, conf, isActive, caughtUp }: LeaderView,
   learner: number,
 ): ConfChange | ConfChangeV2 | 'later' | undefined {
   const { replicationFactor } = state;
   const room = votersMax(group, replicationFactor) - conf.voters.length;
   if (room <= 0) return undefined;
   if (isSteadyVoterCount(conf.voters.length + 1, replicationFactor)) {
-    return isQuorumHeard([...conf.voters, learner], isHeard) ? promote(learner) : 'later';
+    return isMajority([...conf.voters, learner], isActive) ? promote(learner) : 'later';
   }
   // The loop asks again when another learner has caught up.
   const other = caughtUp.find((each) => each !== learner && isWanted(state, group, each));
   if (room < 2 || other === undefined || !caughtUp.includes(learner)) return undefined;
-  return isQuorumHeard([...conf.voters, learner, other], isHeard) ? promoteBoth(learner, other) : 'later';
+  return isMajority([...conf.voters, learner, other], isActive) ? promoteBoth(learner, other) : 'later';
 }
 
 function replace(out: number, learner: number): ConfChangeV2 {
@@ -139,19 +137,37 @@ function promoteBoth(...learners: readonly [number, number]): ConfChangeV2 {
 }
 
 function joint(changes: ConfChangeV2['changes']): ConfChangeV2 {
-  return { kind: 'v2', transition: ConfChangeTransition.JointImplicit, changes, context: NO_CONTEXT };
+  return { kind: 'v2', transition: ConfChangeTransition.JointImplicit, changes, context: new Uint8Array(0) };
 }
 
 function promote(learner: number): ConfChange {
-  return { kind: 'v1', type: ConfChangeType.AddNode, nodeId: learner, context: NO_CONTEXT };
+  return simpleChange(ConfChangeType.AddNode, learner);
 }
 
-/** Group 0 last: a node that leaves the cluster votes there until it is out of every data group. */
-export function mayLeave(state: MetadataState, group: number, node: number): boolean {
-  if (group !== METADATA_GROUP || state.topology.nodes.get(node)?.state !== 'draining') return true;
-  for (const placement of state.routing.groups.values()) {
-    if (placement.group === METADATA_GROUP) continue;
-    if (placement.voters.includes(node) || placement.learners.includes(node)) return false;
+/**
+ * Asks learners whether they have applied their log. Raft only knows that they have stored it, and the restore of a
+ * snapshot can take much longer. Until then a replica can neither lead nor answer reads.
+ */
+export class ReadyLearners {
+  readonly #peers: Pick<Peers, 'call'>;
+  /** By `group/learner`. False while the question is in flight. */
+  readonly #answers = new Map<string, boolean>();
+
+  constructor(peers: Pick<Peers, 'call'>) {
+    this.#peers = peers;
   }
-  return true;
+
+  /** Poll it. An answer is used once, since the same node may become a learner again. */
+  isReady(group: number, learner: number): boolean {
+    const answers = this.#answers;
+    const key = `${group}/${learner}`;
+    if (answers.has(key)) return answers.get(key) === true && answers.delete(key);
+    answers.set(key, false);
+    this.#peers.call(learner, CATCH_UP, group, { group }).then(
+      () => answers.set(key, true),
+      // Only a slow learner is asked again. Another failure, as of an older node, must not block the move.
+      (error: unknown) => (isFlotillaError(error, 'Timeout') ? answers.delete(key) : answers.set(key, true)),
+    );
+    return false;
+  }
 }

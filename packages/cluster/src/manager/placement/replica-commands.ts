@@ -1,10 +1,7 @@
 import { FlotillaError, isFlotillaError } from '@flotilla/errors';
+import { timedOut } from '@flotilla/errors/internal';
 import { type Runtime, withDeadline } from '@flotilla/runtime';
-import { type Peers, REQUEST_TIMEOUT_MS } from '../control/peers.js';
-import type { MetadataView } from '../metadata/metadata-view.js';
-import type { WaitOptions } from '../../host/group-set/hosted-groups.js';
-import type { GroupHost } from './group-host.js';
-import { changeMembership } from './membership-changes.js';
+import type { HostedGroups, WaitOptions } from '../../host/group-set/hosted-groups.js';
 import {
   CATCH_UP,
   CATCH_UP_LEVEL,
@@ -15,6 +12,9 @@ import {
   type OpenReplica,
   TRANSFER,
 } from '../control/member-requests.js';
+import { type Peers, REQUEST_TIMEOUT_MS } from '../control/peers.js';
+import type { MetadataView } from '../metadata/metadata-view.js';
+import { changeMembership } from './membership-changes.js';
 import type { ReplicaKeeper } from './replica-keeper.js';
 
 /**
@@ -22,7 +22,7 @@ import type { ReplicaKeeper } from './replica-keeper.js';
  * caller asks that one.
  */
 export async function transferTo(
-  groups: Pick<GroupHost, 'transferLeadership' | 'status'>,
+  groups: Pick<HostedGroups, 'transferLeadership' | 'status'>,
   group: number,
   to: number,
   wait: WaitOptions,
@@ -40,7 +40,7 @@ export async function transferTo(
 /** Options for `ReplicaCommands`. */
 export interface ReplicaCommandsOptions {
   readonly runtime: Runtime;
-  readonly groups: GroupHost;
+  readonly groups: HostedGroups;
   readonly replicas: ReplicaKeeper;
   readonly peers: Peers;
   readonly view: MetadataView;
@@ -49,7 +49,7 @@ export interface ReplicaCommandsOptions {
 /** Commands about one replica. They run directly on this node, and by request on others. */
 export class ReplicaCommands {
   readonly #runtime: Runtime;
-  readonly #groups: GroupHost;
+  readonly #groups: HostedGroups;
   readonly #replicas: ReplicaKeeper;
   readonly #peers: Peers;
   readonly #view: MetadataView;
@@ -102,10 +102,7 @@ export class ReplicaCommands {
   #catchUpHere(group: number, signal: AbortSignal | undefined): Promise<unknown> {
     const ms = REQUEST_TIMEOUT_MS;
     const expired = (): Error =>
-      new FlotillaError('Timeout', {
-        message: `this node did not catch up with group ${group} within ${ms} ms`,
-        details: { operation: CATCH_UP.name, ms },
-      });
+      timedOut(CATCH_UP.name, ms, { message: `this node did not catch up with group ${group} within ${ms} ms` });
     return withDeadline(this.#runtime, { ms, signal, expired }, (end) =>
       this.#groups.readIndex(group, { signal: end }),
     );

@@ -1,8 +1,8 @@
 import { VirtualWorld } from '@flotilla/runtime/virtual';
 import { expect, test, vi } from 'vitest';
-import { MetadataView } from '../metadata/metadata-view.js';
+import type { HostedGroups } from '../../host/group-set/hosted-groups.js';
 import { EMPTY_METADATA } from '../metadata/metadata-state.js';
-import type { GroupHost } from './group-host.js';
+import { MetadataView } from '../metadata/metadata-view.js';
 import { ReplicaKeeper } from './replica-keeper.js';
 
 /** A node that restarts with a replica of group 1, of which its view knows nothing. */
@@ -17,7 +17,7 @@ function restarted({ isStarted = true, openedAt = 0 } = {}) {
     removeGroup,
   };
   const keeper = new ReplicaKeeper({
-    host: host as unknown as GroupHost,
+    host: host as unknown as HostedGroups,
     view: new MetadataView({ ...EMPTY_METADATA, index: 7 }),
     held: [{ group: 1, incarnation: 0, founders: undefined, established: true, openedAt }],
     save,

@@ -1,15 +1,16 @@
-import type { MetadataView } from '../metadata/metadata-view.js';
-import type { GroupSpec } from '../../host/group-set/group-set.js';
-import type { FirstSnapshot, FirstSnapshots } from '../../host/snapshot/first-snapshots.js';
-import type { GroupHost } from './group-host.js';
+import type { GroupPlacement } from '@flotilla/routing';
 import type { HeldGroup } from '../../host/catalog/host-catalog.js';
-import type { OpenReplica } from '../control/member-requests.js';
-import { belongsTo } from './placement-step.js';
 import { nodeStops } from '../../host/errors.js';
+import type { GroupSpec } from '../../host/group-set/group-set.js';
+import type { HostedGroups } from '../../host/group-set/hosted-groups.js';
+import type { FirstSnapshot, FirstSnapshots } from '../../host/snapshot/first-snapshots.js';
+import type { OpenReplica } from '../control/member-requests.js';
+import type { MetadataView } from '../metadata/metadata-view.js';
+import { belongsTo } from './placement-plan.js';
 
 /** Options for a `ReplicaKeeper`. */
 export interface ReplicaKeeperOptions {
-  readonly host: GroupHost;
+  readonly host: HostedGroups;
   readonly view: MetadataView;
   /** What the catalog lists at start. */
   readonly held: readonly HeldGroup[];
@@ -170,4 +171,14 @@ export class ReplicaKeeper {
     this.#tail = done.catch(() => undefined);
     return done;
   }
+}
+
+/**
+ * Whether a replica may answer vote requests. A node can leave a group, drop its log, and return under the same id. A
+ * candidate that missed all this still counts it as a voter, and could win with the vote of its empty log. So a
+ * non-voter stays silent until its log reaches the last reported membership change, which covers all its earlier
+ * promises. A learner whose promotion is not reported yet has caught up, and does vote.
+ */
+export function mayVote(reported: GroupPlacement | undefined, node: number, lastIndex: number): boolean {
+  return reported === undefined || reported.voters.includes(node) || lastIndex >= reported.confIndex;
 }

@@ -1,6 +1,6 @@
 import { hasQuorum } from '@flotilla/routing';
-import type { Peers } from '../control/peers.js';
 import type { MetadataAuthority } from '../control/metadata-group.js';
+import type { Peers } from '../control/peers.js';
 import type { LeaderFinder } from '../control/through-leader.js';
 
 /** Keeps the rebalancer still while groups elect their leaders. */

@@ -1,6 +1,6 @@
 import type { NodeMemory, PlacementInput } from '@flotilla/routing';
-import { type NodeFacts, placementInput } from '../placement/placement-input.js';
 import type { MetadataState } from '../metadata/metadata-state.js';
+import { type NodeFacts, placementInput } from '../placement/placement-plan.js';
 import type { NodeLoad } from './node-load.js';
 
 /** The labels and the memory of the nodes that answered. */

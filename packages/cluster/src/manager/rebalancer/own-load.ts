@@ -1,13 +1,29 @@
-import type { NodeMemory } from '@flotilla/routing';
+import { type NodeMemory, VSHARD_COUNT } from '@flotilla/routing';
 import type { Runtime } from '@flotilla/runtime';
-import type { Peers } from '../control/peers.js';
+import { type Hello, understoodLevel } from '@flotilla/wire';
 import type { HostedGroups } from '../../host/group-set/hosted-groups.js';
 import { canFork } from '../../host/split/group-splits.js';
-import type { ClientTraffic } from './client-traffic.js';
+import type { Peers } from '../control/peers.js';
 import type { GroupTotals, NodeLoad } from './node-load.js';
 
 /** The part of a processor is measured over at least this long (ms). */
 const WINDOW_MS = 10_000;
+
+/** What the rebalancer must know about the clients of this node, since the node started. */
+export class ClientTraffic {
+  /** Requests by vShard. A counter wraps at 2^32. */
+  readonly requests: Uint32Array = new Uint32Array(VSHARD_COUNT);
+  /** Whether a client has connected whose ranges and watches cannot follow a split. */
+  hasOldClients: boolean = false;
+
+  count(vshard: number): void {
+    this.requests[vshard] = (this.requests[vshard] ?? 0) + 1;
+  }
+
+  connected(hello: Hello): void {
+    if (understoodLevel(hello) < 2) this.hasOldClients = true;
+  }
+}
 
 /** Options for an `OwnLoad`. */
 export interface OwnLoadOptions {

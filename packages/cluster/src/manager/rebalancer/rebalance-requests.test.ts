@@ -1,9 +1,10 @@
 import { ByteReader, ByteWriter } from '@flotilla/bytes';
 import type { Codec } from '@flotilla/bytes/internal';
-import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { NODE_LOAD, NODE_LOAD_WITH_MEMORY, type NodeLoad } from './node-load.js';
-import { REBALANCE } from './rebalance-request.js';
+import { REBALANCE } from './sweep-report.js';
+
+import fc from 'fast-check';
 
 function roundTrip<T>(codec: Codec<T>, value: T): T {
   const writer = new ByteWriter(16);

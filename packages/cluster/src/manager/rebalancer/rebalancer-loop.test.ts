@@ -1,4 +1,3 @@
-import { type VirtualRuntime, VirtualWorld } from '@flotilla/runtime/virtual';
 import {
   EMPTY_TOPOLOGY,
   initialRoutingTable,
@@ -7,14 +6,15 @@ import {
   withNode,
   withSplitRouted,
 } from '@flotilla/routing';
+import { type VirtualRuntime, VirtualWorld } from '@flotilla/runtime/virtual';
 import { describe, expect, test } from 'vitest';
 import { targetsOf } from '../metadata/apply-metadata.js';
 import { placed } from '../metadata/metadata-changes.js';
 import { EMPTY_METADATA, type MetadataState } from '../metadata/metadata-state.js';
 import type { NodeLoad } from './node-load.js';
 import { RebalancerLoop } from './rebalancer-loop.js';
-import type { RebalancerLoopOptions } from './sweeper.js';
 import type { SweepReport } from './sweep-report.js';
+import type { RebalancerLoopOptions } from './sweeper.js';
 
 const INTERVAL_MS = 30_000;
 const DEAD_AFTER_MS = 600_000;

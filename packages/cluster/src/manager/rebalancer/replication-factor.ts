@@ -1,6 +1,7 @@
 import { FlotillaError } from '@flotilla/errors';
 import { invalidArgument } from '@flotilla/errors/internal';
 import { hasQuorum, isSettled, METADATA_GROUP, nodesInState, planReplicaCount } from '@flotilla/routing';
+import { quorumLost, unsafeChange } from '../metadata/cluster-errors.js';
 import { factorRefusal } from '../metadata/entry-refusal.js';
 import type { MetadataEntry } from '../metadata/metadata-entry.js';
 import type { MetadataState } from '../metadata/metadata-state.js';
@@ -64,13 +65,11 @@ function tooFewServers(state: MetadataState, factor: number): FlotillaError | un
 function withoutQuorum({ routing }: MetadataState, group: number, nodes: ReadonlySet<number>): FlotillaError {
   const voters = routing.groups.get(group)?.voters ?? [];
   const reachable = voters.filter((voter) => nodes.has(voter)).length;
-  return new FlotillaError('QuorumLost', {
-    message:
-      `group ${group} cannot change its replicas: ${reachable} of ${voters.length} voters can be reached. Nothing ` +
+  return quorumLost(
+    { group, reachable, voters: voters.length },
+    `group ${group} cannot change its replicas: ${reachable} of ${voters.length} voters can be reached. Nothing ` +
       'was changed; bring voters back, or run "flotilla repair" if they are lost for good',
-    details: { group, reachable, voters: voters.length },
-    outcome: 'definite',
-  });
+  );
 }
 
 function noPlace(
@@ -82,8 +81,8 @@ function noPlace(
 ): FlotillaError {
   const away = servers(state).filter((node) => !reachable.has(node));
   const why = away.length === 0 ? '' : `, since node ${away.join(', ')} cannot be reached`;
-  return new FlotillaError('UnsafeMembershipChange', {
-    message: `group ${group} has a place for ${voters} of ${required} replicas${why}. Nothing was changed`,
-    details: { node: away[0] ?? 0, group, voters, required },
-  });
+  return unsafeChange(
+    { node: away[0] ?? 0, group, voters, required },
+    `group ${group} has a place for ${voters} of ${required} replicas${why}. Nothing was changed`,
+  );
 }

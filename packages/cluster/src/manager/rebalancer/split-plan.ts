@@ -7,9 +7,9 @@ import {
   vshardCounts,
   vshardsOfGroup,
 } from '@flotilla/routing';
-import { dataGroups } from '../placement/placement-step.js';
 import type { MetadataState } from '../metadata/metadata-state.js';
 import { isAtRest, targetOf } from '../metadata/split-changes.js';
+import { dataGroups } from '../placement/placement-plan.js';
 import { inputOfLoads, withShare } from './node-facts.js';
 import { type NodeLoad, totalsOn } from './node-load.js';
 

@@ -8,8 +8,8 @@ import {
   planReplicaMoves,
   type ReplicaPlanInput,
 } from '@flotilla/routing';
-import { dataGroups } from '../placement/placement-step.js';
 import type { MetadataState } from '../metadata/metadata-state.js';
+import { dataGroups } from '../placement/placement-plan.js';
 import type { GroupRates } from './load-rates.js';
 import { inputOfLoads } from './node-facts.js';
 import type { NodeLoad } from './node-load.js';

@@ -1,12 +1,12 @@
 import { FlotillaError, toFlotillaError } from '@flotilla/errors';
 import { delay, type Runtime } from '@flotilla/runtime';
-import type { LeaderBalancer } from '../leaders/leader-balancer.js';
 import type { MetadataAuthority } from '../control/metadata-group.js';
+import type { LeaderFinder } from '../control/through-leader.js';
+import type { LeaderBalancer } from '../leaders/leader-balancer.js';
 import type { StrayRemoval } from '../members/stray-removal.js';
+import { levelMismatch } from '../metadata/cluster-errors.js';
 import { isStalePlan } from '../metadata/metadata-changes.js';
 import type { MetadataState } from '../metadata/metadata-state.js';
-import type { LeaderFinder } from '../control/through-leader.js';
-import { Absences } from './absences.js';
 import type { ElectionGate } from './election-gate.js';
 import type { LoadProvider } from './load-provider.js';
 import { LoadRates, VshardRates } from './load-rates.js';
@@ -267,8 +267,25 @@ function belowLevel(level: number): string {
 /** @throws {FlotillaError} IncompatibleVersion */
 export function checkRebalanceLevel({ level }: MetadataState): void {
   if (level >= REBALANCE_LEVEL) return;
-  throw new FlotillaError('IncompatibleVersion', {
-    message: belowLevel(level),
-    details: { ours: `cluster level ${REBALANCE_LEVEL}`, theirs: `cluster level ${level}` },
-  });
+  throw levelMismatch(REBALANCE_LEVEL, level, belowLevel(level));
+}
+
+/** Nodes that nobody hears, and since when. Known to the node that sweeps, and forgotten when it no longer does. */
+class Absences {
+  /** When each node was last heard, or first missed. */
+  readonly #heardAtMs = new Map<number, number>();
+
+  /** @param heard Nodes that somebody hears now */
+  look(members: Iterable<number>, heard: ReadonlySet<number>, nowMs: number): void {
+    for (const node of members) if (heard.has(node) || !this.#heardAtMs.has(node)) this.#heardAtMs.set(node, nowMs);
+  }
+
+  /** Nodes that were missed at every look for this long. */
+  longerThan(durationMs: number, nowMs: number): Set<number> {
+    return new Set([...this.#heardAtMs].filter(([, atMs]) => nowMs - atMs >= durationMs).map(([node]) => node));
+  }
+
+  clear(): void {
+    this.#heardAtMs.clear();
+  }
 }

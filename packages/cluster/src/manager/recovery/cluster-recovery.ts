@@ -1,18 +1,19 @@
 import { FlotillaError } from '@flotilla/errors';
+import { invalidArgument } from '@flotilla/errors/internal';
 import { METADATA_GROUP, type NodeInfo, type RoutingTable } from '@flotilla/routing';
 import type { Runtime } from '@flotilla/runtime';
 import { nextIncarnation } from '@flotilla/wire';
 import type { HeldGroup } from '../../host/catalog/host-catalog.js';
-import { metadataSnapshot, MetadataStateMachine } from '../metadata/metadata-state-machine.js';
-import type { MetadataState } from '../metadata/metadata-state.js';
 import { onlyVoters, type StagedSnapshot, stageSnapshot } from '../../host/snapshot/staged-snapshot.js';
 import type { PinnedSnapshot, StateMachine } from '../../host/state-machine.js';
-import { finishStaged } from '../bootstrap/finish-staged.js';
+import { finishStaged } from '../bootstrap/node-catalog.js';
+import { unsafeChange } from '../metadata/cluster-errors.js';
+import type { MetadataState } from '../metadata/metadata-state.js';
+import { metadataSnapshot, MetadataStateMachine } from '../metadata/metadata-state-machine.js';
 import { RecoveredSplits } from './recovered-splits.js';
 import { type ClusterRecoveryReport, replicaRecoveries } from './recovery-report.js';
 import { soleMemberState } from './sole-member.js';
-import { readStoppedNode, type StoppedNode, type StoredNode } from './stopped-node.js';
-import { StoredReplica } from './stored-replica.js';
+import { readStoppedNode, type StoppedNode, type StoredNode, StoredReplica } from './stopped-node.js';
 
 /** Options for `ClusterRecovery`. */
 export interface ClusterRecoveryOptions {
@@ -123,7 +124,7 @@ export class ClusterRecovery {
       groups,
       metadata,
       staged,
-      refounding: { replaces },
+      recovery: { replaces },
     });
     await finishStaged(catalog, storage.snapshots, { ...record, metadata, staged });
     return clusterId;
@@ -194,17 +195,13 @@ function ownEntry(nodes: readonly NodeInfo[], id: number): NodeInfo {
 }
 
 function refused(reason: string): FlotillaError<'InvalidArgument'> {
-  return new FlotillaError('InvalidArgument', {
-    message: `the data folder cannot be recovered: ${reason}`,
-    details: { argument: 'data folder', reason },
-  });
+  return invalidArgument('data folder', reason, { message: `the data folder cannot be recovered: ${reason}` });
 }
 
 function groupsLost(node: number, groups: readonly number[]): FlotillaError {
-  return new FlotillaError('UnsafeMembershipChange', {
-    message:
-      `node ${node} holds nothing of group${groups.length === 1 ? '' : 's'} ${groups.join(', ')}: all data there would be lost. ` +
+  return unsafeChange(
+    { node, group: groups[0] ?? 0, voters: 0, required: 1 },
+    `node ${node} holds nothing of group${groups.length === 1 ? '' : 's'} ${groups.join(', ')}: all data there would be lost. ` +
       'Recover a node that holds them, or say that they are to start empty',
-    details: { node, group: groups[0] ?? 0, voters: 0, required: 1 },
-  });
+  );
 }

@@ -1,6 +1,6 @@
 import { type GroupPlacement, METADATA_GROUP, type NodeInfo, vshardsOfGroup } from '@flotilla/routing';
 import type { MetadataState } from '../metadata/metadata-state.js';
-import type { StoredReplica } from './stored-replica.js';
+import type { StoredReplica } from './stopped-node.js';
 
 /** The data of one group that a recovery would keep. */
 export interface ReplicaRecovery {

@@ -1,5 +1,6 @@
 import { toHex } from '@flotilla/bytes';
 import { FlotillaError } from '@flotilla/errors';
+import { invalidArgument } from '@flotilla/errors/internal';
 import {
   createRoutingTable,
   EMPTY_TOPOLOGY,
@@ -12,14 +13,13 @@ import {
 import type { Runtime } from '@flotilla/runtime';
 import type { Catalog, SnapshotStore } from '@flotilla/storage';
 import { CLUSTER_ID_BYTES, INCARNATION_BYTES, nextIncarnation, WIRE_VERSIONS } from '@flotilla/wire';
-import { FOUNDER_ID } from '../bootstrap/cluster-entry.js';
-import { finishStaged } from '../bootstrap/finish-staged.js';
-import { NodeCatalog, type NodeRecord } from '../bootstrap/node-catalog.js';
-import { targetsOf } from '../metadata/apply-metadata.js';
-import { metadataSnapshot } from '../metadata/metadata-state-machine.js';
-import { EMPTY_METADATA, type MetadataState } from '../metadata/metadata-state.js';
 import { onlyVoters, type StagedSnapshot, stageSnapshot } from '../../host/snapshot/staged-snapshot.js';
 import type { PinnedSnapshot } from '../../host/state-machine.js';
+import { FOUNDER_ID } from '../bootstrap/cluster-entry.js';
+import { finishStaged, NodeCatalog, type NodeRecord } from '../bootstrap/node-catalog.js';
+import { targetsOf } from '../metadata/apply-metadata.js';
+import { EMPTY_METADATA, type MetadataState } from '../metadata/metadata-state.js';
+import { metadataSnapshot } from '../metadata/metadata-state-machine.js';
 
 /** A node of a restored cluster. */
 interface RestoredNode {
@@ -111,7 +111,7 @@ export async function restoreCluster(options: RestoreClusterOptions): Promise<st
       .sort((a, b) => a.group - b.group);
     const membership = { clusterId, nodeId: info.id, clusterEpoch: 0, groups, metadata, staged };
     await catalog.saveStart(info.incarnation, record.hostEpoch);
-    await catalog.saveMembership({ ...membership, refounding: { replaces } });
+    await catalog.saveMembership({ ...membership, recovery: { replaces } });
     await finishStaged(catalog, snapshots, { ...record, ...membership });
   }
   return clusterId;
@@ -152,5 +152,5 @@ async function stage(
 
 function belongsTo(clusterId: string): FlotillaError<'InvalidArgument'> {
   const reason = `the data folder belongs to cluster ${clusterId} already. Restore into an empty one`;
-  return new FlotillaError('InvalidArgument', { message: reason, details: { argument: 'data folder', reason } });
+  return invalidArgument('data folder', reason);
 }

@@ -1,6 +1,9 @@
+import { EntryType } from '@flotilla/raft-core';
 import type { Catalog, LogEngine, RecoveredGroup, SnapshotStore, StoredSnapshot } from '@flotilla/storage';
-import { finishStaged } from '../bootstrap/finish-staged.js';
-import { NodeCatalog, type NodeRecord } from '../bootstrap/node-catalog.js';
+import { planRecovery, type RecoveryPlan } from '../../host/log/recovery.js';
+import { restoreMachine } from '../../host/snapshot/restore-machine.js';
+import type { StateMachine } from '../../host/state-machine.js';
+import { finishStaged, NodeCatalog, type NodeRecord } from '../bootstrap/node-catalog.js';
 
 /** The storage of a node that does not run, as `ClusterNode.start` takes it. The caller closes it. */
 export interface StoppedNode {
@@ -31,4 +34,54 @@ export async function readStoppedNode(node: StoppedNode): Promise<StoredNode> {
   }
   const snapshots = new Map((await node.snapshots.list()).map((snapshot) => [snapshot.group, snapshot]));
   return { catalog, record, logs, snapshots };
+}
+
+/** Commands that are applied in one go. */
+const RUN_MAX = 1_024;
+
+/** A replica as a stopped node has it stored. */
+export class StoredReplica {
+  readonly group: number;
+  readonly #plan: RecoveryPlan;
+
+  /** @throws StorageCorrupt where log and snapshot do not fit together */
+  constructor(group: number, { logs, snapshots }: StoredNode) {
+    this.group = group;
+    this.#plan = planRecovery(group, logs.get(group), snapshots.get(group));
+  }
+
+  /** 0: the replica is empty. */
+  get lastIndex(): number {
+    const { entries, snapshot } = this.#plan.log;
+    return entries.at(-1)?.index ?? snapshot?.index ?? 0;
+  }
+
+  get lastTerm(): number {
+    const { entries, snapshot } = this.#plan.log;
+    return entries.at(-1)?.term ?? snapshot?.term ?? 0;
+  }
+
+  /** The highest index that the replica knows to be committed. */
+  get commitIndex(): number {
+    return this.#plan.log.hardState.commit;
+  }
+
+  /** A place behind everything that the replica holds, in a term that it has not seen. */
+  get next(): { readonly index: number; readonly term: number } {
+    return { index: this.lastIndex + 1, term: Math.max(this.#plan.log.hardState.term, this.lastTerm) + 1 };
+  }
+
+  /**
+   * Brings a fresh state machine to the end of the log, beyond what is known to be committed: a majority may have had
+   * these entries, and then they were acknowledged.
+   */
+  async replay(machine: StateMachine, store: SnapshotStore): Promise<void> {
+    const { restoreFrom, log } = this.#plan;
+    if (restoreFrom !== undefined) await restoreMachine(machine, store.read(restoreFrom));
+    const from = restoreFrom?.index ?? 0;
+    const commands = log.entries
+      .slice()
+      .filter(({ index, type, data }) => index > from && type === EntryType.Normal && data.length > 0);
+    for (let at = 0; at < commands.length; at += RUN_MAX) machine.apply(commands.slice(at, at + RUN_MAX));
+  }
 }

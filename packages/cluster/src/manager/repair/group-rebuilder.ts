@@ -6,17 +6,11 @@ import { onlyVoters } from '../../host/snapshot/staged-snapshot.js';
 import type { StateMachine } from '../../host/state-machine.js';
 import type { ControlContext } from '../control/control-context.js';
 import type { Pass } from '../control/reconcile-loop.js';
-import type { MetadataState } from '../metadata/metadata-state.js';
-import { type GroupRepair, repairOf } from '../metadata/repair-changes.js';
+import type { GroupRepair, MetadataState } from '../metadata/metadata-state.js';
+import { repairOf } from '../metadata/repair-changes.js';
 import type { ReplicaKeeper } from '../placement/replica-keeper.js';
 import { RecoveredSplits } from '../recovery/recovered-splits.js';
 import { unappliedCommands } from './replica-survey.js';
-
-/** The steps of a repair on the node that carries it out. */
-export type RepairEvent =
-  | { readonly name: 'repair.begun' | 'repair.ended'; readonly group: number }
-  /** A step failed and will be retried. */
-  | { readonly name: 'repair.deferred'; readonly group: number; readonly error: string };
 
 /** Options for a `GroupRebuilder`. */
 export interface GroupRebuilderOptions extends ControlContext {

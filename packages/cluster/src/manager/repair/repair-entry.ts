@@ -1,6 +1,6 @@
 import { type GroupPlacement, planReplicaCount, withNodeState } from '@flotilla/routing';
+import type { RepairEntry } from '../metadata/metadata-entry.js';
 import type { MetadataState } from '../metadata/metadata-state.js';
-import type { RepairEntry } from '../metadata/repair-changes.js';
 import { inputOfLoads } from '../rebalancer/node-facts.js';
 import type { NodeLoad } from '../rebalancer/node-load.js';
 import type { RepairPlan } from './repair-plan.js';

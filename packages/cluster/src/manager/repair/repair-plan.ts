@@ -1,10 +1,10 @@
 import { FlotillaError } from '@flotilla/errors';
 import { invalidArgument } from '@flotilla/errors/internal';
 import { type GroupPlacement, METADATA_GROUP, parentOf, vshardCounts, withSplitRouted } from '@flotilla/routing';
-import { belongsTo, dataGroups } from '../placement/placement-step.js';
-import { isQuorumHeard } from '../placement/quorum-kept.js';
-import type { MetadataState } from '../metadata/metadata-state.js';
-import { type GroupRepair, repairOf } from '../metadata/repair-changes.js';
+import { unsafeChange } from '../metadata/cluster-errors.js';
+import type { GroupRepair, MetadataState } from '../metadata/metadata-state.js';
+import { repairOf } from '../metadata/repair-changes.js';
+import { belongsTo, dataGroups, isMajority } from '../placement/placement-plan.js';
 import type { SurveyedReplica } from './replica-survey.js';
 
 /** What a repair does to one group, and what may be lost by it. */
@@ -101,7 +101,7 @@ function voterSets(findings: RepairFindings, group: number): (readonly number[])
 }
 
 function hasMajority(findings: RepairFindings, group: number, counts: (node: number) => boolean): boolean {
-  return voterSets(findings, group).every((voters) => isQuorumHeard(voters, counts));
+  return voterSets(findings, group).every((voters) => isMajority(voters, counts));
 }
 
 /** The lost majority may have promoted a voter of the target without telling anybody. */
@@ -156,21 +156,19 @@ function stillHasMajority(findings: RepairFindings, group: number): FlotillaErro
     broken.length === 0
       ? 'if a server is dead, use "flotilla members replace"'
       : `if the replica on node ${broken.join(', ')} is damaged, stop that server first`;
-  return new FlotillaError('UnsafeMembershipChange', {
-    message:
-      `group ${group} needs no repair: ${alive.length} of its ${voters.length} voters are alive, which is a majority. ` +
+  return unsafeChange(
+    { node: 0, group, voters: alive.length, required: Math.floor(voters.length / 2) + 1 },
+    `group ${group} needs no repair: ${alive.length} of its ${voters.length} voters are alive, which is a majority. ` +
       `Nothing was changed; ${advice}`,
-    details: { node: 0, group, voters: alive.length, required: Math.floor(voters.length / 2) + 1 },
-  });
+  );
 }
 
 function wouldStrand(groups: readonly number[], lostNodes: readonly number[]): FlotillaError {
   const [group = METADATA_GROUP] = groups;
   const advice = group === METADATA_GROUP ? 'use "flotilla recover"' : 'repair them together, or name no group';
-  return new FlotillaError('UnsafeMembershipChange', {
-    message:
-      `the repair takes node ${lostNodes.join(', ')} out of the cluster, and group ${groups.join(', ')} would then ` +
+  return unsafeChange(
+    { node: lostNodes[0] ?? 0, group, voters: 0, required: 1 },
+    `the repair takes node ${lostNodes.join(', ')} out of the cluster, and group ${groups.join(', ')} would then ` +
       `never have a majority again. Nothing was changed; ${advice}`,
-    details: { node: lostNodes[0] ?? 0, group, voters: 0, required: 1 },
-  });
+  );
 }

@@ -1,11 +1,11 @@
 import { list, struct, varint } from '@flotilla/bytes/internal';
 import { type Entry, EntryType } from '@flotilla/raft-core';
+import type { HostedGroups } from '../../host/group-set/hosted-groups.js';
 import type { Group } from '../../host/group/group.js';
 import { RequestId, type RequestKind } from '../../host/peers/peer-requests.js';
-import { IDS } from '../metadata/cluster-change.js';
-import type { HostedGroups } from '../../host/group-set/hosted-groups.js';
 import { canFork } from '../../host/split/group-splits.js';
 import { decodeSplitCommand } from '../../host/split/split-command.js';
+import { IDS } from '../metadata/cluster-change.js';
 
 /** What a node says about a replica that could continue its group: it runs, and has a log. */
 export interface SurveyedReplica {

@@ -1,9 +1,9 @@
 import { METADATA_GROUP } from '@flotilla/routing';
 import type { Runtime } from '@flotilla/runtime';
 import type { Peers } from '../control/peers.js';
-import { isQuorumHeard } from '../placement/quorum-kept.js';
 import type { MetadataView } from '../metadata/metadata-view.js';
 import { REPAIR_LEVEL } from '../metadata/repair-changes.js';
+import { isMajority } from '../placement/placement-plan.js';
 
 /** Election timeouts after which a node votes anyway: data groups must not depend on group 0. */
 const PATIENCE_ELECTIONS = 20;
@@ -30,7 +30,7 @@ export class RestartFence {
   mayVote(group: number): boolean {
     if (this.#untilMs === 0 || group === METADATA_GROUP) return true;
     const voters = this.#view.state.routing.groups.get(METADATA_GROUP)?.voters ?? [];
-    const mayBeRepaired = isQuorumHeard(voters, (node) => !this.#peers.isReachable(node));
+    const mayBeRepaired = isMajority(voters, (node) => !this.#peers.isReachable(node));
     if (!mayBeRepaired || this.#runtime.now() >= this.#untilMs) this.#untilMs = 0;
     return this.#untilMs === 0;
   }

@@ -1,7 +1,7 @@
 import { type GroupPlacement, parentOf } from '@flotilla/routing';
 import { delay } from '@flotilla/runtime';
-import { canFork } from '../../host/split/group-splits.js';
 import type { FirstSnapshots } from '../../host/snapshot/first-snapshots.js';
+import { canFork } from '../../host/split/group-splits.js';
 import type { ForkedState } from '../../host/state-machine.js';
 import type { ControlContext } from '../control/control-context.js';
 import type { MetadataState } from '../metadata/metadata-state.js';
@@ -16,7 +16,7 @@ export interface ChildReplicasOptions extends ControlContext {
 }
 
 /** One step of a split on this node. Repeating it does no harm. */
-export type SplitStep = () => Promise<unknown>;
+export type SplitTask = () => Promise<unknown>;
 
 /** The place of a child's first state in its log. */
 const FIRST = { index: 1, term: 1 };
@@ -36,7 +36,7 @@ export class ChildReplicas {
    * How a voter gets its missing replica; undefined if it needs none, or must wait for its parent to fork. A voter that
    * missed the fork starts empty, and the child's leader sends it a snapshot.
    */
-  opening(state: MetadataState, placement: GroupPlacement): SplitStep | undefined {
+  opening(state: MetadataState, placement: GroupPlacement): SplitTask | undefined {
     const { groups, replicas } = this.#options;
     const { group: child, voters } = placement;
     const parent = parentOf(state.routing, child);

@@ -1,12 +1,13 @@
 import { toFlotillaError } from '@flotilla/errors';
-import type { Pass } from '../control/reconcile-loop.js';
-import type { ReplicaCommands } from '../placement/replica-commands.js';
-import type { MetadataState, PendingSplit } from '../metadata/metadata-state.js';
-import { isRouted, type SplitEntry } from '../metadata/split-changes.js';
 import { canFork } from '../../host/split/group-splits.js';
 import { encodeSplitCommand } from '../../host/split/split-command.js';
-import { ChildReplicas, type ChildReplicasOptions, type SplitStep } from './child-replicas.js';
-import { splitEvents } from './split-event.js';
+import type { Pass } from '../control/reconcile-loop.js';
+import type { ClusterEvent } from '../events/cluster-event.js';
+import type { SplitEntry } from '../metadata/metadata-entry.js';
+import type { MetadataState, PendingSplit } from '../metadata/metadata-state.js';
+import { isRouted } from '../metadata/split-changes.js';
+import type { ReplicaCommands } from '../placement/replica-commands.js';
+import { ChildReplicas, type ChildReplicasOptions, type SplitTask } from './child-replicas.js';
 
 /** Options for a `SplitDriver`. */
 export interface SplitDriverOptions extends ChildReplicasOptions {
@@ -55,7 +56,7 @@ export class SplitDriver {
     }
   }
 
-  #preparation({ routing }: MetadataState, split: PendingSplit): SplitStep | undefined {
+  #preparation({ routing }: MetadataState, split: PendingSplit): SplitTask | undefined {
     const { groups, commands, firstSnapshots, stopping } = this.#options;
     const { parent, child } = split;
     const group = groups.set.get(parent);
@@ -88,7 +89,7 @@ export class SplitDriver {
     }
   }
 
-  #childStep(state: MetadataState, { child }: PendingSplit): SplitStep | undefined {
+  #childStep(state: MetadataState, { child }: PendingSplit): SplitTask | undefined {
     const { groups } = this.#options;
     if (isRouted(state, { child }) || groups.set.get(child)?.isLeader !== true) return undefined;
     return async () => {
@@ -102,7 +103,7 @@ export class SplitDriver {
     return this.#options.metadata.propose(entry, { signal: this.#options.stopping });
   }
 
-  #attempt(pass: Pass, name: string, group: number, step: SplitStep | undefined): void {
+  #attempt(pass: Pass, name: string, group: number, step: SplitTask | undefined): void {
     if (step === undefined) return;
     const { stopping, onEvent } = this.#options;
     pass.attempt(`${name} ${group}`, RETRY_MS, () =>
@@ -112,4 +113,15 @@ export class SplitDriver {
       }),
     );
   }
+}
+
+/** The splits that began or ended between two states. */
+function splitEvents(state: MetadataState, previous: MetadataState): ClusterEvent[] {
+  return [...onlyIn(previous, state, 'split.ended'), ...onlyIn(state, previous, 'split.begun')];
+}
+
+function onlyIn(state: MetadataState, other: MetadataState, name: 'split.begun' | 'split.ended'): ClusterEvent[] {
+  return state.splits
+    .filter(({ child }) => !other.splits.some((split) => split.child === child))
+    .map(({ parent, child, vshards }) => ({ name, group: parent, child, vshards: vshards.length }));
 }

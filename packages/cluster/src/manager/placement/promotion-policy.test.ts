@@ -1,6 +1,6 @@
 import { FlotillaError } from '@flotilla/errors';
 import { expect, test } from 'vitest';
-import { ReadyLearners } from './ready-learners.js';
+import { ReadyLearners } from './promotion-policy.js';
 
 function asking() {
   const questions: PromiseWithResolvers<never>[] = [];

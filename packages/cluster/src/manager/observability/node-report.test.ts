@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { EMPTY_METADATA } from '../metadata/metadata-state.js';
-import { moveReports } from './move-reports.js';
+import { moveReports } from './node-report.js';
 
 function movesOf(voters: number[], learners: number[], wanted: number[]): unknown {
   const actual = { group: 1, incarnation: 1, confIndex: 1, voters, learners };

@@ -1,11 +1,11 @@
-import { METADATA_GROUP } from '@flotilla/routing';
+import type { ConfChange, ConfChangeType } from '@flotilla/raft-core';
+import { METADATA_GROUP, type PlacementInput } from '@flotilla/routing';
 import type { MetadataState } from '../metadata/metadata-state.js';
 import { repairOf } from '../metadata/repair-changes.js';
 import { isSplitting } from '../metadata/split-changes.js';
-import { mayLeave } from './promotion-policy.js';
 
 /** One thing to be done so that a group comes nearer to its target. */
-export type PlacementStep =
+export type PlacementAction =
   /** The node opens a replica, then the group adds it as a learner. */
   | { readonly kind: 'add-learner'; readonly group: number; readonly node: number; readonly open: boolean }
   /** Opens a learner's replica. A joining node misses this if it became a target after it received its answer. */
@@ -14,35 +14,35 @@ export type PlacementStep =
   | { readonly kind: 'remove'; readonly group: number; readonly node: number };
 
 /**
- * The next steps from a group's reported members towards its target. Pure. The group's leader promotes learners itself,
+ * The next actions from a group's reported members towards its target. Pure. The group's leader promotes learners itself,
  * and a joining node opens its own replicas.
  */
-export function placementSteps(state: MetadataState, group: number): readonly PlacementStep[] {
+export function placementActions(state: MetadataState, group: number): readonly PlacementAction[] {
   const actual = state.routing.groups.get(group);
   const target = state.targets.get(group);
   if (actual === undefined || target === undefined || actual.incarnation !== target.incarnation) return [];
   if (isSplitting(state, group) || repairOf(state, group) !== undefined) return [];
-  const steps: PlacementStep[] = [];
+  const actions: PlacementAction[] = [];
   for (const node of [...target.voters, ...target.learners]) {
     const info = state.topology.nodes.get(node);
     if (actual.voters.includes(node) || actual.learners.includes(node)) continue;
     if (info === undefined || info.state === 'decommissioned') continue;
-    steps.push({ kind: 'add-learner', group, node, open: info.state !== 'joining' });
+    actions.push({ kind: 'add-learner', group, node, open: info.state !== 'joining' });
   }
   for (const node of actual.learners) {
     const info = state.topology.nodes.get(node);
-    if (!target.voters.includes(node) && !target.learners.includes(node)) steps.push({ kind: 'remove', group, node });
+    if (!target.voters.includes(node) && !target.learners.includes(node)) actions.push({ kind: 'remove', group, node });
     else if (info !== undefined && info.state !== 'joining' && info.state !== 'decommissioned') {
-      steps.push({ kind: 'open', group, node });
+      actions.push({ kind: 'open', group, node });
     }
   }
   if (target.voters.every((voter) => actual.voters.includes(voter))) {
     // All are tried in turn: the group may need a live voter for its quorum until a dead one is out.
     for (const node of actual.voters) {
-      if (!target.voters.includes(node) && mayLeave(state, group, node)) steps.push({ kind: 'remove', group, node });
+      if (!target.voters.includes(node) && mayLeave(state, group, node)) actions.push({ kind: 'remove', group, node });
     }
   }
-  return steps;
+  return actions;
 }
 
 /** The groups that a joiner must be a member of before it gets its answer. */
@@ -61,7 +61,7 @@ export function groupsMissing(state: MetadataState, node: number): readonly numb
 }
 
 /** Whether a drained node has left everything. */
-export function isEmptied(state: MetadataState, node: number): boolean {
+export function isDrained(state: MetadataState, node: number): boolean {
   if (state.topology.nodes.get(node)?.state !== 'draining') return false;
   for (const table of [state.routing.groups, state.targets]) {
     for (const { voters, learners } of table.values())
@@ -81,4 +81,36 @@ export function belongsTo(state: MetadataState, group: number, node: number): bo
 /** Data groups of the cluster, ascending. */
 export function dataGroups(state: MetadataState): readonly number[] {
   return [...state.routing.groups.keys()].filter((group) => group !== METADATA_GROUP);
+}
+
+/**
+ * Whether a majority of the voters is active. After a change to voters without one, the group could commit nothing
+ * more.
+ */
+export function isMajority(voters: readonly number[], isActive: (node: number) => boolean): boolean {
+  return voters.filter(isActive).length * 2 > voters.length;
+}
+
+/** What the nodes say about themselves, for the placement rule. */
+export type NodeFacts = Required<Pick<PlacementInput, 'labels' | 'memory'>>;
+
+/** The input of the placement rule, from what group 0 has decided and what the nodes report. */
+export function placementInput(state: MetadataState, reachable: Iterable<number>, facts?: NodeFacts): PlacementInput {
+  const { topology, targets, routing: table, replicationFactor } = state;
+  return { topology, targets, table, replicationFactor, reachable: new Set(reachable), ...facts };
+}
+
+/** Group 0 last: a node that leaves the cluster votes there until it is out of every data group. */
+export function mayLeave(state: MetadataState, group: number, node: number): boolean {
+  if (group !== METADATA_GROUP || state.topology.nodes.get(node)?.state !== 'draining') return true;
+  for (const placement of state.routing.groups.values()) {
+    if (placement.group === METADATA_GROUP) continue;
+    if (placement.voters.includes(node) || placement.learners.includes(node)) return false;
+  }
+  return true;
+}
+
+/** A configuration change of one node. */
+export function simpleChange(type: ConfChangeType, nodeId: number): ConfChange {
+  return { kind: 'v1', type, nodeId, context: new Uint8Array(0) };
 }

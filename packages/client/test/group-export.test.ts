@@ -25,7 +25,10 @@ async function exported(
 }
 
 test('a group export is consistent at one revision despite concurrent writes, compaction and a lost replica', async () => {
-  const cluster = await RealCluster.start({ seed: 3, endpoint: { history: { versions: 20, bytes: 100_000 } } });
+  const cluster = await RealCluster.start({
+    seed: 3,
+    nodeOptions: () => ({ history: { versions: 20, bytes: 100_000 } }),
+  });
   const client = await cluster.connect();
   const value = new Uint8Array(VALUE_BYTES);
   const write = async (mark: number): Promise<void> => {
@@ -36,7 +39,7 @@ test('a group export is consistent at one revision despite concurrent writes, co
   await cluster.settle(write(1));
   let pages = 0;
   const export1 = exported(client, () => {
-    if (pages++ === 1) cluster.leader(1)?.crash();
+    if (pages++ === 1) cluster.leader(1)?.crash('none');
   });
   const [{ revision, pairs }] = await cluster.settle(Promise.all([export1, write(2).then(() => write(3))]));
   expect(pages).toBeGreaterThan(2);

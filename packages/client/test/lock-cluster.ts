@@ -6,7 +6,7 @@ import { RealCluster } from './real-cluster.js';
 /** A cluster that grants leases. */
 export async function start(seed: number): Promise<RealCluster> {
   const cluster = await RealCluster.start({ seed });
-  await cluster.world.runUntil(() => cluster.nodes.every(({ node }) => node?.mayUse(2) === true));
+  await cluster.until(() => cluster.all.every(({ node }) => node.mayUse(2)));
   return cluster;
 }
 
@@ -23,7 +23,7 @@ export async function clientProcess(
   name: string,
   options: Partial<ClientOptions> = {},
 ): Promise<ClientProcess> {
-  const runtime = cluster.world.createRuntime();
+  const runtime = cluster.virtual.createRuntime();
   const timers = new Set<unknown>();
   const counting: Runtime = {
     now: () => runtime.now(),

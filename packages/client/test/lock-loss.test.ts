@@ -23,7 +23,7 @@ describe('a lock holder’s abort signal', () => {
         expect(await cluster.settle(reason, 50)).toContain(cause);
       }
     }
-    await cluster.world.advance(100);
+    await cluster.virtual.advance(100);
     expect(await cluster.settle(other.leases.list())).toEqual([]);
   });
 
@@ -32,9 +32,9 @@ describe('a lock holder’s abort signal', () => {
     const [client, other] = [await cluster.connect(), await cluster.connect()];
     const lock = await cluster.settle(client.lock('job', { keyspace: 1, ttlMs: 3_000 }));
     const former = cluster.leader(1);
-    const [next, third] = cluster.nodes.filter((node) => node !== former);
-    await cluster.settle(other.admin.transfer(1, next!.node!.nodeId));
-    await cluster.world.advance(1_500);
+    const [next, third] = cluster.all.filter((node) => node !== former);
+    await cluster.settle(other.admin.transfer(1, next!.node.nodeId));
+    await cluster.virtual.advance(1_500);
     for (const { name } of [next!, third!]) cluster.network.disconnect(former!.name, name);
     await cluster.settle(other.delete({ prefix: '' }, { keyspace: 1 }));
     expect(await cluster.settle(reasonOf(lock.signal), 1_000)).toContain('its key was deleted');
@@ -52,15 +52,15 @@ describe('a lock holder’s abort signal', () => {
       const next = standby.elect('job', { ...LONG, value: `standby ${round}` });
       const reason = reasonOf(office.signal);
       const watch = loopOver(client.watch('config'), () => undefined);
-      await cluster.world.advance(500);
-      for (const node of cluster.nodes) node.crash();
-      await cluster.settle(cluster.named('n1').recover(skipped));
+      await cluster.virtual.advance(500);
+      for (const node of cluster.all) node.crash('none');
+      await cluster.settle(cluster.recover(cluster.node('n1'), skipped));
       expect(await cluster.settle(reason, 10_000)).toContain('the cluster was restored or recovered');
       const { token } = office;
       office = await cluster.settle(next, 10_000);
       expect(office.token).toBeGreaterThan(token);
       await cluster.settle(client.put('worker/2', String(round)));
-      await cluster.world.advance(5_000);
+      await cluster.virtual.advance(5_000);
       expect(watch.end.error).toMatchObject({ code: 'Compacted' });
       expect([workers.seen.at(-1), leaders.seen.at(-1)]).toEqual(['worker/1,worker/2', `standby ${round}`]);
     }
@@ -81,10 +81,10 @@ test('a waiter whose key is deleted queues again, while the holder keeps the loc
   const client = await cluster.connect();
   const first = await cluster.settle(client.lock('job', LONG));
   const next = client.lock('job', LONG);
-  await cluster.world.advance(100);
+  await cluster.virtual.advance(100);
   const [, waiter] = await cluster.settle(client.contenders('job'));
   await cluster.settle(client.delete(`{lock/job}/w/${waiter!.lease}`));
-  await cluster.world.advance(100);
+  await cluster.virtual.advance(100);
   const [holder, again] = await cluster.settle(client.contenders('job'));
   expect(holder?.token).toBe(first.token);
   expect(again?.token).toBeGreaterThan(waiter!.token);
@@ -113,18 +113,18 @@ describe('a delayed response', () => {
     const other = await cluster.connect();
     const where = { keyspace: 1 };
     await cluster.settle(client.put('session', '', where));
-    for (const { name } of cluster.nodes) cluster.network.clog(name, 'late');
+    for (const { name } of cluster.all) cluster.network.clog(name, 'late');
     const answer = outcomeOf<{ readonly signal: AbortSignal } | undefined>(calls[call](client));
-    await cluster.world.advance(200);
+    await cluster.virtual.advance(200);
     const [lost] = await cluster.settle(other.leases.list(where));
-    if (loss === 'expiry') await cluster.world.advance(3_000);
+    if (loss === 'expiry') await cluster.virtual.advance(3_000);
     else
       await cluster.settle<unknown>(
         loss === 'delete' ? other.delete({ prefix: '{' }, where) : other.leases.revoke(lost!.id, where),
       );
     cluster.network.restore();
-    await cluster.world.runUntil(() => answer.state !== 'pending');
-    await cluster.world.advance(5_000);
+    await cluster.until(() => answer.state !== 'pending');
+    await cluster.virtual.advance(5_000);
     expect(answer.value?.signal.aborted).toBe(false);
     expect(await cluster.settle(other.leases.list(where))).toHaveLength(1);
   });

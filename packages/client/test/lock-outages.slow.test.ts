@@ -7,18 +7,18 @@ describe('during an outage', () => {
     const [holder, client] = [await cluster.connect(), await cluster.connect({ sessions })];
     await cluster.settle(holder.elect('job'));
     const early = outcomeOf(client.elect('job', { value: 'early' }));
-    await cluster.world.advance(100);
+    await cluster.virtual.advance(100);
     const inFlight = outcomeOf(client.lock('other'));
-    for (const name of ['n1', 'n2']) cluster.named(name).crash();
-    await cluster.world.advance(5_000);
+    for (const name of ['n1', 'n2']) cluster.node(name).crash('none');
+    await cluster.virtual.advance(5_000);
     const late = outcomeOf(client.lock('third'));
     const leaders = loopOver(client.observe('job'), (leader) => leader?.value);
     const workers = loopOver(client.follow({ prefix: 'worker/' }), (pairs) => pairs.size);
-    await cluster.world.advance(90_000);
+    await cluster.virtual.advance(90_000);
     expect([early, inFlight, late, leaders.end, workers.end].filter(({ state }) => state !== 'pending')).toEqual([]);
-    for (const name of ['n1', 'n2']) await cluster.settle(cluster.named(name).start());
+    for (const name of ['n1', 'n2']) await cluster.node(name).start();
     // Sooner than the time to live: the former holder and the standby end their old leases.
-    await cluster.world.advance(8_000);
+    await cluster.virtual.advance(8_000);
     expect([early, inFlight, late].map(({ value }) => value?.signal.aborted)).toEqual([false, false, false]);
     expect([leaders.seen.at(-1), workers.seen]).toEqual(['early', [0]]);
   });
@@ -26,7 +26,7 @@ describe('during an outage', () => {
   test('a timeout or an abort signal ends a wait on time, and the timeout error names the outage', async () => {
     const cluster = await start(2);
     const client = await cluster.connect();
-    for (const name of ['n1', 'n2']) cluster.named(name).crash();
+    for (const name of ['n1', 'n2']) cluster.node(name).crash('none');
     const end = new AbortController();
     const waits = (options: { timeoutMs: number } | { signal: AbortSignal }) => [
       outcomeOf(client.lock('job', options)),
@@ -34,10 +34,10 @@ describe('during an outage', () => {
       loopOver(client.follow('key', options), String).end,
     ];
     const [timed, signalled] = [waits({ timeoutMs: 25_000 }), waits({ signal: end.signal })];
-    await cluster.world.advance(24_999);
+    await cluster.virtual.advance(24_999);
     expect([...timed, ...signalled].filter(({ state }) => state !== 'pending')).toEqual([]);
     end.abort();
-    await cluster.world.advance(2);
+    await cluster.virtual.advance(2);
     for (const { error } of timed) expect(error).toMatchObject({ code: 'Timeout', cause: expect.anything() });
     for (const { error } of signalled) expect(error).toMatchObject({ code: 'Aborted' });
   });
@@ -50,7 +50,7 @@ describe('during an outage', () => {
     );
     cluster.network.isolate('holder');
     await cluster.settle(first!.release(), 1_000);
-    await cluster.world.runUntil(() => second!.signal.aborted);
+    await cluster.until(() => second!.signal.aborted);
     await cluster.settle(second!.release(), 1);
   });
 });
@@ -84,7 +84,7 @@ describe('closing a client', () => {
         client.lease({ ...long, key: 'a' }),
       ].map((call) => outcomeOf<unknown>(call));
       const loops = [loopOver(client.observe('free'), String), loopOver(client.follow({ prefix: 'worker/' }), String)];
-      await cluster.world.advance(ms);
+      await cluster.virtual.advance(ms);
       const inFlight = calls.filter(({ state }) => state === 'pending');
       await cluster.settle(client.close());
       for (const { error } of inFlight) expect(error).toMatchObject({ code: 'Shutdown' });
@@ -99,7 +99,7 @@ describe('closing a client', () => {
     const cluster = await start(7);
     const client = await cluster.connect();
     await cluster.settle(client.lock('job', { keyspace: 1, ttlMs: 600_000 }));
-    cluster.leader(1)?.freeze();
+    cluster.leader(1)?.runtime.pause();
     await cluster.settle(client.close());
     expect(await cluster.settle((await cluster.connect()).contenders('job', { keyspace: 1 }))).toEqual([]);
   });
@@ -111,7 +111,7 @@ describe('closing a client', () => {
     const waiter = outcomeOf(client.lock('job'));
     cluster.network.isolate('closing');
     const loops = [loopOver(client.observe('job'), String), loopOver(client.follow('key'), String)];
-    await cluster.world.advance(15_000);
+    await cluster.virtual.advance(15_000);
     await cluster.settle(client.close(), 2_100);
     expect([waiter.state, ...loops.map(({ end }) => end.state)]).toEqual(['rejected', 'resolved', 'resolved']);
     expect(timers.size).toBe(0);

@@ -17,14 +17,14 @@ describe('locks', () => {
       order.push(number);
       tokens.push(lock.token);
       expect(++holders).toBe(1);
-      await new Promise<void>((resolve) => cluster.world.createRuntime().setTimer(100, resolve));
+      await new Promise<void>((resolve) => cluster.virtual.createRuntime().setTimer(100, resolve));
       holders--;
       await lock.release();
     };
     const taking: Promise<void>[] = [];
     for (let number = 0; number < 9; number++) {
       taking.push(take(clients[number % 3] as FlotillaClient, number));
-      await cluster.world.advance(20);
+      await cluster.virtual.advance(20);
     }
     await cluster.settle(Promise.all(taking));
     expect(order).toEqual([0, 1, 2, 3, 4, 5, 6, 7, 8]);
@@ -40,7 +40,7 @@ describe('locks', () => {
     await expect(cluster.settle(second.lock('job', { timeoutMs: 2_000 }))).rejects.toThrow('Timeout');
     const end = new AbortController();
     const waiting = second.lock('job', { signal: end.signal });
-    await cluster.world.advance(1_000);
+    await cluster.virtual.advance(1_000);
     end.abort();
     await expect(cluster.settle(waiting)).rejects.toThrow('Aborted');
     await cluster.settle(lock.release());
@@ -53,9 +53,9 @@ describe('locks', () => {
     const readers = await cluster.settle(Promise.all([1, 2].map(() => client.lock('table', { shared: true }))));
     const events: string[] = [];
     const writer = client.lock('table').then((lock) => (events.push('writer'), lock));
-    await cluster.world.advance(200);
+    await cluster.virtual.advance(200);
     const late = client.lock('table', { shared: true }).then((lock) => (events.push('late reader'), lock));
-    await cluster.world.advance(1_000);
+    await cluster.virtual.advance(1_000);
     for (const reader of readers) {
       expect(events).toEqual([]);
       await cluster.settle(reader.release());
@@ -70,13 +70,13 @@ describe('locks', () => {
     const client = await cluster.connect();
     const lock = await cluster.settle(client.lock('job', { ttlMs: TTL_MS }));
     for (const name of ['n1', 'n2']) {
-      cluster.named(name).crash();
-      await cluster.world.advance(3 * TTL_MS);
+      cluster.node(name).crash('none');
+      await cluster.virtual.advance(3 * TTL_MS);
       expect(lock.signal.aborted).toBe(false);
       expect(lock.remainingMs).toBeGreaterThan(TTL_MS / 2);
       expect(lock.remainingMs).toBeLessThanOrEqual(TTL_MS * 0.9);
-      await cluster.settle(cluster.named(name).start());
-      await cluster.settled();
+      await cluster.node(name).start();
+      await cluster.allSettled();
     }
     expect(await cluster.settle(client.tryLock('job'))).toBeUndefined();
   });
@@ -86,15 +86,15 @@ describe('locks', () => {
     const { client, runtime } = await clientProcess(cluster, 'paused');
     const other = await cluster.connect();
     const lock = await cluster.settle(client.lock('job', { ttlMs: TTL_MS }));
-    const begun = cluster.world.now();
+    const begun = cluster.virtual.now();
     runtime.pause();
     const next = await cluster.settle(other.lock('job'));
-    expect(cluster.world.now() - begun).toBeLessThan(TTL_MS * 1.2);
+    expect(cluster.virtual.now() - begun).toBeLessThan(TTL_MS * 1.2);
     expect(next.token).toBeGreaterThan(lock.token);
     let seen: boolean | undefined;
     runtime.nextTurn(() => (seen = lock.signal.aborted));
     runtime.resume();
-    await cluster.world.runUntil(() => seen !== undefined);
+    await cluster.until(() => seen !== undefined);
     expect(seen).toBe(true);
     expect(lock.remainingMs).toBe(0);
     expect(() => lock.signal.throwIfAborted()).toThrow('LeaseExpired');
@@ -106,14 +106,14 @@ describe('locks', () => {
     const first = await cluster.settle(client.lock('job'));
     const holders: string[] = [];
     const revoked = client.lock('job', { shared, ttlMs: 60_000 }).then(() => holders.push('revoked'));
-    await cluster.world.advance(200);
+    await cluster.virtual.advance(200);
     for (const { id } of await cluster.settle(client.leases.list())) {
       if (id !== first.lease) await cluster.settle(client.leases.revoke(id));
     }
     const next = client.lock('job').then((lock) => (holders.push('next'), lock));
-    await cluster.world.advance(200);
+    await cluster.virtual.advance(200);
     await cluster.settle(first.release());
-    await cluster.world.advance(1_000);
+    await cluster.virtual.advance(1_000);
     expect(holders).toEqual(['next']);
     await cluster.settle((await next).release());
     await cluster.settle(revoked);
@@ -130,7 +130,7 @@ describe('locks', () => {
     const watch = vi.spyOn(GroupWatch.prototype, 'begin');
     onTestFinished(() => watch.mockRestore());
     const next = client.lock('job', { keyspace });
-    await cluster.world.advance(1_000);
+    await cluster.virtual.advance(1_000);
     // Its own key, and at most the holder's.
     expect(watch.mock.calls.length).toBeLessThanOrEqual(2);
     await cluster.settle(first.release());
@@ -143,7 +143,7 @@ describe('locks', () => {
     const first = await cluster.settle(client.lock('job', { shared: true, value: 'a' }));
     for (const [value, shared] of Object.entries({ b: true, c: false, d: true })) {
       client.lock('job', { shared, value }).catch(() => undefined);
-      await cluster.world.advance(100);
+      await cluster.virtual.advance(100);
     }
     const office = await cluster.settle(client.elect('job', { value: 'e' }));
     expect(await cluster.settle(client.contenders('job'))).toMatchObject([
@@ -187,15 +187,15 @@ test('an election has one leader at a time, and other clients can observe it', a
   void (async () => {
     for await (const leader of third.observe('scheduler')) seen.push(leader?.value);
   })().catch(() => undefined);
-  await cluster.world.runUntil(() => seen.length === 1);
+  await cluster.until(() => seen.length === 1);
   const office = await cluster.settle(first.elect('scheduler', { value: 'one' }));
   const next = second.elect('scheduler', { value: 'two' });
-  await cluster.world.advance(500);
+  await cluster.virtual.advance(500);
   await cluster.settle(office.proclaim('one, again'));
-  await cluster.world.advance(500);
+  await cluster.virtual.advance(500);
   await cluster.settle(office.resign());
   await cluster.settle((await cluster.settle(next)).resign());
-  await cluster.world.runUntil(() => seen.at(-1) === undefined && seen.length > 3);
+  await cluster.until(() => seen.at(-1) === undefined && seen.length > 3);
   expect(seen.filter((value, at) => at === 0 || value !== seen[at - 1])).toEqual([
     undefined,
     'one',
@@ -215,15 +215,15 @@ test('a registration exists while its process lives, and returns after an interr
     for await (const pairs of view) there = [...pairs].map(([key, pair]) => `${key} ${pair.text()}`);
   })();
   const registration = await cluster.settle(client.register('service/1', 'a', { ttlMs: TTL_MS }));
-  await cluster.world.runUntil(() => there.join() === 'service/1 a');
+  await cluster.until(() => there.join() === 'service/1 a');
   await cluster.settle(registration.update('b'));
-  await cluster.world.runUntil(() => there.join() === 'service/1 b');
+  await cluster.until(() => there.join() === 'service/1 b');
   runtime.pause();
-  await cluster.world.runUntil(() => there.length === 0);
+  await cluster.until(() => there.length === 0);
   runtime.resume();
-  await cluster.world.runUntil(() => there.join() === 'service/1 b');
+  await cluster.until(() => there.join() === 'service/1 b');
   await cluster.settle(registration.release());
-  await cluster.world.runUntil(() => there.length === 0);
+  await cluster.until(() => there.length === 0);
   view.close();
 });
 
@@ -234,16 +234,16 @@ test('a client’s leases keep its keys alive, and operators can list and revoke
   const lease = await cluster.settle(client.lease({ key: '{ada}/cart', ttlMs: TTL_MS }));
   await cluster.settle(client.put('{ada}/cart', '1', { lease: lease.id }));
   await expect(cluster.settle(client.put('{bob}/cart', '1', { lease: lease.id }))).rejects.toThrow('another vShard');
-  await cluster.world.advance(3 * TTL_MS);
+  await cluster.virtual.advance(3 * TTL_MS);
   const info = await cluster.settle(client.leases.get(lease.id));
   expect(info).toMatchObject({ id: lease.id, ttlMs: TTL_MS, keyCount: 1 });
   expect(await cluster.settle(client.leases.list())).toHaveLength(1);
   await cluster.settle(client.leases.revoke(lease.id));
   expect(await cluster.settle(client.get('{ada}/cart'))).toBeUndefined();
-  await cluster.world.advance(TTL_MS);
+  await cluster.virtual.advance(TTL_MS);
   expect(lease.signal.aborted).toBe(true);
   const alone = await cluster.settle(client.leases.grant({ key: 'x', ttlMs: TTL_MS }));
   expect(await cluster.settle(client.leases.keepAlive(alone.id))).toBe(TTL_MS);
-  await cluster.world.advance(TTL_MS + 1_000);
+  await cluster.virtual.advance(TTL_MS + 1_000);
   expect(await cluster.settle(client.leases.keepAlive(alone.id))).toBe(0);
 });

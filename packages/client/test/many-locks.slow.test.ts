@@ -15,7 +15,7 @@ test('waiters beyond a client’s queue limit are served in order, and do not us
     await lock.release();
   });
   const impatient = outcomeOf(client.lock('job', { timeoutMs: 500 }));
-  await cluster.world.advance(1_000);
+  await cluster.virtual.advance(1_000);
   expect(impatient.error).toMatchObject({ code: 'Timeout' });
   expect(await cluster.settle(client.contenders('job'))).toHaveLength(1 + 1_024);
   await cluster.settle(client.watch('config').started);
@@ -33,7 +33,7 @@ test('locks and registrations beyond a node’s watch limit still detect that th
   await cluster.settle(client.watch('config').started);
   await cluster.settle(other.admin.split(1));
   await cluster.settle(Promise.all([other.delete({ prefix: '{lock/job44' }), other.delete('worker')]));
-  await cluster.world.advance(1_000);
+  await cluster.virtual.advance(1_000);
   expect(locks.filter(({ signal }) => signal.aborted)).toEqual(locks.filter(({ name }) => name.startsWith('job44')));
   expect(await cluster.settle(other.get('worker'))).toBeDefined();
   await cluster.settle(client.close());

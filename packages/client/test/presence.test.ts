@@ -12,11 +12,11 @@ describe('a registered key', () => {
     for (const end of ['delete', 'revoke']) {
       const { lease } = (await cluster.settle(client.get('worker'))) as KeyValuePair;
       await cluster.settle<unknown>(end === 'delete' ? client.delete('worker') : client.leases.revoke(lease));
-      await cluster.world.advance(100);
+      await cluster.virtual.advance(100);
       expect((await cluster.settle(client.get('worker')))?.text()).toBe('b');
     }
     await cluster.settle(registration.release());
-    await cluster.world.advance(2_000);
+    await cluster.virtual.advance(2_000);
     expect(await cluster.settle(client.leases.list())).toEqual([]);
   });
 
@@ -25,15 +25,15 @@ describe('a registered key', () => {
     const old = await clientProcess(cluster, 'old');
     const [fresh, reader] = [await cluster.connect(), await cluster.connect()];
     const { seen } = loopOver(reader.watch('worker').events(), ({ type, kv }) => (type === 'put' ? kv.text() : type));
-    await cluster.world.advance(100);
+    await cluster.virtual.advance(100);
     await cluster.settle(old.client.register('worker', 'old', { ttlMs: 2_000 }));
     await cluster.settle(fresh.register('worker', 'new', { ttlMs: 2_000 }));
     old.runtime.pause();
-    await cluster.world.advance(4_000);
+    await cluster.virtual.advance(4_000);
     old.runtime.resume();
-    await cluster.world.advance(4_000);
+    await cluster.virtual.advance(4_000);
     await cluster.settle(fresh.close());
-    await cluster.world.advance(4_000);
+    await cluster.virtual.advance(4_000);
     expect(seen).toEqual(['old', 'new', 'delete', 'old']);
   });
 
@@ -42,10 +42,10 @@ describe('a registered key', () => {
     const client = await cluster.connect();
     await cluster.settle(client.register('worker', 'a'));
     const before = await cluster.settle(client.get('worker'));
-    for (const name of ['n1', 'n2']) cluster.named(name).crash();
-    await cluster.world.advance(25_000);
-    for (const name of ['n1', 'n2']) await cluster.settle(cluster.named(name).start());
-    await cluster.world.advance(15_000);
+    for (const name of ['n1', 'n2']) cluster.node(name).crash('none');
+    await cluster.virtual.advance(25_000);
+    for (const name of ['n1', 'n2']) await cluster.node(name).start();
+    await cluster.virtual.advance(15_000);
     expect((await cluster.settle(client.get('worker')))?.createRevision).toBe(before?.createRevision);
   });
 });
@@ -66,7 +66,7 @@ test('slow consumers of follow and observe get the latest state', async () => {
     ];
     await cluster.settle(Promise.all(calls));
   }
-  await cluster.world.advance(100);
+  await cluster.virtual.advance(100);
   expect(first.value.size).toBe(0);
   expect([...(await cluster.settle(workers.next())).value.keys()]).toEqual(['worker/20']);
   expect((await cluster.settle(leaders.next())).value).toEqual({ value: 'v20', token: office.token });
@@ -83,7 +83,7 @@ test('names, keys and values may be any bytes', async () => {
   }
   const leaders = loopOver(client.observe(names[0]!), (leader) => leader?.bytes);
   const keys = loopOver(client.follow({ prefix: '' }, { keyspace: 1 }), (pairs) => [...pairs.keys()]);
-  await cluster.world.advance(100);
+  await cluster.virtual.advance(100);
   expect(leaders.seen.map((bytes) => [...bytes!])).toEqual([[0xfe]]);
   expect(keys.seen).toEqual([['ÿ', '\uFFFD', '\uDCFE', '\uDCFF', '\uDCFF}']]);
 });

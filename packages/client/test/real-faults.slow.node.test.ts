@@ -18,7 +18,7 @@ async function writer(
   key: string,
   running: () => boolean,
 ): Promise<Tally> {
-  const runtime = cluster.world.createRuntime();
+  const runtime = cluster.virtual.createRuntime();
   const tally: Tally = { acknowledged: 0, unknown: 0, last: undefined };
   for (let at = 0; running(); at++) {
     await delay(runtime, runtime.random() * 40);
@@ -41,19 +41,19 @@ async function writer(
 }
 
 async function killLeaders(cluster: RealCluster, rounds: number): Promise<void> {
-  const runtime = cluster.world.createRuntime();
+  const runtime = cluster.virtual.createRuntime();
   for (let round = 0; round < rounds; round++) {
     await delay(runtime, 300 + runtime.random() * 700);
     const victim = cluster.leader(1 + (round % 3));
     if (victim === undefined) continue;
-    victim.crash();
+    victim.crash('none');
     await delay(runtime, 1_000);
-    await victim.start();
+    await victim.launch();
   }
 }
 
 async function breakConnections(cluster: RealCluster, running: () => boolean): Promise<void> {
-  const runtime = cluster.world.createRuntime();
+  const runtime = cluster.virtual.createRuntime();
   while (running()) {
     await delay(runtime, 20 + runtime.random() * 60);
     const node = `n${1 + Math.floor(runtime.random() * 3)}`;
@@ -95,7 +95,7 @@ describe('with real nodes that fail', () => {
         expect(version).toBeGreaterThanOrEqual(acknowledged);
         expect(version).toBeLessThanOrEqual(acknowledged + unknown);
         if (last !== undefined) expect(pairs[at]?.text()).toBe(last);
-        await cluster.world.runUntil(() => seen.get(key)?.at(-1) === version);
+        await cluster.until(() => seen.get(key)?.at(-1) === version);
         // From the first that the watch was there for, every version once and in order.
         const [first = 1] = seen.get(key) ?? [];
         const versions = Array.from({ length: version - first + 1 }, (_, step) => first + step);

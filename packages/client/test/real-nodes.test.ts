@@ -33,7 +33,7 @@ describe('with real nodes', () => {
     const cluster = await RealCluster.start({ seed: 5 });
     const client = await cluster.connect({ requestTimeoutMs: 2_000, sessionTtlMs: 4_000 });
     await cluster.settle(client.put('a', '1'));
-    await cluster.world.advance(30_000);
+    await cluster.virtual.advance(30_000);
     await cluster.settle(client.put('a', '2'));
     const pair = await cluster.settle(client.get('a'));
     expect([pair?.text(), pair?.version]).toEqual(['2', 2]);
@@ -50,7 +50,7 @@ describe('with real nodes', () => {
     const to = [1, 2, 3].find((id) => id !== first?.leader) as number;
     await cluster.settle(admin.transfer(1, to));
     expect((await cluster.settle(admin.groups()))[1]?.leader).toBe(to);
-    cluster.named('n2').crash();
+    cluster.node('n2').crash('none');
     const down = await cluster.settle(admin.statuses());
     expect(down.map((answer) => answer.reachable)).toEqual([true, false, true]);
     expect(down[1]).toMatchObject({ id: 2, endpoint: 'mem://n2:1', error: { code: expect.any(String) } });

@@ -8,13 +8,13 @@ test('without a quorum, errors name what is missing and stale reads still work, 
   const client = await cluster.connect();
   for (const key of KEYS) await cluster.settle(client.put(key, key));
   // The groups fall asleep, and all replicas have all of it.
-  await cluster.world.advance(10_000);
-  const [first, second, survivor] = cluster.nodes;
-  first?.crash();
-  second?.crash();
-  await cluster.world.advance(3_000);
+  await cluster.virtual.advance(10_000);
+  const [first, second, survivor] = cluster.all;
+  first?.crash('none');
+  second?.crash('none');
+  await cluster.virtual.advance(3_000);
   const put = client.put('key0', 'late', { timeoutMs: 5_000 }).catch((error: unknown) => error);
-  await cluster.world.advance(2_000);
+  await cluster.virtual.advance(2_000);
   expect(client.waitingFor?.message).toMatch(/group \d has no leader: 1 of 3 voters reachable, 2 needed/);
   expect(await cluster.settle(put)).toMatchObject({
     code: 'Timeout',
@@ -26,8 +26,8 @@ test('without a quorum, errors name what is missing and stale reads still work, 
     return pairs.map((pair) => pair?.text());
   };
   expect(await values()).toEqual(KEYS);
-  survivor?.crash();
-  await cluster.settle(survivor?.start() ?? Promise.resolve());
+  survivor?.crash('none');
+  await survivor?.start();
   expect(await values()).toEqual(KEYS);
   await cluster.settle(client.close());
 });
@@ -41,12 +41,12 @@ test('a paused leader delays a client by one election, and its watch by a few se
   const { group } = await cluster.settle(client.put('key0', '1'));
   const events = watch.events()[Symbol.asyncIterator]();
   expect((await cluster.settle(events.next())).value?.kv.text()).toBe('1');
-  cluster.leader(group)?.freeze();
-  const frozenAt = cluster.world.now();
+  cluster.leader(group)?.runtime.pause();
+  const frozenAt = cluster.virtual.now();
   await cluster.settle(client.put('key0', '2'));
-  expect(cluster.world.now() - frozenAt).toBeLessThan(2_000);
+  expect(cluster.virtual.now() - frozenAt).toBeLessThan(2_000);
   expect((await cluster.settle(events.next())).value?.kv.text()).toBe('2');
-  expect(cluster.world.now() - frozenAt).toBeLessThan(6_000);
+  expect(cluster.virtual.now() - frozenAt).toBeLessThan(6_000);
   await cluster.settle(client.close());
 });
 
@@ -57,17 +57,18 @@ test('a full disk on any node delays a watch by only a few seconds', async () =>
   await cluster.settle(watch.started);
   const events = watch.events()[Symbol.asyncIterator]();
   const large = new Uint8Array(1_048_576);
-  for (const [at, node] of cluster.nodes.entries()) {
-    node.hasRoom = false;
+  for (const [at, node] of cluster.all.entries()) {
+    const isDiskFull = (): boolean => node.node.readiness().some(({ name, ok }) => name === 'storage' && !ok);
+    node.files.capacityBytes = node.files.usedBytes;
     // First it uses up the room that its log has set aside.
-    while (!node.isDiskFull) await cluster.settle(client.put(`large${Math.floor(cluster.world.now()) % 8}`, large));
-    const fullAt = cluster.world.now();
+    while (!isDiskFull()) await cluster.settle(client.put(`large${Math.floor(cluster.virtual.now()) % 8}`, large));
+    const fullAt = cluster.virtual.now();
     await cluster.settle(client.put('key0', String(at)));
     expect((await cluster.settle(events.next())).value?.kv.text()).toBe(String(at));
-    expect(cluster.world.now() - fullAt).toBeLessThan(6_000);
-    node.hasRoom = true;
-    await cluster.world.runUntil(() => !node.isDiskFull);
-    await cluster.settled();
+    expect(cluster.virtual.now() - fullAt).toBeLessThan(6_000);
+    node.files.capacityBytes = Number.POSITIVE_INFINITY;
+    await cluster.until(() => !isDiskFull());
+    await cluster.allSettled();
   }
   await cluster.settle(client.close());
 });
@@ -85,13 +86,13 @@ test('an idle client keeps up when all members are replaced one by one', async (
     ['n1', 'n6'],
   ] as const) {
     const joined = await cluster.add(fresh);
-    const before = cluster.named(old);
+    const before = cluster.node(old);
     await cluster.settle(admin.members.list());
-    await cluster.settle(admin.members.replace(before.node?.nodeId ?? 0, joined.node?.nodeId ?? 0));
-    await cluster.world.advance(10_000);
-    before.crash();
+    await cluster.settle(admin.members.replace(before.node.nodeId, joined.node.nodeId));
+    await cluster.virtual.advance(10_000);
+    before.crash('none');
   }
-  await cluster.world.advance(60_000);
+  await cluster.virtual.advance(60_000);
   await cluster.settle(client.put('key0', '1'));
   const { value } = await cluster.settle(watch.events()[Symbol.asyncIterator]().next());
   expect(value?.kv.text()).toBe('1');

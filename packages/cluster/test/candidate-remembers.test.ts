@@ -35,7 +35,7 @@ test('a leader that crashes right after its election does not lead the same term
   world.network.cut(1, 3);
   if (first.leads(1)) void first.groups.proposeToGroup(1, utf8Encode('one')).catch(() => undefined);
   await world.virtual.advance(20);
-  await first.crash();
+  first.crash();
   await first.start();
   world.network.heal();
   world.network.cut(1, 2);

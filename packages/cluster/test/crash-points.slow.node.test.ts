@@ -27,8 +27,7 @@ async function startAndDie(
   const started = node.launch({ seeds }).catch(() => undefined);
   await world.until(() => died || node.running?.lifecycle.phase === 'ready', 20_000);
   if (died) {
-    node.files = node.files.crash(call % 2 === 0 ? 'process' : 'none');
-    node.running = undefined;
+    node.crash(call % 2 === 0 ? 'process' : 'none');
   } else {
     node.files.onCall = undefined;
   }

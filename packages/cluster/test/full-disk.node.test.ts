@@ -66,7 +66,7 @@ describe('a full disk', () => {
     await world.outcome(full.groups.proposeToGroup(1, utf8Encode('owed')));
     await world.until(() => [2, 3].some((id) => world.node(id).leads(1)), 5_000);
     await world.settle(world.leader(1)!.groups.proposeToGroup(1, utf8Encode('b')));
-    await full.crash();
+    full.crash();
     await full.start();
     await world.until(() => full.machine(1).texts.includes('b'));
     expect(full.machine(1).texts).toEqual(world.leader(1)!.machine(1).texts);

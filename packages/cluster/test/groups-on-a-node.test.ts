@@ -42,7 +42,7 @@ describe('basic behaviour of several groups on a node', () => {
     const world = await RaftWorld.of(3, [1, 2]);
     const { groups } = world.node(1);
     groups.campaignAll();
-    await world.until(() => world.alive().every((node) => node.groups.statuses().every(({ leader }) => leader === 1)));
+    await world.until(() => world.running.every((node) => node.groups.statuses().every(({ leader }) => leader === 1)));
     expect(groups.led().map(({ group }) => group)).toEqual([1, 2]);
   });
 
@@ -86,7 +86,7 @@ describe('groups on a running node', () => {
     expect(groups.hasGroup(2)).toBe(false);
     expect(await world.outcome(groups.proposeToGroup(2, utf8Encode('x')))).toMatchObject({ code: 'GroupNotFound' });
     expect(await world.outcome(groups.waitApplied(2, 1))).toMatchObject({ code: 'GroupNotFound' });
-    await world.node(1).crash();
+    world.node(1).crash();
     await world.node(1).start([{ group: 1, incarnation: 0, founders: [1] }]);
     expect(world.node(1).groups.groupIds()).toEqual([1]);
   });
@@ -105,7 +105,7 @@ describe('groups on a running node', () => {
     await world.until(() => world.node(1).leads(1));
     await world.settle(groups.proposeToGroup(1, utf8Encode('new')));
     expect(world.node(1).machine(1).texts).toEqual(['new']);
-    await world.node(1).crash();
+    world.node(1).crash();
     await world.node(1).start([{ group: 1, incarnation: 9, founders: [1] }]);
     world.node(1).groups.campaign(1);
     await world.until(() => world.node(1).machine(1).applied.length === 1);
@@ -167,9 +167,9 @@ describe('a replica that lost part of its log', () => {
     for (const text of ['a', 'b', 'c']) await world.settle(leader.groups.proposeToGroup(1, utf8Encode(text)));
     await world.until(() => leader.groups.matchIndex(1, 3) === leader.groups.status(1).commitIndex);
     world.network.cut(1, 3);
-    await world.node(3).crash();
+    world.node(3).crash();
     world.network.heal();
-    world.nodes.delete(3);
+    world.node(3).disk.wipe();
     await world.node(3).start([{ group: 1, incarnation: 0, founders: [1, 2, 3] }]);
     await world.until(() => world.node(3).groups.status(1).stopped !== undefined, 5_000);
     expect(world.node(3).groups.status(1).stopped).toMatch(
@@ -251,8 +251,8 @@ describe('proposals', () => {
     expect(next.id).not.toBe(1);
     await world.settle(next.groups.proposeToGroup(1, utf8Encode('kept')));
     world.network.heal();
-    await world.until(() => world.alive().every((node) => node.machine(1).applied.length === 1));
-    for (const node of world.alive()) expect(node.machine(1).texts).toEqual(['kept']);
+    await world.until(() => world.running.every((node) => node.machine(1).applied.length === 1));
+    for (const node of world.running) expect(node.machine(1).texts).toEqual(['kept']);
   });
 
   test('oversized, empty and too many proposals are rejected', async () => {
@@ -336,7 +336,7 @@ describe('membership changes', () => {
       outcome: 'definite',
       details: { leader: 3 },
     });
-    await world.node(2).crash();
+    world.node(2).crash();
     await proposeWhileMoving(3, 2);
     expect(world.node(3).machine(1).texts).toEqual(['at 3']);
   });
@@ -350,7 +350,7 @@ describe('membership changes', () => {
     expect(await world.outcome(world.node(3).groups.transferLeadership(1, 9))).toMatchObject({
       code: 'InvalidArgument',
     });
-    await world.node(2).crash();
+    world.node(2).crash();
     expect(await world.outcome(world.node(3).groups.transferLeadership(1, 2))).toMatchObject({ code: 'Timeout' });
     expect(world.node(3).leads(1)).toBe(true);
   });

@@ -32,7 +32,7 @@ async function background(): Promise<{
   const world = new ClusterWorld({ config: { numGroups: 3 } });
   const page = world.node('b');
   let everyMs = 1;
-  page.pace = (runtime) => inBackground(runtime, () => everyMs);
+  page.wrapRuntime = (runtime) => inBackground(runtime, () => everyMs);
   const nodes = await world.startCluster('a', 'b', 'c');
   await world.until(() => world.settled(3));
   await world.until(() => [...world.leaderCounts().values()].every((count) => count === 1), 30_000);

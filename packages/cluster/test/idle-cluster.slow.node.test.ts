@@ -135,9 +135,7 @@ describe('a leader whose process dies', () => {
     const cluster = await idle();
     const [leader, others] = leaderAndOthers(cluster);
     const orphans = led(cluster, leader);
-    leader.runtime.halt();
-    cluster.world.network.crash(leader.name, { peers: 'silence' });
-    leader.running = undefined;
+    leader.powerCut('none');
     const start = cluster.world.virtual.now();
     await cluster.world.until(() =>
       orphans.every((group) => others.some(({ node }) => node.groupStatus(group).role === 'leader')),
@@ -149,10 +147,8 @@ describe('a leader whose process dies', () => {
     const cluster = await idle();
     const [leader, others] = leaderAndOthers(cluster);
     const orphans = led(cluster, leader);
-    leader.runtime.halt();
-    // The others still hold their connections to the former life.
-    cluster.world.network.crash(leader.name, { peers: 'silence' });
-    leader.files = leader.files.crash('process');
+    // The others still hold their connections to the former process.
+    leader.powerCut('process');
     await leader.start();
     await cluster.world.until(
       () =>

@@ -102,19 +102,21 @@ describe('joining a cluster', () => {
   test('custom commands of group 0, proposed on any node, are applied on every node in the same order', async () => {
     const applied: string[][] = [];
     const world = new ClusterWorld({
-      metadataStateMachine: () => {
-        const seen: string[] = [];
-        applied.push(seen);
-        return {
-          apply: (commands) =>
-            commands.map(({ data, index }) => {
-              seen.push(utf8Decode(data));
-              return utf8Encode(`at ${index}`);
-            }),
-          snapshot: () => ({ read: async function* () {}, release: () => undefined }),
-          restore: () => Promise.resolve(),
-        };
-      },
+      nodeOptions: () => ({
+        metadataStateMachine: () => {
+          const seen: string[] = [];
+          applied.push(seen);
+          return {
+            apply: (commands) =>
+              commands.map(({ data, index }) => {
+                seen.push(utf8Decode(data));
+                return utf8Encode(`at ${index}`);
+              }),
+            snapshot: () => ({ read: async function* () {}, release: () => undefined }),
+            restore: () => Promise.resolve(),
+          };
+        },
+      }),
     });
     const nodes = await world.startCluster('a', 'b', 'c');
     await world.until(() => world.settled(3));

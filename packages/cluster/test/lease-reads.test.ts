@@ -122,7 +122,7 @@ describe('lease reads', () => {
       world.network.cut(1, 3);
       await world.virtual.advance(450);
       await world.settle(leader.groups.readIndex(1));
-      await world.node(2).crash();
+      world.node(2).crash();
       world.network.cut(1, 2);
       await world.node(2).start();
       world.node(3).groups.campaign(1);

@@ -22,11 +22,11 @@ async function withLearner(): Promise<RaftWorld> {
 }
 
 function allQuiescent(world: RaftWorld): boolean {
-  return world.alive().every((node) => node.groups.statuses().every(({ quiescent }) => quiescent));
+  return world.running.every((node) => node.groups.statuses().every(({ quiescent }) => quiescent));
 }
 
 function turns(world: RaftWorld): number {
-  return world.alive().reduce((sum, node) => sum + node.data.metrics.iterations, 0);
+  return world.running.reduce((sum, node) => sum + node.data.metrics.iterations, 0);
 }
 
 describe('idle groups', () => {
@@ -39,7 +39,7 @@ describe('idle groups', () => {
     expect(turns(world)).toBe(before);
     expect(world.network.sent).toEqual([]);
     expect(world.virtual.pending).toBeLessThan(10);
-    expect(world.alive().map((node) => node.groups.status(1).leader)).toEqual([1, 1, 1]);
+    expect(world.running.map((node) => node.groups.status(1).leader)).toEqual([1, 1, 1]);
   });
 
   test('a proposal wakes the group, the leader keeps its term, and the group quiesces again', async () => {
@@ -47,9 +47,9 @@ describe('idle groups', () => {
     const { term } = world.node(1).groups.status(1);
     await world.virtual.advance(600_000);
     await world.settle(world.node(1).groups.proposeToGroup(1, utf8Encode('a')));
-    await world.until(() => world.alive().every((node) => node.machine(1).texts.includes('a')));
+    await world.until(() => world.running.every((node) => node.machine(1).texts.includes('a')));
     await world.virtual.advance(700);
-    expect(world.alive().some((node) => !node.groups.status(1).quiescent)).toBe(true);
+    expect(world.running.some((node) => !node.groups.status(1).quiescent)).toBe(true);
     await world.until(() => allQuiescent(world));
     expect(world.node(1).groups.status(1)).toMatchObject({ role: 'leader', term });
   });
@@ -87,19 +87,19 @@ describe('idle groups', () => {
   test('when the leader’s host dies, its followers elect another', async () => {
     const world = await idle([1, 2]);
     await world.virtual.advance(60_000);
-    await world.node(1).crash();
+    world.node(1).crash();
     await world.until(() => [1, 2].every((group) => world.leader(group) !== undefined), 5_000);
     await world.settle(world.leader(1)!.groups.proposeToGroup(1, utf8Encode('a')));
   });
 
   test('a group keeps sending heartbeats while a member’s host is dead, and quiesces when it returns', async () => {
     const world = await idle([1]);
-    await world.node(3).crash();
+    world.node(3).crash();
     await world.virtual.advance(5_000);
     expect(world.node(1).groups.status(1).quiescent).toBe(false);
     await world.node(3).start();
     await world.until(() => allQuiescent(world));
-    expect(world.alive()).toHaveLength(3);
+    expect(world.running).toHaveLength(3);
   });
 
   test('a lost quiesce request or response only delays quiescence', async () => {
@@ -151,7 +151,7 @@ describe('idle groups', () => {
     await world.until(() => followersStand() && !leader.raw.quiesced);
     const { term, commit } = leader.raw;
     leader.step(createMessage({ type: MessageType.HeartbeatResp, to: 1, from: 3, term, commit, reject: true }));
-    await world.node(3).crash();
+    world.node(3).crash();
     await world.virtual.advance(2_000);
     expect(world.node(1).groups.status(1)).toMatchObject({ role: 'leader', quiescent: false });
   });
@@ -160,7 +160,7 @@ describe('idle groups', () => {
     const world = await RaftWorld.of(3, [1]);
     await world.awaitLeader(1);
     await world.virtual.advance(60_000);
-    expect(world.alive().some((node) => node.groups.status(1).quiescent)).toBe(false);
+    expect(world.running.some((node) => node.groups.status(1).quiescent)).toBe(false);
   });
 
   test('a leader that stops on an error wakes its followers, which elect another', async () => {
@@ -201,7 +201,7 @@ describe('idle groups', () => {
       world.node(2).groups.set.get(1)!.step(request);
       world.node(2).groups.set.get(1)!.wake();
       await world.virtual.advance(60);
-      expect(world.alive().map((node) => node.groups.status(1).quiescent)).toEqual([false, false, false]);
+      expect(world.running.map((node) => node.groups.status(1).quiescent)).toEqual([false, false, false]);
       await world.until(() => allQuiescent(world));
       expect(world.node(1).groups.status(1)).toMatchObject({ role: 'leader', term });
     }
@@ -232,7 +232,7 @@ describe('when the leader’s host is reported dead', () => {
         const world = await idle([1], { seed });
         if (!isIdle) await world.settle(world.node(1).groups.proposeToGroup(1, utf8Encode('a')));
         await world.virtual.advance(20);
-        await world.node(1).crash();
+        world.node(1).crash();
         // An election timeout is 500 to 1,000 ms; what is left of it is at most 500, and then a pre-vote and a vote.
         await world.until(() => world.leader(1) !== undefined, 600);
       }
@@ -241,7 +241,7 @@ describe('when the leader’s host is reported dead', () => {
 
   test('followers wait for the whole election timeout without pre-vote, since they could depose a live leader', async () => {
     const world = await idle([1], { rules: { preVote: false } });
-    await world.node(1).crash();
+    world.node(1).crash();
     await world.virtual.advance(495);
     expect(world.node(2).groups.status(1).term).toBe(world.node(3).groups.status(1).term);
     expect(world.leader(1)).toBeUndefined();

@@ -10,7 +10,7 @@ describe('three nodes', () => {
       Promise.all(['a', 'b', 'c'].map((text) => leader.groups.proposeToGroup(1, utf8Encode(text)))),
     );
     expect(outcomes.map(({ result }) => utf8Decode(result))).toEqual(['a#0', 'b#1', 'c#2']);
-    await world.until(() => world.alive().every((node) => node.machine(1).applied.length === 3));
-    for (const node of world.alive()) expect(node.machine(1).texts).toEqual(['a', 'b', 'c']);
+    await world.until(() => world.running.every((node) => node.machine(1).applied.length === 3));
+    for (const node of world.running) expect(node.machine(1).texts).toEqual(['a', 'b', 'c']);
   });
 });

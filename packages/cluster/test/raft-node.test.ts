@@ -1,68 +1,46 @@
 import { utf8Decode, utf8Encode } from '@flotilla/bytes';
 import { VirtualWorld } from '@flotilla/runtime/virtual';
-import { type NodeStorage, openStorage } from '@flotilla/storage';
+import { openStorage } from '@flotilla/storage';
 import { MemoryFiles } from '@flotilla/storage/memory';
 import { MemoryNetwork } from '@flotilla/transport/memory';
 import { describe, expect, test } from 'vitest';
 import { MultiRaft } from '../src/host/multi-raft.js';
 import { RaftNode } from '../src/host/raft-node.js';
-import { RaftNodes } from './world/raft-nodes.js';
+import { membersOf, RaftNodes, StaticCluster } from './world/raft-nodes.js';
 import { RecordingMachine } from './world/recording-machine.js';
 
-const MEMBERS = new Map([
-  [1, 'mem://a:1'],
-  [2, 'mem://b:1'],
-  [3, 'mem://c:1'],
-]);
-const NAMES = ['', 'a', 'b', 'c'];
+const MEMBERS = membersOf(1, 2, 3);
 
-/** Three members over real storage in memory files and the memory network. */
-class Trio {
-  readonly world = new VirtualWorld({ seed: 4 });
-  readonly network = new MemoryNetwork({ runtime: this.world.createRuntime(), latency: 1 });
-  readonly files = [1, 2, 3].map(() => new MemoryFiles());
-  readonly nodes: (RaftNode | undefined)[] = [];
-  readonly machines: RecordingMachine[] = [];
-  readonly storages: NodeStorage[] = [];
+/** Three members that get their log, snapshot store and transport one by one, instead of a storage. */
+class Trio extends StaticCluster<RaftNode> {
+  readonly stateMachines: RecordingMachine[] = [];
 
-  async start(id: number): Promise<RaftNode> {
-    const runtime = this.world.createRuntime();
-    const storage = await this.world.settle(openStorage({ files: this.files[id - 1] as MemoryFiles, runtime }));
+  start(id: number): Promise<RaftNode> {
     const stateMachine = new RecordingMachine();
-    const node = new RaftNode({
+    this.stateMachines[id] = stateMachine;
+    return this.run(
       id,
-      members: MEMBERS,
-      transport: this.network.transport(NAMES[id] as string, { runtime }),
-      log: await this.world.settle(storage.log(0)),
-      snapshots: storage.snapshots,
-      stateMachine,
-      runtime,
-      snapshotting: { policy: { entriesMax: 50, bytesMax: 1 << 30, keepEntries: 10, keepBytes: 1 << 30 } },
-    });
-    this.nodes[id] = node;
-    this.machines[id] = stateMachine;
-    this.storages[id] = storage;
-    await this.world.settle(node.start());
-    return node;
+      async ({ runtime, storage, transport }) =>
+        new RaftNode({
+          id,
+          members: MEMBERS,
+          transport,
+          log: await storage.log(0),
+          snapshots: storage.snapshots,
+          stateMachine,
+          runtime,
+          snapshotting: { policy: { entriesMax: 50, bytesMax: 1 << 30, keepEntries: 10, keepBytes: 1 << 30 } },
+        }),
+    );
   }
 
-  async stop(id: number): Promise<void> {
-    const node = this.nodes[id];
-    this.nodes[id] = undefined;
-    await this.world.settle(node?.stop() ?? Promise.resolve());
-    await this.world.settle(this.storages[id]?.close() ?? Promise.resolve());
-    this.network.crash(NAMES[id] as string, { peers: 'reset' });
-  }
-
-  async leader(): Promise<RaftNode> {
-    const find = (): RaftNode | undefined => this.nodes.find((node) => node?.status().role === 'leader');
-    await this.world.runUntil(() => find() !== undefined);
-    return find() as RaftNode;
+  async leaderNode(): Promise<RaftNode> {
+    return (await this.awaitLeader(1)).node;
   }
 
   async submit(texts: readonly string[]): Promise<string[]> {
-    const leader = await this.leader();
-    const outcomes = await this.world.settle(Promise.all(texts.map((text) => leader.submit(utf8Encode(text)))));
+    const leader = await this.leaderNode();
+    const outcomes = await this.settle(Promise.all(texts.map((text) => leader.submit(utf8Encode(text)))));
     return outcomes.map(({ result }) => utf8Decode(result));
   }
 }
@@ -72,60 +50,51 @@ describe('RaftNode: a single group', () => {
     const trio = new Trio();
     for (const id of [1, 2, 3]) await trio.start(id);
     expect(await trio.submit(['a', 'b'])).toEqual(['a#0', 'b#1']);
-    const first = await trio.leader();
-    const follower = trio.nodes.find((node) => node !== undefined && node !== first) as RaftNode;
-    await trio.world.settle(follower.read());
-    expect(trio.machines[follower.id]?.texts).toEqual(['a', 'b']);
-    const refused = await trio.world.settle(follower.submit(utf8Encode('x')).catch((error: unknown) => error));
+    const first = await trio.leaderNode();
+    const follower = trio.running.find(({ node }) => node !== first)!.node;
+    await trio.settle(follower.read());
+    expect(trio.stateMachines[follower.id]?.texts).toEqual(['a', 'b']);
+    const refused = await trio.settle(follower.submit(utf8Encode('x')).catch((error: unknown) => error));
     expect(refused).toMatchObject({ code: 'NotLeader', details: { leader: first.id, address: MEMBERS.get(first.id) } });
 
-    await trio.stop(first.id);
+    await trio.node(first.id).stop();
     for (let round = 0; round < 10; round++)
       await trio.submit(Array.from({ length: 20 }, (_, at) => `r${round}-${at}`));
     await trio.start(first.id);
-    await trio.world.runUntil(() => trio.machines[first.id]?.applied.length === 202);
-    const second = await trio.leader();
-    expect(trio.machines[first.id]?.applied).toEqual(trio.machines[second.id]?.applied);
+    await trio.until(() => trio.stateMachines[first.id]?.applied.length === 202);
+    const second = await trio.leaderNode();
+    expect(trio.stateMachines[first.id]?.applied).toEqual(trio.stateMachines[second.id]?.applied);
 
-    for (const id of [1, 2, 3]) await trio.stop(id);
+    await trio.stopAll();
     for (const id of [1, 2, 3]) await trio.start(id);
     await trio.submit(['again']);
-    await trio.world.runUntil(() => [1, 2, 3].every((id) => trio.machines[id]?.applied.length === 203));
-    for (const id of [1, 2, 3]) await trio.stop(id);
+    await trio.until(() => [1, 2, 3].every((id) => trio.stateMachines[id]?.applied.length === 203));
+    await trio.stopAll();
   });
 
   test('leadership moves on request', async () => {
     const trio = new Trio();
     for (const id of [1, 2, 3]) await trio.start(id);
-    const leader = await trio.leader();
+    const leader = await trio.leaderNode();
     const to = 1 + (leader.id % 3);
-    await trio.world.settle(leader.transferLeadership(to));
-    await trio.world.runUntil(() => trio.nodes[to]?.status().role === 'leader');
-    for (const id of [1, 2, 3]) await trio.stop(id);
+    await trio.settle(leader.transferLeadership(to));
+    await trio.until(() => trio.node(to).node.status().role === 'leader');
+    await trio.stopAll();
   });
 
   test('propose and whenLeader work on every member, and stop closes storage and transports', async () => {
-    const world = new VirtualWorld({ seed: 5 });
-    const network = new MemoryNetwork({ runtime: world.createRuntime(), latency: 1 });
-    const files = [1, 2, 3].map(() => new MemoryFiles());
-    const start = async (id: number): Promise<RaftNode> => {
-      const runtime = world.createRuntime();
-      const storage = await world.settle(openStorage({ files: files[id - 1] as MemoryFiles, runtime }));
-      const transports = [network.transport(NAMES[id] as string, { runtime })];
-      const stateMachine = new RecordingMachine();
-      const node = new RaftNode({ id, members: MEMBERS, storage, transports, stateMachine, runtime });
-      await world.settle(node.start());
-      return node;
-    };
-    const nodes = [await start(1), await start(2), await start(3)];
+    const world = new RaftNodes();
+    const nodes = await world.startAll([1, 2, 3]);
     const results = await world.settle(Promise.all(nodes.map((node) => node.propose(utf8Encode('x')))));
     expect(results.map(({ result }) => utf8Decode(result)).toSorted()).toEqual(['x#0', 'x#1', 'x#2']);
     const leaders = await world.settle(Promise.all(nodes.map((node) => node.whenLeader())));
     expect(new Set(leaders).size).toBe(1);
     for (const node of nodes) await world.settle(node.stop());
     // The folder is locked until its storage is closed.
-    const again = await start(1);
-    await world.settle(again.stop());
+    await world.settle(world.node(1).disk.open(world.virtual.createRuntime()));
+    await world.stopAll();
+    await world.start(1);
+    await world.stopAll();
   });
 
   test('a log with groups of another kind of node is rejected and left intact', async () => {
@@ -159,8 +128,8 @@ describe('RaftNode: a single group', () => {
   test('calls fail with NotReady before start, and definitely with Shutdown after stop', async () => {
     const trio = new Trio();
     const node = await trio.start(1);
-    await trio.world.settle(node.stop());
-    await trio.world.settle(node.stop());
+    await trio.settle(node.stop());
+    await trio.settle(node.stop());
     expect(() => node.status()).toThrowError(/Shutdown/);
     for (const call of [node.submit(utf8Encode('x')), node.read(), node.start()]) {
       expect(await call.catch((error: unknown) => error)).toMatchObject({ code: 'Shutdown' });
@@ -172,7 +141,7 @@ describe('RaftNode: a single group', () => {
     const rest = {
       transport: trio.network.transport('z'),
       stateMachine: new RecordingMachine(),
-      runtime: trio.world.createRuntime(),
+      runtime: trio.virtual.createRuntime(),
     };
     const make = (id: number, members: Map<number, string>): RaftNode =>
       new RaftNode({ id, members, ...rest, log: undefined as never, snapshots: undefined as never });
@@ -190,9 +159,8 @@ describe('RaftNode: a single group', () => {
 });
 
 test('read waits for a leader, even through an election, until it times out or is aborted', async () => {
-  const group = new RaftNodes();
-  const { world } = group;
-  const first = await group.start(1);
+  const world = new RaftNodes();
+  const first = await world.start(1);
   await expect(world.settle(first.read({ timeoutMs: 3_000 }))).rejects.toThrow('Member 2 is not connected');
   await expect(world.settle(first.whenLeader({ timeoutMs: 10 }))).rejects.toMatchObject({ code: 'Timeout' });
   const abort = new AbortController();
@@ -200,9 +168,9 @@ test('read waits for a leader, even through an election, until it times out or i
   abort.abort();
   await expect(aborted).rejects.toMatchObject({ code: 'Aborted' });
   const early = first.read();
-  const nodes = [first, await group.start(2), await group.start(3)];
+  const nodes = [first, await world.start(2), await world.start(3)];
   const before = await world.settle(early);
   const leader = await world.settle(first.whenLeader());
-  group.network.isolate(`m${leader}`);
+  world.network.isolate(`${leader}`);
   expect(await world.settle(nodes[leader % 3]!.read())).toBeGreaterThan(before);
 });

@@ -11,7 +11,7 @@ async function fiveNodes(config = {}) {
   const dispatchers = new Map<string, MoveDispatcher>();
   const world = new ClusterWorld({
     config: { numGroups: 1, rebalanceIntervalMs: 0, ...config },
-    observed: (name) => ({
+    nodeOptions: (name) => ({
       rebalancerParts: (parts) => {
         dispatchers.set(name, parts.dispatcher);
         return parts;

@@ -40,8 +40,8 @@ test('a promotion policy is told which nodes were recently active, and is asked 
   await world.until(() => leader.groups.matchIndex(1, 4) === leader.groups.status(1).lastIndex);
 
   // The learner has caught up and dies, and so does one of the voters that are to stay: node 2 must not go now.
-  await world.node(3).crash();
-  await world.node(4).crash();
+  world.node(3).crash();
+  world.node(4).crash();
   await world.virtual.advance(2_500);
   wanted = true;
   leader.data.reconsiderPromotions();

@@ -29,22 +29,22 @@ describe('restart', () => {
     const leader = await world.awaitLeader(1);
     const texts = numbered('t', 30);
     await proposeAll(world, leader, 1, texts);
-    const terms = world.alive().map((node) => node.groups.status(1).term);
-    for (const node of world.alive()) await node.crash();
+    const terms = world.running.map((node) => node.groups.status(1).term);
+    for (const node of world.running) node.crash();
     for (const node of world.nodes.values()) await node.start();
-    for (const node of world.alive()) {
+    for (const node of world.running) {
       expect(node.groups.status(1).term).toBeGreaterThanOrEqual(Math.min(...terms));
     }
     await world.awaitLeader(1);
-    await world.until(() => world.alive().every((node) => node.machine(1).applied.length === 30));
-    for (const node of world.alive()) expect(node.machine(1).texts).toEqual(texts);
+    await world.until(() => world.running.every((node) => node.machine(1).applied.length === 30));
+    for (const node of world.running) expect(node.machine(1).texts).toEqual(texts);
   });
 
   test('term and vote survive: a restarted node does not vote twice in a term', async () => {
     const world = await RaftWorld.of(3, [1]);
     await world.elect(1, 1);
     const { term } = world.node(2).groups.status(1);
-    await world.node(2).crash();
+    world.node(2).crash();
     await world.node(2).start();
     const { raw } = world.node(2).groups.set.get(1)!;
     expect([raw.term, raw.vote]).toEqual([term, 1]);
@@ -62,13 +62,13 @@ describe('restart', () => {
       if (text.endsWith('5')) await world.virtual.advance(1);
     }
     await world.virtual.advance(3);
-    await first.crash(() => true);
+    first.crash('all');
     const second = await world.awaitLeader(1);
     await proposeAll(world, second, 1, numbered('b', 10));
     await first.start();
-    await world.until(() => world.alive().every((node) => node.machine(1).texts.includes('b9')));
-    const [reference] = world.alive();
-    for (const node of world.alive()) expect(node.machine(1).applied).toEqual(reference?.machine(1).applied);
+    await world.until(() => world.running.every((node) => node.machine(1).texts.includes('b9')));
+    const [reference] = world.running;
+    for (const node of world.running) expect(node.machine(1).applied).toEqual(reference?.machine(1).applied);
     for (const text of acknowledged) expect(reference?.machine(1).texts).toContain(text);
   });
 
@@ -79,10 +79,10 @@ describe('restart', () => {
     await world.until(() => node.leads(1) && node.leads(2));
     await proposeAll(world, node, 2, numbered('x', 50));
     await world.until(() => node.snapshots.contents.has(2));
-    await node.crash();
+    node.crash();
     await node.start([{ group: 1, incarnation: 0, founders: [1] }]);
     expect(node.snapshots.contents.has(2)).toBe(false);
-    await node.crash();
+    node.crash();
     await node.start([
       { group: 1, incarnation: 0, founders: [1] },
       { group: 2, incarnation: 5, founders: [1] },
@@ -101,8 +101,8 @@ describe('durability of membership changes', () => {
     await proposeAll(world, leader, 1, ['a']);
     const removal = leader.groups.proposeConfChange(1, change(ConfChangeType.RemoveNode, 2));
     await world.until(() => leader.groups.status(1).members.length === 1);
-    await world.node(2).crash();
-    await leader.crash();
+    world.node(2).crash();
+    leader.crash();
     await removal.catch(() => undefined);
     await leader.start();
     await world.until(() => leader.leads(1));
@@ -122,7 +122,7 @@ describe('snapshots and compaction', () => {
     await world.until(() => node.groups.status(1).firstIndex > 60);
     const { index } = node.groups.snapshotMetadata(1)!;
     expect(node.groups.set.get(1)!.log.length).toBeLessThanOrEqual(30);
-    await node.crash();
+    node.crash();
     await node.start();
     expect(node.machine(1).restores).toBe(1);
     expect(node.groups.status(1).appliedIndex).toBe(index);
@@ -135,7 +135,7 @@ describe('snapshots and compaction', () => {
   test('a follower behind the compacted log gets one snapshot, then entries', async () => {
     const world = await RaftWorld.of(3, [1], { snapshotting: SMALL });
     const leader = await world.elect(1, 1);
-    await world.node(3).crash();
+    world.node(3).crash();
     for (let round = 0; round < 5; round++) await proposeAll(world, leader, 1, numbered(`r${round}-`, 20));
     await world.until(() => leader.groups.status(1).firstIndex > 50);
     const watcher = leader.groups.status(1).lastIndex;
@@ -184,12 +184,12 @@ describe('snapshots and compaction', () => {
   test('an installed snapshot survives a restart of the follower', async () => {
     const world = await RaftWorld.of(3, [1], { snapshotting: SMALL });
     const leader = await world.elect(1, 1);
-    await world.node(3).crash();
+    world.node(3).crash();
     for (let round = 0; round < 5; round++) await proposeAll(world, leader, 1, numbered(`r${round}-`, 20));
     await world.node(3).start();
     await world.until(() => world.node(3).machine(1).restores === 1);
     await world.until(() => world.node(3).machine(1).applied.length === 100);
-    await world.node(3).crash();
+    world.node(3).crash();
     await world.node(3).start();
     await world.until(() => world.node(3).machine(1).applied.length === 100);
     expect(world.node(3).machine(1).applied).toEqual(leader.machine(1).applied);
@@ -199,17 +199,17 @@ describe('snapshots and compaction', () => {
     const world = await RaftWorld.of(3, [1], { snapshotting: SMALL });
     const leader = await world.elect(1, 1);
     const behind = world.node(3);
-    await behind.crash();
+    behind.crash();
     for (let round = 0; round < 5; round++) await proposeAll(world, leader, 1, numbered(`r${round}-`, 20));
     behind.snapshots.failingReads = 3;
     await behind.start();
     await world.until(() => behind.machine(1).applied.length === 100);
     expect([behind.snapshots.failingReads, behind.machine(1).restores]).toEqual([0, 1]);
-    await behind.crash();
+    behind.crash();
     behind.snapshots.failingReads = 3;
     await behind.start();
     await world.until(() => behind.machine(1).applied.length === 100);
-    await behind.crash();
+    behind.crash();
     behind.snapshots.failingReads = 1_000;
     await behind.start();
     expect(behind.groups.status(1).stopped).toContain('a bad read');
@@ -218,14 +218,14 @@ describe('snapshots and compaction', () => {
   test('a crash between storing a received snapshot and logging it is repaired at the next start', async () => {
     const world = await RaftWorld.of(3, [1], { snapshotting: SMALL });
     const leader = await world.elect(1, 1);
-    await world.node(3).crash();
+    world.node(3).crash();
     for (let round = 0; round < 5; round++) await proposeAll(world, leader, 1, numbered(`r${round}-`, 20));
     await world.node(3).start();
     world.node(3).log.stalled = true;
     await world.until(() => world.node(3).snapshots.contents.has(1));
     await world.virtual.advance(50);
     expect(world.node(3).machine(1).restores).toBe(0);
-    await world.node(3).crash();
+    world.node(3).crash();
     for (const id of [1, 2]) world.network.cut(id, 3);
     await world.node(3).start();
     expect(world.node(3).machine(1).restores).toBe(1);
@@ -238,8 +238,8 @@ describe('snapshots and compaction', () => {
   test('an interrupted snapshot transfer resumes at its offset', async () => {
     const world = await RaftWorld.of(3, [1], { snapshotting: { ...SMALL, chunkBytes: 1000 } });
     const leader = await world.elect(1, 1);
-    for (const node of world.alive()) node.machine(1).ballast = 50_000;
-    await world.node(3).crash();
+    for (const node of world.running) node.machine(1).ballast = 50_000;
+    world.node(3).crash();
     for (let round = 0; round < 5; round++) await proposeAll(world, leader, 1, numbered(`r${round}-`, 20));
     await world.node(3).start();
     const offsets: number[] = [];
@@ -261,8 +261,8 @@ describe('snapshots and compaction', () => {
   test('a group that is removed while it receives a snapshot is gone at once', async () => {
     const world = await RaftWorld.of(3, [1], { snapshotting: { ...SMALL, chunkBytes: 1000, bytesPerSecond: 20_000 } });
     const leader = await world.elect(1, 1);
-    for (const node of world.alive()) node.machine(1).ballast = 50_000;
-    await world.node(3).crash();
+    for (const node of world.running) node.machine(1).ballast = 50_000;
+    world.node(3).crash();
     for (let round = 0; round < 5; round++) await proposeAll(world, leader, 1, numbered(`r${round}-`, 20));
     await world.node(3).start();
     await world.until(() => (world.node(3).snapshots.partials.get(1)?.bytes.length ?? 0) > 10_000);
@@ -275,7 +275,7 @@ describe('snapshots and compaction', () => {
   test('a corrupt chunk is rejected, and the transfer is retried', async () => {
     const world = await RaftWorld.of(3, [1], { snapshotting: { ...SMALL, chunkBytes: 1000 } });
     const leader = await world.elect(1, 1);
-    await world.node(3).crash();
+    world.node(3).crash();
     for (let round = 0; round < 5; round++) await proposeAll(world, leader, 1, numbered(`r${round}-`, 20));
     let damages = 0;
     world.network.damage = (bytes) => {
@@ -315,7 +315,7 @@ describe('snapshots and compaction', () => {
     await proposeAll(world, node, 1, ['a', 'b']);
     const mark = await world.settle(node.data.snapshotNow(1));
     expect(mark.index).toBe(node.groups.status(1).appliedIndex);
-    await node.crash();
+    node.crash();
     await node.start();
     expect(node.machine(1).texts).toEqual(['a', 'b']);
     expect(await world.outcome(node.data.snapshotNow(9))).toMatchObject({ code: 'GroupNotFound' });
@@ -329,7 +329,7 @@ describe('snapshots and compaction', () => {
     await proposeAll(world, node, 1, numbered('x', 100));
     await world.until(() => node.groups.snapshotMetadata(1) !== undefined);
     await world.virtual.advance(100);
-    await node.crash();
+    node.crash();
     node.snapshots.contents.delete(1);
     await node.start();
     expect(node.groups.status(1).stopped).toMatch(/StorageCorrupt/);
@@ -350,7 +350,6 @@ describe('the disk', () => {
     expect(await world.outcome(leader.groups.proposeToGroup(2, utf8Encode('x')))).toMatchObject({
       code: 'StorageFailed',
     });
-    leader.alive = false;
     const next = await world.awaitLeader(1);
     expect(next.id).not.toBe(1);
   });
@@ -419,7 +418,7 @@ describe('the network', () => {
   test('the send queue for a peer that is down stays bounded', async () => {
     const world = await RaftWorld.of(3, [1]);
     const leader = await world.elect(1, 1);
-    await world.node(3).crash();
+    world.node(3).crash();
     await world.virtual.advance(100);
     const { framesSent, framesRefused } = leader.data.metrics;
     await world.virtual.advance(1_000);
@@ -481,7 +480,7 @@ describe('promotion', () => {
 test('stop fails pending requests with Shutdown, and rejects new ones', async () => {
   const world = await RaftWorld.of(3, [1]);
   const leader = await world.elect(1, 1);
-  for (const id of [2, 3]) await world.node(id).crash();
+  for (const id of [2, 3]) world.node(id).crash();
   const proposal = leader.groups.proposeToGroup(1, utf8Encode('x')).catch((error: unknown) => error);
   const watcher = leader.groups.waitApplied(1, 1_000).catch((error: unknown) => error);
   await world.virtual.advance(5);

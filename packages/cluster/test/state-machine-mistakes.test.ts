@@ -26,8 +26,8 @@ test.each<[string, object, string]>([
 ])('when %s, each member reports the cause, and each later call rejects with it', async (_, methods, cause) => {
   const group = new RaftNodes();
   const nodes = await group.startAll([1, 2, 3, 4, 5], () => ({ stateMachine: machineWith(methods), snapshotting }));
-  await group.world.settle(Promise.allSettled(Array.from({ length: 6 }, () => nodes[0]!.propose(COMMAND))));
-  await group.world.advance(100);
+  await group.settle(Promise.allSettled(Array.from({ length: 6 }, () => nodes[0]!.propose(COMMAND))));
+  await group.virtual.advance(100);
   const error = { code: 'GroupStopped', message: expect.stringContaining(cause), cause: expect.any(Error) };
   for (const node of nodes) {
     expect(group.failures.get(node.id)).toMatchObject(error);
@@ -42,22 +42,23 @@ test('without onFailed the error is logged to the console, and a fixed state mac
   const group = new RaftNodes();
   const options = { members: membersOf(1), snapshotting, onFailed: undefined as never };
   const first = await group.start(1, options);
-  for (let count = 0; count < 12; count++) await group.world.settle(first.propose(COMMAND));
-  await group.world.advance(1_000);
-  await group.stop(first);
-  await group.stop(await group.start(1, { ...options, stateMachine: machineWith({ restore: bug }) }));
+  for (let count = 0; count < 12; count++) await group.settle(first.propose(COMMAND));
+  await group.virtual.advance(1_000);
+  await group.stopAll();
+  await group.start(1, { ...options, stateMachine: machineWith({ restore: bug }) });
+  await group.stopAll();
   expect(report.mock.calls).toEqual([
     ['flotilla: member 1 failed:', expect.objectContaining({ message: expect.stringContaining('a bug') })],
   ]);
   const stateMachine = new RecordingMachine();
-  await group.world.settle((await group.start(1, { ...options, stateMachine })).read());
+  await group.settle((await group.start(1, { ...options, stateMachine })).read());
   expect(stateMachine.texts).toHaveLength(12);
 });
 
 test('an exception in refusal() rejects the command identically on leader and followers', async () => {
   const group = new RaftNodes();
   for (const node of await group.startAll([1, 2, 3], () => ({ stateMachine: machineWith({ refusal: bug }) }))) {
-    await expect(group.world.settle(node.propose(COMMAND))).rejects.toMatchObject({
+    await expect(group.settle(node.propose(COMMAND))).rejects.toMatchObject({
       code: 'InvalidArgument',
       outcome: 'definite',
       message: expect.stringContaining('the state machine refused the command: a bug'),

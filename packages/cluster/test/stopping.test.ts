@@ -31,16 +31,16 @@ describe('stopping a node', () => {
     if (a === undefined) throw new Error('unreachable');
     const d = world.node('d');
     const timers = new Set<Timer>();
-    d.pace = (runtime) => counted(runtime, timers);
+    d.wrapRuntime = (runtime) => counted(runtime, timers);
     for (let ms = 0; ms < 60; ms += 3) {
       // Every other time it joins as a new node; else it goes on from wherever it was stopped.
       if (ms % 2 === 0) d.wipe();
       await d.start({ seeds: [a.address], voter: false, learnerGroups: [1, 2] });
       await world.virtual.advance(ms);
-      const { node, storage } = d;
+      const { node } = d;
       const stops = [node.stop(), node.stop()];
       await world.settle(Promise.all(stops));
-      await world.settle(storage?.close() ?? Promise.resolve());
+      await d.stop();
       expect(node.lifecycle.phase).toBe('stopping');
       await world.virtual.advance(10);
       if (timers.size > 0) problems.push([ms, timers.size]);
@@ -80,7 +80,7 @@ describe('stopping a node', () => {
       }
       const stopping = Promise.allSettled([a.node.stop()]);
       expect(await world.settle(stopping)).toMatchObject([{ reason: { message: 'the port is stuck' } }]);
-      await expect(a.storage?.catalog.load()).rejects.toThrow('closed');
+      await expect(a.disk.storage?.catalog.load()).rejects.toThrow('closed');
     }
   });
 });

@@ -51,7 +51,7 @@ test('a node’s trace reports the whole log, term, vote, role, commit index and
   const reads: number[] = [];
   const world = new ClusterWorld({
     config: { numGroups: 1 },
-    observed: (name) => ({
+    nodeOptions: (name) => ({
       trace: (group, event) => {
         follow(of(name, group), event);
         if (event.kind === TraceKind.ReadConfirmed) reads.push(event.index);
@@ -84,7 +84,7 @@ test('a node’s observer is notified of its first group and of every outgoing m
   const left: Message[] = [];
   const world = new ClusterWorld({
     config: { numGroups: 1 },
-    observed: (name) => ({
+    nodeOptions: (name) => ({
       observers:
         name === 'b'
           ? [{ groupAdded: (group) => opened.push(group), messageLeaves: (_, message) => left.push(message) }]

@@ -1,4 +1,3 @@
-import { SessionStateMachine } from '@flotilla/cluster';
 import { isFlotillaError } from '@flotilla/errors';
 import { delay } from '@flotilla/runtime';
 import { encodeSessionEnvelope } from '@flotilla/wire';
@@ -14,7 +13,8 @@ import {
   rangeOperation,
   type ServerMessage,
 } from '../src/protocol.js';
-import { KvWorld, type KvWorldNode, type RawClient } from './kv-world.js';
+import { KvWorld, type KvWorldNode } from './kv-world.js';
+import { RawClient } from './raw-client.js';
 
 const utf8 = (text: string): Uint8Array => new TextEncoder().encode(text);
 const text = (bytes: Uint8Array): string => new TextDecoder().decode(bytes);
@@ -31,12 +31,11 @@ const valueOf = (answer: CommandAnswer): string | undefined => {
 const ELECTION_MS = 500;
 
 async function threeNodes(seed: number): Promise<KvWorld> {
-  const world = new KvWorld(['a', 'b', 'c'], {
+  const world = new KvWorld({
     seed,
     config: { numGroups: 2, electionTimeoutMs: ELECTION_MS },
-    wrap: (machine) => new SessionStateMachine(machine),
   });
-  await world.start();
+  await world.startCluster('a', 'b', 'c');
   return world;
 }
 
@@ -53,14 +52,14 @@ async function outcome<T>(call: Promise<T>): Promise<T | string> {
 describe('three nodes', () => {
   test('a put at the leader is read at the leader and at followers, linearizably', async () => {
     const world = await threeNodes(1);
-    const client = world.client();
+    const client = new RawClient(world);
     const leader = world.leader(1)!;
     await world.settle(client.propose(leader, 1, bare(put('k', 'v'))));
     expect(valueOf(await world.settle(client.read(leader, 1, 'linearizable', get('k'))))).toBe('v');
-    for (const node of world.nodes) {
+    for (const node of world.all) {
       expect(valueOf(await world.settle(client.read(node, 1, 'follower', get('k'))))).toBe('v');
     }
-    for (const node of world.nodes.filter((other) => other !== leader)) {
+    for (const node of world.all.filter((other) => other !== leader)) {
       const calls = [
         () => client.read(node, 1, 'linearizable', get('k')),
         () => client.propose(node, 1, bare(put('k', 'w'))),
@@ -75,11 +74,11 @@ describe('three nodes', () => {
   test('a deposed leader never answers a linearizable read with a value that was overwritten', async () => {
     const world = await threeNodes(2);
     const old = world.leader(1)!;
-    const inside = world.client();
-    const outside = world.client();
+    const inside = new RawClient(world);
+    const outside = new RawClient(world);
     await world.settle(inside.propose(old, 1, bare(put('k', 'old'))));
-    for (const node of world.nodes) if (node !== old) world.network.disconnect(old.name, node.name);
-    const others = world.nodes.filter((node) => node !== old);
+    for (const node of world.all) if (node !== old) world.network.disconnect(old.name, node.name);
+    const others = world.all.filter((node) => node !== old);
     await world.until(() => others.some((node) => node.leads(1)));
     const next = others.find((node) => node.leads(1))!;
     await world.settle(outside.propose(next, 1, bare(put('k', 'new'))));
@@ -97,12 +96,12 @@ describe('three nodes', () => {
 
   test('a new leader that was partitioned before its election reads at least what its predecessor acknowledged', async () => {
     const world = await threeNodes(3);
-    const client = world.client();
+    const client = new RawClient(world);
     for (let round = 0; round < 5; round++) {
       const leader = world.leader(1)!;
       await world.settle(client.propose(leader, 1, bare(put('k', `${round}`))));
       leader.crash('process');
-      const others = world.nodes.filter(({ up }) => up);
+      const others = world.running;
       // Asks everyone at every step of the election: whoever answers must have the last write.
       let read: string | undefined;
       while (read === undefined) {
@@ -121,11 +120,11 @@ describe('three nodes', () => {
 
   test('a restarting node never exposes an empty or half-replayed state', async () => {
     const world = await threeNodes(4);
-    const client = world.client();
+    const client = new RawClient(world);
     for (let i = 0; i < 50; i++) await world.settle(client.propose(world.leader(1)!, 1, bare(put('k', `${i}`))));
-    const node = world.nodes.find((other) => other !== world.leader(1))!;
+    const node = world.all.find((other) => other !== world.leader(1))!;
     await world.virtual.advance(1000);
-    node.crash();
+    node.crash('none');
     await node.start();
     const seen = new Map<Consistency, Set<string | undefined>>([
       ['stale', new Set()],
@@ -174,7 +173,7 @@ function startLoad(world: KvWorld, keys: number): Load {
     running: 0,
   };
   for (const counter of load.counters) {
-    const client = world.client();
+    const client = new RawClient(world);
     load.running += 2;
     void write(world, client, counter, load).finally(() => load.running--);
     void read(world, client, counter, load).finally(() => load.running--);
@@ -183,7 +182,7 @@ function startLoad(world: KvWorld, keys: number): Load {
 }
 
 function pick(world: KvWorld, client: RawClient): KvWorldNode {
-  return world.nodes[Math.floor(client.runtime.random() * world.nodes.length)]!;
+  return world.all[Math.floor(client.runtime.random() * world.all.length)]!;
 }
 
 async function write(world: KvWorld, client: RawClient, counter: Counter, load: Load): Promise<void> {
@@ -201,7 +200,7 @@ async function write(world: KvWorld, client: RawClient, counter: Counter, load: 
       if (error.outcome === 'definite') counter.refused.add(number);
       else counter.unknown.add(number);
       node =
-        world.nodes.find(({ address }) => isFlotillaError(error, 'NotLeader') && address === error.details.address) ??
+        world.all.find(({ address }) => isFlotillaError(error, 'NotLeader') && address === error.details.address) ??
         pick(world, client);
       await delay(client.runtime, 10);
     }
@@ -241,7 +240,7 @@ const FAULTS: Readonly<Record<string, Fault>> = {
   'leaders that are cut off': async (world) => {
     const leader = world.leader(1);
     if (leader === undefined) return;
-    for (const node of world.nodes) if (node !== leader) world.network.disconnect(leader.name, node.name);
+    for (const node of world.all) if (node !== leader) world.network.disconnect(leader.name, node.name);
     await world.virtual.advance(4 * ELECTION_MS);
     world.network.restore();
   },
@@ -254,15 +253,14 @@ const FAULTS: Readonly<Record<string, Fault>> = {
     leader.runtime.resume();
   },
   'connections that break': async (world) => {
-    for (const a of world.nodes)
-      for (const b of world.nodes) if (a !== b) world.network.breakConnections(a.name, b.name);
+    for (const a of world.all) for (const b of world.all) if (a !== b) world.network.breakConnections(a.name, b.name);
     await world.virtual.advance(ELECTION_MS);
   },
   /** All nodes lose power at once. */
   'all nodes killed at once': async (world) => {
-    for (const node of world.nodes) node.crash('none');
+    for (const node of world.all) node.crash('none');
     await world.virtual.advance(100);
-    for (const node of world.nodes) await node.start();
+    for (const node of world.all) await node.start();
   },
 };
 
@@ -281,7 +279,7 @@ describe('under load', () => {
       load.stop = true;
       await world.until(() => load.running === 0);
       await world.until(
-        () => world.nodes.every(({ node }) => node.lifecycle.phase === 'ready') && world.leader(1) !== undefined,
+        () => world.all.every(({ node }) => node.lifecycle.phase === 'ready') && world.leader(1) !== undefined,
       );
 
       const events = await history(world);
@@ -304,7 +302,7 @@ describe('under load', () => {
 
 /** All puts of group 1, as a watch from the beginning tells them. */
 async function history(world: KvWorld): Promise<{ key: string; value: number }[]> {
-  const client = world.client();
+  const client = new RawClient(world);
   const events: { key: string; value: number }[] = [];
   let through = 1;
   const heard = (message: ServerMessage): void => {
@@ -332,9 +330,9 @@ async function history(world: KvWorld): Promise<{ key: string; value: number }[]
 /** All replicas come to one state. */
 async function equalStates(world: KvWorld): Promise<void> {
   for (const group of world.dataGroups()) {
-    const applied = (): number[] => world.nodes.map(({ node }) => node.groupStatus(group).appliedIndex);
+    const applied = (): number[] => world.all.map(({ node }) => node.groupStatus(group).appliedIndex);
     await world.until(() => new Set(applied()).size === 1);
-    expect(new Set(world.nodes.map(({ groups }) => groups.machine(group)!.stateHash())).size).toBe(1);
+    expect(new Set(world.all.map(({ groups }) => groups.machine(group)!.stateHash())).size).toBe(1);
   }
 }
 
@@ -342,7 +340,7 @@ describe('a watch during failures', () => {
   test('resumes on another node from its last revision, with every event once, in order, and whole revisions', async () => {
     const world = await threeNodes(9);
     const load = startLoad(world, 3);
-    const client = world.client();
+    const client = new RawClient(world);
     const events: string[] = [];
     let through = 1;
     let watching = false;
@@ -371,7 +369,7 @@ describe('a watch during failures', () => {
       client.watch(node, watch, heard).catch(() => (watching = false));
     };
     for (let round = 0; round < 3; round++) {
-      const node = world.nodes[round]!;
+      const node = world.all[round]!;
       watchFrom(node);
       await world.virtual.advance(700);
       node.crash('none');
@@ -394,7 +392,7 @@ describe('a watch during failures', () => {
 describe('sessions', () => {
   test('a write retried after each unknown outcome is applied once, across leader crashes', async () => {
     const world = await threeNodes(11);
-    const client = world.client();
+    const client = new RawClient(world);
     const clientId = client.runtime.randomBytes(16);
     const keep = async (envelope: Uint8Array): Promise<CommandAnswer | undefined> => {
       for (;;) {
@@ -442,7 +440,7 @@ describe('sessions', () => {
 
   test('a command of an unopened session is rejected and never applied', async () => {
     const world = await threeNodes(12);
-    const client = world.client();
+    const client = new RawClient(world);
     const envelope = encodeSessionEnvelope({
       kind: 'command',
       clientId: new Uint8Array(16).fill(7),

@@ -1,5 +1,4 @@
 import { encodeSessionEnvelope } from '@flotilla/wire';
-import { SessionStateMachine } from '@flotilla/cluster';
 import { delay } from '@flotilla/runtime';
 import { describe, expect, test } from 'vitest';
 import {
@@ -10,7 +9,8 @@ import {
   putOperation,
   rangeOperation,
 } from '../src/protocol.js';
-import { KvWorld, type KvWorldNode, type RawClient } from './kv-world.js';
+import { KvWorld, type KvWorldNode } from './kv-world.js';
+import { RawClient } from './raw-client.js';
 
 const TTL_MS = 5_000;
 const YEAR_MS = 31_536_000_000;
@@ -24,17 +24,16 @@ class LeaseWorld {
 
   private constructor(world: KvWorld) {
     this.world = world;
-    this.client = world.client();
+    this.client = new RawClient(world);
   }
 
   static async start(seed: number, maxClusterLevel: number = 3): Promise<LeaseWorld> {
-    const world = new KvWorld(['a', 'b', 'c'], {
+    const world = new KvWorld({
       seed,
       config: { numGroups: 1, maxClusterLevel },
-      wrap: (machine) => new SessionStateMachine(machine),
     });
-    await world.start();
-    await world.until(() => world.nodes.every(({ node }) => node.mayUse(maxClusterLevel)));
+    await world.startCluster('a', 'b', 'c');
+    await world.until(() => world.all.every(({ node }) => node.mayUse(maxClusterLevel)));
     return new LeaseWorld(world);
   }
 
@@ -91,18 +90,18 @@ class LeaseWorld {
   }
 
   async restartAll(downMs: number = 0): Promise<void> {
-    for (const node of this.world.nodes) node.crash();
+    for (const node of this.world.all) node.crash('none');
     await this.pass(downMs);
-    for (const node of this.world.nodes) await node.start();
+    for (const node of this.world.all) await node.start();
     await this.world.until(() => this.leader !== undefined);
   }
 
   /** Another node leads. */
   async changeLeader(how: 'crash' | 'transfer'): Promise<void> {
     const old = this.leader;
-    if (how === 'crash') old.crash();
+    if (how === 'crash') old.crash('none');
     else {
-      const to = this.world.nodes.find((node) => node !== old) as KvWorldNode;
+      const to = this.world.all.find((node) => node !== old) as KvWorldNode;
       await this.world.settle(old.node.transfer(1, to.node.nodeId));
     }
     await this.world.until(() => this.leader !== undefined && this.leader !== old);
@@ -119,7 +118,7 @@ describe('leases in a cluster', () => {
     await leases.pass(1_000);
     expect(await leases.isThere()).toBe(false);
     expect(await leases.keepAlive(7)).toEqual({ kind: 'leaseKeepAlive', ttlMs: [0] });
-    const hashes = leases.world.nodes.map(({ groups }) => groups.machine(1)?.stateHash());
+    const hashes = leases.world.all.map(({ groups }) => groups.machine(1)?.stateHash());
     expect(new Set(hashes).size).toBe(1);
   });
 
@@ -195,7 +194,7 @@ describe('leases in a cluster', () => {
     const beforeMs = (await leases.remainingMs(7)) ?? 0;
     expect(YEAR_MS - beforeMs).toBeGreaterThan(10_900);
     expect(YEAR_MS - beforeMs).toBeLessThan(13_000);
-    for (const node of leases.world.nodes) await leases.world.settle(node.node.snapshotNow(1));
+    for (const node of leases.world.all) await leases.world.settle(node.node.snapshotNow(1));
     await leases.restartAll(30_000);
     expect(Math.abs(((await leases.remainingMs(7)) ?? 0) - beforeMs)).toBeLessThan(2_000);
   });
@@ -212,9 +211,9 @@ describe('leases in a cluster', () => {
   test('a lease granted before cluster level 3 keeps its remaining time after the level rises', async () => {
     const leases = await LeaseWorld.start(13, 2);
     await leases.leased(7, 100_000);
-    Object.assign(leases.world.options.config ?? {}, { maxClusterLevel: 3 });
+    Object.assign(leases.world.config, { maxClusterLevel: 3 });
     await leases.restartAll();
-    await leases.world.until(() => leases.world.nodes.every(({ node }) => node.mayUse(3)), 90_000);
+    await leases.world.until(() => leases.world.all.every(({ node }) => node.mayUse(3)), 90_000);
     await leases.pass(1_000);
     const beforeMs = (await leases.remainingMs(7)) ?? 0;
     await leases.changeLeader('transfer');
@@ -233,7 +232,7 @@ describe('leases in a cluster', () => {
     const leases = await LeaseWorld.start(10);
     await leases.leased(7, 60_000);
     await leases.pass(1_000);
-    for (const { runtime } of leases.world.nodes) runtime.jumpClock(3_600_000);
+    for (const { runtime } of leases.world.all) runtime.jumpClock(3_600_000);
     await leases.pass(5_000);
     await leases.changeLeader('transfer');
     expect(await leases.remainingMs(7)).toBeGreaterThan(53_000);
@@ -252,9 +251,9 @@ describe('leases in a cluster', () => {
     const leases = await LeaseWorld.start(4);
     await leases.leased(7);
     const old = leases.leader;
-    const inside = leases.world.client();
+    const inside = new RawClient(leases.world);
     await leases.world.settle(inside.connection(old));
-    for (const { name } of leases.world.nodes) if (name !== old.name) leases.world.network.disconnect(old.name, name);
+    for (const { name } of leases.world.all) if (name !== old.name) leases.world.network.disconnect(old.name, name);
     const command = encodeCommand({ keyspace: 1, operation: { kind: 'leaseKeepAlive', leases: [7] } });
     const asked = inside.read(old, 1, 'linearizable', command).then(
       () => 'confirmed',
@@ -268,7 +267,7 @@ describe('leases in a cluster', () => {
     await leases.leased(7);
     await leases.write({ kind: 'leaseGrant', lease: 8, ttlMs: TTL_MS });
     await leases.write({ kind: 'leaseRevoke', lease: 8 });
-    for (const node of leases.world.nodes) await leases.world.settle(node.node.snapshotNow(1));
+    for (const node of leases.world.all) await leases.world.settle(node.node.snapshotNow(1));
     await leases.restartAll();
     expect(await leases.keepAlive(7, 8)).toEqual({ kind: 'leaseKeepAlive', ttlMs: [TTL_MS, 0] });
     await leases.pass(TTL_MS + 1_000);
@@ -286,12 +285,11 @@ describe('leases in a cluster', () => {
   });
 
   test('below cluster level 2, no lease command enters a log', async () => {
-    const world = new KvWorld(['a'], {
+    const world = new KvWorld({
       config: { numGroups: 1, maxClusterLevel: 1 },
-      wrap: (machine) => new SessionStateMachine(machine),
     });
-    await world.start();
-    const client = world.client();
+    await world.startCluster('a');
+    const client = new RawClient(world);
     const node = world.leader(1) as KvWorldNode;
     for (const operation of [
       { kind: 'leaseGrant', lease: 7, ttlMs: TTL_MS },

@@ -1,24 +1,23 @@
-import { SessionStateMachine } from '@flotilla/cluster';
 import { encodeSessionEnvelope } from '@flotilla/wire';
 import { expect, test } from 'vitest';
 import { ALL_KEYS, type Command, deleteRangeOperation, encodeCommand, putOperation } from '../src/protocol.js';
 import { KvWorld } from './kv-world.js';
+import { RawClient } from './raw-client.js';
 
 const proposal = (operation: Command['operation']): Uint8Array =>
   encodeSessionEnvelope({ kind: 'bare', command: encodeCommand({ keyspace: 1, operation }) });
 
 test('a leader rejects writes while a follower is over its quota, until that follower has space again', async () => {
-  const world = new KvWorld(['a', 'b', 'c'], {
+  const world = new KvWorld({
     config: { numGroups: 1, electionTimeoutMs: 500 },
-    wrap: (machine) => new SessionStateMachine(machine),
-    quotaOf: (name) => (name === 'c' ? 500_000 : 0),
+    nodeOptions: (name) => ({ quotaBytes: name === 'c' ? 500_000 : 0 }),
   });
-  await world.start();
-  const small = world.nodes[2]!;
-  const leader = world.nodes[0]!;
+  await world.startCluster('a', 'b', 'c');
+  const small = world.all[2]!;
+  const leader = world.all[0]!;
   if (!leader.leads(1)) await world.settle(leader.node.transfer(1, leader.node.nodeId));
   await world.until(() => leader.leads(1));
-  const client = world.client();
+  const client = new RawClient(world);
   const put = async (key: number): Promise<unknown> => {
     const operation = putOperation(new TextEncoder().encode(`key ${key}`), new Uint8Array(10_000));
     return await world.settle(client.propose(leader, 1, proposal(operation)).catch((error: unknown) => error));

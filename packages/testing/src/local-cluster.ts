@@ -1,13 +1,15 @@
 import { utf8Encode } from '@flotilla/bytes';
 import { FlotillaClient } from '@flotilla/client';
 import { CLUSTER_LEVEL, type ClusterEvent, type ClusterNode, type ClusterNodeConfig } from '@flotilla/cluster';
-import { badArgument, checkOptionNames, checkOptions, FlotillaError, FUNCTION, isBytes } from '@flotilla/errors';
+import { badArgument, checkOptionNames, checkOptions, FUNCTION, isBytes } from '@flotilla/errors';
+import { invalidArgument, notReady, timedOut } from '@flotilla/errors/internal';
+import { type KvNode, type KvNodeOptions, startKvNode } from '@flotilla/kv/endpoint';
 import { groupOfVshard, vshardOfKey } from '@flotilla/routing';
 import { delay, type Runtime } from '@flotilla/runtime';
 import { systemRuntime } from '@flotilla/runtime/system';
 import { MemoryNetwork } from '@flotilla/transport/memory';
+import { addressOf, InProcessNode } from './in-process-cluster.js';
 import { type LocalDisk, MemoryDisk } from './local-disk.js';
-import { LocalNode } from './local-node.js';
 
 /** Options for `LocalCluster`. All are optional. */
 export interface LocalClusterOptions {
@@ -38,7 +40,6 @@ export class LocalCluster implements AsyncDisposable {
   readonly #runtime: Runtime;
   readonly #options: LocalClusterOptions;
   readonly #nodes = new Map<string, LocalNode>();
-  readonly #disks = new Map<string, LocalDisk>();
   readonly #seeds: readonly string[];
   /** Nodes whose disk contains data of the cluster. */
   readonly #members = new Set<string>();
@@ -52,7 +53,7 @@ export class LocalCluster implements AsyncDisposable {
     this.network = options.network ?? new MemoryNetwork({ runtime: this.#runtime });
     const size = options.nodes ?? 3;
     if (!Number.isSafeInteger(size) || size < 1)
-      throw invalid('nodes', `nodes must be a positive integer, got ${size}`);
+      throw invalidArgument('nodes', `nodes must be a positive integer, got ${size}`);
     const names = Array.from({ length: size }, (_, at) => `n${at + 1}`);
     this.#seeds = names.map(addressOf);
     for (const name of names) this.#make(name);
@@ -65,7 +66,7 @@ export class LocalCluster implements AsyncDisposable {
   static async start(options: LocalClusterOptions = {}): Promise<LocalCluster> {
     const cluster = new LocalCluster(options);
     try {
-      for (const node of cluster.#nodes.values()) await node.start();
+      for (const node of cluster.#nodes.values()) await cluster.#start(node);
       await cluster.settled();
       // The level cannot rise while a member is down, so an early crash would leave the cluster without locks.
       const level = options.config?.maxClusterLevel ?? CLUSTER_LEVEL;
@@ -83,7 +84,7 @@ export class LocalCluster implements AsyncDisposable {
 
   /** A client that knows all nodes. It is closed when the cluster stops. */
   get client(): FlotillaClient {
-    if (this.#client === undefined) throw invalid('client', 'the cluster is stopped');
+    if (this.#client === undefined) throw invalidArgument('client', 'the cluster is stopped');
     return this.#client;
   }
 
@@ -103,7 +104,9 @@ export class LocalCluster implements AsyncDisposable {
 
   /** A running node. @throws {FlotillaError} NotReady if it is down; InvalidArgument for an unknown name */
   node(name: string): ClusterNode {
-    return this.#named(name).node;
+    const node = this.#named(name).serving?.node;
+    if (node !== undefined) return node;
+    throw notReady(`node ${name} is down`);
   }
 
   /** The node that leads the group of a key. Waits until there is one. @throws {FlotillaError} Timeout */
@@ -139,26 +142,24 @@ export class LocalCluster implements AsyncDisposable {
 
   /** Starts a stopped or crashed node with the data on its disk. Resolves when it is ready. */
   async restart(name: string): Promise<void> {
-    const node = this.#named(name);
-    await node.start();
-    await node.node.whenReady();
+    await this.#start(this.#named(name));
+    await this.node(name).whenReady();
     this.#members.add(name);
   }
 
   /** Deletes all data of a node that is down. It can no longer return with its old identity. */
   async wipe(name: string): Promise<void> {
     const node = this.#named(name);
-    if (node.isUp) throw invalid('name', `node ${name} is running; crash or stop it first`);
-    await this.#disks.get(name)?.wipe();
+    if (node.serving !== undefined) throw invalidArgument('name', `node ${name} is running; crash or stop it first`);
+    await node.disk.wipe();
     this.#members.delete(name);
   }
 
   /** Adds a node. Resolves with its name when it is ready. */
   async addNode(): Promise<string> {
     const name = `n${this.#nodes.size + 1}`;
-    await this.#make(name).start();
-    await this.node(name).whenReady();
-    this.#members.add(name);
+    this.#make(name);
+    await this.restart(name);
     return name;
   }
 
@@ -190,10 +191,7 @@ export class LocalCluster implements AsyncDisposable {
     const endMs = this.#runtime.now() + deadlineMs;
     while (!condition()) {
       if (this.#runtime.now() >= endMs) {
-        throw new FlotillaError('Timeout', {
-          message: `${what} took longer than ${deadlineMs} ms`,
-          details: { operation: what, ms: deadlineMs },
-        });
+        throw timedOut(what, deadlineMs, { message: `${what} took longer than ${deadlineMs} ms` });
       }
       await delay(this.#runtime, POLL_MS);
     }
@@ -210,22 +208,19 @@ export class LocalCluster implements AsyncDisposable {
     return this.stop();
   }
 
-  #make(name: string): LocalNode {
+  #make(name: string): void {
     const disk = this.#options.disk?.(name) ?? new MemoryDisk(this.#runtime);
-    const node = new LocalNode({
-      name,
-      address: addressOf(name),
-      seeds: this.#seeds,
-      config: () => this.#config(),
+    this.#nodes.set(name, new LocalNode({ name, network: this.network, disk }));
+  }
+
+  #start(node: LocalNode): Promise<void> {
+    const { name, address } = node;
+    return node.start(() => ({
+      config: { nodeName: name, listen: [address], seeds: this.#seeds, ...this.#config() },
+      transports: [this.network.transport(name, { runtime: this.#runtime })],
       runtime: this.#runtime,
-      transport: () => this.network.transport(name, { runtime: this.#runtime }),
-      cut: () => this.network.crash(name),
-      disk,
-      onEvent: this.#options.onEvent,
-    });
-    this.#disks.set(name, disk);
-    this.#nodes.set(name, node);
-    return node;
+      onEvent: (event) => this.#options.onEvent?.(name, event),
+    }));
   }
 
   /** While any disk contains data of the cluster, a node without data must not create another cluster. */
@@ -234,21 +229,47 @@ export class LocalCluster implements AsyncDisposable {
     return this.#members.size > 0 && config.forceBootstrap !== true ? { existingCluster: true, ...config } : config;
   }
 
-  #up(): LocalNode[] {
-    return [...this.#nodes.values()].filter((node) => node.isUp);
+  #up(): { readonly name: string; readonly node: ClusterNode }[] {
+    return [...this.#nodes.values()].flatMap(({ name, serving }) =>
+      serving === undefined ? [] : { name, node: serving.node },
+    );
   }
 
   #named(name: string): LocalNode {
     const node = this.#nodes.get(name);
-    if (node === undefined) throw invalid('name', `there is no node ${name}; the nodes are ${this.names.join(', ')}`);
+    if (node === undefined)
+      throw invalidArgument('name', `there is no node ${name}; the nodes are ${this.names.join(', ')}`);
     return node;
   }
 }
 
-function addressOf(name: string): string {
-  return `mem://${name}:1`;
-}
+/** A key-value node on any runtime. */
+class LocalNode extends InProcessNode<KvNode, LocalDisk> {
+  /** Set from the end of a start until a stop or crash begins. */
+  serving: KvNode | undefined;
 
-function invalid(argument: string, reason: string): FlotillaError {
-  return new FlotillaError('InvalidArgument', { message: reason, details: { argument, reason } });
+  start(options: () => KvNodeOptions): Promise<void> {
+    return this.startProcess(async () => {
+      const storage = await this.disk.open();
+      this.serving = await startKvNode({ ...options(), storage });
+      return this.serving;
+    });
+  }
+
+  /** The timers of a real runtime cannot be halted, so the node is stopped once it has lost its network and disk. */
+  async crash(): Promise<void> {
+    const { serving } = this;
+    if (serving === undefined) return;
+    this.kill();
+    await Promise.allSettled([serving.endpoint.stop(), serving.node.stop()]);
+  }
+
+  protected stopNode(node: KvNode): Promise<void> {
+    this.serving = undefined;
+    return node.stop();
+  }
+
+  protected onExit(): void {
+    this.serving = undefined;
+  }
 }

@@ -1,6 +1,6 @@
 import type { Runtime } from '@flotilla/runtime';
 import { type NodeStorage, openStorage } from '@flotilla/storage';
-import { MemoryFiles } from '@flotilla/storage/memory';
+import { MemoryFiles, type Survival } from '@flotilla/storage/memory';
 
 /** The disk of one node. It survives restarts and crashes of the node. */
 export interface LocalDisk {
@@ -17,30 +17,50 @@ export interface LocalDisk {
 /** A disk in memory, with the same storage engine as a real one. */
 export class MemoryDisk implements LocalDisk {
   readonly #runtime: Runtime;
-  #files = new MemoryFiles();
-  #storage: NodeStorage | undefined;
+  readonly #disk = new FilesDisk();
 
   constructor(runtime: Runtime) {
     this.#runtime = runtime;
   }
 
-  async open(): Promise<NodeStorage> {
-    this.#storage = await openStorage({ files: this.#files, runtime: this.#runtime });
-    return this.#storage;
+  open(): Promise<NodeStorage> {
+    return this.#disk.open(this.#runtime);
   }
 
   crash(): void {
-    this.#files = this.#files.crash('process');
-    this.#storage = undefined;
+    this.#disk.crash('process');
+  }
+
+  close(): Promise<void> {
+    return this.#disk.close();
+  }
+
+  async wipe(): Promise<void> {
+    this.#disk.wipe();
+  }
+}
+
+/** Files in memory, and the storage that is open on them. */
+export class FilesDisk {
+  files: MemoryFiles = new MemoryFiles();
+  storage: NodeStorage | undefined;
+
+  async open(runtime: Runtime): Promise<NodeStorage> {
+    this.storage = await openStorage({ files: this.files, runtime });
+    return this.storage;
+  }
+
+  crash(survival: Survival): void {
+    this.files = this.files.crash(survival);
+    this.storage = undefined;
   }
 
   async close(): Promise<void> {
-    await this.#storage?.close();
-    this.#storage = undefined;
+    await this.storage?.close();
+    this.storage = undefined;
   }
 
-  wipe(): Promise<void> {
-    this.#files = new MemoryFiles();
-    return Promise.resolve();
+  wipe(): void {
+    this.files = new MemoryFiles();
   }
 }

@@ -11,7 +11,35 @@ import type {
   SnapshotWriter,
   StoredSnapshot,
 } from '@flotilla/storage';
-import { MemoryLogEngine } from '@flotilla/storage/memory';
+import { MemoryLogEngine, type Survival } from '@flotilla/storage/memory';
+
+/** A log and a snapshot store whose timing and failures a test controls. */
+export class FakeDisk {
+  log!: SlowLog;
+  snapshots = new MemorySnapshots();
+  /** What the last process left in the log. */
+  #recovered: Promise<MemoryLogEngine> | undefined;
+
+  async open(runtime: Runtime): Promise<void> {
+    this.log = new SlowLog(runtime, await this.#recovered);
+  }
+
+  /** Appends in flight survive only with `all`. */
+  crash(survival: Survival): void {
+    this.#recovered = this.log.crash(survival === 'all');
+    this.snapshots = this.snapshots.restarted();
+  }
+
+  async close(): Promise<void> {
+    this.crash('none');
+  }
+
+  /** Deletes all data. The node must be down. */
+  wipe(): void {
+    this.#recovered = undefined;
+    this.snapshots = new MemorySnapshots();
+  }
+}
 
 interface Waiting {
   readonly batch: LogBatch;
@@ -19,19 +47,19 @@ interface Waiting {
   readonly reject: (error: Error) => void;
 }
 
-/** A log whose writes take time, and are lost with a crash or not, as chance will have it. */
+/** A log whose appends take virtual time, and can stall or fail. */
 export class SlowLog implements LogEngine {
   readonly durability = 'power';
   readonly batches: LogBatch[] = [];
-  /** ms that a write takes. */
+  /** The duration of an append, in ms. */
   delay: () => number = () => 2;
   /** Rejects the next append. */
   failNext = false;
-  /** Rejects appends for want of room, and does nothing of them, until it is false. */
+  /** While true, appends are rejected with StorageFull and have no effect. */
   full = false;
-  /** Appends that were rejected for want of room. */
+  /** Appends that were rejected with StorageFull. */
   refused: LogBatch[] = [];
-  /** Writes wait until it is false. */
+  /** While true, appends wait. */
   stalled = false;
   #engine: MemoryLogEngine;
   #runtime: Runtime;
@@ -63,27 +91,24 @@ export class SlowLog implements LogEngine {
     return new Promise((resolve, reject) => {
       const waiting = { batch, resolve, reject };
       this.#waiting.push(waiting);
-      this.#runtime.setTimer(this.delay(), () => this.#land(waiting));
+      this.#runtime.setTimer(this.delay(), () => this.#complete(waiting));
     });
   }
 
-  #land(waiting: Waiting): void {
+  #complete(waiting: Waiting): void {
     if (this.#dead) return;
     if (this.stalled) {
-      this.#runtime.setTimer(5, () => this.#land(waiting));
+      this.#runtime.setTimer(5, () => this.#complete(waiting));
       return;
     }
     this.#waiting = this.#waiting.filter((other) => other !== waiting);
     this.#engine.append(waiting.batch).then(waiting.resolve, waiting.reject);
   }
 
-  /** The process dies: each write under way is on the disk or not, but none after a lost one. */
-  async crash(survives: () => boolean): Promise<MemoryLogEngine> {
+  /** Ends the process, and resolves to the log as the next process finds it. */
+  async crash(keepsAppendsInFlight: boolean): Promise<MemoryLogEngine> {
     this.#dead = true;
-    for (const { batch } of this.#waiting) {
-      if (!survives()) break;
-      await this.#engine.append(batch);
-    }
+    if (keepsAppendsInFlight) for (const { batch } of this.#waiting) await this.#engine.append(batch);
     await this.#engine.close();
     return this.#engine.reopen();
   }
@@ -106,11 +131,11 @@ interface Content {
   readonly bytes: Uint8Array;
 }
 
-/** Snapshots in memory. `restarted` gives the store as a new process finds it. */
+/** Snapshots in memory. `restarted` returns the store as a new process finds it. */
 export class MemorySnapshots implements SnapshotStore {
   readonly contents = new Map<number, Content[]>();
   readonly partials = new Map<number, { readonly mark: SnapshotMark; bytes: Uint8Array }>();
-  /** Reads that fail, after some bytes. */
+  /** How many of the next reads fail after their first chunk. */
   failingReads = 0;
   /** Called before each write of a chunk. */
   beforeWrite: (group: number, offset: number) => void | Promise<void> = () => undefined;

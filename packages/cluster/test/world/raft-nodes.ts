@@ -1,47 +1,75 @@
 import type { FlotillaError } from '@flotilla/errors';
-import { VirtualWorld } from '@flotilla/runtime/virtual';
-import { openStorage } from '@flotilla/storage';
 import { MemoryFiles } from '@flotilla/storage/memory';
 import { MemoryNetwork } from '@flotilla/transport/memory';
-import { RaftNode, type RaftNodeOptions } from '../../src/index.js';
+import type { ReplicaRole } from '../../../testing/src/in-process-cluster.js';
+import { type ProcessResources, VirtualCluster, VirtualNode } from '../../../testing/test/test-cluster.js';
+import { type MultiRaft, RaftNode, type RaftNodeOptions } from '../../src/index.js';
 import { RecordingMachine } from './recording-machine.js';
 
 /** The addresses of members, by id. */
-export const membersOf = (...ids: number[]): Map<number, string> => new Map(ids.map((id) => [id, `mem://m${id}:1`]));
+export const membersOf = (...ids: number[]): Map<number, string> => new Map(ids.map((id) => [id, `mem://${id}:1`]));
 
-/** RaftNodes in virtual time, each with a folder that is found by its name. */
-export class RaftNodes {
-  readonly world = new VirtualWorld({ seed: 4 });
-  readonly network = new MemoryNetwork({ runtime: this.world.createRuntime(), latency: 1 });
+/** The test cluster for nodes whose members the caller lists. Each machine is named by its node id. */
+export class StaticCluster<Node extends RaftNode | MultiRaft> extends VirtualCluster<VirtualNode<Node>> {
+  readonly network = new MemoryNetwork({ runtime: this.virtual.createRuntime(), latency: 1 });
+
+  /** Creates the node of a machine and starts it. */
+  run(id: number, create: (resources: ProcessResources) => Node | Promise<Node>): Promise<Node> {
+    const starting = this.node(id).run(async (resources) => {
+      const node = await create(resources);
+      await node.start();
+      return node;
+    });
+    return this.settle(starting);
+  }
+
+  async stopAll(): Promise<void> {
+    for (const machine of this.all) await machine.stop();
+  }
+
+  protected createMachine(name: string): VirtualNode<Node> {
+    return new VirtualNode(this, name);
+  }
+
+  protected replicasOn({ running }: VirtualNode<Node>): readonly ReplicaRole[] {
+    if (running === undefined) return [];
+    return running instanceof RaftNode ? [{ ...running.status(), group: 1 }] : running.statuses();
+  }
+}
+
+/** `RaftNode`s whose data folders have names, so that a node can be given the wrong one. */
+export class RaftNodes extends StaticCluster<RaftNode> {
   readonly folders = new Map<string, MemoryFiles>();
-  /** What `onFailed` got, by member. */
+  /** The errors passed to `onFailed`, by member. */
   readonly failures = new Map<number, FlotillaError>();
 
-  async start(id: number, { folder = `${id}`, ...options }: Partial<RaftNodeOptions> & { folder?: string } = {}) {
-    const runtime = this.world.createRuntime();
+  constructor() {
+    super(4);
+  }
+
+  start(id: number, { folder = `${id}`, ...options }: Partial<RaftNodeOptions> & { folder?: string } = {}) {
     const files = this.folders.get(folder) ?? new MemoryFiles();
     this.folders.set(folder, files);
-    const node = new RaftNode({
+    this.node(id).files = files;
+    return this.run(
       id,
-      members: membersOf(1, 2, 3),
-      storage: await this.world.settle(openStorage({ files, runtime, segmentBytes: 65_536 })),
-      transports: [this.network.transport(`m${id}`, { runtime })],
-      stateMachine: new RecordingMachine(),
-      runtime,
-      onFailed: (error) => this.failures.set(id, error),
-      ...options,
-    });
-    await this.world.settle(node.start());
-    return node;
+      ({ runtime, storage, transport }) =>
+        new RaftNode({
+          id,
+          members: membersOf(1, 2, 3),
+          storage,
+          transports: [transport],
+          stateMachine: new RecordingMachine(),
+          runtime,
+          onFailed: (error) => this.failures.set(id, error),
+          ...options,
+        }),
+    );
   }
 
   async startAll(ids: number[], options: (id: number) => Parameters<RaftNodes['start']>[1] = () => ({})) {
     const nodes: RaftNode[] = [];
     for (const id of ids) nodes.push(await this.start(id, { members: membersOf(...ids), ...options(id) }));
     return nodes;
-  }
-
-  async stop(...nodes: RaftNode[]): Promise<void> {
-    await this.world.settle(Promise.all(nodes.map((node) => node.stop())));
   }
 }

@@ -1,6 +1,6 @@
-import { type VirtualRuntime, VirtualWorld } from '@flotilla/runtime/virtual';
-import { type LogEngine, openStorage, type SnapshotStore } from '@flotilla/storage';
-import { MemoryFiles, randomSurvival } from '@flotilla/storage/memory';
+import type { VirtualRuntime } from '@flotilla/runtime/virtual';
+import { InProcessNode } from '../../../testing/src/in-process-cluster.js';
+import { VirtualCluster } from '../../../testing/test/test-cluster.js';
 import type { GroupObserver } from '../../src/host/group/group-observer.js';
 import type { GroupLimits, GroupRules, GroupTiming } from '../../src/host/group/group-options.js';
 import type { GroupSpec } from '../../src/host/group-set/group-set.js';
@@ -8,11 +8,12 @@ import { HostedGroups } from '../../src/host/group-set/hosted-groups.js';
 import type { LearnerPromotion } from '../../src/host/raft-loop/learner-promotion.js';
 import { RaftLoop } from '../../src/host/raft-loop/raft-loop.js';
 import type { SnapshotOptions } from '../../src/host/snapshot/snapshot-options.js';
+import type { GroupStatus } from '../../src/index.js';
 import { DirectNetwork } from './direct-network.js';
-import { MemorySnapshots, SlowLog } from './disk.js';
+import { FakeDisk, type MemorySnapshots, type SlowLog } from './disk.js';
 import { RecordingMachine } from './recording-machine.js';
 
-/** How the nodes of a world are made. */
+/** Options for `RaftWorld`. */
 export interface RaftWorldOptions {
   readonly seed?: number | string;
   readonly limits?: Partial<GroupLimits>;
@@ -21,42 +22,47 @@ export interface RaftWorldOptions {
   readonly snapshotting?: Partial<SnapshotOptions>;
   readonly promotion?: LearnerPromotion;
   readonly observer?: (node: number) => GroupObserver;
-  /**
-   * The real storage over files in memory, in place of a log and snapshots that only play at it; what a crash leaves of
-   * unsynced writes is up to chance.
-   */
-  readonly files?: boolean;
-  /** Hosts are watched, so that idle groups stop their clocks. */
+  /** Tracks the liveness of hosts, so that idle groups quiesce. */
   readonly quiescence?: boolean;
 }
 
-/** One node: its life may end and begin again over the same disk. */
-export class RaftWorldNode {
+/** The Raft loop and the groups of one node. */
+export class RaftWorldNode extends InProcessNode<RaftLoop, FakeDisk> {
   readonly id: number;
   readonly world: RaftWorld;
   runtime!: VirtualRuntime;
-  log!: SlowLog;
-  snapshots = new MemorySnapshots();
   groups!: HostedGroups;
+  /** The loop of the current or latest process. */
   data!: RaftLoop;
-  alive = false;
-  specs: GroupSpec[] = [];
   readonly machines = new Map<number, RecordingMachine>();
-  failures: Error[] = [];
-  #engine: Awaited<ReturnType<SlowLog['crash']>> | undefined;
-  #files: MemoryFiles | undefined;
+  readonly failures: Error[] = [];
+  #specs: readonly GroupSpec[] = [];
 
-  constructor(world: RaftWorld, id: number) {
+  constructor(world: RaftWorld, name: string) {
+    super({ name, network: { crash: () => world.network.down(this.id) }, disk: new FakeDisk() });
     this.world = world;
-    this.id = id;
+    this.id = Number(name);
   }
 
-  async start(specs: readonly GroupSpec[] = this.specs): Promise<void> {
+  get log(): SlowLog {
+    return this.disk.log;
+  }
+
+  get snapshots(): MemorySnapshots {
+    return this.disk.snapshots;
+  }
+
+  /** Starts with these groups, by default those of the last start, and runs virtual time until they are open. */
+  async start(specs: readonly GroupSpec[] = this.#specs): Promise<void> {
+    if (this.isUp) throw new Error(`node ${this.id} is already up`);
+    this.#specs = specs;
+    await this.world.settle(this.startProcess(() => this.#open(specs)));
+  }
+
+  async #open(specs: readonly GroupSpec[]): Promise<RaftLoop> {
     const { options, network } = this.world;
-    this.specs = [...specs];
     this.runtime = this.world.virtual.createRuntime();
-    this.log = this.#engine === undefined ? new SlowLog(this.runtime) : new SlowLog(this.runtime, this.#engine);
-    const disk = options.files === true ? await this.#openFiles() : { log: this.log, snapshots: this.snapshots };
+    await this.disk.open(this.runtime);
     this.machines.clear();
     const peers = network.peersOf(this.id);
     this.groups = new HostedGroups({
@@ -77,42 +83,29 @@ export class RaftWorldNode {
     network.onBroken(this.id, (node) => this.groups.hostDead(node));
     this.data = new RaftLoop({
       groups: this.groups,
-      ...disk,
+      log: this.log,
+      snapshots: this.snapshots,
       peers,
       runtime: this.runtime,
       onFailed: (error) => this.failures.push(error),
       ...(options.snapshotting === undefined ? {} : { snapshotting: options.snapshotting }),
       ...(options.promotion === undefined ? {} : { promotion: options.promotion }),
     });
-    this.alive = true;
-    await this.world.virtual.settle(this.data.start(this.specs));
+    await this.data.start(specs);
+    return this.data;
   }
 
-  async #openFiles(): Promise<{ readonly log: LogEngine; readonly snapshots: SnapshotStore }> {
-    const { prng } = this.world.virtual;
-    const options = { runtime: this.runtime, latencyMs: () => prng.float() * 3, afterCrash: 'hang' } as const;
-    const survival = randomSurvival(() => prng.float());
-    this.#files = this.#files === undefined ? new MemoryFiles(options) : this.#files.crash(survival, options);
-    const storage = await this.world.settle(
-      openStorage({ files: this.#files, runtime: this.runtime, segmentBytes: 32_768 }),
-    );
-    return { log: await this.world.settle(storage.log(0)), snapshots: storage.snapshots };
+  /** Writes in flight are lost, unless `survival` is `all`. */
+  crash(survival: 'none' | 'all' = 'none'): void {
+    this.powerCut(survival);
   }
 
-  /** The process dies; of what was under way to the disk, chance decides. */
-  async crash(survives: () => boolean = () => false): Promise<void> {
-    this.alive = false;
+  protected stopNode(loop: RaftLoop): Promise<void> {
+    return loop.stop();
+  }
+
+  protected onExit(): void {
     this.runtime.halt();
-    this.#files?.crash('none');
-    this.world.network.down(this.id);
-    this.#engine = await this.log.crash(survives);
-    this.snapshots = this.snapshots.restarted();
-  }
-
-  async stop(): Promise<void> {
-    this.alive = false;
-    await this.world.virtual.settle(this.data.stop());
-    await this.crash();
   }
 
   machine(group: number): RecordingMachine {
@@ -122,24 +115,25 @@ export class RaftWorldNode {
   }
 
   leads(group: number): boolean {
-    return this.alive && this.groups.hasGroup(group) && this.groups.status(group).role === 'leader';
+    return this.isUp && this.groups.hasGroup(group) && this.groups.status(group).role === 'leader';
   }
 }
 
-/** Some nodes, a network and one virtual time. */
-export class RaftWorld {
-  readonly virtual: VirtualWorld;
-  readonly network: DirectNetwork;
+/**
+ * The test cluster for the Raft loop alone, below transports and storage: tests can delay, drop and inspect single
+ * frames and log batches. Each machine is named by its node id.
+ */
+export class RaftWorld extends VirtualCluster<RaftWorldNode> {
+  readonly network = new DirectNetwork(this.virtual.createRuntime());
   readonly options: RaftWorldOptions;
-  readonly nodes = new Map<number, RaftWorldNode>();
+  protected override readonly deadlineMs = 30_000;
 
   constructor(options: RaftWorldOptions = {}) {
+    super(options.seed);
     this.options = options;
-    this.virtual = new VirtualWorld({ seed: options.seed ?? 1 });
-    this.network = new DirectNetwork(this.virtual.createRuntime());
   }
 
-  /** Nodes 1 to `count`, each a founder of each of `groups`. */
+  /** Nodes 1 to `count`, all of them initial voters of each of `groups`. */
   static async of(count: number, groups: readonly number[], options: RaftWorldOptions = {}): Promise<RaftWorld> {
     const world = new RaftWorld(options);
     const founders = Array.from({ length: count }, (_, at) => at + 1);
@@ -149,28 +143,6 @@ export class RaftWorld {
     return world;
   }
 
-  node(id: number): RaftWorldNode {
-    let node = this.nodes.get(id);
-    if (node === undefined) {
-      node = new RaftWorldNode(this, id);
-      this.nodes.set(id, node);
-    }
-    return node;
-  }
-
-  alive(): RaftWorldNode[] {
-    return [...this.nodes.values()].filter((node) => node.alive);
-  }
-
-  leader(group: number): RaftWorldNode | undefined {
-    let leader: RaftWorldNode | undefined;
-    for (const node of this.alive()) {
-      if (!node.leads(group)) continue;
-      if (leader === undefined || node.groups.status(group).term > leader.groups.status(group).term) leader = node;
-    }
-    return leader;
-  }
-
   /** Makes `id` the leader of the group, by a forced election. */
   async elect(id: number, group: number): Promise<RaftWorldNode> {
     const node = this.node(id);
@@ -178,31 +150,17 @@ export class RaftWorld {
     await this.until(
       () =>
         node.leads(group) &&
-        this.alive().every((other) => !other.groups.hasGroup(group) || other.groups.status(group).leader === id),
+        this.running.every((other) => !other.groups.hasGroup(group) || other.groups.status(group).leader === id),
     );
     return node;
   }
 
-  async awaitLeader(group: number): Promise<RaftWorldNode> {
-    await this.until(() => this.leader(group) !== undefined);
-    return this.leader(group) as RaftWorldNode;
+  protected createMachine(name: string): RaftWorldNode {
+    return new RaftWorldNode(this, name);
   }
 
-  until(condition: () => boolean, deadlineMs = 30_000): Promise<void> {
-    return this.virtual.runUntil(condition, { deadlineMs });
-  }
-
-  settle<T>(promise: PromiseLike<T>): Promise<T> {
-    return this.virtual.settle(promise);
-  }
-
-  /** Outcome of a promise, as a value. */
-  async outcome<T>(promise: Promise<T>): Promise<T | Error> {
-    return this.settle(
-      promise.then(
-        (value): T | Error => value,
-        (error: unknown) => error as Error,
-      ),
-    );
+  /** A node whose loop has failed leads nothing, whatever its groups still say. */
+  protected replicasOn({ running, groups, failures }: RaftWorldNode): readonly GroupStatus[] {
+    return running === undefined || failures.length > 0 ? [] : groups.statuses();
   }
 }

@@ -1,5 +1,5 @@
-import type { Members } from '@flotilla/cluster';
-import { FlotillaError } from '@flotilla/errors';
+import type { ClusterNode, Members } from '@flotilla/cluster';
+import { notReady, timedOut } from '@flotilla/errors/internal';
 import { withDeadline } from '@flotilla/runtime';
 import type { SimulatedCluster } from './simulated-cluster.js';
 
@@ -7,7 +7,7 @@ import type { SimulatedCluster } from './simulated-cluster.js';
 const CALL_TIMEOUT_MS = 30_000;
 
 /**
- * What an operator asks of a cluster, through whichever node is ready. Each call rejects with NotReady while none is.
+ * Admin calls, made on any ready node. They reject with NotReady if no node is ready.
  */
 export class ClusterAdmin {
   /** Nodes that were asked to leave. */
@@ -18,7 +18,7 @@ export class ClusterAdmin {
     this.#cluster = cluster;
   }
 
-  /** Changes of the cluster's nodes: see `Members` of the cluster. */
+  /** Membership changes; see `Members`. */
   readonly members: Pick<Members, 'remove' | 'replace' | 'keep'> = {
     remove: (node) =>
       this.#dismiss(node, `remove of node ${node}`, (members, signal) => members.remove(node, { signal })),
@@ -29,7 +29,7 @@ export class ClusterAdmin {
       ),
   };
 
-  /** Hands the leadership of a group to one of its voters; resolves when it leads. */
+  /** Transfers the leadership of a group to one of its voters. Resolves when that voter leads. */
   async transfer(group: number, to: number): Promise<void> {
     const node = this.#ready();
     await this.#bounded(`transfer of group ${group}`, (signal) => node.transfer(group, to, { signal }));
@@ -67,19 +67,14 @@ export class ClusterAdmin {
     await this.#bounded(operation, (signal) => work(members, signal));
   }
 
-  #ready(): NonNullable<ReturnType<SimulatedCluster['readyNode']>> {
+  #ready(): ClusterNode {
     const node = this.#cluster.readyNode();
     if (node !== undefined) return node;
-    const reason = 'no node is ready';
-    throw new FlotillaError('NotReady', { message: reason, details: { reason } });
+    throw notReady('no node is ready');
   }
 
   #bounded(operation: string, work: (signal: AbortSignal) => Promise<void>): Promise<void> {
-    const expired = (): Error =>
-      new FlotillaError('Timeout', {
-        message: `no answer to: ${operation}`,
-        details: { operation, ms: CALL_TIMEOUT_MS },
-      });
+    const expired = (): Error => timedOut(operation, CALL_TIMEOUT_MS, { message: `no answer to: ${operation}` });
     return withDeadline(this.#cluster.director, { ms: CALL_TIMEOUT_MS, expired }, work);
   }
 }

@@ -1,8 +1,9 @@
-import type { ClusterNode, ClusterNodeConfig } from '@flotilla/cluster';
+import type { ClusterNode, ClusterNodeConfig, GroupStatus } from '@flotilla/cluster';
 import { type FlotillaError, isFlotillaError } from '@flotilla/errors';
 import { delay } from '@flotilla/runtime';
 import { Prng, type VirtualRuntime, type VirtualRuntimeOptions, type VirtualWorld } from '@flotilla/runtime/virtual';
 import type { FilesCall } from '@flotilla/storage/memory';
+import { addressOf, InProcessCluster } from '@flotilla/testing/internal';
 import { type Delay, MemoryNetwork } from '@flotilla/transport/memory';
 import type { Observer } from '../observation/observation.js';
 import type { PlannedStart } from '../plan/simulation-plan.js';
@@ -12,7 +13,7 @@ import { ClusterAdmin } from './cluster-admin.js';
 import { type MachineLayout, measured, rackOf } from './machine-layout.js';
 import { Operator } from './operator.js';
 import { SimulatedDisk } from './simulated-disk.js';
-import { addressOf, SimulatedNode } from './simulated-node.js';
+import { SimulatedNode } from './simulated-node.js';
 
 /** Options for `SimulatedCluster`. */
 export interface SimulatedClusterOptions {
@@ -40,7 +41,7 @@ export interface SimulatedClusterOptions {
 }
 
 /** A whole cluster in virtual time: machines, a network, and what was done to them. */
-export class SimulatedCluster {
+export class SimulatedCluster extends InProcessCluster<SimulatedNode> {
   readonly world: VirtualWorld;
   readonly network: MemoryNetwork;
   /** The random stream for choices that belong to no single fault. */
@@ -57,7 +58,6 @@ export class SimulatedCluster {
   /** Machines that will be abandoned. They may become voters first, so their disks already count as lost. */
   readonly visitors: Set<string> = new Set();
   readonly #options: SimulatedClusterOptions;
-  readonly #nodes = new Map<string, SimulatedNode>();
   readonly #withoutDisk = new Map<string, SimulatedNode>();
   #missed = 0;
   readonly #counts = new Map<string, number>();
@@ -76,6 +76,7 @@ export class SimulatedCluster {
   readonly #recoveries: ((name: string) => void)[] = [];
 
   constructor(options: SimulatedClusterOptions) {
+    super();
     const { world, seed, latency, observer, story } = options;
     this.#options = options;
     this.world = world;
@@ -98,21 +99,11 @@ export class SimulatedCluster {
 
   /** Ids of all groups that any node knows, ascending, 0 included. */
   get groups(): readonly number[] {
-    for (const { running } of this.#nodes.values()) {
+    for (const { running } of this.machines.values()) {
       const known = running?.routing().groups;
       if (known !== undefined && known.size > this.#groups.length) this.#groups = [...known.keys()];
     }
     return this.#groups;
-  }
-
-  /** All machines by name, in order of creation. */
-  get nodes(): ReadonlyMap<string, SimulatedNode> {
-    return this.#nodes;
-  }
-
-  /** The names of all machines, in order of creation. */
-  get names(): readonly string[] {
-    return [...this.#nodes.keys()];
   }
 
   /** Addresses at which the cluster is known from its beginning. */
@@ -120,25 +111,18 @@ export class SimulatedCluster {
     return this.#founders;
   }
 
-  /** @throws {Error} for an unknown name */
-  node(name: string): SimulatedNode {
-    const node = this.#nodes.get(name);
-    if (node === undefined) throw new Error(`there is no machine ${name}; there are ${this.names.join(', ')}`);
-    return node;
-  }
-
   /**
    * One more machine, with an empty disk and nothing running; its name, unless given, is the next `n<k>`. A name must
    * be new.
    */
   addMachine(name: string = this.#freeName()): SimulatedNode {
-    if (this.#nodes.has(name)) throw new Error(`there is a machine ${name} already`);
+    if (this.machines.has(name)) throw new Error(`there is a machine ${name} already`);
     return this.#add(name, name, {});
   }
 
   #freeName(): string {
-    let number = this.#nodes.size - this.#withoutDisk.size + 1;
-    while (this.#nodes.has(`n${number}`)) number++;
+    let number = this.machines.size - this.#withoutDisk.size + 1;
+    while (this.machines.has(`n${number}`)) number++;
     return `n${number}`;
   }
 
@@ -156,7 +140,7 @@ export class SimulatedCluster {
       observer,
       onFailed: (failed, error) => this.#failed(failed, error),
     });
-    this.#nodes.set(name, node);
+    this.machines.set(name, node);
     return node;
   }
 
@@ -182,7 +166,7 @@ export class SimulatedCluster {
     if (bare === undefined) return;
     bare.wipe();
     this.#withoutDisk.delete(name);
-    this.#nodes.delete(bare.name);
+    this.machines.delete(bare.name);
     this.operator.diskReturned(name);
   }
 
@@ -221,7 +205,7 @@ export class SimulatedCluster {
   /** A machine that is down is never started again: an operator takes its node out. */
   abandon(name: string): void {
     this.node(name).wipe();
-    this.#nodes.delete(name);
+    this.machines.delete(name);
     this.visitors.delete(name);
     this.operator.abandoned(name);
   }
@@ -238,7 +222,7 @@ export class SimulatedCluster {
 
   /** Starts all machines that are down, each as `starts` says, or at once; resolves once those that could listen. */
   async start(starts: readonly PlannedStart[] = []): Promise<void> {
-    await Promise.all([...this.#nodes.values()].map((node, at) => this.#startAt(node, starts[at])));
+    await Promise.all([...this.machines.values()].map((node, at) => this.#startAt(node, starts[at])));
   }
 
   async #startAt(node: SimulatedNode, { atMs, diskLostAfterMs }: PlannedStart = { atMs: 0 }): Promise<void> {
@@ -252,18 +236,8 @@ export class SimulatedCluster {
     await node.start();
   }
 
-  /** The machine that claims to lead a group in the highest term. */
-  leader(group: number): SimulatedNode | undefined {
-    let leader: SimulatedNode | undefined;
-    let highest = -1;
-    for (const node of this.#nodes.values()) {
-      for (const status of node.running?.groupStatuses() ?? []) {
-        if (status.group !== group || status.role !== 'leader' || status.term <= highest) continue;
-        leader = node;
-        highest = status.term;
-      }
-    }
-    return leader;
+  protected replicasOn({ running }: SimulatedNode): readonly GroupStatus[] {
+    return running?.groupStatuses() ?? [];
   }
 
   leaderOf(group: number): string | undefined {
@@ -272,7 +246,7 @@ export class SimulatedCluster {
 
   /** A node that serves: the first one that is neither paused nor on its way. */
   readyNode(): ClusterNode | undefined {
-    for (const { running, isPaused } of this.#nodes.values()) {
+    for (const { running, isPaused } of this.machines.values()) {
       if (running?.lifecycle.phase === 'ready' && !isPaused) return running;
     }
     return undefined;
@@ -280,7 +254,7 @@ export class SimulatedCluster {
 
   /** The machine on which the node with an id runs; undefined while none does. */
   machineOf(nodeId: number): string | undefined {
-    for (const { name, running } of this.#nodes.values()) if (running?.nodeId === nodeId) return name;
+    for (const { name, running } of this.machines.values()) if (running?.nodeId === nodeId) return name;
     return undefined;
   }
 

@@ -15,11 +15,11 @@ import { ObservedLog } from './observed-log.js';
 import { observeStateMachine } from './observed-state-machine.js';
 import type { SimulatedDisk } from './simulated-disk.js';
 
-export interface NodeLifeOptions {
+export interface ObservedProcessOptions {
   readonly name: string;
-  /** On the network. */
+  /** The host name on the network. */
   readonly host: string;
-  /** 1 for the first of the machine. */
+  /** 1 for the first process of the machine. */
   readonly number: number;
   readonly runtime: VirtualRuntime;
   readonly network: MemoryNetwork;
@@ -31,20 +31,20 @@ export interface NodeLifeOptions {
   readonly onFailed: (error: FlotillaError) => void;
 }
 
-/** One life of a node's process: from its start to its end, whichever way that comes. */
-export class NodeLife {
+/** One process of a simulated node. It reports everything that the node does to an observer. */
+export class ObservedProcess {
   readonly number: number;
   readonly runtime: VirtualRuntime;
-  readonly #options: NodeLifeOptions;
+  readonly #options: ObservedProcessOptions;
   readonly #replicas = new Map<number, ReplicaId>();
   #instance: ApplicationInstance | undefined;
   #node: ClusterNode | undefined;
-  /** Of the cores that run: they begin after the node has its id. */
+  /** Taken from the trace of the Raft cores, which start only after the node has its id. */
   #nodeId = 0;
-  #over = false;
+  #hasEnded = false;
   #failure: FlotillaError | undefined;
 
-  constructor(options: NodeLifeOptions) {
+  constructor(options: ObservedProcessOptions) {
     this.number = options.number;
     this.runtime = options.runtime;
     this.#options = options;
@@ -60,13 +60,13 @@ export class NodeLife {
     return this.#failure;
   }
 
-  /** Resolves once the node listens, or failed to; never when its process dies meanwhile. */
+  /** Resolves once the node listens or has failed to start. Never resolves if the process dies first. */
   async start(): Promise<void> {
     const { name, number, observer } = this.#options;
     observer.observe({ kind: 'node-started', node: name, life: number });
     try {
       const node = await this.#open();
-      if (this.#over) return;
+      if (this.#hasEnded) return;
       this.#node = node;
       this.#instance?.started?.(node);
       this.#watch(node);
@@ -83,7 +83,7 @@ export class NodeLife {
     const options: ClusterNodeOptions = {
       config,
       transports: [network.transport(host, { runtime })],
-      log: async (worker) => new ObservedLog(await storage.log(worker), this.#tell, name, this.number),
+      log: async (worker) => new ObservedLog(await storage.log(worker), this.#observer, name, this.number),
       snapshots: storage.snapshots,
       catalog: storage.catalog,
       runtime,
@@ -91,7 +91,7 @@ export class NodeLife {
         observeStateMachine(
           instance.stateMachine(group),
           () => this.#replica(group),
-          this.#tell,
+          this.#observer,
           (error) => this.#failed(toFlotillaError(error)),
         ),
       observers: [this.#groupObserver()],
@@ -101,7 +101,7 @@ export class NodeLife {
       ),
       trace: (group, event) => {
         this.#nodeId = event.id;
-        this.#tell.observe({ kind: 'trace', replica: this.#replica(group), event });
+        this.#observer.observe({ kind: 'trace', replica: this.#replica(group), event });
       },
       onEvent: (event) => this.#event(event),
     };
@@ -109,13 +109,13 @@ export class NodeLife {
   }
 
   #groupObserver(): GroupObserver {
-    const { observe } = this.#tell;
+    const { observe } = this.#observer;
     return {
       confChangeApplied: (change) => observe({ kind: 'conf-change', replica: this.#replica(change.group), change }),
       appliedTo: (group, index) => observe({ kind: 'watermark', replica: this.#replica(group), index }),
       groupStopped: (group, error) => {
         observe({ kind: 'group-stopped', replica: this.#replica(group), error });
-        // The other groups of the node go on, but its disk is no longer to be trusted: an operator replaces it.
+        // The other groups of the node continue, but its disk cannot be trusted: the operator replaces it.
         if (isFlotillaError(error, 'StorageCorrupt')) this.#failed(error);
       },
       groupAdded: (group) => observe({ kind: 'group-opened', replica: this.#replica(group) }),
@@ -124,15 +124,15 @@ export class NodeLife {
     };
   }
 
-  /** Nothing is observed of a process that is gone. */
-  readonly #tell: Observer = {
+  /** Drops all observations once the process has ended. */
+  readonly #observer: Observer = {
     observe: (observation) => {
-      if (!this.#over) this.#options.observer.observe(observation);
+      if (!this.#hasEnded) this.#options.observer.observe(observation);
     },
   };
 
   #event(event: ClusterEvent): void {
-    this.#tell.observe({ kind: 'cluster-event', node: this.#options.name, life: this.number, event });
+    this.#observer.observe({ kind: 'cluster-event', node: this.#options.name, life: this.number, event });
   }
 
   #watch(node: ClusterNode): void {
@@ -145,7 +145,7 @@ export class NodeLife {
     if (node.lifecycle.phase === 'failed') failed();
   }
 
-  /** Ids of replicas are kept, since every observation of one carries it. */
+  /** Replica ids are cached, since every observation carries one. */
   #replica(group: number): ReplicaId {
     const nodeId = this.#nodeId;
     let replica = this.#replicas.get(group);
@@ -157,7 +157,7 @@ export class NodeLife {
   }
 
   #failed(error: FlotillaError): void {
-    if (this.#over || this.#failure !== undefined) return;
+    if (this.#hasEnded || this.#failure !== undefined) return;
     this.#failure = error;
     this.#options.onFailed(error);
   }
@@ -166,15 +166,12 @@ export class NodeLife {
   async stop(): Promise<void> {
     await this.#instance?.stop?.();
     await this.#node?.stop();
-    await this.#options.disk.close();
-    this.end('stopped');
   }
 
-  /** The process is gone: nothing of it happens any more, and nothing of it is observed. */
+  /** Halts the timers of the process, and stops observing it. */
   end(how: NodeEnd): void {
-    if (this.#over) return;
     const { observer, name } = this.#options;
-    this.#over = true;
+    this.#hasEnded = true;
     this.runtime.halt();
     observer.observe({ kind: 'node-ended', node: name, life: this.number, how });
   }

@@ -1,5 +1,5 @@
 import { ByteWriter } from './byte-writer.js';
-import { utf8Encode } from './utf8.js';
+import { utf8Encode } from './text.js';
 
 export const BLOCK_BYTES = 16;
 

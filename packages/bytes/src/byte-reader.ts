@@ -1,5 +1,5 @@
 import { MalformedBytes } from './malformed-bytes.js';
-import { utf8Decode } from './utf8.js';
+import { utf8Decode } from './text.js';
 
 const TWO_28 = 0x1000_0000;
 const TWO_32 = 0x1_0000_0000;

@@ -1,5 +1,6 @@
+import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { ByteReader, ByteWriter } from './index.js';
+import { ByteReader, ByteWriter, copyRange } from './index.js';
 
 describe('a writer', () => {
   test('writes a range of bytes, and text with one byte per character, which a reader can skip', () => {
@@ -100,4 +101,18 @@ test('what was cut shares an array, and later writes never change it', () => {
   });
   expect(cuts).toEqual(messages);
   expect(cuts[1]?.buffer).toBe(cuts[0]?.buffer);
+});
+
+test('a short, long or whole range is copied, and nothing else changes', () => {
+  const source = Uint8Array.from({ length: 80 }, (_, at) => at + 1);
+  fc.assert(
+    fc.property(fc.nat(80), fc.nat(80), fc.nat(10), (start, most, at) => {
+      const length = Math.min(most, source.length - start);
+      const [target, expected] = [new Uint8Array(100), new Uint8Array(100)];
+      copyRange(source, start, length, target, at);
+      expected.set(source.subarray(start, start + length), at);
+      expect(target).toEqual(expected);
+    }),
+    { seed: 1, examples: [[0, 80, 3]] },
+  );
 });

@@ -1,6 +1,4 @@
-import { copyRange } from './copy-range.js';
-import { utf8Encode } from './utf8.js';
-import { VARINT_BYTES_MAX, varintLength } from './varint.js';
+import { utf8Encode } from './text.js';
 
 const CAPACITY_DEFAULT = 256;
 /** Size of the arrays that the results of `cut` share. */
@@ -205,4 +203,28 @@ const EMPTY = new Uint8Array(0);
 /** The size of an array of `length` bytes as `ByteWriter.bytes` writes it. */
 export function prefixedLength(length: number): number {
   return varintLength(length) + length;
+}
+
+/** Maximum length of a varint: eight groups of seven bits hold the 53 bits of a safe integer. */
+export const VARINT_BYTES_MAX = 8;
+
+/** Length of a safe integer ≥ 0 as a varint, 1 to 8 bytes. */
+export function varintLength(value: number): number {
+  if (value < 0x80) return 1;
+  if (value < 0x4000) return 2;
+  if (value < 0x20_0000) return 3;
+  if (value < 0x1000_0000) return 4;
+  if (value < 0x8_0000_0000) return 5;
+  if (value < 0x400_0000_0000) return 6;
+  if (value < 0x2_0000_0000_0000) return 7;
+  return 8;
+}
+
+/** Up to this many bytes, a loop is faster than `set`, and needs no view. */
+const SHORT_COPY_MAX = 32;
+
+/** Copies `length` bytes from `source` at `start` to `target` at `at`. The caller checks both ranges. */
+export function copyRange(source: Uint8Array, start: number, length: number, target: Uint8Array, at: number): void {
+  if (length <= SHORT_COPY_MAX) for (let i = 0; i < length; i++) target[at + i] = source[start + i] as number;
+  else target.set(length === source.length ? source : source.subarray(start, start + length), at);
 }

@@ -33,9 +33,8 @@ import {
   versioned,
   withDefault,
 } from './codec.js';
-import { fromHex, toHex } from './hex.js';
+import { fromHex, toHex, utf8Decode, utf8Encode } from './text.js';
 import { MalformedBytes } from './malformed-bytes.js';
-import { utf8Decode, utf8Encode } from './utf8.js';
 
 function expectBytes<T>(codec: Codec<T>, value: NoInfer<T>, digits: string): void {
   expect(toHex(encode(codec, value))).toBe(digits);

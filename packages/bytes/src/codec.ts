@@ -3,7 +3,7 @@
 // whole unused modules, so a format that clients do not need belongs in a module that they do not need.
 import { ByteReader } from './byte-reader.js';
 import { ByteWriter } from './byte-writer.js';
-import { fromHex, toHex } from './hex.js';
+import { fromHex, toHex } from './text.js';
 import { MalformedBytes } from './malformed-bytes.js';
 
 /** The byte format of a type. */

@@ -1,13 +1,10 @@
 export { ByteReader } from './byte-reader.js';
-export { ByteWriter, prefixedLength } from './byte-writer.js';
+export { ByteWriter, copyRange, prefixedLength, VARINT_BYTES_MAX, varintLength } from './byte-writer.js';
 export { bulkCrc32c } from './bulk-crc32c.js';
-export { copyRange } from './copy-range.js';
 export { crc32c } from './crc32c.js';
-export { fromHex, toHex } from './hex.js';
+export { fromHex, toHex, utf8Decode, utf8Encode } from './text.js';
 export { formatIpv6, parseIpv4, parseIpv6 } from './ip-address.js';
 export { MalformedBytes } from './malformed-bytes.js';
-export { utf8Decode, utf8Encode } from './utf8.js';
-export { VARINT_BYTES_MAX, varintLength } from './varint.js';
 export { compare } from 'uint8arrays/compare';
 export { concat } from 'uint8arrays/concat';
 export { equals } from 'uint8arrays/equals';

@@ -1,5 +1,4 @@
-import { ERROR_SHAPES, type ErrorShape, isErrorCode } from './error-codes.js';
-import type { ErrorCode } from './flotilla-error.js';
+import { ERROR_SHAPES, type ErrorCode, type ErrorShape, isErrorCode } from './error-codes.js';
 
 /** What is known about a code. */
 export interface ErrorCodeInfo<C extends ErrorCode = ErrorCode> extends ErrorShape<C> {

@@ -1,64 +1,4 @@
-import { ERROR_SHAPES } from './error-codes.js';
-
-/** `definite`: the command was not applied and never will be. `unknown`: it may have been applied. */
-export type Outcome = 'definite' | 'unknown';
-
-/** Every error code with its typed details. To add a code, extend this interface, `ERROR_SHAPES` and docs/errors.md. */
-export interface ErrorDetails {
-  NotLeader: { readonly group: number; readonly leader?: number; readonly address?: string };
-  WrongOwner: { readonly vshard: number; readonly hint?: number };
-  VShardNotMapped: { readonly vshard: number };
-  GroupNotFound: { readonly group: number };
-  GroupStopped: { readonly group: number; readonly reason: string };
-  ProposalDropped: { readonly group: number; readonly reason: string };
-  ProposalOutcomeUnknown: { readonly group: number; readonly index?: number };
-  ConfChangeInProgress: { readonly group: number };
-  ConfChangeInvalid: { readonly group: number; readonly reason: string };
-  UnsafeMembershipChange: {
-    readonly node: number;
-    readonly group: number;
-    readonly voters: number;
-    readonly required: number;
-  };
-  QuorumLost: { readonly group: number; readonly reachable: number; readonly voters: number };
-  Overloaded: { readonly resource: string; readonly limit: number };
-  SessionExpired: { readonly session: string };
-  LeaseExpired: { readonly lease: number };
-  StorageFailed: { readonly operation: string; readonly path?: string };
-  StorageCorrupt: { readonly path: string; readonly offset: number; readonly reason: string };
-  StorageLocked: { readonly path: string };
-  StorageFull: { readonly path?: string };
-  QuotaExceeded: { readonly quota: string; readonly used: number; readonly limit: number; readonly node?: number };
-  IncompatibleVersion: { readonly ours: string; readonly theirs: string };
-  WrongCluster: { readonly ours: string; readonly theirs: string };
-  UnknownIncarnation: { readonly node: number };
-  NodeIdCollision: { readonly node: number };
-  Unauthorized: { readonly reason: string };
-  StaleEpoch: { readonly current: number; readonly received: number };
-  JoinNoSeeds: Record<string, never>;
-  JoinExhausted: { readonly attempts: number };
-  JoinRejected: { readonly by: string; readonly reason: string };
-  UnexpectedResponse: { readonly from: string };
-  NotReady: { readonly reason: string };
-  InvalidConfig: { readonly key: string; readonly reason: string; readonly nearest?: string };
-  InvalidArgument: { readonly argument: string; readonly reason: string };
-  LimitExceeded: { readonly limit: string; readonly maximum: number; readonly actual: number };
-  MalformedFrame: { readonly reason: string };
-  Unreachable: { readonly address: string };
-  ConnectionClosed: { readonly address: string };
-  AddressInUse: { readonly address: string };
-  Timeout: { readonly operation: string; readonly ms: number };
-  Aborted: Record<string, never>;
-  Shutdown: Record<string, never>;
-  Compacted: { readonly revision: number; readonly compactRevision: number };
-  FutureRevision: { readonly revision: number; readonly currentRevision: number };
-  TxnSpansVShards: { readonly first: number; readonly second: number };
-  CursorInvalid: { readonly reason: string };
-  Internal: { readonly reason: string };
-}
-
-/** The code of every error that Flotilla throws. `ERROR_CODES` says what each one means for the command. */
-export type ErrorCode = keyof ErrorDetails;
+import { ERROR_SHAPES, type ErrorCode, type ErrorDetails, type Outcome } from './error-codes.js';
 
 /** Options for `FlotillaError`. */
 export interface FlotillaErrorOptions<C extends ErrorCode> {
@@ -97,4 +37,28 @@ export function isFlotillaError<C extends ErrorCode = ErrorCode>(error: unknown,
     'code' in error &&
     (code === undefined || error.code === code)
   );
+}
+
+/** A bug in Flotilla, or a caller that broke a documented contract. Never sent as an answer, never retried. */
+export class InvariantViolation extends Error {
+  override readonly name = 'InvariantViolation';
+}
+
+/**
+ * Asserts an invariant, in production too.
+ *
+ * @throws {InvariantViolation} with `message`, which should name the offending values.
+ */
+export function invariant(condition: boolean, message: string | (() => string)): asserts condition {
+  if (!condition) throw new InvariantViolation(typeof message === 'string' ? message : message());
+}
+
+/** Returns `condition`. Documents that both values are expected here. */
+export function maybe(condition: boolean): boolean {
+  return condition;
+}
+
+/** Ends an exhaustive switch. @throws {InvariantViolation} always. */
+export function assertNever(value: never): never {
+  throw new InvariantViolation(`unexpected value ${JSON.stringify(value)}`);
 }

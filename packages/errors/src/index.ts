@@ -1,14 +1,21 @@
 export * from './argument-rules.js';
-export { type DetailKind, type DetailKinds, isErrorCode } from './error-codes.js';
-export { ERROR_CODES, type ErrorCodeInfo } from './error-meanings.js';
 export {
+  type DetailKind,
+  type DetailKinds,
   type ErrorCode,
   type ErrorDetails,
+  isErrorCode,
+  type Outcome,
+} from './error-codes.js';
+export { ERROR_CODES, type ErrorCodeInfo } from './error-meanings.js';
+export {
+  assertNever,
   FlotillaError,
   type FlotillaErrorOptions,
+  invariant,
+  InvariantViolation,
   isFlotillaError,
-  type Outcome,
+  maybe,
 } from './flotilla-error.js';
-export { assertNever, invariant, InvariantViolation, maybe } from './invariant.js';
 export { checkUnknownOptions, type KnownOptions } from './unknown-options.js';
 export { decodeError, encodeError, ENCODED_ERROR_BYTES_MAX, toFlotillaError } from './wire-form.js';

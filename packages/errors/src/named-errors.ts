@@ -1,5 +1,6 @@
 // Constructors for the errors that many packages throw. An error of one subject has its constructor beside that subject.
-import { type ErrorCode, type ErrorDetails, FlotillaError, type FlotillaErrorOptions } from './flotilla-error.js';
+import type { ErrorCode, ErrorDetails } from './error-codes.js';
+import { FlotillaError, type FlotillaErrorOptions } from './flotilla-error.js';
 
 /** Replaces the default message or outcome, or adds a cause. */
 export type ErrorOverrides = Partial<Omit<FlotillaErrorOptions<ErrorCode>, 'details'>>;

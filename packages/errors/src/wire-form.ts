@@ -1,5 +1,12 @@
-import { type DetailKind, ERROR_SHAPES, isErrorCode } from './error-codes.js';
-import { type ErrorCode, type ErrorDetails, FlotillaError, isFlotillaError, type Outcome } from './flotilla-error.js';
+import {
+  type DetailKind,
+  ERROR_SHAPES,
+  type ErrorCode,
+  type ErrorDetails,
+  isErrorCode,
+  type Outcome,
+} from './error-codes.js';
+import { FlotillaError, isFlotillaError } from './flotilla-error.js';
 
 /** Maximum size of an encoded error, in bytes. It must fit into the refusal of a handshake. */
 export const ENCODED_ERROR_BYTES_MAX = 4096;

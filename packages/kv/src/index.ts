@@ -3,9 +3,9 @@ export type { QuotaState, QuotaUse, StorageQuota } from './quota/storage-quota.j
 export { KvGroups } from './state-machine/kv-groups.js';
 export { KvStateMachine, type KvStateListener, type StoreGuard } from './state-machine/kv-state-machine.js';
 export { executeCommand } from './store/command-execution.js';
-export { KvStore, type KvStoreMemory, type KvStoreStats, SKIPPED_REVISIONS } from './store/kv-store.js';
-export { revisionAfterLoss, revisionFloor } from './store/revision-floor.js';
-export type { ForkedContents, Pin, StoreContents } from './store/store-contents.js';
+export { KvStore } from './store/kv-store.js';
+export { revisionAfterLoss, revisionFloor, SKIPPED_REVISIONS } from './store/revisions.js';
+export type { ForkedContents, KvStoreMemory, KvStoreStats, Pin, StoreContents } from './store/store-contents.js';
 export { encodeSnapshot, SNAPSHOT_VERSION, SnapshotDecoder } from './store/snapshot-codec.js';
 export {
   type WatchChunk,

@@ -15,10 +15,14 @@ export {
   encodeRoutingTable,
   encodeTopology,
 } from './codec.js';
-export { type DeparturePlanInput, planDeparture } from './placement/departure-plan.js';
+export {
+  type DeparturePlanInput,
+  planDeparture,
+  planReturn,
+  type ReturnPlanInput,
+} from './placement/departure-plan.js';
 export { type DomainRisk, domainRisks } from './placement/failure-domains.js';
 export { hasQuorum, isOnItsWay, isSettled } from './placement/group-progress.js';
-export type { GroupTarget } from './placement/group-target.js';
 export {
   type InitialPlacement,
   initialPlacement,
@@ -51,19 +55,18 @@ export {
 } from './placement/membership-plan.js';
 export { type LoadPiece, type PieceMove, planLoadExchange } from './placement/load-exchange.js';
 export { type Footprint, isShortOfMemory, type NodeMemory, type QuotaUse } from './placement/memory-ledger.js';
-export { hasSpareHome, planMigration } from './placement/migration-plan.js';
 export { placementObstacles } from './placement/placement-obstacles.js';
 export type { PlacementInput } from './placement/placement-rule.js';
-export { planReplicaCount } from './placement/replica-count-plan.js';
-export { planReplicaLoad, type ReplicaLoadPlanInput } from './placement/replica-load-plan.js';
-export { type ReplicaMove, targetsAfter } from './placement/replica-move.js';
+export { hasSpareHome, planMigration, planReplicaCount } from './placement/requested-plans.js';
+export { type GroupTarget, type ReplicaMove, targetsAfter } from './placement/replica-move.js';
 export {
   type MoveReason,
   type PlannedMove,
+  planReplicaLoad,
   planReplicaMoves,
+  type ReplicaLoadPlanInput,
   type ReplicaPlanInput,
 } from './placement/replica-plan.js';
-export { planReturn, type ReturnPlanInput } from './placement/return-plan.js';
 export { type LeaderHint, LeaderHints } from './routing-table/leader-hints.js';
 export {
   createRoutingTable,
@@ -82,8 +85,15 @@ export {
   withGroupRemoved,
   withVshardMoved,
 } from './routing-table/routing-table.js';
-export { leavingHalf } from './split/halves.js';
-export { childrenOf, lineageOf, parentOf, type Split, withChild, withSplitRouted } from './split/lineage.js';
+export {
+  childrenOf,
+  leavingHalf,
+  lineageOf,
+  parentOf,
+  type Split,
+  withChild,
+  withSplitRouted,
+} from './split/splits.js';
 export { NO_SPLITS, readSplit, SplitHistory, writeSplit } from './split/split-history.js';
 export { type Admission, type AdmissionRequest, decideAdmission } from './topology/admission.js';
 export {

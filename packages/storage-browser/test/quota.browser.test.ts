@@ -1,8 +1,7 @@
 import { systemRuntime as runtime } from '@flotilla/runtime/system';
 import { expect, test } from 'vitest';
-import { StrictDatabase } from '../src/database/strict-database.js';
+import { browserStorageError, StrictDatabase } from '../src/database/strict-database.js';
 import { IndexedDbLogEngine } from '../src/log/indexed-db-log-engine.js';
-import { browserStorageError } from '../src/storage-error.js';
 
 // How IndexedDB says that a quota is full: the transaction aborts, all of it undone, with an error of this name. The
 // browsers' own accounts of quota are cached and estimated, so that no test can bring one about at a given byte.

@@ -1,7 +1,7 @@
 import { constants } from 'node:fs';
 import { readdir, readFile, readlink, realpath } from 'node:fs/promises';
 import { codeOf } from './node-error.js';
-import { PROC_IS_OPEN } from './proc.js';
+import { PROC_IS_OPEN } from './owner.js';
 
 /** Linux's O_DSYNC as shown in /proc. */
 const LINUX_O_DSYNC = 0o10000;

@@ -1,7 +1,7 @@
+import { invalidArgument } from '@flotilla/errors/internal';
 import { constants } from 'node:fs';
 import { open, readdir, rename, unlink } from 'node:fs/promises';
 import { dirname, join, resolve } from 'node:path';
-import { FlotillaError } from '@flotilla/errors';
 import type { Durability, FileHandle, Files, FolderLock, OpenOptions } from '@flotilla/storage';
 import { BlockingWrites } from './blocking-writes.js';
 import { DATA_SYNC_FLAG, isDataSyncReal } from './data-sync-flag.js';
@@ -18,7 +18,7 @@ export interface NodeFilesOptions {
   /** What data on this disk survives. Default `power`, which the caller must verify. */
   readonly durability?: Durability;
   /** `flag` (default): use O_DSYNC if the kernel confirms it. `sync`: sync after each write. */
-  readonly dataSync?: 'flag' | 'sync';
+  readonly dataSync?: 'flag' | 'sync' | undefined;
   /**
    * Makes small O_DSYNC writes on the event loop while they take less than 1 ms on average (default false). That is
    * faster, but a disk that suddenly hangs then stops the whole process until it answers.
@@ -120,9 +120,8 @@ class NodeFiles implements Files {
 
   #full(path: string): string {
     if (path.split('/').includes('..')) {
-      throw new FlotillaError('InvalidArgument', {
+      throw invalidArgument('path', 'must stay within the root folder', {
         message: `path: ${path} leaves ${this.#root}`,
-        details: { argument: 'path', reason: 'must stay within the root folder' },
       });
     }
     return join(this.#root, path);

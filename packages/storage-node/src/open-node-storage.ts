@@ -43,10 +43,10 @@ export async function openNodeStorage(options: OpenNodeStorageOptions): Promise<
   const files = nodeFiles(folder, {
     durability: await durabilityOf(folder),
     blockingWrites: options.blockingWrites ?? false,
-    ...(options.dataSync === undefined ? {} : { dataSync: options.dataSync }),
+    dataSync: options.dataSync,
   });
   const { runtime = systemRuntime, segmentBytes } = options;
-  const storage = await openStorage({ files, runtime, ...(segmentBytes === undefined ? {} : { segmentBytes }) });
+  const storage = await openStorage({ files, runtime, segmentBytes });
   // A node runs without this file, so one that exists or cannot be written is no error.
   await writeFile(join(folder, '.gitignore'), GITIGNORE, { flag: 'wx', mode: 0o600 }).catch(() => undefined);
   return storage;

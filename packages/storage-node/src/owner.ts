@@ -2,7 +2,12 @@ import { randomUUID } from 'node:crypto';
 import { readFile, readlink, stat } from 'node:fs/promises';
 import { hostname } from 'node:os';
 import { codeOf } from './node-error.js';
-import { PROC_IS_OPEN } from './proc.js';
+
+/**
+ * Whether process information in /proc may be read. Deno allows that only to programs with all permissions and
+ * otherwise prompts the user. A server should need fewer permissions.
+ */
+export const PROC_IS_OPEN: boolean = process.platform === 'linux' && !('deno' in process.versions);
 
 /** The owner of a folder, as stored in `lock.owner`. Version 0.1.0 knows only the fields `pid` and `started`. */
 export interface Owner {

@@ -1,4 +1,8 @@
-import type { Durability } from './durability.js';
+/**
+ * What completed writes survive: `power` a power cut, `process` only the death of the process, `none` neither. Each
+ * storage must report what it really guarantees.
+ */
+export type Durability = 'power' | 'process' | 'none';
 
 /** Options for `Files.open`. */
 export interface OpenOptions {
@@ -73,3 +77,27 @@ export interface Files {
 
 /** Size of a sector in bytes. A disk writes a sector completely or not at all. */
 export const SECTOR_BYTES = 512;
+
+/**
+ * The results of `read` for 0 to `count` - 1. The next `ahead` reads run while the caller handles a result. No read is in
+ * flight after the iteration has ended.
+ */
+export async function* readAhead<T>(
+  { count, ahead }: { readonly count: number; readonly ahead: number },
+  read: (at: number) => Promise<T>,
+): AsyncGenerator<T, void, undefined> {
+  const reads: Promise<T>[] = [];
+  try {
+    for (let at = 0, next = 0; at < count; at++) {
+      while (next < count && next <= at + ahead) {
+        const reading = read(next++);
+        // A failure is thrown when its result is due, if it ever is.
+        reading.catch(() => undefined);
+        reads.push(reading);
+      }
+      yield await (reads.shift() as Promise<T>);
+    }
+  } finally {
+    await Promise.allSettled(reads);
+  }
+}

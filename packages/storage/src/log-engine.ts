@@ -1,5 +1,5 @@
 import type { ConfState, Entry, HardState } from '@flotilla/raft-core';
-import type { Durability } from './durability.js';
+import type { Durability } from './files.js';
 import type { PackedEntries } from './log/packed-entries.js';
 
 /** The start of a group's log: the snapshot contains everything up to and including `index`. */
@@ -18,10 +18,10 @@ export interface GroupWrite {
    * A snapshot was taken or installed and becomes the start of the log. Without `resetLog`, existing entries must reach
    * it. Never below the previous mark.
    */
-  readonly snapshotMark?: SnapshotMark;
+  readonly snapshotMark?: SnapshotMark | undefined;
   /** Deletes all entries, because an installed snapshot replaced them. The next entry follows the mark. */
   readonly resetLog?: boolean;
-  readonly hardState?: HardState;
+  readonly hardState?: HardState | undefined;
   /**
    * Contiguous entries. If the first index is not beyond the last one, they replace the suffix from there. A gap is
    * refused, and so is replacing compacted entries.

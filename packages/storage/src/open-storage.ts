@@ -3,8 +3,7 @@ import type { Runtime } from '@flotilla/runtime';
 import { systemRuntime } from '@flotilla/runtime/system';
 import type { Catalog } from './catalog.js';
 import { FileCatalog } from './catalog/file-catalog.js';
-import type { Durability } from './durability.js';
-import type { Files, FolderLock } from './files.js';
+import type { Durability, Files, FolderLock } from './files.js';
 import { OpenLogs } from './log/open-logs.js';
 import type { LogEngine } from './log-engine.js';
 import { FileLogEngine } from './segmented-log/file-log-engine.js';
@@ -23,7 +22,7 @@ export interface OpenStorageOptions {
   /** The folder for everything; by default the root of `files`. */
   readonly folder?: string;
   /** See {@link FileLogEngineOptions.segmentBytes}. */
-  readonly segmentBytes?: number;
+  readonly segmentBytes?: number | undefined;
 }
 
 /** The storage of one node. */
@@ -127,7 +126,7 @@ class FileStorage implements NodeStorage {
       files,
       folder: `${folder}/${name}`,
       runtime,
-      ...(segmentBytes === undefined ? {} : { segmentBytes }),
+      segmentBytes,
       ...(id === undefined
         ? { onLogId: (logId: string) => this.#identity.save(new Map([[name, utf8Encode(logId)]])) }
         : { logId: utf8Decode(id) }),

@@ -1,5 +1,6 @@
 import { MalformedBytes } from '@flotilla/bytes';
 import { type ErrorCode, FlotillaError, isFlotillaError } from '@flotilla/errors';
+import { incompatibleVersion, invalidArgument } from '@flotilla/errors/internal';
 
 /** Bytes on disk differ from what was written. Nothing was changed. */
 export function corrupt(
@@ -29,19 +30,16 @@ export function readOrCorrupt<T>(path: string, read: () => T): T {
 
 /** The file has a format version that this program does not know. */
 export function incompatible(path: string, ours: number, theirs: number): FlotillaError<'IncompatibleVersion'> {
-  return new FlotillaError('IncompatibleVersion', {
-    message: `${path} has format version ${theirs}, but this program reads only up to ${ours}. Nothing was changed; use the newer program`,
-    details: { ours: String(ours), theirs: String(theirs) },
-  });
+  return incompatibleVersion(
+    String(ours),
+    String(theirs),
+    `${path} has format version ${theirs}, but this program reads only up to ${ours}. Nothing was changed; use the newer program`,
+  );
 }
 
 /** An invalid argument. Nothing was done. */
 export function invalid(argument: string, reason: string): FlotillaError<'InvalidArgument'> {
-  return new FlotillaError('InvalidArgument', {
-    message: `${argument}: ${reason}`,
-    details: { argument, reason },
-    outcome: 'definite',
-  });
+  return invalidArgument(argument, reason, { message: `${argument}: ${reason}` });
 }
 
 const REOPEN = '. The storage can no longer be used; open it again';

@@ -10,14 +10,21 @@ export {
   WIRE_VERSIONS,
 } from './format-constants.js';
 export { type ControlPush, decodeControlPush, encodeControlPush } from './frame/control-push.js';
-export { FrameKind, frameKind } from './frame/frame-kind.js';
+export { encodeOpaqueFrame, frameKind, FrameKind, opaqueFrameBody } from './frame/frame-kind.js';
 export { decodeHostHeartbeat, encodeHostHeartbeat, type HostHeartbeat } from './frame/host-heartbeat.js';
-export { encodeOpaqueFrame, opaqueFrameBody } from './frame/opaque-frame.js';
 export { isLaterIncarnation, nextIncarnation } from './hello/cluster-lineage.js';
-export { CLUSTER_LEVEL_MAX, levelCapabilities, understoodLevel } from './hello/cluster-level.js';
-export { decodeHello, encodeHello, type Hello, type Role } from './hello/hello.js';
-export { decodeRefusal, encodeRefusal } from './hello/refusal.js';
-export { negotiateVersion } from './hello/versions.js';
+export {
+  CLUSTER_LEVEL_MAX,
+  decodeHello,
+  decodeRefusal,
+  encodeHello,
+  encodeRefusal,
+  type Hello,
+  levelCapabilities,
+  negotiateVersion,
+  type Role,
+  understoodLevel,
+} from './hello/hello.js';
 export { decodeRaftBatch, type RaftBatch } from './raft-batch/raft-batch-decoder.js';
 export { RAFT_BATCH_VERSION, RaftBatchEncoder, type RaftBatchEncoderOptions } from './raft-batch/raft-batch-encoder.js';
 export { readConfState, writeConfState } from './raft-message/conf-state-codec.js';

@@ -1,10 +1,11 @@
 import type { PinnedSnapshot, StateMachine } from '@flotilla/cluster';
-import { FlotillaError } from '@flotilla/errors';
+import type { FlotillaError } from '@flotilla/errors';
+import { internalError } from '@flotilla/errors/internal';
 import type { StoredPair } from '../protocol/group-export.js';
 import { KEY_BYTES } from '../store/key-index.js';
-import type { KvStoreMemory } from '../store/kv-store.js';
-import { revisionAfterLoss } from '../store/revision-floor.js';
+import { revisionAfterLoss } from '../store/revisions.js';
 import { SnapshotWriter } from '../store/snapshot-codec.js';
+import type { KvStoreMemory } from '../store/store-contents.js';
 import { VERSION_BYTES } from '../store/version.js';
 
 /** The number of some pairs, and their bytes. */
@@ -69,5 +70,5 @@ export class RestoredState implements StateMachine {
 
 function readOnly(): FlotillaError<'Internal'> {
   const reason = 'the state of a backup is only read';
-  return new FlotillaError('Internal', { message: reason, details: { reason } });
+  return internalError(reason);
 }

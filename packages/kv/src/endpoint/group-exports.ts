@@ -1,8 +1,8 @@
 import { ByteWriter } from '@flotilla/bytes';
 import type { Runtime, Timer } from '@flotilla/runtime';
 import { encodeExportPage, type ExportRequest, writeStoredPair } from '../protocol/group-export.js';
+import { fromOneByteString, toOneByteString } from '../protocol/keyspace.js';
 import { RANGE_PAGE_BYTES } from '../protocol/limits.js';
-import { fromOneByteString, toOneByteString } from '../protocol/one-byte-string.js';
 import { spreadRefusal } from '../split/ownership.js';
 import type { KvGroups } from '../state-machine/kv-groups.js';
 import type { KvStore } from '../store/kv-store.js';

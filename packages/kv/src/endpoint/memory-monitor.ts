@@ -2,7 +2,7 @@ import { type Footprint, METADATA_GROUP, type NodeMemory } from '@flotilla/routi
 import type { Runtime, Timer } from '@flotilla/runtime';
 import { quotaBounds, type QuotaName } from '../quota/quota-bounds.js';
 import type { KvGroups } from '../state-machine/kv-groups.js';
-import type { KvStoreMemory } from '../store/kv-store.js';
+import type { KvStoreMemory } from '../store/store-contents.js';
 import type { FullNode } from './endpoint-node.js';
 
 /** How often logs and sessions are counted, in ms. */

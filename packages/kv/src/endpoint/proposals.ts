@@ -1,7 +1,7 @@
 import type { ProposalSink } from '@flotilla/cluster';
 import { FlotillaError } from '@flotilla/errors';
 import { decodeSessionEnvelope, encodeSessionEnvelope } from '@flotilla/wire';
-import { withExactTtl } from '../lease/exact-ttl.js';
+import { withExactTtl } from '../lease/lease.js';
 import { checkCommand, invalidArgument } from '../protocol/command-check.js';
 import { decodeCommand, encodeCommand, LEASE_TIME_COMMAND_VERSION } from '../protocol/command-codec.js';
 import { AnswerKind } from '../protocol/answer-codec.js';

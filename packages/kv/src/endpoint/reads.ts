@@ -11,7 +11,7 @@ import type { Command, CommandAnswer, RangeOperation } from '../protocol/operati
 import { vshardOfCommand } from '../protocol/vshard-of-command.js';
 import { checkOwnership } from '../split/ownership.js';
 import type { KvGroups } from '../state-machine/kv-groups.js';
-import { compositeRange } from '../store/composite-range.js';
+import { compositeRange } from '../store/key-index.js';
 import type { KvStore } from '../store/kv-store.js';
 import type { Pin } from '../store/store-contents.js';
 import { RangeScan } from '../store/range-scan.js';

@@ -1,7 +1,7 @@
 import type { MetricFamily, MetricSample } from '@flotilla/cluster';
 import type { HostMemory } from '@flotilla/runtime';
 import type { KvGroups } from '../state-machine/kv-groups.js';
-import type { KvStoreStats } from '../store/kv-store.js';
+import type { KvStoreStats } from '../store/store-contents.js';
 
 /** Numbers of the stores of a node, of its quota and of the heap, as a scrape shows them. */
 export function storeMetrics(groups: KvGroups, memory: HostMemory | undefined): MetricFamily[] {

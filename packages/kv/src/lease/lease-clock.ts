@@ -4,8 +4,7 @@ import {
   LEASES_AT_ONCE_MAX,
   NO_DEADLINE,
 } from '../protocol/lease-operation.js';
-import { groupTimeAt } from './group-time.js';
-import type { Lease } from './lease.js';
+import { groupTimeAt, type Lease } from './lease.js';
 import type { LeaseTable } from './lease-table.js';
 
 /** Leases that one expiry ends at most, and keys that it deletes, unless a single lease has more. */

@@ -8,8 +8,7 @@ import {
 } from '../protocol/lease-operation.js';
 import type { CommandAnswer } from '../protocol/operation.js';
 import type { KvStore } from '../store/kv-store.js';
-import type { Lease } from './lease.js';
-import { roundedTtl } from './exact-ttl.js';
+import { type Lease, roundedTtl } from './lease.js';
 
 /** Adds a lease. @throws {FlotillaError} InvalidArgument if there is one with this id */
 export function grantLease(

@@ -1,10 +1,8 @@
 import type { SplitHistory } from '@flotilla/routing';
 import { SHARDED_KEYSPACE } from '../protocol/keyspace.js';
 import { type LeaseCheckpointOperation, NO_DEADLINE, vshardOfLease } from '../protocol/lease-operation.js';
-import { BTree } from '../store/sorted-btree.js';
-import { roundedTtl } from './exact-ttl.js';
-import type { GroupTime } from './group-time.js';
-import { ATTACHMENT_BYTES, Lease, LEASE_BYTES } from './lease.js';
+import { BTree } from '../store/key-index.js';
+import { ATTACHMENT_BYTES, type GroupTime, Lease, LEASE_BYTES, roundedTtl } from './lease.js';
 import { RenewalOrder } from './renewal-order.js';
 
 /** A lease as a snapshot has it. Its keys follow from the versions that name it. */

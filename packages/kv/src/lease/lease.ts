@@ -1,4 +1,5 @@
 import { NO_DEADLINE } from '../protocol/lease-operation.js';
+import type { Command, Operation } from '../protocol/operation.js';
 
 /** Memory that a lease takes beside its keys, in bytes; an estimate for Node 24. */
 export const LEASE_BYTES = 280;
@@ -39,4 +40,51 @@ export class Lease {
     this.before = undefined;
     this.after = undefined;
   }
+}
+
+/** A time to live, rounded up to three significant digits. Grants below cluster level 3 get this time. */
+export function roundedTtl(ttlMs: number): number {
+  let unit = 1;
+  while (ttlMs >= 1_000 * unit) unit *= 10;
+  return Math.ceil(ttlMs / unit) * unit;
+}
+
+/**
+ * The command with grants that are not rounded: rounding makes a year 18 hours longer. Undefined if that makes no
+ * difference. The leader decides this, because clients do not know the cluster level.
+ */
+export function withExactTtl(command: Command): Command | undefined {
+  const { operation } = command;
+  if (operation.kind !== 'leaseGrant' && operation.kind !== 'txn') return undefined;
+  return isRounded(operation) ? { ...command, operation: exact(operation) } : undefined;
+}
+
+function isRounded(operation: Operation): boolean {
+  if (operation.kind === 'txn') return operation.success.some(isRounded) || operation.failure.some(isRounded);
+  return operation.kind === 'leaseGrant' && roundedTtl(operation.ttlMs) !== operation.ttlMs;
+}
+
+function exact(operation: Operation): Operation {
+  if (operation.kind === 'leaseGrant') return { ...operation, isExact: true };
+  if (operation.kind !== 'txn') return operation;
+  return { ...operation, success: operation.success.map(exact), failure: operation.failure.map(exact) };
+}
+
+/**
+ * The replicated clock of a group, in ms. Checkpoints in the log set it, and between them each replica counts on with
+ * its own monotonic clock. No wall clock is read, and no two nodes compare their clocks.
+ *
+ * A replica applies a checkpoint after the leader has read its time, so no replica is ahead of the leader. The group's
+ * time therefore never runs faster than real time, whoever leads next.
+ */
+export interface GroupTime {
+  /** The time in the last checkpoint; 0: there was none. */
+  readonly loggedMs: number;
+  /** When this replica applied that checkpoint, in its running time. Not replicated; the endpoint sets it. */
+  appliedAt?: number;
+}
+
+/** The group's time, as far as this replica can prove it. @param now - The running time of this node */
+export function groupTimeAt({ loggedMs, appliedAt }: GroupTime, now: number): number {
+  return Math.max(1, loggedMs + now - (appliedAt ?? now));
 }

@@ -13,7 +13,7 @@ import {
   rangeOperation,
 } from '../protocol.js';
 import { KvStateMachine } from '../state-machine/kv-state-machine.js';
-import { roundedTtl } from './exact-ttl.js';
+import { roundedTtl } from './lease.js';
 
 const utf8 = (text: string): Uint8Array => new TextEncoder().encode(text);
 const text = (bytes: Uint8Array): string => new TextDecoder().decode(bytes);

@@ -1,7 +1,8 @@
-import { assertNever, FlotillaError } from '@flotilla/errors';
+import { assertNever, type FlotillaError } from '@flotilla/errors';
+import * as errors from '@flotilla/errors/internal';
 import { needsLeases, NO_SUCH_LEASE } from './command-codec.js';
 import { isOpenEnd, type KeyRange } from './key-range.js';
-import { checkKeyspace } from './keyspace.js';
+import { checkKeyspace, toOneByteString } from './keyspace.js';
 import {
   LEASE_TTL_MS_MAX,
   LEASE_TTL_MS_MIN,
@@ -10,7 +11,6 @@ import {
   mayAttach,
 } from './lease-operation.js';
 import { KEY_BYTES_MAX, REQUEST_BYTES_MAX, TXN_OPERATIONS_MAX, TXN_TOTAL_MAX, VALUE_BYTES_MAX } from './limits.js';
-import { toOneByteString } from './one-byte-string.js';
 import type { Command, Compare, Operation, PutOperation, TxnOperation } from './operation.js';
 
 /**
@@ -201,16 +201,11 @@ function intervalOf(range: KeyRange): Interval {
 
 /** An InvalidArgument error. `reason` uses etcd's wording if there is one. */
 export function invalidArgument(argument: string, reason: string): FlotillaError<'InvalidArgument'> {
-  return new FlotillaError('InvalidArgument', {
-    message: `${argument}: ${reason}; nothing was written`,
-    details: { argument, reason },
-  });
+  return errors.invalidArgument(argument, reason, { message: `${argument}: ${reason}; nothing was written` });
 }
 
 /** A bound of the key-value data was exceeded. */
 export function limitExceeded(limit: string, maximum: number, actual: number): FlotillaError<'LimitExceeded'> {
-  return new FlotillaError('LimitExceeded', {
-    message: `${actual} ${limit} where at most ${maximum} are allowed; nothing was written`,
-    details: { limit, maximum, actual },
-  });
+  const message = `${actual} ${limit} where at most ${maximum} are allowed; nothing was written`;
+  return errors.limitExceeded(limit, maximum, actual, message);
 }

@@ -1,4 +1,4 @@
-import { FlotillaError } from '@flotilla/errors';
+import { invalidArgument } from '@flotilla/errors/internal';
 import { KEYSPACE_MAX } from './limits.js';
 
 /** The keyspace whose keys are spread over the vShards. Every other keyspace is pinned to one group. */
@@ -38,9 +38,8 @@ export function checkKeyspace(keyspace: number): void {
   if (Number.isSafeInteger(keyspace) && keyspace >= 0 && keyspace < KEYSPACE_MAX) {
     if (keyspace === SHARDED_KEYSPACE || keyspace % GROUP_SPAN !== 0) return;
   }
-  throw new FlotillaError('InvalidArgument', {
+  throw invalidArgument('keyspace', 'not a keyspace id', {
     message: `invalid keyspace ${keyspace}: use 0, or a value below 2^44 whose low 20 bits are a data group id`,
-    details: { argument: 'keyspace', reason: 'not a keyspace id' },
   });
 }
 
@@ -66,4 +65,34 @@ export function keyspaceOfGroup(group: number, ordinal: number = 0): number {
   const keyspace = ordinal * GROUP_SPAN + group;
   checkKeyspace(keyspace);
   return keyspace;
+}
+
+/**
+ * Converts bytes to a string with one character per byte. Such strings sort like the bytes, and the engine stores them
+ * compactly on its heap.
+ */
+export function toOneByteString(bytes: Uint8Array, start: number = 0, end: number = bytes.length): string {
+  let text = '';
+  let at = start;
+  for (; at + 8 <= end; at += 8) {
+    text += String.fromCharCode(
+      bytes[at] as number,
+      bytes[at + 1] as number,
+      bytes[at + 2] as number,
+      bytes[at + 3] as number,
+      bytes[at + 4] as number,
+      bytes[at + 5] as number,
+      bytes[at + 6] as number,
+      bytes[at + 7] as number,
+    );
+  }
+  for (; at < end; at++) text += String.fromCharCode(bytes[at] as number);
+  return text;
+}
+
+/** The bytes of a one-byte string, from the character at `start` on. */
+export function fromOneByteString(text: string, start: number = 0): Uint8Array {
+  const bytes = new Uint8Array(text.length - start);
+  for (let i = 0; i < bytes.length; i++) bytes[i] = text.charCodeAt(start + i);
+  return bytes;
 }

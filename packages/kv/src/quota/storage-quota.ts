@@ -1,10 +1,11 @@
-import { FlotillaError } from '@flotilla/errors';
+import { FlotillaError, isFlotillaError } from '@flotilla/errors';
 import type { HostMemory } from '@flotilla/runtime';
 import type { FullMember } from '@flotilla/cluster';
-import type { KvStoreMemory } from '../store/kv-store.js';
-import { addsData } from './adds-data.js';
-import { HeapGuard } from './heap-guard.js';
-import type { QuotaBound, QuotaName } from './quota-bounds.js';
+import { decodeCommand } from '../protocol/command-codec.js';
+import { upkeepKeyspace } from '../protocol/keyspace.js';
+import type { Command, Operation } from '../protocol/operation.js';
+import type { KvStoreMemory } from '../store/store-contents.js';
+import { HeapGuard, type QuotaBound, type QuotaName } from './quota-bounds.js';
 
 /** `room`; `low`: little is left; `exceeded`: writes that add data are refused. */
 export type QuotaState = 'room' | 'low' | 'exceeded';
@@ -180,4 +181,20 @@ function quotaExceeded(full: Omit<FullMember, 'node'> & { readonly node?: number
 
 function mebibytes(bytes: number): string {
   return `${(bytes / 1_048_576).toFixed(1)} MiB`;
+}
+
+/** Whether a command may add data: a put, a new lease, or a transaction with one in either branch. */
+export function addsData(group: number, command: Uint8Array): boolean {
+  try {
+    const { keyspace, operation } = decodeCommand(command);
+    return keyspace !== upkeepKeyspace(group) && hasPut(operation);
+  } catch (error) {
+    if (isFlotillaError(error)) return false;
+    throw error;
+  }
+}
+
+function hasPut(operation: Command['operation'] | Operation): boolean {
+  if (operation.kind !== 'txn') return operation.kind === 'put' || operation.kind === 'leaseGrant';
+  return operation.success.some(hasPut) || operation.failure.some(hasPut);
 }

@@ -1,6 +1,6 @@
 import { NO_SPLITS, type Split, type SplitHistory } from '@flotilla/routing';
-import { KvStore, type KvStoreMemory } from '../store/kv-store.js';
-import type { ForkedContents, StoreContents } from '../store/store-contents.js';
+import { KvStore } from '../store/kv-store.js';
+import type { ForkedContents, KvStoreMemory, StoreContents } from '../store/store-contents.js';
 import { baseOf, Version } from '../store/version.js';
 import { isForeign } from './foreign-keys.js';
 

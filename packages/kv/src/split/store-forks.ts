@@ -1,8 +1,8 @@
 import type { ForkedState, PinnedSnapshot, StateMachine } from '@flotilla/cluster';
 import type { Split } from '@flotilla/routing';
-import type { KvStore, KvStoreMemory } from '../store/kv-store.js';
+import type { KvStore } from '../store/kv-store.js';
 import { encodeSnapshot } from '../store/snapshot-codec.js';
-import type { StoreContents } from '../store/store-contents.js';
+import type { KvStoreMemory, StoreContents } from '../store/store-contents.js';
 import { ChildStore } from './child-store.js';
 
 /** A child's state machine that can take its store directly from memory. */

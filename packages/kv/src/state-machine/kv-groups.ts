@@ -1,5 +1,6 @@
 import type { StateMachine } from '@flotilla/cluster';
-import { FlotillaError } from '@flotilla/errors';
+import type { FlotillaError } from '@flotilla/errors';
+import { notReady } from '@flotilla/errors/internal';
 import { LEASE_COMMAND_VERSION } from '../protocol/command-codec.js';
 import { StorageQuota } from '../quota/storage-quota.js';
 import { KvStateMachine } from './kv-state-machine.js';
@@ -46,9 +47,8 @@ export class KvGroups {
   #leaseRefusal(command: Uint8Array): FlotillaError | undefined {
     if (command[0] !== LEASE_COMMAND_VERSION || this.mayUseLeases()) return undefined;
     const reason = 'leases need cluster level 2';
-    return new FlotillaError('NotReady', {
+    return notReady(reason, {
       message: `${reason}, which a new cluster reaches soon after its start, and an upgraded one once all its nodes run this release: see flotilla status`,
-      details: { reason },
     });
   }
 

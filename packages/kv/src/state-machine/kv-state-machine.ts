@@ -10,10 +10,10 @@ import { checkOwnership } from '../split/ownership.js';
 import { StoreForks } from '../split/store-forks.js';
 import { executeCommand } from '../store/command-execution.js';
 import { vshardSizes } from '../split/vshard-sizes.js';
-import { KvStore, type KvStoreMemory } from '../store/kv-store.js';
-import { revisionAfterLoss, revisionFloor } from '../store/revision-floor.js';
+import { KvStore } from '../store/kv-store.js';
+import { revisionAfterLoss, revisionFloor } from '../store/revisions.js';
 import { encodeSnapshot, SnapshotDecoder } from '../store/snapshot-codec.js';
-import type { StoreContents } from '../store/store-contents.js';
+import type { KvStoreMemory, StoreContents } from '../store/store-contents.js';
 
 /** Versions that one step of compaction may drop. */
 const COMPACTION_STEP = 1_024;

@@ -8,8 +8,7 @@ import {
   RANGE_PAGE_BYTES,
 } from '../protocol/limits.js';
 import { checkAttachable, expireLeases, grantLease, revokeLease } from '../lease/lease-commands.js';
-import { keyspacePrefix } from '../protocol/keyspace.js';
-import { toOneByteString } from '../protocol/one-byte-string.js';
+import { keyspacePrefix, toOneByteString } from '../protocol/keyspace.js';
 import type {
   Command,
   CommandAnswer,
@@ -27,11 +26,10 @@ import type {
   TxnAnswer,
   TxnOperation,
 } from '../protocol/operation.js';
-import { type CompositeRange, compositeRange } from './composite-range.js';
-import { answerBytesOf, keyValueOf } from './key-value.js';
+import { compositeRange, type CompositeRange } from './key-index.js';
 import type { KvStore } from './kv-store.js';
 import { RangeScan, UNCOMMITTED } from './range-scan.js';
-import type { Version } from './version.js';
+import { answerBytesOf, keyValueOf, type Version } from './version.js';
 
 /**
  * Runs a validated command atomically. It creates one revision if it writes, and none otherwise.

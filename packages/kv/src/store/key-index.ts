@@ -1,5 +1,21 @@
-import { BTree, type SortedBTree } from './sorted-btree.js';
+import type BTreeLibrary from 'sorted-btree';
+import * as sortedBTree from 'sorted-btree';
+import { isOpenEnd, type KeyRange } from '../protocol/key-range.js';
+import { keyspacePrefix, toOneByteString } from '../protocol/keyspace.js';
 import type { Version } from './version.js';
+
+/** A map whose keys are sorted. */
+export type SortedBTree<K, V> = BTreeLibrary.default<K, V>;
+type SortedBTreeClass = new <K, V>(entries?: [K, V][], compare?: (a: K, b: K) => number) => SortedBTree<K, V>;
+
+/** The library is a CommonJS module with a default export: loaders differ in how many times they wrap it. */
+export const BTree: SortedBTreeClass = unwrap(sortedBTree);
+
+function unwrap(module: unknown): SortedBTreeClass {
+  let inner = module;
+  while (typeof inner === 'object' && inner !== null && 'default' in inner) inner = inner.default;
+  return inner as SortedBTreeClass;
+}
 
 /** A key and its newest version. */
 export interface KeyEntry {
@@ -112,4 +128,21 @@ function* merged(one: KeyWalk, other: KeyWalk, order: number): KeyWalk {
     yield pair;
   }
   for (; next.done !== true; next = other.next()) yield next.value;
+}
+
+/** The composite keys in [low, high). */
+export interface CompositeRange {
+  readonly low: string;
+  readonly high: string;
+  /** The range is the key `low` alone. */
+  readonly single: boolean;
+}
+
+/** A user's range in a keyspace as composite keys. */
+export function compositeRange(keyspace: number, range: KeyRange): CompositeRange {
+  const prefix = keyspacePrefix(keyspace);
+  const low = prefix + toOneByteString(range.key);
+  if (range.end === undefined) return { low, high: `${low}\0`, single: true };
+  const high = isOpenEnd(range.end) ? keyspacePrefix(keyspace + 1) : prefix + toOneByteString(range.end);
+  return { low, high, single: false };
 }

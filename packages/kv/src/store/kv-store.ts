@@ -5,38 +5,10 @@ import { keyspaceOfKey } from '../protocol/keyspace.js';
 import { ForeignKeys, isForeign } from '../split/foreign-keys.js';
 import { History } from './history.js';
 import { KeyIndex, type KeyWalk, type WhichKeys } from './key-index.js';
-import { compacted, futureRevision } from './revision-errors.js';
-import type { ForkedContents, Pin, StoreContents } from './store-contents.js';
+import { compacted, futureRevision } from './revisions.js';
+import type { ForkedContents, KvStoreMemory, KvStoreStats, Pin, StoreContents } from './store-contents.js';
 import { ValueArena } from './value-arena.js';
 import { Version, VERSION_BYTES, versionAt } from './version.js';
-
-/**
- * Revisions that are skipped where a store may be behind what clients have seen: more than a cluster writes between two
- * backups.
- */
-export const SKIPPED_REVISIONS = 1_000_000_000;
-
-/** Size of a store. */
-export interface KvStoreStats {
-  readonly revision: number;
-  readonly compactRevision: number;
-  /** Keys that exist at `revision`. */
-  readonly keys: number;
-  /** Versions that can still be watched. */
-  readonly historyVersions: number;
-  /** Bytes that those versions keep in memory; an estimate. */
-  readonly historyBytes: number;
-  /** Bytes that all keys and versions keep in memory; an estimate. */
-  readonly bytes: number;
-}
-
-/** Memory of a store, by where the engine keeps it. */
-export interface KvStoreMemory {
-  /** On the heap of the engine: keys, and what is known of each version. An estimate. */
-  readonly heapBytes: number;
-  /** Beside the heap: the blocks that hold the values. */
-  readonly valueBytes: number;
-}
 
 /**
  * The multi-version store of one group, in memory: etcd v3's data model, without its codec. One revision counter for

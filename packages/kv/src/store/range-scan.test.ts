@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { anyCommand, anyRangeOperation } from '../../test/arbitraries.js';
 import { checkCommand, putOperation, rangeOperation } from '../protocol.js';
 import { executeCommand } from './command-execution.js';
-import { compositeRange } from './composite-range.js';
+import { compositeRange } from './key-index.js';
 import { KvStore } from './kv-store.js';
 import { RangeScan } from './range-scan.js';
 

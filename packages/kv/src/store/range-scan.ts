@@ -1,9 +1,8 @@
 import { compare as compareBytes } from '@flotilla/bytes';
 import type { RangeAnswer, RangeOperation, SortTarget } from '../protocol/operation.js';
-import type { CompositeRange } from './composite-range.js';
-import { answerBytesOf, keyValueOf } from './key-value.js';
+import type { CompositeRange } from './key-index.js';
 import type { KvStore } from './kv-store.js';
-import { type Version, versionAt } from './version.js';
+import { answerBytesOf, keyValueOf, type Version, versionAt } from './version.js';
 
 /** Sees writes that are not committed, as a transaction's own reads must. */
 export const UNCOMMITTED: number = Number.MAX_SAFE_INTEGER;

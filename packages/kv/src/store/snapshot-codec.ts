@@ -1,12 +1,13 @@
 import { ByteReader, ByteWriter, bulkCrc32c, MalformedBytes } from '@flotilla/bytes';
 import { FlotillaError } from '@flotilla/errors';
+import { incompatibleVersion } from '@flotilla/errors/internal';
 import { NO_SPLITS, SplitHistory } from '@flotilla/routing';
 import type { PinnedLease } from '../lease/lease-table.js';
+import { toOneByteString } from '../protocol/keyspace.js';
 import { NO_DEADLINE } from '../protocol/lease-operation.js';
 import { KEY_BYTES_MAX, VALUE_BYTES_MAX } from '../protocol/limits.js';
-import { KvStore, type KvStoreMemory } from './kv-store.js';
-import { RecentKeys } from './recent-keys.js';
-import type { StoreContents } from './store-contents.js';
+import { KvStore } from './kv-store.js';
+import type { KvStoreMemory, StoreContents } from './store-contents.js';
 import { baseOf, Version } from './version.js';
 
 /** Version of the form of snapshots without leases, which every release reads. Every version stays readable. */
@@ -258,10 +259,11 @@ export class SnapshotDecoder {
     if (reader.u32() !== MAGIC) throw this.#corrupt('invalid header');
     const version = reader.u8();
     if (version < SNAPSHOT_VERSION || version > TIME_SNAPSHOT_VERSION) {
-      throw new FlotillaError('IncompatibleVersion', {
-        message: `a key-value snapshot has format ${version}, this software reads up to ${TIME_SNAPSHOT_VERSION}; upgrade this node`,
-        details: { ours: String(TIME_SNAPSHOT_VERSION), theirs: String(version) },
-      });
+      throw incompatibleVersion(
+        String(TIME_SNAPSHOT_VERSION),
+        String(version),
+        `a key-value snapshot has format ${version}, this software reads up to ${TIME_SNAPSHOT_VERSION}; upgrade this node`,
+      );
     }
     this.#revision = reader.varint();
     this.#compactRevision = reader.varint();
@@ -340,5 +342,33 @@ export class SnapshotDecoder {
       message: `a key-value snapshot cannot be read at byte ${this.#offset}: ${reason}; it was not installed`,
       details: { path: 'key-value snapshot', offset: this.#offset, reason },
     });
+  }
+}
+
+/** A power of two. */
+const SLOTS = 1_024;
+
+/**
+ * Finds the string that a store already has for the bytes of a key, so that all versions of the key share it. A history
+ * names its hot keys again and again, and a new string with its lookup costs more than the rest of the record.
+ */
+export class RecentKeys {
+  readonly #store: KvStore;
+  readonly #slots: string[] = [];
+
+  constructor(store: KvStore) {
+    this.#store = store;
+  }
+
+  /** The key in `bytes` from `start` to `end` (exclusive). */
+  of(bytes: Uint8Array, start: number, end: number): string {
+    let hash = 0;
+    for (let at = start; at < end; at++) hash = (hash * 31 + (bytes[at] as number)) & (SLOTS - 1);
+    const recent = this.#slots[hash] ?? '';
+    let at = start;
+    if (recent.length === end - start) while (at < end && recent.charCodeAt(at - start) === bytes[at]) at++;
+    if (at - start === recent.length && at === end) return recent;
+    const read = toOneByteString(bytes, start, end);
+    return (this.#slots[hash] = this.#store.latest(read)?.key ?? read);
   }
 }

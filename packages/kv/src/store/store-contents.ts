@@ -1,6 +1,6 @@
 import type { SplitHistory } from '@flotilla/routing';
-import type { GroupTime } from '../lease/group-time.js';
 import type { LeavingLease, PinnedLease } from '../lease/lease-table.js';
+import type { GroupTime } from '../lease/lease.js';
 import type { HistorySlice } from './history.js';
 import type { KeyIndex } from './key-index.js';
 import type { Version } from './version.js';
@@ -28,4 +28,26 @@ export interface StoreContents {
 /** The contents of the vShards that left in a split. */
 export interface ForkedContents extends StoreContents {
   readonly leases: readonly LeavingLease[];
+}
+
+/** Size of a store. */
+export interface KvStoreStats {
+  readonly revision: number;
+  readonly compactRevision: number;
+  /** Keys that exist at `revision`. */
+  readonly keys: number;
+  /** Versions that can still be watched. */
+  readonly historyVersions: number;
+  /** Bytes that those versions keep in memory; an estimate. */
+  readonly historyBytes: number;
+  /** Bytes that all keys and versions keep in memory; an estimate. */
+  readonly bytes: number;
+}
+
+/** Memory of a store, by where the engine keeps it. */
+export interface KvStoreMemory {
+  /** On the heap of the engine: keys, and what is known of each version. An estimate. */
+  readonly heapBytes: number;
+  /** Beside the heap: the blocks that hold the values. */
+  readonly valueBytes: number;
 }

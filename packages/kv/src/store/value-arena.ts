@@ -1,22 +1,11 @@
 import { copyRange } from '@flotilla/bytes';
-import type { Version } from './version.js';
+import type { ValueSlab, Version } from './version.js';
 
 const SLAB_BYTES = 65_536;
 /** Longer values get a slab of their own. */
 const SHARED_VALUE_BYTES_MAX = 8_192;
 /** A slab whose used fraction falls below this is freed, and its values are moved. */
 const USED_MIN = 0.5;
-
-/** A block of memory that many small values share, or one large value. */
-export interface ValueSlab {
-  readonly bytes: Uint8Array;
-  /** Bytes of values that are in use. */
-  used: number;
-  /** Versions whose values were put here, some dropped ones included; undefined: it is one large value's own. */
-  versions: Version[] | undefined;
-  /** Dropped ones among `versions`. */
-  dropped: number;
-}
 
 /**
  * Copies values out of the arrays that they arrived in, which are parts of larger frames, into slabs: an array of its

@@ -1,10 +1,22 @@
 import { invariant } from '@flotilla/errors';
-import type { ValueSlab } from './value-arena.js';
+import { fromOneByteString, keyspacePrefixLength } from '../protocol/keyspace.js';
+import type { KeyValue } from '../protocol/operation.js';
 
 /** Memory that a version takes beside its value, in bytes; measured on Node 24. */
 export const VERSION_BYTES = 120;
 
 const EMPTY = new Uint8Array(0);
+
+/** A block of memory that many small values share, or one large value. */
+export interface ValueSlab {
+  readonly bytes: Uint8Array;
+  /** Bytes of values that are in use. */
+  used: number;
+  /** Versions whose values were put here, some dropped ones included; undefined: it is one large value's own. */
+  versions: Version[] | undefined;
+  /** Dropped ones among `versions`. */
+  dropped: number;
+}
 
 /**
  * One write of one key. A key's versions form a chain from the newest back, so that readers of an old revision keep
@@ -79,4 +91,21 @@ export function versionAt(newest: Version | undefined, revision: number): Versio
 export function baseOf(newest: Version, compactRevision: number): Version | undefined {
   const version = versionAt(newest, compactRevision);
   return version?.mod === compactRevision ? undefined : version;
+}
+
+/** A version as users see it: without its keyspace. The value is shared. */
+export function keyValueOf(version: Version, keysOnly: boolean = false): KeyValue {
+  return {
+    key: fromOneByteString(version.key, keyspacePrefixLength(version.key)),
+    value: keysOnly ? EMPTY : version.value,
+    createRevision: version.create,
+    modRevision: version.mod,
+    version: version.version,
+    lease: version.lease,
+  };
+}
+
+/** Bytes that a version takes in an answer, roughly: key, value and some varints. */
+export function answerBytesOf(version: Version, keysOnly: boolean = false): number {
+  return version.key.length + (keysOnly ? 0 : version.valueLength) + 16;
 }

@@ -1,8 +1,7 @@
 import { ByteWriter } from '@flotilla/bytes';
 import { type WatchEvent, writeWatchEvent } from '../protocol/watch-event.js';
-import { keyValueOf } from '../store/key-value.js';
 import type { KvStore } from '../store/kv-store.js';
-import type { Version } from '../store/version.js';
+import { keyValueOf, type Version } from '../store/version.js';
 
 /** Caches the encoded events of a turn, with and without the previous pair, for all watchers. */
 export class EventEncoder {

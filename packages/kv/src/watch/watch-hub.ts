@@ -1,6 +1,7 @@
 import { FlotillaError } from '@flotilla/errors';
+import { notReady } from '@flotilla/errors/internal';
 import type { SplitHistory } from '@flotilla/routing';
-import { compositeRange, type CompositeRange } from '../store/composite-range.js';
+import { compositeRange, type CompositeRange } from '../store/key-index.js';
 import type { KvStore } from '../store/kv-store.js';
 import type { Version } from '../store/version.js';
 import type { KeyRange } from '../protocol/key-range.js';
@@ -355,9 +356,8 @@ function nextRevision(store: KvStore, position: number): number {
 }
 
 function replaced(revision: number): FlotillaError<'NotReady'> {
-  return new FlotillaError('NotReady', {
+  return notReady('the group installed a snapshot', {
     message: `a snapshot replaced the group's state in the middle of revision ${revision}; watch again from there`,
-    details: { reason: 'the group installed a snapshot' },
   });
 }
 

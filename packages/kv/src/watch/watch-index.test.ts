@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { anyKey, anyWatchedRange } from '../../test/arbitraries.js';
-import { compositeRange } from '../store/composite-range.js';
+import { compositeRange } from '../store/key-index.js';
 import { WatchIndex } from './watch-index.js';
 
 test('an index finds the ranges that hold a key, each once, after any adding and deleting', () => {

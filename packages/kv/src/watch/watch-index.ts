@@ -1,4 +1,4 @@
-import type { CompositeRange } from '../store/composite-range.js';
+import type { CompositeRange } from '../store/key-index.js';
 
 /** What an index needs to know of a watcher. */
 export interface Watching {

@@ -1,5 +1,6 @@
 import { formatIpv6, parseIpv4, parseIpv6 } from '@flotilla/bytes';
 import { FlotillaError } from '@flotilla/errors';
+import { invalidArgument } from '@flotilla/errors/internal';
 
 /** Schemes whose hosts are names within a process: any name is allowed, and the port is optional. */
 const LOCAL_SCHEMES: ReadonlySet<string> = new Set(['mem', 'port']);
@@ -126,8 +127,7 @@ function parsePort(text: string, port: string | undefined, local: boolean): numb
 }
 
 function badAddress(text: string, reason: string): FlotillaError<'InvalidArgument'> {
-  return new FlotillaError('InvalidArgument', {
+  return invalidArgument('address', reason, {
     message: `${JSON.stringify(text)} is not an address: ${reason}. Give a URL such as ws://127.0.0.1:7001`,
-    details: { argument: 'address', reason },
   });
 }

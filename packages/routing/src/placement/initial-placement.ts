@@ -1,4 +1,5 @@
-import { FlotillaError } from '@flotilla/errors';
+import type { FlotillaError } from '@flotilla/errors';
+import { invalidArgument } from '@flotilla/errors/internal';
 import {
   createRoutingTable,
   type GroupPlacement,
@@ -35,12 +36,12 @@ export interface InitialPlacement {
 export function initialPlacement(options: InitialPlacementOptions): InitialPlacement {
   const nodes = options.nodes.toSorted((a, b) => a - b);
   const { dataGroups, replicationFactor } = options;
-  if (nodes.length === 0) throw invalid('nodes', 'there are none');
-  if (new Set(nodes).size !== nodes.length) throw invalid('nodes', 'one stands there twice');
+  if (nodes.length === 0) throw invalidPlacement('nodes', 'there are none');
+  if (new Set(nodes).size !== nodes.length) throw invalidPlacement('nodes', 'one stands there twice');
   if (!Number.isSafeInteger(dataGroups) || dataGroups < 1)
-    throw invalid('dataGroups', `must be an integer ≥ 1, got ${dataGroups}`);
+    throw invalidPlacement('dataGroups', `must be an integer ≥ 1, got ${dataGroups}`);
   if (!Number.isSafeInteger(replicationFactor) || replicationFactor < 1) {
-    throw invalid('replicationFactor', `must be an integer ≥ 1, got ${replicationFactor}`);
+    throw invalidPlacement('replicationFactor', `must be an integer ≥ 1, got ${replicationFactor}`);
   }
   const replicas = Math.min(replicationFactor, nodes.length);
   const groups: GroupPlacement[] = [];
@@ -63,9 +64,6 @@ export function initialRoutingTable(options: InitialPlacementOptions): RoutingTa
   return createRoutingTable(initialPlacement(options).groups, uniformVshardMap(options.dataGroups));
 }
 
-function invalid(argument: string, reason: string): FlotillaError<'InvalidArgument'> {
-  return new FlotillaError('InvalidArgument', {
-    message: `the cluster was not placed: ${argument}: ${reason}`,
-    details: { argument, reason },
-  });
+function invalidPlacement(argument: string, reason: string): FlotillaError<'InvalidArgument'> {
+  return invalidArgument(argument, reason, { message: `the cluster was not placed: ${argument}: ${reason}` });
 }

@@ -1,8 +1,9 @@
 import { FlotillaError } from '@flotilla/errors';
+import { invalidArgument } from '@flotilla/errors/internal';
 import { type GroupPlacement, METADATA_GROUP, type RoutingTable } from '../routing-table/routing-table.js';
 import type { ClusterTopology, NodeInfo } from '../topology/topology.js';
-import type { GroupTarget } from './group-target.js';
 import { votersMax } from './join-placement.js';
+import type { GroupTarget } from './replica-move.js';
 
 /**
  * One change of one group: `remove` leaves. If `add` is given, it takes the place in the same joint change, once it has
@@ -82,10 +83,10 @@ export function planRemoval(input: MembershipPlanInput): MembershipStep[] {
 export function checkReplacement(topology: ClusterTopology, remove: number, add: number): void {
   const leaving = presentNode(topology, remove);
   const coming = presentNode(topology, add);
-  if (add === remove) throw invalid('add', `node ${add} cannot replace itself`);
+  if (add === remove) throw invalidMembershipChange('add', `node ${add} cannot replace itself`);
   if (leaving.voter && !coming.voter)
-    throw invalid('add', `node ${add} never votes and cannot replace the voter ${remove}`);
-  if (coming.state === 'draining') throw invalid('add', `node ${add} is being drained itself`);
+    throw invalidMembershipChange('add', `node ${add} never votes and cannot replace the voter ${remove}`);
+  if (coming.state === 'draining') throw invalidMembershipChange('add', `node ${add} is being drained itself`);
 }
 
 /** The target that a step leads to. */
@@ -197,8 +198,8 @@ function roleOf(placement: GroupPlacement, node: number): 'voter' | 'learner' | 
 /** @throws {FlotillaError} InvalidArgument unless the node is a member */
 export function presentNode(topology: ClusterTopology, id: number): NodeInfo {
   const node = topology.nodes.get(id);
-  if (node === undefined) throw invalid('node', `there is no node ${id}`);
-  if (node.state === 'decommissioned') throw invalid('node', `node ${id} is decommissioned`);
+  if (node === undefined) throw invalidMembershipChange('node', `there is no node ${id}`);
+  if (node.state === 'decommissioned') throw invalidMembershipChange('node', `node ${id} is decommissioned`);
   return node;
 }
 
@@ -217,9 +218,6 @@ export function tooFewVoters(
   });
 }
 
-function invalid(argument: string, reason: string): FlotillaError<'InvalidArgument'> {
-  return new FlotillaError('InvalidArgument', {
-    message: `the members were not changed: ${reason}`,
-    details: { argument, reason },
-  });
+function invalidMembershipChange(argument: string, reason: string): FlotillaError<'InvalidArgument'> {
+  return invalidArgument(argument, reason, { message: `the members were not changed: ${reason}` });
 }

@@ -1,5 +1,13 @@
 import type { GroupPlacement } from '../routing-table/routing-table.js';
-import type { GroupTarget } from './group-target.js';
+
+/** The intended members of a group. */
+export interface GroupTarget {
+  readonly group: number;
+  /** Ascending. */
+  readonly voters: readonly number[];
+  /** Ascending. */
+  readonly learners: readonly number[];
+}
 
 /** One replica that gets another home. */
 export interface ReplicaMove {

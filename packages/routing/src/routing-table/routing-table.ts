@@ -1,4 +1,5 @@
-import { FlotillaError } from '@flotilla/errors';
+import type { FlotillaError } from '@flotilla/errors';
+import { invalidArgument } from '@flotilla/errors/internal';
 import { VSHARD_COUNT } from '../vshard/vshard.js';
 
 /** The group that stores topology and routing table. It owns no vShard. */
@@ -109,7 +110,7 @@ export function withGroupMembership(table: RoutingTable, membership: GroupMember
   const known = table.groups.get(membership.group);
   if (known === undefined || membership.incarnation < known.incarnation) return table;
   if (membership.incarnation > known.incarnation) {
-    throw invalid(
+    throw invalidTableChange(
       'incarnation',
       `group ${membership.group} has incarnation ${known.incarnation}, not ${membership.incarnation}`,
     );
@@ -127,7 +128,7 @@ export function withGroupMembership(table: RoutingTable, membership: GroupMember
 export function withGroupCreated(table: RoutingTable, placement: GroupPlacement): RoutingTable {
   const known = table.groups.get(placement.group);
   if (known !== undefined && known.incarnation >= placement.incarnation) {
-    throw invalid('group', `group ${placement.group} exists in incarnation ${known.incarnation}`);
+    throw invalidTableChange('group', `group ${placement.group} exists in incarnation ${known.incarnation}`);
   }
   return withGroup(table, placement);
 }
@@ -138,10 +139,10 @@ export function withGroupCreated(table: RoutingTable, placement: GroupPlacement)
  * @throws {FlotillaError} InvalidArgument for group 0, an unknown group, or an owner of vShards
  */
 export function withGroupRemoved(table: RoutingTable, group: number): RoutingTable {
-  if (group === METADATA_GROUP) throw invalid('group', 'group 0 cannot be removed');
-  if (!table.groups.has(group)) throw invalid('group', `there is no group ${group}`);
+  if (group === METADATA_GROUP) throw invalidTableChange('group', 'group 0 cannot be removed');
+  if (!table.groups.has(group)) throw invalidTableChange('group', `there is no group ${group}`);
   const owned = vshardCounts(table).get(group) ?? 0;
-  if (owned > 0) throw invalid('group', `group ${group} owns ${owned} vShards`);
+  if (owned > 0) throw invalidTableChange('group', `group ${group} owns ${owned} vShards`);
   const groups = new Map(table.groups);
   groups.delete(group);
   return { version: table.version + 1, vshards: table.vshards, groups };
@@ -154,8 +155,10 @@ export function withGroupRemoved(table: RoutingTable, group: number): RoutingTab
  */
 export function withVshardMoved(table: RoutingTable, vshard: number, group: number): RoutingTable {
   const owner = table.vshards[vshard];
-  if (owner === undefined) throw invalid('vshard', `there is no vShard ${vshard}; they are 0 to ${VSHARD_COUNT - 1}`);
-  if (group === METADATA_GROUP || !table.groups.has(group)) throw invalid('group', `group ${group} can own no vShard`);
+  if (owner === undefined)
+    throw invalidTableChange('vshard', `there is no vShard ${vshard}; they are 0 to ${VSHARD_COUNT - 1}`);
+  if (group === METADATA_GROUP || !table.groups.has(group))
+    throw invalidTableChange('group', `group ${group} can own no vShard`);
   if (owner === group) return table;
   return { version: table.version + 1, vshards: table.vshards.with(vshard, group), groups: table.groups };
 }
@@ -186,7 +189,7 @@ function placementFault(placement: GroupPlacement): string | undefined {
 
 function withGroup(table: RoutingTable, placement: GroupPlacement): RoutingTable {
   const fault = placementFault(placement);
-  if (fault !== undefined) throw invalid('group', fault);
+  if (fault !== undefined) throw invalidTableChange('group', fault);
   const groups = [...table.groups.values()].filter((other) => other.group !== placement.group);
   return { version: table.version + 1, vshards: table.vshards, groups: groupMap([...groups, placement]) };
 }
@@ -194,7 +197,7 @@ function withGroup(table: RoutingTable, placement: GroupPlacement): RoutingTable
 function groupMap(groups: readonly GroupPlacement[]): Map<number, GroupPlacement> {
   const map = new Map<number, GroupPlacement>();
   for (const placement of groups.toSorted((a, b) => a.group - b.group)) {
-    if (map.has(placement.group)) throw invalid('groups', `group ${placement.group} stands there twice`);
+    if (map.has(placement.group)) throw invalidTableChange('groups', `group ${placement.group} stands there twice`);
     map.set(placement.group, placement);
   }
   return map;
@@ -202,7 +205,7 @@ function groupMap(groups: readonly GroupPlacement[]): Map<number, GroupPlacement
 
 function checked(table: RoutingTable): RoutingTable {
   const fault = routingTableFault(table);
-  if (fault !== undefined) throw invalid('table', fault);
+  if (fault !== undefined) throw invalidTableChange('table', fault);
   return table;
 }
 
@@ -214,9 +217,6 @@ function ascends(ids: readonly number[]): boolean {
   return ids.every((id, at) => Number.isSafeInteger(id) && id > (at === 0 ? 0 : (ids[at - 1] ?? 0)));
 }
 
-function invalid(argument: string, reason: string): FlotillaError<'InvalidArgument'> {
-  return new FlotillaError('InvalidArgument', {
-    message: `the routing table was not changed: ${reason}`,
-    details: { argument, reason },
-  });
+function invalidTableChange(argument: string, reason: string): FlotillaError<'InvalidArgument'> {
+  return invalidArgument(argument, reason, { message: `the routing table was not changed: ${reason}` });
 }

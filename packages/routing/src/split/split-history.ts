@@ -2,7 +2,7 @@ import type { ByteReader, ByteWriter } from '@flotilla/bytes';
 import { type Codec, list, refine, struct, varint } from '@flotilla/bytes/internal';
 import { FlotillaError } from '@flotilla/errors';
 import { VSHARD_COUNT } from '../vshard/vshard.js';
-import type { Split } from './lineage.js';
+import type { Split } from './splits.js';
 
 /** The byte format of a split. */
 export const SPLIT: Codec<Split> = refine(struct({ child: varint, vshards: list(varint) }), ({ vshards }) => {

@@ -1,4 +1,5 @@
 import { FlotillaError } from '@flotilla/errors';
+import { invalidArgument, unauthorized } from '@flotilla/errors/internal';
 import {
   type ClusterTopology,
   nodeFault,
@@ -83,9 +84,8 @@ function refused(error: FlotillaError): Admission {
 }
 
 function badNode(reason: string): FlotillaError<'InvalidArgument'> {
-  return new FlotillaError('InvalidArgument', {
+  return invalidArgument('node', reason, {
     message: `the join was refused: ${reason}. Correct its configuration and start it again`,
-    details: { argument: 'node', reason },
   });
 }
 
@@ -99,9 +99,8 @@ function collision(node: number, why: string): FlotillaError<'NodeIdCollision'> 
 function otherKey({ id, spkiPins }: NodeInfo, shown: readonly string[]): FlotillaError<'Unauthorized'> {
   const what = shown.length === 0 ? 'no certificate' : `the key ${shown.join(', ')}`;
   const reason = `node ${id} is known by ${spkiPins.length === 1 ? 'another key' : 'other keys'} than it shows: ${what}`;
-  return new FlotillaError('Unauthorized', {
+  return unauthorized(reason, {
     message: `the join was refused: ${reason}. Start it with the certificate that it had, or put its key on record (members pin)`,
-    details: { reason },
   });
 }
 

@@ -1,4 +1,5 @@
-import { FlotillaError } from '@flotilla/errors';
+import type { FlotillaError } from '@flotilla/errors';
+import { invalidArgument } from '@flotilla/errors/internal';
 import { isAdvertisable } from '../address/address.js';
 
 /**
@@ -69,11 +70,12 @@ export const EMPTY_TOPOLOGY: ClusterTopology = { version: 0, lastNodeId: 0, node
  */
 export function withNode(topology: ClusterTopology, node: NodeInfo): ClusterTopology {
   const fault = nodeFault(node);
-  if (fault !== undefined) throw invalid('node', fault);
+  if (fault !== undefined) throw invalidTopologyChange('node', fault);
   const known = topology.nodes.get(node.id);
   if (known !== undefined) {
     if (sameNode(known, node)) return topology;
-    if (known.incarnation !== node.incarnation) throw invalid('incarnation', `node ${node.id} has another incarnation`);
+    if (known.incarnation !== node.incarnation)
+      throw invalidTopologyChange('incarnation', `node ${node.id} has another incarnation`);
     if (known.state !== node.state) checkStateChange(known, node.state);
   }
   const others = [...topology.nodes.values()].filter((other) => other.id !== node.id);
@@ -162,18 +164,15 @@ function sameTexts(a: readonly string[], b: readonly string[]): boolean {
 
 function checkStateChange(node: NodeInfo, state: NodeState): void {
   if (NEXT_STATES[node.state].includes(state)) return;
-  throw invalid('state', `node ${node.id} is ${node.state} and cannot become ${state}`);
+  throw invalidTopologyChange('state', `node ${node.id} is ${node.state} and cannot become ${state}`);
 }
 
 function knownNode(topology: ClusterTopology, id: number): NodeInfo {
   const node = topology.nodes.get(id);
-  if (node === undefined) throw invalid('node', `there is no node ${id}`);
+  if (node === undefined) throw invalidTopologyChange('node', `there is no node ${id}`);
   return node;
 }
 
-function invalid(argument: string, reason: string): FlotillaError<'InvalidArgument'> {
-  return new FlotillaError('InvalidArgument', {
-    message: `the topology was not changed: ${reason}`,
-    details: { argument, reason },
-  });
+function invalidTopologyChange(argument: string, reason: string): FlotillaError<'InvalidArgument'> {
+  return invalidArgument(argument, reason, { message: `the topology was not changed: ${reason}` });
 }

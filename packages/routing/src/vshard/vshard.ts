@@ -1,5 +1,5 @@
 import { crc32c } from '@flotilla/bytes';
-import { FlotillaError } from '@flotilla/errors';
+import { invalidArgument } from '@flotilla/errors/internal';
 
 /** The number of vShards of a cluster. It can never change, because it determines the vShard of every key. */
 export const VSHARD_COUNT = 1024;
@@ -27,9 +27,8 @@ export function vshardOfKey(key: Uint8Array): number {
  */
 export function uniformVshardMap(dataGroups: number): number[] {
   if (!Number.isInteger(dataGroups) || dataGroups < 1 || dataGroups > VSHARD_COUNT) {
-    throw new FlotillaError('InvalidArgument', {
+    throw invalidArgument('dataGroups', `not an integer from 1 to ${VSHARD_COUNT}`, {
       message: `${dataGroups} data groups cannot share ${VSHARD_COUNT} vShards: give a number from 1 to ${VSHARD_COUNT}`,
-      details: { argument: 'dataGroups', reason: `not an integer from 1 to ${VSHARD_COUNT}` },
     });
   }
   return Array.from({ length: VSHARD_COUNT }, (_, vshard) => 1 + (vshard % dataGroups));

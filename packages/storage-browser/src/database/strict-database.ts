@@ -1,9 +1,8 @@
 import { get, promisifyRequest, type UseStore } from 'idb-keyval';
-import { FlotillaError } from '@flotilla/errors';
+import { FlotillaError, isFlotillaError } from '@flotilla/errors';
 import type { Runtime } from '@flotilla/runtime';
 import type { Durability } from '@flotilla/storage';
-import { failed } from '@flotilla/storage/engine';
-import { browserStorageError } from '../storage-error.js';
+import { failed, full } from '@flotilla/storage/engine';
 import { takeWebLock, type WebLock } from './web-lock.js';
 
 const OBJECT_STORE = 'flotilla';
@@ -143,4 +142,14 @@ function strictStore(database: IDBDatabase): UseStore {
 /** All keys that begin with these parts. */
 export function keysUnder(...parts: readonly (string | number)[]): IDBKeyRange {
   return IDBKeyRange.bound([...parts], [...parts, []]);
+}
+
+/**
+ * Converts an error of IndexedDB or OPFS to an error of the port. Both report a full quota with the same error name:
+ * IndexedDB on the transaction, OPFS by throwing it.
+ */
+export function browserStorageError(operation: string, path: string, error: unknown): Error {
+  if (isFlotillaError(error)) return error;
+  const name = typeof error === 'object' && error !== null && 'name' in error ? error.name : undefined;
+  return name === 'QuotaExceededError' ? full(path, error) : failed(operation, path, error);
 }

@@ -2,7 +2,7 @@ import { get } from 'idb-keyval';
 import type { Durability } from '@flotilla/storage';
 import { failed } from '@flotilla/storage/engine';
 import { keysUnder, type StrictDatabase } from '../database/strict-database.js';
-import type { FileContent, FileContents } from './file-contents.js';
+import type { FileContent, FileContents } from './database-files.js';
 
 /** Size of a chunk in bytes. A file consists of chunks, each stored as one value of the database. */
 const CHUNK_BYTES = 64 * 1024;

@@ -2,7 +2,30 @@ import { FlotillaError } from '@flotilla/errors';
 import type { Durability, FileHandle, Files, FolderLock, OpenOptions } from '@flotilla/storage';
 import { failed, invalid } from '@flotilla/storage/engine';
 import { keysUnder, type StrictDatabase } from '../database/strict-database.js';
-import type { FileContent, FileContents } from './file-contents.js';
+
+/** The bytes of one file, independent of its name. */
+export interface FileContent {
+  /** Identifies the file in the database. */
+  readonly id: number;
+  /** Size in bytes, including unsynced data. */
+  readonly size: number;
+  /** Resolves to the number of bytes read, which is less than requested only at the end. */
+  readAt(position: number, target: Uint8Array): Promise<number>;
+  writeAt(position: number, bytes: Uint8Array): Promise<void>;
+  /** Makes everything that was written durable. */
+  sync(): Promise<void>;
+}
+
+/** Stores the bytes of files, separately from their names. */
+export interface FileContents {
+  readonly durability: Durability;
+  /** Returns the existing files by id and deletes all others. Called once, before anything else. */
+  load(ids: ReadonlySet<number>): Promise<ReadonlyMap<number, FileContent>>;
+  /** Creates an empty file. It gets a name only when the database records one. */
+  create(): Promise<FileContent>;
+  /** Deletes a file that has no name and no open handle. */
+  drop(content: FileContent): Promise<void>;
+}
 
 /** A file, independent of its name. */
 interface Inode {

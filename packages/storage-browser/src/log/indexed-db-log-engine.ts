@@ -294,8 +294,8 @@ export class IndexedDbLogEngine implements LogEngine {
   #baseWrites(): GroupWrite[] {
     return [...this.#groups.values()].map(({ group, hardState, snapshotMark, entries }) => ({
       group,
-      ...(snapshotMark === undefined ? {} : { snapshotMark }),
-      ...(hardState === undefined ? {} : { hardState }),
+      snapshotMark,
+      hardState,
       ...(entries.length === 0 ? {} : { entries }),
     }));
   }

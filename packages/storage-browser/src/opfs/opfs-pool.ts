@@ -1,4 +1,4 @@
-import { browserStorageError } from '../storage-error.js';
+import { browserStorageError } from '../database/strict-database.js';
 
 /** The part of FileSystemSyncAccessHandle that is used here. Type libraries declare it only for workers. */
 export interface SyncAccessHandle {

@@ -1,7 +1,7 @@
 import type { Durability } from '@flotilla/storage';
 import { full } from '@flotilla/storage/engine';
-import type { FileContent, FileContents } from '../files/file-contents.js';
-import { browserStorageError } from '../storage-error.js';
+import { browserStorageError } from '../database/strict-database.js';
+import type { FileContent, FileContents } from '../files/database-files.js';
 import type { OpfsPool, SyncAccessHandle } from './opfs-pool.js';
 
 /** Files in the slots of a pool. The id of a file is the number of its slot. */

@@ -1,6 +1,6 @@
 import { invariant } from '@flotilla/errors';
 import type { HardState } from '@flotilla/raft-core';
-import type { Durability } from '../durability.js';
+import type { Durability } from '../files.js';
 import type { GroupWrite, LogBatch, LogEngine, LogEngineStats, RecoveredGroup } from '../log-engine.js';
 import { LogShape } from './log-shape.js';
 

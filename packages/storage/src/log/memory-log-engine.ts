@@ -1,4 +1,4 @@
-import type { Durability } from '../durability.js';
+import type { Durability } from '../files.js';
 import type { LogBatch, LogEngine, LogEngineStats, RecoveredGroup } from '../log-engine.js';
 import { failed, invalid } from '../storage-errors.js';
 import { GroupState } from './group-state.js';

@@ -1,5 +1,5 @@
 import { invariant } from '@flotilla/errors';
-import type { Durability } from '../durability.js';
+import type { Durability } from '../files.js';
 import type { LogBatch, LogEngine, LogEngineStats, RecoveredGroup } from '../log-engine.js';
 import { equals } from '@flotilla/bytes';
 

@@ -1,13 +1,11 @@
 import { FlotillaError } from '@flotilla/errors';
 import type { Runtime } from '@flotilla/runtime';
-import type { Durability } from '../durability.js';
-import type { FileHandle, Files, FolderLock, OpenOptions } from '../files.js';
+import type { Durability, FileHandle, Files, FolderLock, OpenOptions } from '../files.js';
 import { failed, full, invalid } from '../storage-errors.js';
-import { MemoryFolder, type MemoryNode } from './memory-folder.js';
+import { joined, MemoryFolder, type MemoryNode, partsOf } from './memory-folder.js';
 import type { FilesCall, FilesFault, FilesOperation } from './files-call.js';
 import { type Effects, MemoryFileHandle, type Run } from './memory-file-handle.js';
 import { MemoryInode } from './memory-inode.js';
-import { joined, partsOf } from './memory-path.js';
 import { choicesOf, cloneOf, type CrashChoice, leftOf, type Survival } from './survival.js';
 
 const EMPTY = new Uint8Array(0);

@@ -1,3 +1,4 @@
+import { invalid } from '../storage-errors.js';
 import type { MemoryInode } from './memory-inode.js';
 
 /** A file or folder. */
@@ -85,4 +86,15 @@ export class MemoryFolder {
 function applyChange(names: Map<string, MemoryNode>, change: NameChange): void {
   if (change.from !== undefined && names.get(change.from) === change.node) names.delete(change.from);
   if (change.to !== undefined) names.set(change.to, change.node);
+}
+
+export function joined(folder: string, name: string): string {
+  return folder === '' ? name : `${folder}/${name}`;
+}
+
+/** Splits a path into names. @throws {FlotillaError} InvalidArgument if it leaves the tree */
+export function partsOf(path: string): string[] {
+  const parts = path.split('/').filter((part) => part !== '' && part !== '.');
+  if (parts.includes('..')) throw invalid('path', `${path} leaves the tree`);
+  return parts;
 }

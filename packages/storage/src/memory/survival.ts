@@ -1,6 +1,5 @@
-import { MemoryFolder, type MemoryNode } from './memory-folder.js';
+import { joined, MemoryFolder, type MemoryNode } from './memory-folder.js';
 import { MemoryInode } from './memory-inode.js';
-import { joined } from './memory-path.js';
 
 /**
  * One thing that a crash decides: the content of a sector, the size of a file, or whether a change of a name is kept.

@@ -107,8 +107,8 @@ function liveOf(write: GroupWrite, sequence: number, source: Segment, index: Log
   if (mark === undefined && hardState === undefined && entries.length === 0) return undefined;
   return {
     group: write.group,
-    ...(mark === undefined ? {} : { snapshotMark: mark }),
-    ...(hardState === undefined ? {} : { hardState }),
+    snapshotMark: mark,
+    hardState,
     ...(entries.length === 0 ? {} : { entries }),
   };
 }

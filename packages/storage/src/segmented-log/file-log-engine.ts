@@ -2,22 +2,18 @@ import { ByteWriter, toHex } from '@flotilla/bytes';
 import { type FlotillaError, isFlotillaError } from '@flotilla/errors';
 import type { Runtime } from '@flotilla/runtime';
 import { systemRuntime } from '@flotilla/runtime/system';
-import type { Durability } from '../durability.js';
-import { type Files, type FolderLock, SECTOR_BYTES } from '../files.js';
+import { type Durability, type Files, type FolderLock, SECTOR_BYTES } from '../files.js';
 import { LogShape } from '../log/log-shape.js';
 import type { LogBatch, LogEngine, LogEngineStats, RecoveredGroup } from '../log-engine.js';
 import { asStorageError, failed, full, invalid } from '../storage-errors.js';
 import { BATCH_HEADER_BYTES, batchSectors, beginBatch, sealBatch } from './batch-frame.js';
 import { groupWriteBytesMax } from './group-record.js';
-import { LogCompactor } from './log-compactor.js';
-import type { LogIndex } from './log-index.js';
 import { PendingWrite } from './pending-write.js';
 import { findLog, type FoundLog } from './recovery.js';
-import { restoreLog } from './restore.js';
+import { assembleLog, needsNextSegment, type OpenLog, restoreLog } from './open-log.js';
 import { wholeSectors } from './sectors.js';
 import { SegmentFiles } from './segment-files.js';
 import { LOG_ID_BYTES } from './segment-header.js';
-import { SegmentSupply } from './segment-supply.js';
 import type { Segment } from './segment.js';
 
 const SEGMENT_BYTES_DEFAULT = 16 * 1024 * 1024;
@@ -28,8 +24,6 @@ const BATCH_BYTES_MAX = 1024 * 1024 * 1024;
 const MERGE_BYTES_MAX = 4 * 1024 * 1024;
 /** Size of an empty batch. */
 const CLOSING_BYTES = SECTOR_BYTES;
-/** The next segment is prepared once 1/4 of the active one is used. */
-const PREPARE_PART = 4;
 
 /** Options for `FileLogEngine.open`. */
 export interface FileLogEngineOptions {
@@ -41,22 +35,11 @@ export interface FileLogEngineOptions {
   /**
    * Size of a segment file: a multiple of 512, at least 4096 (default 16 MiB). A larger batch gets a larger segment.
    */
-  readonly segmentBytes?: number;
+  readonly segmentBytes?: number | undefined;
   /** The id of the log that must exist here. A missing log or a different one is StorageCorrupt. */
   readonly logId?: string;
   /** Called with the log's id before `recover` resolves, unless `logId` was given. Must record the id durably. */
   readonly onLogId?: (logId: string) => Promise<void>;
-}
-
-/** The state of a recovered log. */
-interface OpenLog {
-  readonly logId: string;
-  readonly index: LogIndex;
-  readonly files: SegmentFiles;
-  readonly supply: SegmentSupply;
-  readonly compactor: LogCompactor;
-  /** The live segments in order. The last one is active. */
-  readonly chain: Segment[];
 }
 
 /**
@@ -85,7 +68,6 @@ export class FileLogEngine implements LogEngine {
   #draining: Promise<void> | undefined;
   #preparing: Promise<void> | undefined;
   #compacting: Promise<void> | undefined;
-  #segmentFiles: SegmentFiles | undefined;
   #closed: Promise<void> | undefined;
   #appends = 0;
   #bytesWritten = 0;
@@ -206,7 +188,7 @@ export class FileLogEngine implements LogEngine {
     await this.#preparing;
     await this.#compacting;
     try {
-      await this.#segmentFiles?.closeAll();
+      await this.#log?.files.closeAll();
     } finally {
       await this.#lock.release();
     }
@@ -221,30 +203,19 @@ export class FileLogEngine implements LogEngine {
   async #openFound(found: FoundLog): Promise<string> {
     const logId = found.logId ?? this.#runtime.randomBytes(LOG_ID_BYTES);
     const files = new SegmentFiles(this.#files, this.#folder, logId, found.nextName);
-    this.#segmentFiles = files;
-    files.adopt([...found.chain, ...found.spare]);
-    const nextNumber = (found.chain.at(-1)?.last ?? 0) + 1;
-    const hasFailed = (): boolean => this.#failure !== undefined;
-    const supply = new SegmentSupply(files, this.#segmentBytes, nextNumber, hasFailed);
-    const chain = found.chain.slice(0, found.activeAt + 1);
-    const compactor = new LogCompactor({
-      files,
-      supply,
-      index: found.index,
-      chain,
+    const log = assembleLog(found, toHex(logId), files, {
       segmentBytes: this.#segmentBytes,
-      cancelled: () => this.#state === 'closing' || hasFailed(),
+      hasFailed: () => this.#failure !== undefined,
+      isClosing: () => this.#state === 'closing',
     });
-    for (const segment of chain) segment.liveBytesAtFirst = segment.liveBytes;
-    this.#log = { logId: toHex(logId), index: found.index, files, supply, compactor, chain };
-    supply.ready.push(...found.chain.slice(found.activeAt + 1));
+    this.#log = log;
     this.#lastSequence = found.lastSequence;
-    await restoreLog(this.#files, this.#folder, files, supply, found);
-    if (chain.length === 0) {
-      await supply.prepare(this.#segmentBytes);
-      chain.push(...supply.ready.splice(0, 1));
+    await restoreLog(this.#files, this.#folder, files, log.supply, found);
+    if (log.chain.length === 0) {
+      await log.supply.prepare(this.#segmentBytes);
+      log.chain.push(...log.supply.ready.splice(0, 1));
     }
-    return this.#log.logId;
+    return log.logId;
   }
 
   /** The write that the next append is added to. */
@@ -277,11 +248,11 @@ export class FileLogEngine implements LogEngine {
     const sectors = batchSectors(payloadBytes);
     let segment: Segment;
     try {
-      segment = await this.#place(log, sectors * SECTOR_BYTES, write.hasEntries);
+      segment = await this.#segmentFor(log, sectors * SECTOR_BYTES, write.hasEntries);
       await log.files.writeAtEnd(segment, sealBatch(write.writer, this.#lastSequence + 1));
     } catch (error) {
-      if (isFlotillaError(error, 'StorageFull')) this.#refuse(log, write, error);
-      else this.#die('append', error, write);
+      if (isFlotillaError(error, 'StorageFull')) this.#rejectQueued(log, write, error);
+      else this.#fail('append', error, write);
       return;
     }
     this.#lastSequence++;
@@ -290,9 +261,9 @@ export class FileLogEngine implements LogEngine {
     this.#appends += write.appends;
     this.#bytesWritten += sectors * SECTOR_BYTES;
     this.#syncs++;
-    const hasKilled = write.index(log.index, this.#lastSequence, segment, payloadBytes, sectors);
+    const hasObsoletedData = write.index(log.index, this.#lastSequence, segment, payloadBytes, sectors);
     write.resolveAll();
-    if (hasKilled || this.#isNextDue(log)) this.#startBackground();
+    if (hasObsoletedData || needsNextSegment(log)) this.#startBackground();
   }
 
   /**
@@ -300,15 +271,15 @@ export class FileLogEngine implements LogEngine {
    *
    * @throws StorageFull
    */
-  async #place(log: OpenLog, bytes: number, hasEntries: boolean): Promise<Segment> {
+  async #segmentFor(log: OpenLog, bytes: number, hasEntries: boolean): Promise<Segment> {
     const { chain, supply } = log;
     for (;;) {
       if (this.#failure !== undefined) throw this.#failure;
       const active = chain.at(-1);
       if (active === undefined) throw failed('append', this.#folder, 'the log has no active segment');
-      const spared = hasEntries && supply.ready.length === 0 ? headroomOf(this.#segmentBytes) : 0;
+      const headroom = hasEntries && supply.ready.length === 0 ? headroomOf(this.#segmentBytes) : 0;
       const needed = bytes + CLOSING_BYTES;
-      if (active.room >= needed + spared) return active;
+      if (active.room >= needed + headroom) return active;
       if (active.room < needed && supply.ready.some((segment) => segment.room >= needed)) {
         await this.#closeSegment(log, active);
         const next = supply.ready.shift();
@@ -349,14 +320,8 @@ export class FileLogEngine implements LogEngine {
     }
   }
 
-  #isNextDue({ chain, supply }: OpenLog): boolean {
-    const active = chain.at(-1);
-    if (active === undefined || supply.ready.length > 0 || supply.isFull) return false;
-    return active.end * PREPARE_PART >= active.capacityBytes;
-  }
-
   /** The disk is full: rejects this append and the queued ones, which may depend on it. */
-  #refuse(log: OpenLog, write: PendingWrite, cause: unknown): void {
+  #rejectQueued(log: OpenLog, write: PendingWrite, cause: unknown): void {
     write.rejectAll(full(this.#folder, cause));
     for (const queued of this.#queue.splice(0)) queued.rejectAll(full(this.#folder, cause));
     this.#shape.resetTo(log.index.outlines());
@@ -364,7 +329,7 @@ export class FileLogEngine implements LogEngine {
   }
 
   /** A write or sync failed: nothing after it can be considered durable. */
-  #die(operation: string, error: unknown, write?: PendingWrite): void {
+  #fail(operation: string, error: unknown, write?: PendingWrite): void {
     this.#failure ??= asStorageError(operation, this.#folder, error);
     write?.rejectAll(failed(operation, this.#folder, this.#failure));
   }
@@ -378,7 +343,7 @@ export class FileLogEngine implements LogEngine {
   }
 
   #startPreparing(log: OpenLog): void {
-    if (this.#state !== 'open' || this.#failure !== undefined || !this.#isNextDue(log)) return;
+    if (this.#state !== 'open' || this.#failure !== undefined || !needsNextSegment(log)) return;
     this.#preparing ??= this.#prepareNext(log);
   }
 
@@ -389,7 +354,7 @@ export class FileLogEngine implements LogEngine {
       await supply.fillReserve();
     } catch (error) {
       // The append that needs the space will report a full disk.
-      if (!isFlotillaError(error, 'StorageFull')) this.#die('preparation', error);
+      if (!isFlotillaError(error, 'StorageFull')) this.#fail('preparation', error);
     }
     this.#preparing = undefined;
   }
@@ -403,7 +368,7 @@ export class FileLogEngine implements LogEngine {
       }
       await log.supply.trim(log.chain.reduce((bytes, { liveBytes }) => bytes + liveBytes, 0));
     } catch (error) {
-      if (!isFlotillaError(error, 'StorageFull')) this.#die('compaction', error);
+      if (!isFlotillaError(error, 'StorageFull')) this.#fail('compaction', error);
     }
     this.#compacting = undefined;
     // The compaction may have freed the space that the next segment needs.

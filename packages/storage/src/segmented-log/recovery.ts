@@ -1,7 +1,6 @@
 import { ByteReader, fromHex, MalformedBytes } from '@flotilla/bytes';
-import { type Files, SECTOR_BYTES } from '../files.js';
+import { type Files, readAhead, SECTOR_BYTES } from '../files.js';
 import type { RecoveredGroup } from '../log-engine.js';
-import { readAhead } from '../read-ahead.js';
 import { corrupt } from '../storage-errors.js';
 import type { BatchHeader } from './batch-frame.js';
 import { decodeGroupRuns } from './group-record.js';

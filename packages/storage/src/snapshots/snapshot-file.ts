@@ -1,6 +1,5 @@
 import { bulkCrc32c } from '@flotilla/bytes';
-import { type FileHandle, SECTOR_BYTES } from '../files.js';
-import { readAhead } from '../read-ahead.js';
+import { type FileHandle, readAhead, SECTOR_BYTES } from '../files.js';
 import { corrupt } from '../storage-errors.js';
 import {
   decodeProgress,

@@ -18,8 +18,8 @@ import {
   utf8,
   varint,
 } from '@flotilla/bytes/internal';
-import { invariant } from '@flotilla/errors';
-import { limitExceeded } from '@flotilla/errors/internal';
+import { decodeError, encodeError, type FlotillaError, invariant } from '@flotilla/errors';
+import { incompatibleVersion, limitExceeded } from '@flotilla/errors/internal';
 import { decodeAll } from '../decoding.js';
 import {
   CLUSTER_ID_BYTES,
@@ -28,7 +28,6 @@ import {
   type VersionRange,
   WIRE_VERSIONS,
 } from '../format-constants.js';
-import { negotiateVersion } from './versions.js';
 
 /** `FLTH`, little-endian. */
 const MAGIC = 0x4854_4c46;
@@ -147,4 +146,62 @@ function hexId(length: number): Codec<string> {
 function checkLimit(name: string, maximum: number, actual: number): void {
   if (actual > maximum)
     throw limitExceeded(name, maximum, actual, `at most ${maximum} ${name} are allowed, got ${actual}`);
+}
+
+/**
+ * The highest version that both sides support.
+ *
+ * @throws {FlotillaError} IncompatibleVersion, naming both ranges, if there is none.
+ */
+export function negotiateVersion(ours: VersionRange, theirs: VersionRange): number {
+  const version = Math.min(ours.max, theirs.max);
+  if (version >= ours.min && version >= theirs.min) return version;
+  const [oursText, theirsText] = [rangeText(ours), rangeText(theirs)];
+  throw incompatibleVersion(
+    oursText,
+    theirsText,
+    `this side supports wire versions ${oursText}, the other side ${theirsText}: they have none in common. Upgrade the older side`,
+  );
+}
+
+function rangeText(range: VersionRange): string {
+  return range.min === range.max ? String(range.min) : `${range.min}-${range.max}`;
+}
+
+/** `FLTR`, the prefix of a refusal. */
+const REFUSAL_MAGIC: readonly number[] = [0x46, 0x4c, 0x54, 0x52];
+
+/** Encodes the reason for refusing a hello: four bytes `FLTR`, then the encoded error. At most 4 KiB; never throws. */
+export function encodeRefusal(error: unknown): Uint8Array {
+  const encoded = encodeError(error, HELLO_BYTES_MAX - REFUSAL_MAGIC.length);
+  const bytes = new Uint8Array(REFUSAL_MAGIC.length + encoded.length);
+  bytes.set(REFUSAL_MAGIC);
+  bytes.set(encoded, REFUSAL_MAGIC.length);
+  return bytes;
+}
+
+/** Decodes the error of a refusal; `Internal` if that fails. Never throws. */
+export function decodeRefusal(bytes: Uint8Array): FlotillaError {
+  const ours = REFUSAL_MAGIC.every((byte, at) => bytes[at] === byte);
+  return decodeError(ours ? bytes.subarray(REFUSAL_MAGIC.length) : new Uint8Array(0));
+}
+
+/** The first level needs no capability, so every release has it. */
+const FIRST_LEVEL = 1;
+/** Level N is bit N - 2 of the first capability word. */
+export const CLUSTER_LEVEL_MAX = 33;
+
+/** The capability words for supporting this level and all below it. */
+export function levelCapabilities(level: number): readonly number[] {
+  const bits = Math.min(level, CLUSTER_LEVEL_MAX) - FIRST_LEVEL;
+  return bits <= 0 ? [] : [2 ** bits - 1];
+}
+
+/**
+ * The highest cluster level that the sender of a hello supports. A level counts only together with all levels below it.
+ */
+export function understoodLevel({ capabilities: [word = 0] }: Pick<Hello, 'capabilities'>): number {
+  // The lowest zero bit. `clz32` counts from the top and returns 32 if all bits are set.
+  const missing = ~word & -~word;
+  return FIRST_LEVEL + (missing === 0 ? 32 : 31 - Math.clz32(missing));
 }

@@ -1,5 +1,6 @@
 import { ByteWriter, varintLength } from '@flotilla/bytes';
-import { FlotillaError, invariant } from '@flotilla/errors';
+import { type FlotillaError, invariant } from '@flotilla/errors';
+import { limitExceeded } from '@flotilla/errors/internal';
 import type { Message } from '@flotilla/raft-core';
 import { BATCH_BYTES_TARGET, FRAME_BYTES_MAX, HEARTBEATS_PER_FRAME_MAX } from '../format-constants.js';
 import { FrameKind } from '../frame/frame-kind.js';
@@ -197,10 +198,11 @@ export class RaftBatchEncoder {
 }
 
 function tooLong(group: number, actual: number, maximum: number): FlotillaError<'LimitExceeded'> {
-  return new FlotillaError('LimitExceeded', {
-    message:
-      `a message of group ${group} needs a frame of ${actual} bytes, but the maximum is ${maximum}. ` +
+  return limitExceeded(
+    'frameBytesMax',
+    maximum,
+    actual,
+    `a message of group ${group} needs a frame of ${actual} bytes, but the maximum is ${maximum}. ` +
       'It was not sent; propose smaller commands, or reduce the size of append messages',
-    details: { limit: 'frameBytesMax', maximum, actual },
-  });
+  );
 }

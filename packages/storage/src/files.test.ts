@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { readAhead } from './read-ahead.js';
+import { readAhead } from './files.js';
 
 function reading() {
   const reads: PromiseWithResolvers<string>[] = [];

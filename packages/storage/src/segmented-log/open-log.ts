@@ -1,9 +1,51 @@
 import type { Files } from '../files.js';
 import { readBatchHeader, retag } from './batch-frame.js';
+import { LogCompactor } from './log-compactor.js';
+import type { LogIndex } from './log-index.js';
 import type { FoundLog } from './recovery.js';
 import { SegmentReader } from './segment-reader.js';
 import type { SegmentFiles } from './segment-files.js';
-import type { SegmentSupply } from './segment-supply.js';
+import { SegmentSupply } from './segment-supply.js';
+import type { Segment } from './segment.js';
+
+/** The next segment is prepared once 1/4 of the active one is used. */
+const PREPARE_PART = 4;
+
+/** The state of a recovered log. */
+export interface OpenLog {
+  readonly logId: string;
+  readonly index: LogIndex;
+  readonly files: SegmentFiles;
+  readonly supply: SegmentSupply;
+  readonly compactor: LogCompactor;
+  /** The live segments in order. The last one is active. */
+  readonly chain: Segment[];
+}
+
+/** Builds the parts of a log from what recovery found. Writes nothing: call `restoreLog` next. */
+export function assembleLog(
+  found: FoundLog,
+  logId: string,
+  files: SegmentFiles,
+  engine: { readonly segmentBytes: number; readonly hasFailed: () => boolean; readonly isClosing: () => boolean },
+): OpenLog {
+  const { segmentBytes, hasFailed, isClosing } = engine;
+  const { index, activeAt } = found;
+  files.adopt([...found.chain, ...found.spare]);
+  const supply = new SegmentSupply(files, segmentBytes, (found.chain.at(-1)?.last ?? 0) + 1, hasFailed);
+  const chain = found.chain.slice(0, activeAt + 1);
+  const cancelled = (): boolean => isClosing() || hasFailed();
+  const compactor = new LogCompactor({ files, supply, index, chain, segmentBytes, cancelled });
+  for (const segment of chain) segment.liveBytesAtFirst = segment.liveBytes;
+  supply.ready.push(...found.chain.slice(activeAt + 1));
+  return { logId, index, files, supply, compactor, chain };
+}
+
+export function needsNextSegment({ chain, supply }: OpenLog): boolean {
+  const active = chain.at(-1);
+  if (active === undefined || supply.ready.length > 0 || supply.isFull) return false;
+  return active.end * PREPARE_PART >= active.capacityBytes;
+}
 
 const PIECE_BYTES = 256 * 1024;
 

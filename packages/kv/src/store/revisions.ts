@@ -1,5 +1,5 @@
 import { FlotillaError } from '@flotilla/errors';
-import { SKIPPED_REVISIONS } from './kv-store.js';
+import { invalidArgument } from '@flotilla/errors/internal';
 
 /*
  * A group that lost writes cannot know which revisions its clients have seen, nor how often the same data was restored
@@ -12,6 +12,12 @@ const REVISIONS_PER_MS = 1_000;
 const CLOCK_MAX_MS = Date.UTC(2200, 0);
 
 /**
+ * Revisions that are skipped where a store may be behind what clients have seen: more than a cluster writes between two
+ * backups.
+ */
+export const SKIPPED_REVISIONS = 1_000_000_000;
+
+/**
  * The revision floor at a time. A replicated command must carry the result, because replicas have different clocks.
  *
  * @throws {FlotillaError} InvalidArgument for a clock after the year 2200
@@ -19,7 +25,7 @@ const CLOCK_MAX_MS = Date.UTC(2200, 0);
 export function revisionFloor(wallClockMs: number): number {
   if (wallClockMs <= CLOCK_MAX_MS) return Math.floor(wallClockMs) * REVISIONS_PER_MS;
   const reason = `the clock says ${new Date(wallClockMs).toISOString()}, and revisions are derived from it. Set the clock`;
-  throw new FlotillaError('InvalidArgument', { message: reason, details: { argument: 'clock', reason } });
+  throw invalidArgument('clock', reason);
 }
 
 /**
@@ -28,4 +34,18 @@ export function revisionFloor(wallClockMs: number): number {
  */
 export function revisionAfterLoss(revision: number, floor: number): number {
   return floor > revision ? floor : revision + SKIPPED_REVISIONS;
+}
+
+export function compacted(revision: number, compactRevision: number): FlotillaError<'Compacted'> {
+  return new FlotillaError('Compacted', {
+    message: `revision ${revision} was compacted; revisions from ${compactRevision} on can be read`,
+    details: { revision, compactRevision },
+  });
+}
+
+export function futureRevision(revision: number, currentRevision: number): FlotillaError<'FutureRevision'> {
+  return new FlotillaError('FutureRevision', {
+    message: `revision ${revision} does not exist yet; the last one is ${currentRevision}`,
+    details: { revision, currentRevision },
+  });
 }

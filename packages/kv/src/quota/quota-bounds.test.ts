@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { HeapGuard } from './heap-guard.js';
+import { HeapGuard } from './quota-bounds.js';
 import { StorageQuota } from './storage-quota.js';
 
 const LIMIT = 64_000;

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { revisionAfterLoss, revisionFloor } from './revision-floor.js';
+import { revisionAfterLoss, revisionFloor } from './revisions.js';
 
 const NOW = Date.UTC(2027, 0);
 

@@ -1,41 +1,32 @@
 import { FlotillaError, type Outcome, toFlotillaError } from '@flotilla/errors';
+import {
+  aborted,
+  connectionClosed,
+  notReady,
+  shutdown,
+  timedOut,
+  unexpectedResponse,
+  unreachable,
+} from '@flotilla/errors/internal';
 import { GROUP_WIDE_VSHARD } from '@flotilla/kv/protocol';
 
 /** The deadline passed. `cause` is the error of the previous attempt. */
-export function timedOut(
-  operation: string,
-  ms: number,
-  outcome: Outcome,
-  cause?: FlotillaError,
-): FlotillaError<'Timeout'> {
+export function callTimedOut(operation: string, ms: number, outcome: Outcome, cause?: FlotillaError): FlotillaError {
   const last = cause === undefined ? '' : `; the last attempt: ${cause.message}`;
-  return new FlotillaError('Timeout', {
-    message: `${operation} did not finish within ${ms} ms${last}${outcomeText(outcome)}`,
-    details: { operation, ms },
-    outcome,
-    cause,
-  });
+  const message = `${operation} did not finish within ${ms} ms${last}${outcomeText(outcome)}`;
+  return timedOut(operation, ms, { message, outcome, cause });
 }
 
 /** The caller's signal fired. */
-export function aborted(operation: string, reason: unknown, outcome: Outcome): FlotillaError<'Aborted'> {
-  return new FlotillaError('Aborted', {
-    message: `${operation} was aborted by the caller${outcomeText(outcome)}`,
-    details: {},
-    outcome,
-    cause: reason,
-  });
+export function callAborted(operation: string, cause: unknown, outcome: Outcome): FlotillaError {
+  return aborted(`${operation} was aborted by the caller${outcomeText(outcome)}`, { outcome, cause });
 }
 
-export function clientClosed(operation: string, outcome: Outcome): FlotillaError<'Shutdown'> {
-  return new FlotillaError('Shutdown', {
-    message: `${operation}: the client is closed${outcomeText(outcome)}`,
-    details: {},
-    outcome,
-  });
+export function clientClosed(operation: string, outcome: Outcome): FlotillaError {
+  return shutdown(`${operation}: the client is closed${outcomeText(outcome)}`, { outcome });
 }
 
-/** A bound of the client is reached. */
+/** A limit of the client is reached. */
 export function clientOverloaded(resource: string, limit: number): FlotillaError<'Overloaded'> {
   return new FlotillaError('Overloaded', {
     message: `${resource}: the limit of ${limit} is reached; nothing was sent, wait for answers first`,
@@ -44,17 +35,9 @@ export function clientOverloaded(resource: string, limit: number): FlotillaError
 }
 
 /** A node's answer does not match the request. */
-export function unexpectedResponse(
-  from: string,
-  cause: unknown,
-  outcome: Outcome,
-): FlotillaError<'UnexpectedResponse'> {
-  return new FlotillaError('UnexpectedResponse', {
-    message: `${from} sent an invalid answer: ${toFlotillaError(cause).message}`,
-    details: { from },
-    outcome,
-    cause,
-  });
+export function invalidAnswer(from: string, cause: unknown, outcome: Outcome): FlotillaError {
+  const message = `${from} sent an invalid answer: ${toFlotillaError(cause).message}`;
+  return unexpectedResponse(from, message, { outcome, cause });
 }
 
 /** The routing table has no owner for the request. */
@@ -66,27 +49,17 @@ export function notMapped(vshard: number): FlotillaError<'VShardNotMapped'> {
   });
 }
 
-/** No node that holds the group can be reached. */
-export function noReplica(group: number): FlotillaError<'NotReady'> {
-  return new FlotillaError('NotReady', {
-    message: `no replica of group ${group} can be reached`,
-    details: { reason: 'no replica can be reached' },
-  });
+export function noReplica(group: number): FlotillaError {
+  return notReady('no replica can be reached', { message: `no replica of group ${group} can be reached` });
 }
 
 /** An attempt timed out. */
-export function noAnswer(address: string): FlotillaError<'ConnectionClosed'> {
-  return new FlotillaError('ConnectionClosed', {
-    message: `${address} does not answer`,
-    details: { address },
-  });
+export function noAnswer(address: string): FlotillaError {
+  return connectionClosed(address, `${address} does not answer`);
 }
 
-/** No connection could be opened. */
-export function unreachable(address: string, cause: FlotillaError | undefined): FlotillaError<'Unreachable'> {
-  return new FlotillaError('Unreachable', {
-    message: `nobody answers at ${address}${cause === undefined ? '' : `: ${reasonOf(cause)}`}`,
-    details: { address },
+export function dialFailed(address: string, cause: FlotillaError | undefined): FlotillaError {
+  return unreachable(address, `nobody answers at ${address}${cause === undefined ? '' : `: ${reasonOf(cause)}`}`, {
     cause,
   });
 }

@@ -1,4 +1,5 @@
-import { checkUnknownOptions, FlotillaError } from '@flotilla/errors';
+import { checkUnknownOptions, type FlotillaError } from '@flotilla/errors';
+import { invalidConfig } from '@flotilla/errors/internal';
 import type { Runtime } from '@flotilla/runtime';
 import type { Transport } from '@flotilla/transport';
 import { DURATION, FLAG, oneOf, POSITIVE, type Rule, type Rules, shown, SIGNAL } from './data/arguments.js';
@@ -22,11 +23,11 @@ export interface ClientLimits {
 /** Options for `FlotillaClient.connect`. */
 export interface ClientOptions {
   /**
-   * Addresses of some nodes of one cluster, such as `ws://127.0.0.1:7001`. One that answers is enough; the others are
-   * learned.
+   * Addresses of some nodes of one cluster, such as `ws://127.0.0.1:7001`. One reachable node is enough: the
+   * client discovers the others.
    */
   readonly endpoints: readonly string[];
-  /** Carriers for the schemes of the addresses. Clients may share them. */
+  /** Transports for the schemes of the addresses. Clients may share them. */
   readonly transports: readonly Transport[];
   /** Whether `close`, or a failed `connect`, also closes `transports` (default false). */
   readonly closeTransports?: boolean;
@@ -59,7 +60,7 @@ export const DEFAULT_CLIENT_LIMITS: ClientLimits = {
   watchBytesMax: 8 * 1_048_576,
 };
 
-/** Options with every default filled in, checked. */
+/** Validated options, with all defaults filled in. */
 export interface ClientSettings {
   readonly sessions: 'on' | 'off';
   readonly sessionTtlMs: number;
@@ -71,17 +72,17 @@ export interface ClientSettings {
 
 /** Fills in defaults. @throws {FlotillaError} InvalidConfig for a value that cannot be used */
 export function clientSettings(options: ClientOptions): ClientSettings {
-  required('options', options, OBJECT);
-  for (const [name, rule] of Object.entries(RULES)) required(name, options[name as keyof ClientOptions], rule);
+  checkOption('options', options, OBJECT);
+  for (const [name, rule] of Object.entries(RULES)) checkOption(name, options[name as keyof ClientOptions], rule);
   for (const [name, rule] of Object.entries(OPTIONAL_RULES)) {
     const value = options[name as keyof ClientOptions];
-    if (value !== undefined) required(name, value, rule);
+    if (value !== undefined) checkOption(name, value, rule);
   }
   checkUnknownOptions(options, { call: 'connect', names: CLIENT_OPTION_NAMES, refused: REFUSED });
   const limits = { ...DEFAULT_CLIENT_LIMITS, ...options.limits };
   for (const [key, value] of Object.entries(limits)) {
-    if (!Object.hasOwn(DEFAULT_CLIENT_LIMITS, key)) throw invalid(`limits.${key}`, 'is not a known limit');
-    required(`limits.${key}`, value, POSITIVE);
+    if (!Object.hasOwn(DEFAULT_CLIENT_LIMITS, key)) throw badOption(`limits.${key}`, 'is not a known limit');
+    checkOption(`limits.${key}`, value, POSITIVE);
   }
   const requestTimeoutMs = options.requestTimeoutMs ?? 10_000;
   return {
@@ -122,12 +123,12 @@ const OPTIONAL_RULES: Rules = {
 /** A client has no default keyspace or prefix, and its transports do the encryption. */
 const REFUSED = /^(keyspace|namespace|(key)?prefix|db|database|readonly|tls|ssl|credentials)$/;
 
-function required(key: string, value: unknown, { must, holds }: Rule): void {
-  if (!holds(value)) throw invalid(key, `must ${must}, got ${shown(value)}`);
+function checkOption(key: string, value: unknown, { must, holds }: Rule): void {
+  if (!holds(value)) throw badOption(key, `must ${must}, got ${shown(value)}`);
 }
 
-function invalid(key: string, reason: string): FlotillaError<'InvalidConfig'> {
-  return new FlotillaError('InvalidConfig', { message: `client option ${key} ${reason}`, details: { key, reason } });
+function badOption(key: string, reason: string): FlotillaError<'InvalidConfig'> {
+  return invalidConfig(key, reason, { message: `client option ${key} ${reason}` });
 }
 
 /** Names of all options, for callers that refuse others. */

@@ -18,8 +18,7 @@ import type { KeyCallOptions } from './data/requests.js';
 import { type Grant, KeptLeases, type LeaseRequest } from './lease/kept-leases.js';
 import { LeaseCalls, type LeaseCallsOptions } from './lease/lease-calls.js';
 import type { Lease, LeaseInfo, LeaseOptions, Leases } from './lease/lease-api.js';
-import { readContenders } from './lock/contenders.js';
-import { HeldLock, HeldOffice } from './lock/held-lock.js';
+import { HeldLock, HeldLeadership } from './lock/held-lock.js';
 import type {
   Contender,
   ContendersOptions,
@@ -32,10 +31,9 @@ import type {
 } from './lock/lock-api.js';
 import { LockKeys, type QueueKind } from './lock/lock-keys.js';
 import { LockQueue, type LockQueueOptions, type LockRequest } from './lock/lock-queue.js';
-import { observeLeader } from './lock/queue-readers.js';
-import { KeptRegistration } from './presence/kept-registration.js';
-import { LivePairs, type ObserverParts } from './presence/live-pairs.js';
-import type { LiveView, Registration, RegisterOptions } from './presence/presence-api.js';
+import { observeLeader, readContenders } from './lock/queue-readers.js';
+import { KeptRegistration, type RegisterOptions, type Registration } from './presence/kept-registration.js';
+import { LivePairs, type LiveView, type ObserverParts } from './presence/live-pairs.js';
 import { LongCalls } from './request/long-calls.js';
 import { KeyDeletions } from './watch/key-deletions.js';
 
@@ -97,8 +95,8 @@ export class Coordination implements Leases {
   async lease(options: LeaseOptions = {}): Promise<Lease> {
     const { long, kept } = this.#parts;
     const request = leaseRequestOf(options);
-    const granted = await long.withinTimeout('granting a lease', options, (rules) =>
-      kept.grant(request, rules, (grant) => ({ compares: [], success: [grant], failure: [] })),
+    const granted = await long.withinTimeout('granting a lease', options, (call) =>
+      kept.grant(request, call, (grant) => ({ compares: [], success: [grant], failure: [] })),
     );
     return (granted as Grant).lease;
   }
@@ -147,14 +145,14 @@ export class Coordination implements Leases {
 
   async tryLock(name: BytesLike, options: TryLockOptions = {}): Promise<Lock | undefined> {
     const request = requestOf('lock', name, options);
-    const place = await this.#queue.tryOnce(request, options);
-    return place === undefined ? undefined : new HeldLock(request.keys.name, place);
+    const entry = await this.#queue.tryOnce(request, options);
+    return entry === undefined ? undefined : new HeldLock(request.keys.name, entry);
   }
 
   async elect(name: BytesLike, options: ElectOptions = {}): Promise<Leadership> {
     const request = requestOf('elect', name, options);
-    const place = await this.#queue.wait(request, options);
-    return new HeldOffice(request.keys.name, place, this.#parts.client, request.keyspace);
+    const entry = await this.#queue.wait(request, options);
+    return new HeldLeadership(request.keys.name, entry, this.#parts.client, request.keyspace);
   }
 
   observe(name: BytesLike, options: KeyCallOptions = {}): AsyncGenerator<Leader | undefined, void, undefined> {
@@ -164,8 +162,8 @@ export class Coordination implements Leases {
   async contenders(name: BytesLike, options: ContendersOptions = {}): Promise<readonly Contender[]> {
     checkOptionNames(options, Object.keys(CONTENDERS_RULES));
     checkOptions(options, CONTENDERS_RULES);
-    const { election, ...rules } = options;
-    return readContenders(this.#parts.client, new LockKeys(election === true ? 'elect' : 'lock', name), rules);
+    const { election, ...call } = options;
+    return readContenders(this.#parts.client, new LockKeys(election === true ? 'elect' : 'lock', name), call);
   }
 
   // Presence

@@ -22,14 +22,14 @@ describe('a client', () => {
     await cluster.settle(client.close());
   });
 
-  test('connects while any endpoint answers', async () => {
+  test('connects if at least one endpoint answers', async () => {
     const cluster = await FakeCluster.start();
     const client = await cluster.connect({ endpoints: ['mem://gone:1', 'mem://n2:1', 'mem://alsogone:1'] });
     await cluster.settle(client.put('a', '1'));
     expect((await cluster.settle(client.get('a')))?.text()).toBe('1');
   });
 
-  test('says of each endpoint why it gave no map, once its time has passed', async () => {
+  test('lists the error of each endpoint when connecting times out', async () => {
     const cluster = await FakeCluster.start();
     const start = cluster.world.now();
     const error = await cluster.failure(cluster.connecting({ endpoints: ['mem://gone:1'], connectTimeoutMs: 3_000 }));
@@ -54,7 +54,7 @@ describe('a client', () => {
     expect(dial.mock.calls.length).toBeGreaterThan(1);
   });
 
-  test('gives up at once where every endpoint refuses for good', async () => {
+  test('fails at once if every endpoint refuses permanently', async () => {
     const cluster = await FakeCluster.start(1);
     const client = await cluster.connect();
     expect(client.clusterId).toBe('ab'.repeat(16));
@@ -80,7 +80,7 @@ describe('a client', () => {
     await cluster.settle((await cluster.connect({ transports: [shared] })).close());
   });
 
-  test('stops connecting when its caller gives up', async () => {
+  test('stops connecting when its signal aborts', async () => {
     const cluster = await FakeCluster.start();
     const controller = new AbortController();
     const connecting = cluster.connecting({ endpoints: ['mem://gone:1'], signal: controller.signal });
@@ -116,7 +116,7 @@ describe('redirects', () => {
     expect(cluster.groupOf('a').applied).toEqual(['a']);
   });
 
-  test('nodes that name each other in turn are not asked without end', async () => {
+  test('a redirect loop is slowed by backoff', async () => {
     const cluster = await FakeCluster.start(2, 1);
     const client = await cluster.connect();
     cluster.group(1).leader = 0;
@@ -127,7 +127,7 @@ describe('redirects', () => {
     expect(cluster.heard('read')).toBeLessThan(100);
   });
 
-  test('a request waits for an election and goes on when a leader is there', async () => {
+  test('a request waits for an election, and continues once there is a leader', async () => {
     const cluster = await FakeCluster.start();
     const client = await cluster.connect();
     const group = cluster.groupOf('a');
@@ -140,7 +140,7 @@ describe('redirects', () => {
     expect(group.applied).toEqual(['a']);
   });
 
-  test('a node that is down is left aside for the one that leads now', async () => {
+  test('requests go to the new leader after the old one crashes', async () => {
     const cluster = await FakeCluster.start();
     const client = await cluster.connect();
     const group = cluster.groupOf('a');
@@ -152,7 +152,7 @@ describe('redirects', () => {
     expect(group.applied).toEqual(['a', 'a']);
   });
 
-  test('a mute leader is left aside once its time for an attempt has passed', async () => {
+  test('another node is tried after an attempt at a silent leader times out', async () => {
     const cluster = await FakeCluster.start();
     const client = await cluster.connect({ attemptTimeoutMs: 500 });
     const group = cluster.groupOf('a');
@@ -208,7 +208,7 @@ describe('a write in a session', () => {
     expect(cluster.heard('propose')).toBe(51);
   });
 
-  test('goes on in a new session where the old one expired before it was ever sent', async () => {
+  test('moves to a new session if the old one expired before the write was sent', async () => {
     const cluster = await FakeCluster.start();
     const client = await cluster.connect();
     await cluster.settle(client.put('a', '0'));
@@ -219,7 +219,7 @@ describe('a write in a session', () => {
     expect(group.registrations).toBe(2);
   });
 
-  test('never goes on under a client id that was registered before: what is left of the old session cannot enter the new one', async () => {
+  test('gets a new client id for a new session, so that delayed commands of the old one are not applied', async () => {
     const cluster = await FakeCluster.start();
     const client = await cluster.connect();
     await cluster.settle(client.put('a', '0'));
@@ -231,7 +231,7 @@ describe('a write in a session', () => {
     expect(group.sessions.has(old as string)).toBe(false);
   });
 
-  test('keeps its result on the server until it was received, though later ones of the session were', async () => {
+  test('keeps its result on the server until it is received, even if later results arrived first', async () => {
     const cluster = await FakeCluster.start();
     const client = await cluster.connect();
     await cluster.settle(client.put('a', '0'));
@@ -290,7 +290,7 @@ describe('a write in a session', () => {
     expect(cluster.groupOf('a').sessions.size).toBe(0);
   });
 
-  test('given up while it may have been sent has an unknown outcome, and a definite one before', async () => {
+  test('has a definite outcome if aborted before it is sent, and an unknown one after', async () => {
     const cluster = await FakeCluster.start();
     const client = await cluster.connect();
     await cluster.settle(client.put('a', '0'));
@@ -347,7 +347,7 @@ describe('a write without a session', () => {
     expect(group.applied).toEqual(['a']);
   });
 
-  test('waits on for a mute leader until its deadline, then with an unknown outcome', async () => {
+  test('waits for a silent leader until its deadline, then fails with an unknown outcome', async () => {
     const cluster = await FakeCluster.start();
     const client = await cluster.connect({ sessions: 'off', attemptTimeoutMs: 500 });
     for (const node of cluster.nodes) node.script = ({ kind }) => (kind === 'propose' ? 'applySilently' : undefined);
@@ -358,7 +358,7 @@ describe('a write without a session', () => {
 });
 
 describe('a read', () => {
-  test('is repeated whatever the failure', async () => {
+  test('is retried after any transient failure', async () => {
     const cluster = await FakeCluster.start();
     const client = await cluster.connect();
     await cluster.settle(client.put('a', '1'));
@@ -378,7 +378,7 @@ describe('a read', () => {
     expect((await cluster.settle(client.get('a', { consistency: 'follower' })))?.text()).toBe('1');
   });
 
-  test('refused for what it asks is not repeated', async () => {
+  test('is not retried if the request itself is refused', async () => {
     const cluster = await FakeCluster.start();
     const client = await cluster.connect();
     expect(await cluster.failure(client.get('a', { revision: 99 }))).toMatchObject({
@@ -389,8 +389,8 @@ describe('a read', () => {
   });
 });
 
-describe('bounds', () => {
-  test('requests of a turn leave as one frame for each node', async () => {
+describe('client limits', () => {
+  test('the requests of one turn are sent in one frame per node', async () => {
     const cluster = await FakeCluster.start();
     const client = await cluster.connect({ sessions: 'off' });
     await cluster.settle(Promise.all([client.get('a'), client.get('b'), client.get('c')]));
@@ -400,7 +400,7 @@ describe('bounds', () => {
     expect(Math.max(...frames)).toBe(1);
   });
 
-  test('above the bound of pending requests a call is refused at once, and nothing of it is sent', async () => {
+  test('a call above the limit of pending requests is refused at once, and not sent', async () => {
     const cluster = await FakeCluster.start();
     const client = await cluster.connect({ limits: { pendingRequestsMax: 10 }, sessions: 'off' });
     const calls = Array.from({ length: 15 }, (_, at) => client.put(`k${at}`, 'v'));
@@ -414,7 +414,7 @@ describe('bounds', () => {
     await cluster.settle(client.put('again', 'v'));
   });
 
-  test('above the bound in flight on one connection requests wait their turn', async () => {
+  test('requests above the in-flight limit of a connection are queued', async () => {
     const cluster = await FakeCluster.start(1, 1);
     const client = await cluster.connect({ limits: { inFlightPerNodeMax: 4 }, sessions: 'off' });
     let inFlight = 0;
@@ -428,7 +428,7 @@ describe('bounds', () => {
     expect(most).toBe(4);
   });
 
-  test('what cannot be served is refused before it is sent', async () => {
+  test('an invalid or oversized request is refused before it is sent', async () => {
     const cluster = await FakeCluster.start();
     const client = await cluster.connect();
     expect(await cluster.failure(client.put('', 'v'))).toMatchObject({ code: 'InvalidArgument' });
@@ -439,7 +439,7 @@ describe('bounds', () => {
     expect(cluster.heard('propose') + cluster.heard('read')).toBe(0);
   });
 
-  test('a closed client rejects what is pending, and what comes later', async () => {
+  test('a closed client rejects pending and later calls', async () => {
     const cluster = await FakeCluster.start();
     const client = await cluster.connect();
     cluster.groupOf('a').leader = 0;

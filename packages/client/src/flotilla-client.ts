@@ -1,30 +1,22 @@
-import { type FlotillaError, toFlotillaError } from '@flotilla/errors';
-import { canonicalAddress, vshardOfKey } from '@flotilla/routing';
-import {
-  type Command,
-  cursorScope,
-  decodeCursor,
-  groupOfKeyspace,
-  GROUP_WIDE_VSHARD,
-  putOperation,
-  rangeOperation,
-  vshardOfCommand,
-} from '@flotilla/kv/protocol';
+import type { FlotillaError } from '@flotilla/errors';
+import { canonicalAddress } from '@flotilla/routing';
+import { type Command, groupOfKeyspace, putOperation, rangeOperation, vshardOfCommand } from '@flotilla/kv/protocol';
 import type { Runtime } from '@flotilla/runtime';
 import { basicRuntime } from '@flotilla/runtime/system';
 import type { AdminClient } from './admin/admin-api.js';
 import { FlotillaAdmin } from './admin/flotilla-admin.js';
 import type { KeyValueClient } from './client-api.js';
-import { clientClosed, clientOverloaded, withOutcome } from './client-errors.js';
+import { clientClosed, clientOverloaded } from './client-errors.js';
 import { type ClientOptions, type ClientSettings, clientSettings } from './client-options.js';
 import { ClusterView } from './cluster-view/cluster-view.js';
 import { Coordination } from './coordination.js';
 import { reachCluster } from './cluster-view/reach-cluster.js';
 import { NodeLinks } from './connection/node-links.js';
-import { readCompact, readGet, readPut, readTxn } from './data/answers.js';
-import { Caller, type Destination } from './data/call.js';
+import { readGet, readPut, readTxn } from './data/answers.js';
+import { Caller, groupWide, keyDestination } from './data/call.js';
 import { txnOperationOf } from './data/commands.js';
-import { badArgument, type BytesLike, bytesOf, check, checkOptions, POSITIVE, record } from './data/arguments.js';
+import { compact } from './data/compaction.js';
+import { badArgument, type BytesLike, bytesOf } from './data/arguments.js';
 import {
   type ClusterLayout,
   exportGroup,
@@ -37,8 +29,6 @@ import {
 import { type KeySelector, rangeOf } from './data/key-selector.js';
 import {
   checkCall,
-  COMPACT_RULES,
-  COMPACT_TARGET_RULES,
   DELETE_RULES,
   EXPORT_RULES,
   GET_RULES,
@@ -73,7 +63,8 @@ import type {
   LockOptions,
   TryLockOptions,
 } from './lock/lock-api.js';
-import type { LiveView, Registration, RegisterOptions } from './presence/presence-api.js';
+import type { RegisterOptions, Registration } from './presence/kept-registration.js';
+import type { LiveView } from './presence/live-pairs.js';
 import { RequestEngine } from './request/request-engine.js';
 import { KeyWatch } from './watch/key-watch.js';
 import type { ConnectedWatch, WatchOptions } from './watch/watch-api.js';
@@ -180,8 +171,8 @@ export class FlotillaClient implements KeyValueClient {
    * is. Calls retry until their timeout, and watches until they are closed.
    */
   get waitingFor(): FlotillaError | undefined {
-    const ofCalls = this.#parts.engine.waitingFor() ?? this.#admin.waitingFor ?? this.#exportWaitsFor;
-    if (ofCalls !== undefined) return ofCalls;
+    const callError = this.#parts.engine.waitingFor() ?? this.#admin.waitingFor ?? this.#exportWaitsFor;
+    if (callError !== undefined) return callError;
     for (const { waitingFor } of this.#watches) if (waitingFor !== undefined) return waitingFor;
     return this.#coordination.waitingFor;
   }
@@ -255,34 +246,29 @@ export class FlotillaClient implements KeyValueClient {
     });
   }
 
-  async compact(target: CompactTarget, options?: CallOptions): Promise<readonly WriteResult[]> {
-    checkCall(options, COMPACT_RULES);
-    const parts = compactions(target).map(({ group, revision }) => {
-      const command: Command = { keyspace: 0, operation: { kind: 'compact', revision } };
-      return this.#caller.write<WriteResult>('compact', command, groupWide(group), options, readCompact);
-    });
-    return all(parts);
+  compact(target: CompactTarget, options?: CallOptions): Promise<readonly WriteResult[]> {
+    return compact(this.#caller, target, options);
   }
 
-  /** Where data lives: what a backup needs beside the data itself. */
+  /** The groups and their vShards, which a backup stores beside the data. */
   get layout(): ClusterLayout {
     const { view } = this.#parts;
     return { groups: view.dataGroups(), vshards: view.routing?.vshards ?? [] };
   }
 
-  /** Reads the whole content of a data group at one revision, of all keyspaces, page by page. See `exportGroup`. */
+  /** Reads the whole content of a data group at one revision, of all keyspaces, page by page. */
   exportGroup(group: number, options?: ExportOptions): AsyncGenerator<GroupPage, void, undefined> {
     checkCall(options, EXPORT_RULES);
     return exportGroup(this.#exportParts, group, options);
   }
 
-  /** How far the nodes' replicas of these data groups have got: for a backup of a cluster without its majority. */
+  /** The progress of the nodes' replicas of these data groups, for a backup of a cluster that has lost its quorum. */
   findReplicas(groupsByNode: ReadonlyMap<number, readonly number[]>, options?: CallOptions): Promise<GroupReplica[]> {
     checkCall(options, REPLICA_RULES);
     return findReplicas(this.#exportParts, groupsByNode, options);
   }
 
-  /** As `exportGroup`, for what one replica has applied. */
+  /** Like `exportGroup`, but reads the applied state of one replica. */
   exportReplica(replica: GroupReplica, options?: CallOptions): AsyncGenerator<GroupPage, void, undefined> {
     checkCall(options, REPLICA_RULES);
     return exportGroup(this.#exportParts, replica.group, { ...options, consistency: 'stale' }, replica);
@@ -331,12 +317,12 @@ export class FlotillaClient implements KeyValueClient {
     return this.#coordination.tryLock(name, options);
   }
 
-  /** Stands for an office and resolves when this client has won it. Rejects as `lock` does. */
+  /** Campaigns, and resolves when this client is the leader. Rejects as `lock` does. */
   elect(name: BytesLike, options?: ElectOptions): Promise<Leadership> {
     return this.#coordination.elect(name, options);
   }
 
-  /** Gives the leader of an election, and each that follows; undefined while there is none. */
+  /** Yields the leader of an election, and each successor; undefined while there is none. */
   observe(name: BytesLike, options?: KeyCallOptions): AsyncIterable<Leader | undefined> {
     return this.#coordination.observe(name, options);
   }
@@ -351,7 +337,7 @@ export class FlotillaClient implements KeyValueClient {
     return this.#coordination.register(key, value, options);
   }
 
-  /** Follows a range of keys, such as who is registered: gives all its pairs, and again after each change. */
+  /** Follows a range of keys, such as registered services. Yields all its pairs, and again after each change. */
   follow(selector: KeySelector, options?: KeyCallOptions): LiveView {
     return this.#coordination.follow(selector, options);
   }
@@ -385,31 +371,6 @@ export class FlotillaClient implements KeyValueClient {
   }
 }
 
-function groupWide(group: number): Destination {
-  return { vshard: GROUP_WIDE_VSHARD, group };
-}
-
-function keyDestination(keyspace: number, key: Uint8Array): Destination {
-  if (keyspace === 0) return { vshard: vshardOfKey(key), group: 0 };
-  return groupWide(groupOfKeyspace(keyspace) as number);
-}
-
-function compactions(target: CompactTarget): readonly { readonly group: number; readonly revision: number }[] {
-  record('target', target);
-  checkOptions(target, COMPACT_TARGET_RULES);
-  if ('cursor' in target) {
-    const { key, end } = rangeOf(target.selector);
-    return decodeCursor(target.cursor, cursorScope(target.keyspace ?? 0, key, end)).positions;
-  }
-  check('revision', target.revision, POSITIVE);
-  if ('group' in target) return [target];
-  const group = groupOfKeyspace(target.keyspace);
-  if (group === undefined) {
-    throw badArgument('keyspace', 'be a pinned one: the keys of keyspace 0 are in many groups; give a cursor', 0);
-  }
-  return [{ group, revision: target.revision }];
-}
-
 /** Turns a synchronous error into a rejection. */
 function rejecting<T>(call: () => Promise<T>): Promise<T> {
   try {
@@ -417,18 +378,4 @@ function rejecting<T>(call: () => Promise<T>): Promise<T> {
   } catch (error) {
     return Promise.reject(error);
   }
-}
-
-/** Waits for all parts of a call. If only some succeeded, the outcome is `unknown`. */
-async function all<T>(parts: readonly Promise<T>[]): Promise<T[]> {
-  const settled = await Promise.allSettled(parts);
-  const done: T[] = [];
-  let failed: PromiseRejectedResult | undefined;
-  for (const part of settled) {
-    if (part.status === 'fulfilled') done.push(part.value);
-    else if (failed === undefined || toFlotillaError(part.reason).outcome === 'unknown') failed = part;
-  }
-  if (failed === undefined) return done;
-  const error = toFlotillaError(failed.reason);
-  throw done.length === 0 ? error : withOutcome(error, 'unknown');
 }

@@ -36,7 +36,8 @@ export type {
   LockOptions,
   TryLockOptions,
 } from './lock/lock-api.js';
-export type { LiveView, Registration, RegisterOptions } from './presence/presence-api.js';
+export type { RegisterOptions, Registration } from './presence/kept-registration.js';
+export type { LiveView } from './presence/live-pairs.js';
 export type { ConnectedWatch, Watch, WatchBatch, WatchedEvent, WatchOptions } from './watch/watch-api.js';
 export type {
   AddedMemberReport,

@@ -10,7 +10,7 @@ import {
 } from '@flotilla/kv/internal/protocol';
 import { type AdminRequest, decodeJsonReply, encodeAdminRequest, type MemberReport } from '@flotilla/kv/protocol';
 import { delay, type Runtime, withDeadline } from '@flotilla/runtime';
-import { aborted, reasonOf, timedOut, unexpectedResponse, withOutcome } from '../client-errors.js';
+import { callAborted, callTimedOut, invalidAnswer, reasonOf, withOutcome } from '../client-errors.js';
 import { backoffMs, RETRY_BACKOFF, skipLateRetry } from '../connection/backoff.js';
 import type { NodeLink } from '../connection/node-link.js';
 import type { NodeLinks } from '../connection/node-links.js';
@@ -147,7 +147,7 @@ export class AdminCaller {
           }
         }
         // The long timeout applies only once a node has accepted the change.
-        if (runtime.now() >= acceptedBy) throw timedOut(action, requestTimeoutMs, outcomeOf(call), call.reason);
+        if (runtime.now() >= acceptedBy) throw callTimedOut(action, requestTimeoutMs, outcomeOf(call), call.reason);
         const pauseMs = backoffMs(runtime, RETRY_BACKOFF, round);
         await delay(runtime, skipLateRetry(pauseMs, deadline - runtime.now(), call.timeoutMs), signal);
       }
@@ -176,12 +176,12 @@ export class AdminCaller {
     const { operation, signal, timeoutMs: ms } = call;
     const { action, effect } = operation;
     const outcome = (): Outcome => (effect === 'read' ? 'definite' : outcomeOf(call));
-    const expired = (): FlotillaError => timedOut(action, ms, outcome(), call.reason);
+    const expired = (): FlotillaError => callTimedOut(action, ms, outcome(), call.reason);
     this.#calls.add(call);
     try {
       return await withDeadline(this.#parts.runtime, { ms, signal, expired }, work);
     } catch (error) {
-      if (signal?.aborted === true && !isFlotillaError(error)) throw aborted(action, error, outcome());
+      if (signal?.aborted === true && !isFlotillaError(error)) throw callAborted(action, error, outcome());
       const failure = isUnknownOperation(error) ? serverTooOld(call, error) : toFlotillaError(error);
       throw effect === 'read' ? withOutcome(failure, 'definite') : failure;
     } finally {
@@ -237,7 +237,7 @@ async function exchange(link: NodeLink, { operation, request }: Call, signal: Ab
   try {
     checkShape(result, operation.result);
   } catch (error) {
-    throw unexpectedResponse(link.address, error, 'unknown');
+    throw invalidAnswer(link.address, error, 'unknown');
   }
   return result;
 }

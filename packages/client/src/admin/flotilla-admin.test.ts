@@ -45,7 +45,7 @@ async function start(): Promise<{ cluster: FakeCluster; admin: FlotillaAdmin; as
 
 const SWEEP = { at: 1, outcome: 'nothing', remark: 'placement is even', moves: [], times: 3 };
 
-/** Answers what only the leader of group 0 decides at one node, and a redirect to it at the others. */
+/** Makes one node answer as the leader of group 0, and the others redirect to it. */
 function ledBy(cluster: FakeCluster, leader: number, done: LaneRequest[]): void {
   for (const node of cluster.nodes) {
     node.lane = (request) => {
@@ -59,8 +59,8 @@ function ledBy(cluster: FakeCluster, leader: number, done: LaneRequest[]): void 
   }
 }
 
-describe('an operator', () => {
-  test('asks one endpoint, and no other node, for what it says of itself, with what its host adds', async () => {
+describe('the admin client', () => {
+  test('gets the status of one endpoint, including host fields, without contacting other nodes', async () => {
     const { cluster, admin, asked } = await start();
     const status = await cluster.settle(admin.nodeStatus('mem://n2:1'));
     expect([status.id, status['pid']]).toEqual([2, 102]);
@@ -68,7 +68,7 @@ describe('an operator', () => {
     expect(cluster.node(1).connections.size).toBe(0);
   });
 
-  test('learns that a server is too old for an operation', async () => {
+  test('rejects with IncompatibleVersion if the server does not know the operation', async () => {
     const { cluster, admin } = await start();
     cluster.node(1).lane = () => {
       const reason = 'unknown operation "repair"';
@@ -81,7 +81,7 @@ describe('an operator', () => {
     });
   });
 
-  test('sees all nodes through one endpoint, each once, and those that do not answer with their error', async () => {
+  test('discovers all nodes from one endpoint, and lists unreachable ones with their error', async () => {
     const { cluster, admin } = await start();
     cluster.network.crash('n3');
     const answers = await cluster.settle(admin.statuses());
@@ -92,7 +92,7 @@ describe('an operator', () => {
     ]);
   });
 
-  test('sees groups without a leader', async () => {
+  test('lists groups that have no leader', async () => {
     const { cluster, admin } = await start();
     cluster.group(2).leader = 0;
     const groups = await cluster.settle(admin.groups());
@@ -107,7 +107,7 @@ describe('an operator', () => {
     ]);
   });
 
-  test('is told when nobody answers', async () => {
+  test('fails with a definite outcome if no node answers', async () => {
     const { cluster, admin } = await start();
     cluster.network.crash('n1');
     expect(await cluster.failure(admin.groups())).toMatchObject({ outcome: 'definite' });
@@ -117,7 +117,7 @@ describe('an operator', () => {
     });
   });
 
-  test('is led to the leader of group 0 for what changes the cluster, which is asked for once', async () => {
+  test('follows the redirect to the leader of group 0, which gets each change once', async () => {
     const { cluster, admin } = await start();
     const done: LaneRequest[] = [];
     ledBy(cluster, 3, done);
@@ -141,7 +141,7 @@ describe('an operator', () => {
     ]);
   });
 
-  test('gets a refusal as it is', async () => {
+  test('passes a refusal on without retrying', async () => {
     const { cluster, admin } = await start();
     let requests = 0;
     const refusal = new FlotillaError('UnsafeMembershipChange', {
@@ -159,7 +159,7 @@ describe('an operator', () => {
     expect(requests).toBe(1);
   });
 
-  test('has what comes to the same when it is done twice asked for again after an unknown outcome, and nothing else', async () => {
+  test('retries only idempotent operations after an unknown outcome', async () => {
     const { cluster, admin } = await start();
     const asked: string[] = [];
     cluster.node(1).lane = (request) => {
@@ -175,7 +175,7 @@ describe('an operator', () => {
     expect(asked).toEqual([...twice, 'membersAdd']);
   });
 
-  test('can give up, and is refused what is no number of a node', async () => {
+  test('honours an abort signal, and rejects invalid node ids', async () => {
     const { cluster, admin } = await start();
     cluster.node(1).lane = () => new Promise(() => undefined);
     const controller = new AbortController();
@@ -191,7 +191,7 @@ describe('an operator', () => {
     expect(await cluster.failure(admin.transfer(1, 1.5))).toMatchObject({ code: 'InvalidArgument' });
   });
 
-  test('is told of an answer that is none', async () => {
+  test('reports a malformed answer as UnexpectedResponse', async () => {
     const { cluster, admin } = await start();
     cluster.node(1).lane = () => ({ id: 'one' });
     expect(await cluster.failure(admin.nodeStatus('mem://n1:1'))).toMatchObject({ code: 'UnexpectedResponse' });

@@ -1,8 +1,9 @@
-import { FlotillaError } from '@flotilla/errors';
+import type { FlotillaError } from '@flotilla/errors';
+import { notReady, timedOut } from '@flotilla/errors/internal';
 import { type ClusterMap, decodeClusterMap, decodeReply, encodeMapRequest } from '@flotilla/kv/protocol';
 import { childrenOf, type ClusterTopology, groupOfVshard, type NodeInfo, type RoutingTable } from '@flotilla/routing';
 import { type Runtime, type Timer, withDeadline } from '@flotilla/runtime';
-import { enterCluster } from '../connection/client-handshake.js';
+import { adoptCluster } from '../connection/client-handshake.js';
 import type { NodeLink } from '../connection/node-link.js';
 import type { NodeLinks } from '../connection/node-links.js';
 
@@ -11,31 +12,30 @@ const AVOID_MS = 5_000;
 /** Minimum time between two map requests, in ms. */
 const REFRESH_INTERVAL_MS = 20;
 /** Nodes that are asked for their map at once. */
-const ASKED_AT_ONCE = 3;
+const FETCHES_AT_ONCE = 3;
 /**
  * Average interval between map requests of an idle client, in ms. It must learn of new members before all old ones are
  * replaced. Thousands of clients cause a few hundred small requests per second.
  */
 const IDLE_REFRESH_MS = 15_000;
-/** After a connection ended the map is asked for within this long, in ms: not by all clients at the same moment. */
+/** After a lost connection, the map is fetched at a random time within this window, to spread the clients, in ms. */
 const LOST_REFRESH_MS = 1_000;
 /** A map of this age shows that the cluster can be reached, in ms. */
 const PROBE_MS = 1_000;
 
-/** Where requests for a group may be sent. */
+/** The presumed leader of a group. */
 export interface GroupLeaderHint {
   readonly node: number;
   /** The address from a redirect. Undefined: use the topology. */
   readonly address: string | undefined;
 }
 
-/** Options for a view of the cluster. */
 export interface ClusterViewOptions {
   readonly links: NodeLinks;
   /** Canonical addresses that the user gave. */
   readonly endpoints: readonly string[];
   readonly runtime: Runtime;
-  /** For one node's answer, in ms. */
+  /** Timeout for one node's answer, in ms. */
   readonly attemptTimeoutMs: number;
   /** Called after a map was received. */
   learned(): void;
@@ -76,7 +76,7 @@ export class ClusterView {
     return this.#map?.topology;
   }
 
-  /** The group of a vShard; undefined: mapped to none, as far as is known. */
+  /** The group that owns a vShard; undefined if the map has none. */
   groupOf(vshard: number): number | undefined {
     return this.#map === undefined ? undefined : groupOfVshard(this.#map.routing, vshard);
   }
@@ -108,13 +108,13 @@ export class ClusterView {
     if (this.#leaders.get(group)?.node === node) this.#leaders.delete(group);
   }
 
-  /** A node said that another one leads, which therefore runs. */
+  /** Records the leader that a redirect named. */
   setLeader(group: number, hint: GroupLeaderHint): void {
-    this.#options.links.runs(hint.node);
+    this.#options.links.markAlive(hint.node);
     this.#leaders.set(group, hint);
   }
 
-  /** The link to a group's leader; undefined: unknown, or it cannot be reached now. */
+  /** The link to a group's leader; undefined if the leader is unknown or unreachable. */
   leaderLink(group: number): NodeLink | undefined {
     const hint = this.#leaders.get(group);
     if (hint === undefined) return undefined;
@@ -123,12 +123,12 @@ export class ClusterView {
     return link;
   }
 
-  /** The link to a node; undefined: it cannot be reached now. */
+  /** The link to a node; undefined if it is unreachable now. */
   linkOf(node: number): NodeLink | undefined {
     return this.#options.links.ofNode(node, this.node(node));
   }
 
-  /** Why no node will let this client in again; undefined: there is hope. */
+  /** The error if the cluster refuses this client permanently. */
   refusal(): FlotillaError | undefined {
     return this.#options.links.refusal();
   }
@@ -137,7 +137,7 @@ export class ClusterView {
     const { links } = this.#options;
     const info = this.node(hint.node);
     const link = links.ofNode(hint.node, info);
-    // A node that is known is reached as it was before: the address may be good inside of its network only.
+    // Reach a known node the same way as before. The address in the hint may work only inside its own network.
     if (link !== undefined || info !== undefined || hint.address === undefined || !links.reaches(hint.address)) {
       return link;
     }
@@ -146,8 +146,8 @@ export class ClusterView {
   }
 
   /**
-   * The link to the next replica of a group that can be reached, learners only where `learners`. Open links go first,
-   * and nodes that are avoided go last. Undefined: none can.
+   * The link to the next reachable replica of a group, or undefined. Learners count only if `learners` is true. Open
+   * links come first, and avoided nodes last.
    */
   replicaLink(group: number, learners: boolean): NodeLink | undefined {
     const placement = this.#map?.routing.groups.get(group);
@@ -175,14 +175,13 @@ export class ClusterView {
   }
 
   /**
-   * Takes in a node's map. A table or topology of a lower version than the known one is not taken.
+   * Merges a node's map into the view. A routing table or topology that is older than the known one is ignored.
    *
-   * @throws {FlotillaError} WrongCluster for a map of another cluster, and for one of a member that the cluster was
-   * recovered without
+   * @throws {FlotillaError} WrongCluster for a map of another cluster, or of an earlier incarnation of this one
    */
   learn(map: ClusterMap): void {
     const { links } = this.#options;
-    enterCluster(links, map.clusterId, `node ${map.nodeId}`);
+    adoptCluster(links, map.clusterId, `node ${map.nodeId}`);
     if (map.clusterId !== this.#map?.clusterId) {
       this.#map = undefined;
       this.#leaders.clear();
@@ -209,12 +208,12 @@ export class ClusterView {
     return nodes.filter((node) => node.state !== 'decommissioned').flatMap((node) => node.addresses);
   }
 
-  /** Keeps the map fresh from now on, also while nobody calls. */
+  /** Keeps the map fresh from now on, also while the client is idle. */
   keepFresh(): void {
     this.#refreshIn(IDLE_REFRESH_MS * (0.5 + this.#options.runtime.random()));
   }
 
-  /** A connection ended: what is known may be out of date. */
+  /** Schedules a refresh, since a lost connection may mean that the view is stale. */
   linkLost(): void {
     if (this.#idleTimer !== undefined) this.#refreshIn(LOST_REFRESH_MS * this.#options.runtime.random());
   }
@@ -251,11 +250,11 @@ export class ClusterView {
     void this.#refreshOnce().then(refreshed, refreshed);
   }
 
-  /** A few nodes are asked at once, so that one that is mute does not hold up the answer of another. */
+  /** A few nodes are asked at once, so that a silent one does not delay the refresh. */
   async #refreshOnce(): Promise<void> {
     const candidates = this.#candidates();
-    for (let at = 0; at < candidates.length; at += ASKED_AT_ONCE) {
-      const asked = candidates.slice(at, at + ASKED_AT_ONCE).map(async (link) => this.learn(await this.fetch(link)));
+    for (let at = 0; at < candidates.length; at += FETCHES_AT_ONCE) {
+      const asked = candidates.slice(at, at + FETCHES_AT_ONCE).map(async (link) => this.learn(await this.fetch(link)));
       const answered = await Promise.any(asked).then(
         () => true,
         () => false,
@@ -264,7 +263,7 @@ export class ClusterView {
     }
   }
 
-  /** Whom to ask: open links to members first, another one each time, then whatever can be dialled. */
+  /** The nodes to ask: first the connected members, in rotation, then all addresses that can be dialled. */
   #candidates(): NodeLink[] {
     const { links, endpoints } = this.#options;
     const open = links.open().filter(({ nodeId }) => this.node(nodeId)?.state !== 'decommissioned');
@@ -281,21 +280,14 @@ export class ClusterView {
   /** Fetches one node's map. Rejects with NotReady if the node has not joined a cluster yet. */
   async fetch(link: NodeLink, signal?: AbortSignal): Promise<ClusterMap> {
     const { runtime, attemptTimeoutMs } = this.#options;
-    const expired = (): FlotillaError =>
-      new FlotillaError('Timeout', {
-        message: `${link.address} did not answer within ${attemptTimeoutMs} ms`,
-        details: { operation: 'map', ms: attemptTimeoutMs },
-        outcome: 'definite',
-      });
+    const message = `${link.address} did not answer within ${attemptTimeoutMs} ms`;
+    const expired = (): FlotillaError => timedOut('map', attemptTimeoutMs, { message, outcome: 'definite' });
     const reply = await withDeadline(runtime, { ms: attemptTimeoutMs, signal, expired }, (inner) =>
       link.request(encodeMapRequest(), inner),
     );
     const map = decodeClusterMap(decodeReply(reply));
     link.identify(map.nodeId);
     if (map.clusterId !== undefined && map.routing.version > 0) return map;
-    throw new FlotillaError('NotReady', {
-      message: `${link.address} belongs to no cluster yet`,
-      details: { reason: 'no cluster yet' },
-    });
+    throw notReady('no cluster yet', { message: `${link.address} belongs to no cluster yet` });
   }
 }

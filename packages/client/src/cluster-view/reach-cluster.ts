@@ -1,16 +1,17 @@
-import { FlotillaError, type ErrorCode, isFlotillaError, toFlotillaError } from '@flotilla/errors';
+import { type FlotillaError, type ErrorCode, isFlotillaError, toFlotillaError } from '@flotilla/errors';
+import { unreachable } from '@flotilla/errors/internal';
 import { delay, type Runtime, withDeadline } from '@flotilla/runtime';
-import { aborted, reasonOf } from '../client-errors.js';
+import { callAborted, reasonOf } from '../client-errors.js';
 import { type Backoff, backoffMs } from '../connection/backoff.js';
 import type { NodeLinks } from '../connection/node-links.js';
 import type { ClusterView } from './cluster-view.js';
 
 const ROUND_BACKOFF: Backoff = { firstMs: 50, maxMs: 1_000 };
-/** Once one endpoint has answered the others have this long to show that they belong to another cluster, in ms. */
+/** After the first answer, how long to wait for other endpoints that may belong to another cluster, in ms. */
 const OTHERS_MS = 250;
 
 /** Errors that a retry cannot fix. */
-const LASTING: ReadonlySet<ErrorCode> = new Set([
+const PERMANENT: ReadonlySet<ErrorCode> = new Set([
   'Unauthorized',
   'WrongCluster',
   'IncompatibleVersion',
@@ -18,7 +19,6 @@ const LASTING: ReadonlySet<ErrorCode> = new Set([
   'InvalidArgument',
 ]);
 
-/** How the cluster is looked for. */
 export interface ReachOptions {
   readonly view: ClusterView;
   readonly links: NodeLinks;
@@ -41,7 +41,7 @@ export async function reachCluster(options: ReachOptions): Promise<void> {
       rounds.run(inner),
     );
   } catch (error) {
-    if (signal?.aborted === true && !isFlotillaError(error)) throw aborted('connecting', error, 'definite');
+    if (signal?.aborted === true && !isFlotillaError(error)) throw callAborted('connecting', error, 'definite');
     throw error;
   }
 }
@@ -62,14 +62,14 @@ class Rounds {
         () => true,
         () => false,
       );
-      if (found) return this.#refuseMix(asked);
+      if (found) return this.#rejectMixedClusters(asked);
       if (signal.aborted) throw toFlotillaError(signal.reason);
-      if ([...this.#errors.values()].every((error) => LASTING.has(error.code))) throw this.#first();
+      if ([...this.#errors.values()].every((error) => PERMANENT.has(error.code))) throw this.#first();
       await delay(runtime, backoffMs(runtime, ROUND_BACKOFF, round), signal);
     }
   }
 
-  async #refuseMix(asked: readonly Promise<void>[]): Promise<void> {
+  async #rejectMixedClusters(asked: readonly Promise<void>[]): Promise<void> {
     const { runtime } = this.#options;
     const { promise, resolve } = Promise.withResolvers<void>();
     const timer = runtime.setTimer(OTHERS_MS, resolve);
@@ -110,10 +110,7 @@ class Rounds {
     const advice = isWaiting
       ? 'a cluster is founded once a majority of its seeds runs'
       : 'check that servers run there';
-    return new FlotillaError('Unreachable', {
-      message: `no cluster found within ${timeoutMs} ms: ${reasons.join('; ')}; ${advice}`,
-      details: { address: endpoints.join(' ') },
-      cause: [...this.#errors.values()].at(-1),
-    });
+    const message = `no cluster found within ${timeoutMs} ms: ${reasons.join('; ')}; ${advice}`;
+    return unreachable(endpoints.join(' '), message, { cause: [...this.#errors.values()].at(-1) });
   }
 }

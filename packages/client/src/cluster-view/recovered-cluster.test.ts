@@ -2,7 +2,7 @@ import { nextIncarnation } from '@flotilla/wire';
 import { expect, test } from 'vitest';
 import { FakeCluster } from '../../test/fake-cluster.js';
 
-test('a client follows its cluster through a recovery, and does not go back to members that were left behind', async () => {
+test('a client follows a recovered cluster, and never returns to members of the old incarnation', async () => {
   const cluster = await FakeCluster.start(3, 1);
   const client = await cluster.connect();
   await cluster.settle(client.put('a', '1'));
@@ -16,7 +16,7 @@ test('a client follows its cluster through a recovery, and does not go back to m
   await cluster.settle(client.put('a', '2'));
   expect(client.clusterId).toBe(present);
 
-  // The leader is one of those that come back as they were.
+  // The leader is one of the nodes that return with the old incarnation.
   const leader = cluster.node(cluster.group(1).leader);
   leader.clusterId = former;
   leader.break();

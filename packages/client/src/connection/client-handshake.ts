@@ -10,16 +10,16 @@ import {
   WIRE_VERSIONS,
 } from '@flotilla/wire';
 
-/** The cluster that a client belongs to; undefined until a node tells it. */
-export interface Belonging {
+/** The cluster that a client belongs to; undefined until a node reports it. */
+export interface ClusterIdentity {
   clusterId: string | undefined;
 }
 
 /**
- * The handshake of a client: it has no node id, and belongs to the cluster of the first node that it meets. Where that
- * was recovered without some of its members, the client follows to what it is now, and never back.
+ * The handshake of a client. It has no node id, and adopts the cluster of the first node that it reaches. After a
+ * recovery, it follows the new incarnation of that cluster and never returns to the old one.
  */
-export function clientHandshake(client: Belonging): Handshake {
+export function clientHandshake(client: ClusterIdentity): Handshake {
   return {
     hello: () =>
       encodeHello({
@@ -35,30 +35,30 @@ export function clientHandshake(client: Belonging): Handshake {
         capabilities: levelCapabilities(2),
       }),
     verify: (bytes, remote) => {
-      enterCluster(client, decodeHello(bytes).clusterId, remote.address);
+      adoptCluster(client, decodeHello(bytes).clusterId, remote.address);
     },
     refusal: encodeRefusal,
     refused: (bytes, remote) => {
       const error = decodeRefusal(bytes);
-      // The node speaks of itself as "ours".
+      // In the node's error, `ours` is the node's cluster.
       return isFlotillaError(error, 'WrongCluster') ? wrongCluster(remote.address, error.details.ours, client) : error;
     },
   };
 }
 
 /**
- * Takes in the cluster that a node belongs to: the first one that is heard of, or a later incarnation of the same.
+ * Adopts a node's cluster, if it is the first that the client sees or a later incarnation of its own.
  *
  * @throws {FlotillaError} WrongCluster
  */
-export function enterCluster(client: Belonging, theirs: string | undefined, from: string): void {
+export function adoptCluster(client: ClusterIdentity, theirs: string | undefined, from: string): void {
   const { clusterId } = client;
   if (theirs === undefined || theirs === clusterId) return;
   if (clusterId !== undefined && !isLaterIncarnation(theirs, clusterId)) throw wrongCluster(from, theirs, client);
   client.clusterId = theirs;
 }
 
-function wrongCluster(address: string, theirs: string, { clusterId }: Belonging): FlotillaError<'WrongCluster'> {
+function wrongCluster(address: string, theirs: string, { clusterId }: ClusterIdentity): FlotillaError<'WrongCluster'> {
   const ours = clusterId ?? '';
   return new FlotillaError('WrongCluster', {
     message: `${address} belongs to cluster ${theirs}, this client to cluster ${ours}; give endpoints of one cluster`,

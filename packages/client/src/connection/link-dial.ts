@@ -1,13 +1,12 @@
 import { type FlotillaError, toFlotillaError } from '@flotilla/errors';
 import type { Runtime } from '@flotilla/runtime';
 import type { Connection, Handshake, Transport } from '@flotilla/transport';
-import { unreachable, withOutcome } from '../client-errors.js';
+import { dialFailed, withOutcome } from '../client-errors.js';
 import { backoffMs, DIAL_BACKOFF } from './backoff.js';
 
-/** A dial that takes longer is no reason to wait while there are other ways, in ms. */
-const PATIENCE_MS = 1_000;
+/** Other links are preferred to one whose dial takes longer than this, in ms. */
+const SLOW_DIAL_MS = 1_000;
 
-/** Options for the dials of a link. */
 export interface LinkDialOptions {
   readonly address: string;
   readonly transport: Transport;
@@ -29,7 +28,7 @@ interface Opening {
 
 /** Dials one address, one dial at a time, and waits longer after each failure. */
 export class LinkDial {
-  /** Why the last dial failed, or the connection broke; undefined since it opened. */
+  /** Why the last dial failed, or the connection broke; undefined while it is open. */
   failure: FlotillaError | undefined;
   readonly #options: LinkDialOptions;
   #opening: Opening | undefined;
@@ -41,9 +40,9 @@ export class LinkDial {
   }
 
   /** Whether a dial is in progress or may start. */
-  get isPromising(): boolean {
+  get isViable(): boolean {
     const now = this.#options.runtime.now();
-    return this.#opening === undefined ? now >= this.#notBefore : now < this.#opening.since + PATIENCE_MS;
+    return this.#opening === undefined ? now >= this.#notBefore : now < this.#opening.since + SLOW_DIAL_MS;
   }
 
   /** Allows the next dial immediately, even after a recent failure. */
@@ -51,8 +50,8 @@ export class LinkDial {
     this.#notBefore = -Infinity;
   }
 
-  /** The connection broke, or a dial failed: the next dial waits. */
-  brokeBy(error: FlotillaError): void {
+  /** Delays the next dial after a failed one or a broken connection. */
+  recordFailure(error: FlotillaError): void {
     const { runtime } = this.#options;
     this.#failures++;
     this.failure = error;
@@ -64,7 +63,7 @@ export class LinkDial {
     const { address, transport, handshake, runtime, signal } = this.#options;
     if (this.#opening !== undefined) return undefined;
     const since = runtime.now();
-    if (since < this.#notBefore) return this.failure ?? unreachable(address, undefined);
+    if (since < this.#notBefore) return this.failure ?? dialFailed(address, undefined);
     const opening: Opening = { since, ...Promise.withResolvers<Connection>() };
     // Waiters handle the rejection. Without waiters it does not matter.
     opening.promise.catch(() => undefined);
@@ -88,7 +87,7 @@ export class LinkDial {
     // Nothing was sent, so all waiting requests fail with a definite outcome.
     const error = withOutcome(cause, 'definite');
     this.#opening = undefined;
-    this.brokeBy(error);
+    this.recordFailure(error);
     opening.reject(error);
     this.#options.failed(error);
   }
@@ -96,7 +95,7 @@ export class LinkDial {
   /** The connection that is being dialled. Rejects as the dial does, or with the reason of the signal. */
   async connection(signal: AbortSignal): Promise<Connection> {
     const opening = this.#opening;
-    if (opening === undefined) throw unreachable(this.#options.address, this.failure);
+    if (opening === undefined) throw dialFailed(this.#options.address, this.failure);
     if (signal.aborted) throw toFlotillaError(signal.reason);
     const { promise, reject } = Promise.withResolvers<never>();
     const onAbort = (): void => reject(toFlotillaError(signal.reason));

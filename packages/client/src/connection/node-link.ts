@@ -1,20 +1,47 @@
-import { FlotillaError, toFlotillaError } from '@flotilla/errors';
+import { type FlotillaError, toFlotillaError } from '@flotilla/errors';
+import { connectionClosed, invalidArgument } from '@flotilla/errors/internal';
 import {
   CLIENT_FRAME_BYTES_TARGET,
   ClientFrameWriter,
   encodePing,
   readServerFrame,
   type ServerMessage,
+  type WatchMessage,
 } from '@flotilla/kv/protocol';
 import type { Runtime } from '@flotilla/runtime';
 import type { CloseReason, Connection, Handshake, Transport } from '@flotilla/transport';
 import { decodeHello } from '@flotilla/wire';
 import { noAnswer } from '../client-errors.js';
 import { LinkDial } from './link-dial.js';
-import { LinkPulse } from './link-monitor.js';
-import type { LinkRequest, LinkWatch } from './link-traffic.js';
+import { LinkMonitor } from './link-monitor.js';
 
-/** Options for a link. */
+/** A request on a link. */
+export interface LinkRequest {
+  /** Its id on the link, which the link sets; 0 until it is sent. */
+  linkId: number;
+  /** Appends the request; called once for each time that it is sent. */
+  write(writer: ClientFrameWriter, id: number): void;
+  /** The body of the answer. */
+  answered(body: Uint8Array): void;
+  /** No answer will come. `sent`: the node may have received it. */
+  lost(error: FlotillaError, sent: boolean): void;
+  /** The node stopped answering. The request stays where it is unless it is cancelled. */
+  unanswered(): void;
+}
+
+/** A message from the node about a watch. */
+export type WatchReply = Exclude<ServerMessage, { kind: 'answer' }>;
+
+/** A watch on a link. */
+export interface LinkWatch {
+  /** The message that starts the watch under this id. */
+  begin(id: number): WatchMessage;
+  /** Called for each message of this watch. `watchEnded` is the last one. */
+  received(message: WatchReply): void;
+  /** The connection is gone or silent, or could not be made. */
+  lost(error: FlotillaError): void;
+}
+
 export interface NodeLinkOptions {
   /** Canonical. */
   readonly address: string;
@@ -32,7 +59,7 @@ export interface NodeLinkOptions {
  */
 export class NodeLink {
   readonly address: string;
-  /** The node that answered last at the address, by its hello; 0: none did. */
+  /** The id in the last hello from this address; 0 before the first. */
   nodeId = 0;
   /** That node's own addresses. An address that is not among them may lead to another node at the next dial. */
   advertised: readonly string[] = [];
@@ -42,15 +69,15 @@ export class NodeLink {
   readonly #inFlight = new Map<number, LinkRequest>();
   readonly #watches = new Map<number, LinkWatch>();
   /** Watches that wait for the connection. */
-  readonly #beginning = new Set<LinkWatch>();
+  readonly #startingWatches = new Set<LinkWatch>();
   readonly #watchIds = new Map<LinkWatch, number>();
-  /** How to fail the requests of the request lane that have no reply. */
-  readonly #asked = new Set<(error: FlotillaError) => void>();
+  /** The reject functions of the requests in flight on the request lane. */
+  readonly #laneRequests = new Set<(error: FlotillaError) => void>();
   readonly #closing = new AbortController();
-  readonly #heard = (): void => this.#pulse.heard();
+  readonly #heard = (): void => this.#monitor.heard();
   readonly #flushTurn = (): void => this.#flush();
-  readonly #take = (message: ServerMessage): void => this.#received(message);
-  readonly #pulse: LinkPulse;
+  readonly #onMessage = (message: ServerMessage): void => this.#received(message);
+  readonly #monitor: LinkMonitor;
   readonly #dial: LinkDial;
   #connection: Connection | undefined;
   #stalled: Uint8Array | undefined;
@@ -68,43 +95,43 @@ export class NodeLink {
       runtime,
       signal: this.#closing.signal,
       opened: (connection) => this.#opened(connection),
-      failed: (error) => this.#lose(error),
+      failed: (error) => this.#failAll(error),
     });
-    this.#pulse = new LinkPulse(runtime, {
+    this.#monitor = new LinkMonitor(runtime, {
       waiting: () =>
-        this.#inFlight.size + this.#asked.size > 0 ? 'answers' : this.#watches.size > 0 ? 'events' : undefined,
+        this.#inFlight.size + this.#laneRequests.size > 0 ? 'answers' : this.#watches.size > 0 ? 'events' : undefined,
       ping: () => void this.#connection?.request(encodePing()).then(this.#heard, () => undefined),
-      fellSilent: () => this.#fellSilent(),
-      woke: () => this.#options.changed(this),
+      becameSilent: () => this.#becameSilent(),
+      recovered: () => this.#options.changed(this),
       lost: () => this.#connection?.destroy(noAnswer(this.address)),
     });
   }
 
-  /** It has a connection, and the node answers. */
+  /** Whether it is connected and the node answers. */
   get isOpen(): boolean {
-    return this.#connection !== undefined && !this.#pulse.isSilent;
+    return this.#connection !== undefined && !this.#monitor.isSilent;
   }
 
-  /** It has a connection, but the node does not answer: nor would it by another one. */
+  /** Whether it is connected but the node does not answer. Another connection would not help. */
   get isSilent(): boolean {
-    return this.#pulse.isSilent;
+    return this.#monitor.isSilent;
   }
 
   /** Whether the link is open, is being dialled, or may be dialled. */
   get usable(): boolean {
-    if (this.#closing.signal.aborted || this.#pulse.isSilent) return false;
-    return this.#connection !== undefined || this.#dial.isPromising;
+    if (this.#closing.signal.aborted || this.#monitor.isSilent) return false;
+    return this.#connection !== undefined || this.#dial.isViable;
   }
 
-  /** Why the last dial failed, or the connection broke; undefined since it opened. */
+  /** Why the last dial failed, or the connection broke; undefined while it is open. */
   get failure(): FlotillaError | undefined {
     return this.#dial.failure;
   }
 
-  /** Nothing is in flight on it. */
+  /** Whether nothing is queued or in flight. */
   get isIdle(): boolean {
-    const { size } = this.#asked;
-    return size + this.#queue.size + this.#inFlight.size + this.#watches.size + this.#beginning.size === 0;
+    const { size } = this.#laneRequests;
+    return size + this.#queue.size + this.#inFlight.size + this.#watches.size + this.#startingWatches.size === 0;
   }
 
   /** Allows the next dial immediately, even after a recent failure. */
@@ -112,17 +139,15 @@ export class NodeLink {
     this.#dial.forgetFailure();
   }
 
-  /** Dials, if nothing speaks against it, so that the link is open when it is needed. */
-  warm(): void {
-    if (this.usable) this.#wake();
+  /** Dials ahead of need, unless the link is backing off or closed. */
+  preconnect(): void {
+    if (this.usable) this.#ensureDialled();
   }
 
-  /**
-   * Sends a request when the bound in flight allows it. Where the address cannot be dialled now, it is lost at once.
-   */
+  /** Sends a request when the in-flight limit allows it. Fails it at once if the address cannot be dialled now. */
   send(request: LinkRequest): void {
     request.linkId = 0;
-    const refusal = this.#wake();
+    const refusal = this.#ensureDialled();
     if (refusal !== undefined) return request.lost(refusal, false);
     this.#queue.add(request);
     this.#schedule();
@@ -141,15 +166,15 @@ export class NodeLink {
 
   /** Starts a watch once the link is connected. */
   watch(watch: LinkWatch): void {
-    const refusal = this.#wake();
+    const refusal = this.#ensureDialled();
     if (refusal !== undefined) return watch.lost(refusal);
-    this.#beginning.add(watch);
+    this.#startingWatches.add(watch);
     this.#schedule();
   }
 
   /** Cancels a watch without calling its callbacks. */
   unwatch(watch: LinkWatch): void {
-    if (this.#beginning.delete(watch)) return;
+    if (this.#startingWatches.delete(watch)) return;
     const id = this.#watchIds.get(watch);
     if (id === undefined) return;
     this.#forgetWatch(id, watch);
@@ -157,7 +182,7 @@ export class NodeLink {
     this.#schedule();
   }
 
-  /** Asks how far a watch is. */
+  /** Requests a progress message for a watch. */
   requestProgress(watch: LinkWatch): void {
     const id = this.#watchIds.get(watch);
     if (id === undefined) return;
@@ -165,42 +190,40 @@ export class NodeLink {
     this.#schedule();
   }
 
-  /**
-   * Sends on the request lane. Rejects as dialling does, as the transport's `request`, or once the node falls silent.
-   */
+  /** Sends on the request lane. Rejects if the dial or the transport fails, or if the node stops answering. */
   async request(body: Uint8Array, signal: AbortSignal): Promise<Uint8Array> {
-    const refusal = this.#wake();
+    const refusal = this.#ensureDialled();
     if (refusal !== undefined) throw refusal;
     const connection = this.#connection ?? (await this.#dial.connection(signal));
     const { promise, reject } = Promise.withResolvers<never>();
-    this.#asked.add(reject);
-    this.#pulse.expect('answers');
+    this.#laneRequests.add(reject);
+    this.#monitor.expect('answers');
     try {
       const reply = await Promise.race([connection.request(body, { signal }), promise]);
-      this.#pulse.heard();
+      this.#monitor.heard();
       return reply;
     } finally {
-      this.#asked.delete(reject);
+      this.#laneRequests.delete(reject);
     }
   }
 
   /** Breaks the connection, if there is one. The link dials again when it is needed. */
   disconnect(message: string): void {
-    this.#connection?.destroy(new FlotillaError('ConnectionClosed', { message, details: { address: this.address } }));
+    this.#connection?.destroy(connectionClosed(this.address, message));
   }
 
-  /** Ends the link: everything on it is lost. What was written is still sent. */
+  /** Sends the last frame, closes the link, and fails all its requests and watches. */
   async close(error: FlotillaError): Promise<void> {
     if (this.#closing.signal.aborted) return;
     this.#flush();
     const connection = this.#connection;
     this.#closing.abort(error);
-    this.#lose(error);
+    this.#failAll(error);
     await connection?.close();
   }
 
   /** Dials if necessary. Returns an error if nothing can be sent. */
-  #wake(): FlotillaError | undefined {
+  #ensureDialled(): FlotillaError | undefined {
     if (this.#closing.signal.aborted) return toFlotillaError(this.#closing.signal.reason);
     return this.#connection === undefined ? this.#dial.begin() : undefined;
   }
@@ -222,7 +245,7 @@ export class NodeLink {
     this.#schedule();
   }
 
-  /** The node got its id after it said hello: it belonged to no cluster then. */
+  /** Sets the id of a node that had not joined a cluster when it sent its hello. */
   identify(nodeId: number): void {
     if (this.nodeId !== 0 || nodeId === 0 || !this.isOpen) return;
     this.nodeId = nodeId;
@@ -232,17 +255,14 @@ export class NodeLink {
   #disconnected(connection: Connection, reason: CloseReason): void {
     if (this.#connection !== connection) return;
     const how = reason.by === 'remote' ? 'was closed by the node' : 'broke';
-    const error = new FlotillaError('ConnectionClosed', {
-      message: `the connection with ${this.address} ${how}${reason.error === undefined ? '' : `: ${reason.error.message}`}`,
-      details: { address: this.address },
-      cause: reason.error,
-    });
-    this.#dial.brokeBy(error);
-    this.#lose(error);
+    const message = `the connection with ${this.address} ${how}${reason.error === undefined ? '' : `: ${reason.error.message}`}`;
+    const error = connectionClosed(this.address, message, { cause: reason.error });
+    this.#dial.recordFailure(error);
+    this.#failAll(error);
   }
 
   /** Watches resume elsewhere. The owner of each request decides whether to retry. */
-  #fellSilent(): void {
+  #becameSilent(): void {
     const error = noAnswer(this.address);
     this.#options.changed(this);
     const watches = [...this.#watches];
@@ -250,27 +270,27 @@ export class NodeLink {
       this.#forgetWatch(id, watch);
       this.#writer.unwatch(id);
     }
-    for (const reject of this.#asked) reject(error);
+    for (const reject of this.#laneRequests) reject(error);
     for (const request of this.#inFlight.values()) request.unanswered();
     for (const [, watch] of watches) watch.lost(error);
     this.#schedule();
   }
 
   /** Fails all requests and watches of the link. */
-  #lose(error: FlotillaError): void {
-    this.#pulse.stop();
+  #failAll(error: FlotillaError): void {
+    this.#monitor.stop();
     this.#connection = undefined;
     this.#stalled = undefined;
     this.#writer.take();
     this.#options.changed(this);
     const sent = [...this.#inFlight.values()];
     const queued = [...this.#queue];
-    const watches = [...this.#watches.values(), ...this.#beginning];
+    const watches = [...this.#watches.values(), ...this.#startingWatches];
     this.#inFlight.clear();
     this.#queue.clear();
     this.#watches.clear();
     this.#watchIds.clear();
-    this.#beginning.clear();
+    this.#startingWatches.clear();
     for (const request of sent) request.lost(error, true);
     for (const request of queued) request.lost(error, false);
     for (const watch of watches) watch.lost(error);
@@ -286,13 +306,13 @@ export class NodeLink {
     this.#flushScheduled = false;
     const connection = this.#connection;
     if (connection === undefined || this.#stalled !== undefined) return;
-    for (const watch of this.#beginning) {
-      this.#beginning.delete(watch);
+    for (const watch of this.#startingWatches) {
+      this.#startingWatches.delete(watch);
       const id = ++this.#lastId;
       this.#watches.set(id, watch);
       this.#watchIds.set(watch, id);
       this.#writer.watch(watch.begin(id));
-      this.#pulse.expect('events');
+      this.#monitor.expect('events');
     }
     for (const request of this.#queue) {
       if (this.#inFlight.size >= this.#options.inFlightMax) break;
@@ -301,7 +321,7 @@ export class NodeLink {
       request.linkId = id;
       this.#inFlight.set(id, request);
       request.write(this.#writer, id);
-      this.#pulse.expect('answers');
+      this.#monitor.expect('answers');
       if (this.#writer.length >= CLIENT_FRAME_BYTES_TARGET && !this.#emit(connection)) return;
     }
     this.#emit(connection);
@@ -334,11 +354,11 @@ export class NodeLink {
   }
 
   #frames(connection: Connection, frames: readonly Uint8Array[]): void {
-    this.#pulse.heard();
+    this.#monitor.heard();
     try {
       for (const frame of frames) {
         if (this.#connection !== connection) return;
-        readServerFrame(frame, this.#take);
+        readServerFrame(frame, this.#onMessage);
       }
     } catch (error) {
       connection.destroy(toFlotillaError(error));
@@ -369,8 +389,5 @@ export class NodeLink {
 }
 
 function notServed(): FlotillaError<'InvalidArgument'> {
-  return new FlotillaError('InvalidArgument', {
-    message: 'a client serves no requests',
-    details: { argument: 'request', reason: 'sent to a client' },
-  });
+  return invalidArgument('request', 'sent to a client', { message: 'a client serves no requests' });
 }

@@ -5,7 +5,7 @@ import { FakeCluster } from '../../test/fake-cluster.js';
 
 const KEYS = Array.from({ length: 12 }, (_, at) => `key${at}`);
 
-/** A network between a client and the nodes: names that lead nowhere, and names behind which several nodes stand. */
+/** A network between a client and the nodes: some names are unreachable, and some are load balancers. */
 function outside(inner: Transport, behind: Readonly<Record<string, readonly string[]>> = {}): Transport {
   const turns = new Map<string, number>();
   return {
@@ -41,8 +41,8 @@ async function writesAll(cluster: FakeCluster, client: FlotillaClient): Promise<
   return cluster.world.now() - start;
 }
 
-describe('a client reaches nodes the way it did before', () => {
-  test('also where the addresses that nodes advertise lead nowhere, and after a restart', async () => {
+describe('routes to nodes', () => {
+  test('endpoints are reused if the advertised addresses are unreachable, also after a restart', async () => {
     const { cluster, options } = await behindNat();
     const client = await cluster.connect(options);
     expect(await writesAll(cluster, client)).toBeLessThan(1_000);
@@ -65,8 +65,8 @@ describe('a client reaches nodes the way it did before', () => {
   });
 });
 
-describe('a node that is frozen', () => {
-  test('costs a write no more than the election of another leader', async () => {
+describe('a frozen node', () => {
+  test('delays a write only until another leader is elected', async () => {
     const cluster = await FakeCluster.start(3, 1);
     const client = await cluster.connect();
     await cluster.settle(client.put('a', '1'));
@@ -80,7 +80,7 @@ describe('a node that is frozen', () => {
     expect(cluster.group(1).applied).toEqual(['a', 'a']);
   });
 
-  test('is used again once it is heard', async () => {
+  test('is used again once it answers', async () => {
     const cluster = await FakeCluster.start(3, 1);
     const client = await cluster.connect();
     cluster.node(1).runtime.pause();
@@ -92,14 +92,14 @@ describe('a node that is frozen', () => {
     expect(cluster.group(1).applied).toEqual(['a']);
   });
 
-  test('is asked for a sign of life only while something waits for it', async () => {
+  test('is pinged only while requests or watches wait for it', async () => {
     const cluster = await FakeCluster.start(1, 1);
     const client = await cluster.connect();
     await cluster.settle(client.put('a', '1'));
     let asked = 0;
     cluster.node(1).lane = () => void asked++;
     await cluster.world.advance(60_000);
-    // The map alone, a few times a minute.
+    // Only the map is fetched, a few times a minute.
     expect(asked).toBeGreaterThan(1);
     expect(asked).toBeLessThan(10);
     await cluster.settle(client.close());
@@ -107,7 +107,7 @@ describe('a node that is frozen', () => {
 });
 
 describe('a client belongs to one cluster', () => {
-  test('endpoints of two are refused by an error that names both', async () => {
+  test('endpoints of two clusters are refused with an error that names both', async () => {
     const cluster = await FakeCluster.start();
     cluster.node(3).clusterId = 'cd'.repeat(16);
     const error = await cluster.failure(cluster.connecting());
@@ -116,7 +116,7 @@ describe('a client belongs to one cluster', () => {
     expect(error.message).toContain('cd'.repeat(16));
   });
 
-  test('a node that belongs to another one later is left aside', async () => {
+  test('a node that later joins another cluster is no longer used', async () => {
     const cluster = await FakeCluster.start(3, 1);
     const client = await cluster.connect();
     const other = cluster.node(1);
@@ -129,7 +129,7 @@ describe('a client belongs to one cluster', () => {
     expect(client.clusterId).toBe('ab'.repeat(16));
   });
 
-  test('calls and watches end with the reason once all nodes belong to another one', async () => {
+  test('calls and watches fail with WrongCluster once all nodes belong to another cluster', async () => {
     const cluster = await FakeCluster.start(3, 1);
     const client = await cluster.connect();
     const next = cluster.failure(client.watch('a')[Symbol.asyncIterator]().next());

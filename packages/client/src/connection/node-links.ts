@@ -1,4 +1,5 @@
-import { type ErrorCode, FlotillaError } from '@flotilla/errors';
+import type { ErrorCode, FlotillaError } from '@flotilla/errors';
+import { connectionClosed, invalidConfig } from '@flotilla/errors/internal';
 import type { Runtime } from '@flotilla/runtime';
 import { canonicalAddress, type NodeInfo } from '@flotilla/routing';
 import type { Handshake, Transport } from '@flotilla/transport';
@@ -6,7 +7,6 @@ import { clientHandshake } from './client-handshake.js';
 import { NodeLink } from './node-link.js';
 import { SharedEndpoints } from './shared-endpoints.js';
 
-/** Options for the links of a client. */
 export interface NodeLinksOptions {
   readonly transports: readonly Transport[];
   /** Whether `close` also closes the transports (default false). */
@@ -15,17 +15,17 @@ export interface NodeLinksOptions {
   readonly inFlightPerNodeMax: number;
   /** Canonical addresses that the user gave. */
   readonly endpoints: readonly string[];
-  /** The cluster that the client belongs to, where it is known before anything is dialled. */
+  /** The cluster that the client belongs to, if it is known before the first dial. */
   readonly clusterId?: string | undefined;
-  /** A link opened (or its node was heard again), or it is of no use any more. */
+  /** A link opened (or its node was heard again), or it became unusable. */
   readonly changed?: (link: NodeLink) => void;
 }
 
-/** What nodes say that will never let the client in. */
-const LASTING_REFUSALS: ReadonlySet<ErrorCode> = new Set(['Unauthorized', 'WrongCluster', 'IncompatibleVersion']);
-/** A client that all nodes refuse for this long is not let in again, in ms. */
+/** Refusals that a retry cannot change. */
+const PERMANENT_REFUSALS: ReadonlySet<ErrorCode> = new Set(['Unauthorized', 'WrongCluster', 'IncompatibleVersion']);
+/** A refusal is final once all nodes have repeated it for this long, in ms. */
 const REFUSED_BY_ALL_MS = 3_000;
-/** The same where some nodes do not answer. */
+/** The same if some nodes do not answer. */
 const REFUSED_BY_SOME_MS = 30_000;
 
 /**
@@ -33,15 +33,15 @@ const REFUSED_BY_SOME_MS = 30_000;
  * outside of a container network, the addresses that nodes advertise may lead nowhere.
  */
 export class NodeLinks {
-  /** Called each time that the client meets a later incarnation of its cluster. */
+  /** Called each time that the client sees a later incarnation of its cluster. */
   onClusterReplaced: (() => void) | undefined;
   #clusterId: string | undefined;
   readonly #options: NodeLinksOptions;
   readonly #transports = new Map<string, Transport>();
   readonly #handshake: Handshake;
   readonly #links = new Map<string, NodeLink>();
-  /** Further links through endpoints that lead to several nodes. */
-  readonly #further = new Set<NodeLink>();
+  /** Extra links through endpoints that lead to several nodes. */
+  readonly #extra = new Set<NodeLink>();
   readonly #openByNode = new Map<number, NodeLink>();
   readonly #shared: SharedEndpoints;
   /** When a node was last reached. */
@@ -55,7 +55,7 @@ export class NodeLinks {
     this.#handshake = clientHandshake(this);
     this.#shared = new SharedEndpoints(options.runtime, (address) => {
       const link = this.#newLink(address);
-      this.#further.add(link);
+      this.#extra.add(link);
       return link;
     });
     for (const transport of options.transports) {
@@ -83,10 +83,10 @@ export class NodeLinks {
   }
 
   #all(): NodeLink[] {
-    return [...this.#links.values(), ...this.#further];
+    return [...this.#links.values(), ...this.#extra];
   }
 
-  /** Whether a transport is there for the address's scheme. */
+  /** Whether there is a transport for the address's scheme. */
   reaches(address: string): boolean {
     return this.#transportOf(address) !== undefined;
   }
@@ -107,10 +107,8 @@ export class NodeLinks {
     const transport = this.#transportOf(address);
     if (transport === undefined) {
       const schemes = [...this.#transports.keys()].join(' ');
-      throw new FlotillaError('InvalidConfig', {
-        message: `no transport was given for ${address}; those given serve ${schemes}`,
-        details: { key: 'transports', reason: `none for ${address}` },
-      });
+      const message = `no transport was given for ${address}; those given serve ${schemes}`;
+      throw invalidConfig('transports', `none for ${address}`, { message });
     }
     const { runtime, inFlightPerNodeMax } = this.#options;
     return new NodeLink({
@@ -124,8 +122,8 @@ export class NodeLinks {
   }
 
   /**
-   * The link to a node: the open one, else the one that led to it before, else one of its addresses. Undefined: there
-   * is none now; other ways to it are being dialled.
+   * The link to a node: the open one, else the one that reached it before, else one to its addresses. Undefined if none
+   * is usable now; other routes are then being dialled.
    */
   ofNode(id: number, info: NodeInfo | undefined): NodeLink | undefined {
     const open = this.#openByNode.get(id);
@@ -135,41 +133,40 @@ export class NodeLinks {
     const again = before.find((link) => link.usable);
     if (again !== undefined) return again;
     const addresses = (info?.addresses ?? []).filter((address) => this.reaches(address));
-    // An address that leads to another node by now is that node's.
+    // Skip addresses at which another node answers now.
     const named = addresses.map((address) => this.at(address)).filter((link) => !link.isOpen || link.nodeId === 0);
-    for (const link of named) link.warm();
-    this.#lookBehindEndpoints(named.every((link) => link.failure !== undefined || !link.usable));
+    for (const link of named) link.preconnect();
+    this.#dialEndpoints(named.every((link) => link.failure !== undefined || !link.usable));
     return before.length === 0 ? named.find((link) => link.usable) : undefined;
   }
 
   /** The node may be behind a shared endpoint. Those are dialled again only if its own addresses fail. */
-  #lookBehindEndpoints(isLost: boolean): void {
+  #dialEndpoints(isLost: boolean): void {
     for (const address of this.#options.endpoints) {
       if (!this.reaches(address)) continue;
       const link = this.at(address);
-      if (!link.isOpen) link.warm();
-      else if (isLost && !link.advertised.includes(address)) this.#shared.seek(link);
+      if (!link.isOpen) link.preconnect();
+      else if (isLost && !link.advertised.includes(address)) this.#shared.redial(link);
     }
   }
 
-  /**
-   * A node was named as leader by another one, so it runs: it is dialled at the next need, however short ago that
-   * failed.
-   */
-  runs(id: number): void {
+  /** Ends the dial backoff for a node that another one named as the leader. */
+  markAlive(id: number): void {
     for (const link of this.#all()) if (link.nodeId === id && !link.isOpen) link.forgetFailure();
   }
 
   /** The permanent refusal, if no node has accepted the client for a while and all that answer refuse it. */
   refusal(): FlotillaError | undefined {
     if (this.#openByNode.size > 0) return undefined;
-    // Addresses that never led to a node, and that the user did not give, say nothing.
-    const ways = this.#all().filter(({ nodeId, address }) => nodeId !== 0 || this.#options.endpoints.includes(address));
-    const refusals = ways.flatMap(({ failure }) =>
-      failure !== undefined && LASTING_REFUSALS.has(failure.code) ? [failure] : [],
+    // Addresses that never led to a node, and that the user did not give, do not count.
+    const routes = this.#all().filter(
+      ({ nodeId, address }) => nodeId !== 0 || this.#options.endpoints.includes(address),
     );
-    const patienceMs = refusals.length === ways.length ? REFUSED_BY_ALL_MS : REFUSED_BY_SOME_MS;
-    return this.#options.runtime.now() - this.#reachedAt < patienceMs ? undefined : refusals[0];
+    const refusals = routes.flatMap(({ failure }) =>
+      failure !== undefined && PERMANENT_REFUSALS.has(failure.code) ? [failure] : [],
+    );
+    const limitMs = refusals.length === routes.length ? REFUSED_BY_ALL_MS : REFUSED_BY_SOME_MS;
+    return this.#options.runtime.now() - this.#reachedAt < limitMs ? undefined : refusals[0];
   }
 
   /** Drops idle links that lead neither to these addresses nor to an endpoint. */
@@ -182,12 +179,7 @@ export class NodeLinks {
   }
 
   #discard(link: NodeLink): void {
-    void link.close(
-      new FlotillaError('ConnectionClosed', {
-        message: `the connection with ${link.address} is no longer needed`,
-        details: { address: link.address },
-      }),
-    );
+    void link.close(connectionClosed(link.address, `the connection with ${link.address} is no longer needed`));
   }
 
   /** Closes all links; every call on them fails with the error. */
@@ -195,7 +187,7 @@ export class NodeLinks {
     this.#closedWith = error;
     await Promise.all(this.#all().map((link) => link.close(error)));
     this.#links.clear();
-    this.#further.clear();
+    this.#extra.clear();
     this.#openByNode.clear();
     const { transports, closeTransports = false } = this.#options;
     if (closeTransports) await Promise.all(transports.map((transport) => transport.close()));
@@ -207,23 +199,23 @@ export class NodeLinks {
     if (link.isOpen) {
       const isNeeded = known === undefined && nodeId !== 0;
       if (isNeeded) this.#openByNode.set(nodeId, link);
-      this.#settleFurther(link, isNeeded);
+      this.#keepOrDropExtra(link, isNeeded);
     } else if (known === link) {
       this.#reachedAt = this.#options.runtime.now();
       this.#openByNode.delete(nodeId);
       const other = this.open().find((each) => each.nodeId === nodeId);
       if (other !== undefined) this.#openByNode.set(nodeId, other);
     }
-    if (!link.isOpen && !link.isSilent) this.#settleFurther(link, false);
+    if (!link.isOpen && !link.isSilent) this.#keepOrDropExtra(link, false);
     if (this.#closedWith === undefined) this.#options.changed?.(link);
   }
 
   /** An extra link is kept only if no other link reaches its node. */
-  #settleFurther(link: NodeLink, isNeeded: boolean): void {
-    if (!this.#further.has(link)) return;
+  #keepOrDropExtra(link: NodeLink, isNeeded: boolean): void {
+    if (!this.#extra.has(link)) return;
     this.#shared.settled(link, isNeeded);
     if (isNeeded || this.#openByNode.get(link.nodeId) === link) return;
-    this.#further.delete(link);
+    this.#extra.delete(link);
     this.#discard(link);
   }
 

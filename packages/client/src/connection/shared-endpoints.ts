@@ -2,13 +2,13 @@ import type { Runtime } from '@flotilla/runtime';
 import { type Backoff, backoffMs } from './backoff.js';
 import type { NodeLink } from './node-link.js';
 
-/** Of dials through an endpoint that led to nodes which were reached already. */
-const SEEK_BACKOFF: Backoff = { firstMs: 20, maxMs: 30_000 };
+/** Backoff for an endpoint whose dials reach only nodes that are already connected. */
+const REDIAL_BACKOFF: Backoff = { firstMs: 20, maxMs: 30_000 };
 
 interface Search {
   failures: number;
   notBefore: number;
-  /** The further connection that is being made or is in use by this search. */
+  /** The extra link that this search is dialling. */
   dialling: NodeLink | undefined;
 }
 
@@ -21,23 +21,23 @@ export class SharedEndpoints {
   readonly #open: (address: string) => NodeLink;
   readonly #searches = new Map<string, Search>();
 
-  /** @param open Makes a further link to an address */
+  /** @param open Creates an extra link to an address */
   constructor(runtime: Runtime, open: (address: string) => NodeLink) {
     this.#runtime = runtime;
     this.#open = open;
   }
 
   /** Dials an endpoint once more, unless that was tried a moment ago. */
-  seek(endpoint: NodeLink): void {
+  redial(endpoint: NodeLink): void {
     const { address } = endpoint;
     const search = this.#searches.get(address) ?? { failures: 0, notBefore: -Infinity, dialling: undefined };
     this.#searches.set(address, search);
     if (search.dialling !== undefined || this.#runtime.now() < search.notBefore) return;
     search.dialling = this.#open(address);
-    search.dialling.warm();
+    search.dialling.preconnect();
   }
 
-  /** A further link opened, or could not be opened. Found: it leads to a node that no other link leads to. */
+  /** An extra link opened or failed. `found` is true if it reaches a node that no other link does. */
   settled(link: NodeLink, found: boolean): void {
     const search = this.#searches.get(link.address);
     if (search?.dialling !== link) return;
@@ -45,6 +45,6 @@ export class SharedEndpoints {
     search.failures = found ? 0 : search.failures + 1;
     search.notBefore = found
       ? -Infinity
-      : this.#runtime.now() + backoffMs(this.#runtime, SEEK_BACKOFF, search.failures);
+      : this.#runtime.now() + backoffMs(this.#runtime, REDIAL_BACKOFF, search.failures);
   }
 }

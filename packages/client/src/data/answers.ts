@@ -2,7 +2,7 @@ import type { CommandAnswer, DeleteRangeAnswer, OperationAnswer, RangeAnswer } f
 import { detachedPair, KeyValuePair, pairOf } from './key-value-pair.js';
 import type { PutResult, TxnOpResult, TxnResult, WriteResult } from './results.js';
 
-/** What a group answered to a range. */
+/** A group's answer to a range read. */
 export interface GroupRange {
   readonly group: number;
   /** The node that answered. */
@@ -11,7 +11,7 @@ export interface GroupRange {
   readonly answer: RangeAnswer;
 }
 
-/** What a group answered to a delete. */
+/** A group's answer to a delete. */
 export interface GroupDelete {
   readonly group: number;
   readonly revision: number;
@@ -19,41 +19,41 @@ export interface GroupDelete {
 }
 
 /** The error for an answer that does not match its command. */
-export function otherKind(answer: { readonly kind: string }, wanted: string): Error {
+export function wrongAnswerKind(answer: { readonly kind: string }, wanted: string): Error {
   return new Error(`an answer of kind ${answer.kind} to a ${wanted}`);
 }
 
 export function readPut({ revision, answer }: CommandAnswer, group: number): PutResult {
-  if (answer.kind !== 'put') throw otherKind(answer, 'put');
+  if (answer.kind !== 'put') throw wrongAnswerKind(answer, 'put');
   return { group, revision, prevKv: answer.prevKv === undefined ? undefined : detachedPair(answer.prevKv) };
 }
 
 /** The result of a get: its pair, with bytes of its own. */
 export function readGet({ answer }: CommandAnswer): KeyValuePair | undefined {
-  if (answer.kind !== 'range') throw otherKind(answer, 'range');
+  if (answer.kind !== 'range') throw wrongAnswerKind(answer, 'range');
   const [kv] = answer.kvs;
   return kv === undefined ? undefined : detachedPair(kv);
 }
 
 /** One group's part of a range. */
 export function readRange({ revision, answer }: CommandAnswer, group: number, node: number): GroupRange {
-  if (answer.kind !== 'range') throw otherKind(answer, 'range');
+  if (answer.kind !== 'range') throw wrongAnswerKind(answer, 'range');
   return { group, node, revision, answer };
 }
 
 /** One group's part of a delete. */
 export function readDelete({ revision, answer }: CommandAnswer, group: number): GroupDelete {
-  if (answer.kind !== 'deleteRange') throw otherKind(answer, 'delete');
+  if (answer.kind !== 'deleteRange') throw wrongAnswerKind(answer, 'delete');
   return { group, revision, answer };
 }
 
 export function readTxn({ revision, answer }: CommandAnswer, group: number): TxnResult {
-  if (answer.kind !== 'txn') throw otherKind(answer, 'txn');
+  if (answer.kind !== 'txn') throw wrongAnswerKind(answer, 'txn');
   return { group, revision, succeeded: answer.succeeded, results: answer.answers.map(memberResult) };
 }
 
 export function readCompact({ revision, answer }: CommandAnswer, group: number): WriteResult {
-  if (answer.kind !== 'compact') throw otherKind(answer, 'compact');
+  if (answer.kind !== 'compact') throw wrongAnswerKind(answer, 'compact');
   return { group, revision };
 }
 
@@ -75,6 +75,6 @@ function memberResult(answer: OperationAnswer): TxnOpResult {
       return { kind: 'txn', succeeded: answer.succeeded, results: answer.answers.map(memberResult) };
     case 'leaseGrant':
       // Transactions of the public interface grant no leases.
-      throw otherKind(answer, 'txn');
+      throw wrongAnswerKind(answer, 'txn');
   }
 }

@@ -55,7 +55,7 @@ const CALLS: readonly (readonly [string, (client: Untyped) => unknown])[] = [
   ['timeoutMs', (client) => client.admin.members.list({ timeoutMs: -1 })],
 ];
 
-describe('a bad argument is refused where it is passed', () => {
+describe('argument checks', () => {
   test('the error names the argument, the rule and the value; nothing is sent', async () => {
     const cluster = await FakeCluster.start();
     const client = await cluster.connect();
@@ -74,14 +74,14 @@ describe('a bad argument is refused where it is passed', () => {
     await cluster.settle(client.close());
   });
 
-  test('a part of a larger buffer is taken as it is', async () => {
+  test('a view into a larger buffer is accepted', async () => {
     const cluster = await FakeCluster.start();
     const client = await cluster.connect();
     await cluster.settle(client.put('k', Uint8Array.of(1, 2).subarray(1)));
     expect((await cluster.settle(client.get('k')))?.value).toEqual(Uint8Array.of(2));
   });
 
-  test('options of connect are refused by name', async () => {
+  test('an invalid option of connect is named in the error', async () => {
     const cluster = await FakeCluster.start();
     const bad: readonly (readonly [string, object])[] = [
       ['endpoints', { endpoints: 'mem://n1:1' }],

@@ -1,5 +1,13 @@
 import type { FlotillaError } from '@flotilla/errors';
-import { type Command, type Consistency, checkCommand, encodeCommand } from '@flotilla/kv/protocol';
+import {
+  checkCommand,
+  type Command,
+  type Consistency,
+  encodeCommand,
+  GROUP_WIDE_VSHARD,
+  groupOfKeyspace,
+} from '@flotilla/kv/protocol';
+import { vshardOfKey } from '@flotilla/routing';
 import type { Runtime } from '@flotilla/runtime';
 import type { AnswerReader } from '../request/pending-request.js';
 import type { RequestEngine } from '../request/request-engine.js';
@@ -9,9 +17,9 @@ import type { CallOptions } from './requests.js';
 export interface Destination {
   /** A vShard, or GROUP_WIDE_VSHARD together with `group`. */
   readonly vshard: number;
-  /** 0: the vShard's. */
+  /** 0 for the group that owns the vShard. */
   readonly group: number;
-  /** The node to ask first, where any may answer; 0 or undefined: any. */
+  /** The node to try first, if any replica may answer. */
   readonly near?: number;
   /**
    * For all vShards of a group: how many of its splits are known. After another split, the call fails with WrongOwner.
@@ -19,7 +27,16 @@ export interface Destination {
   readonly splits?: number | undefined;
 }
 
-/** Gives commands to the engine, each as one promise. */
+export function groupWide(group: number): Destination {
+  return { vshard: GROUP_WIDE_VSHARD, group };
+}
+
+export function keyDestination(keyspace: number, key: Uint8Array): Destination {
+  if (keyspace === 0) return { vshard: vshardOfKey(key), group: 0 };
+  return groupWide(groupOfKeyspace(keyspace) as number);
+}
+
+/** Submits commands to the engine, and returns a promise for each. */
 export class Caller {
   readonly #engine: RequestEngine;
   readonly #runtime: Runtime;

@@ -1,4 +1,5 @@
-import { checkUnknownOptions, FlotillaError } from '@flotilla/errors';
+import { checkUnknownOptions, type FlotillaError } from '@flotilla/errors';
+import { limitExceeded } from '@flotilla/errors/internal';
 import {
   type Compare,
   type CompareRelation,
@@ -112,8 +113,6 @@ export function compareOf(spec: CompareSpec): Compare {
 }
 
 function tooDeep(): FlotillaError<'LimitExceeded'> {
-  return new FlotillaError('LimitExceeded', {
-    message: `transactions nested more than ${TXN_OPERATIONS_MAX} deep; nothing was written`,
-    details: { limit: 'depth of transactions', maximum: TXN_OPERATIONS_MAX, actual: TXN_OPERATIONS_MAX + 1 },
-  });
+  const message = `transactions nested more than ${TXN_OPERATIONS_MAX} deep; nothing was written`;
+  return limitExceeded('depth of transactions', TXN_OPERATIONS_MAX, TXN_OPERATIONS_MAX + 1, message);
 }

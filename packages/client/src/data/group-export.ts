@@ -1,4 +1,5 @@
 import { FlotillaError, isFlotillaError, toFlotillaError } from '@flotilla/errors';
+import { incompatibleVersion } from '@flotilla/errors/internal';
 import {
   decodeExportPage,
   decodeReply,
@@ -9,7 +10,7 @@ import {
 } from '@flotilla/kv/protocol';
 import { METADATA_GROUP } from '@flotilla/routing';
 import { delay, type Runtime, withDeadline } from '@flotilla/runtime';
-import { timedOut } from '../client-errors.js';
+import { callTimedOut } from '../client-errors.js';
 import type { ClusterView } from '../cluster-view/cluster-view.js';
 import { backoffMs, RETRY_BACKOFF } from '../connection/backoff.js';
 import type { NodeLink } from '../connection/node-link.js';
@@ -19,8 +20,8 @@ import { splitOff } from './spread.js';
 /** Options for `exportGroup`. */
 export interface ExportOptions extends CallOptions {
   /**
-   * `stale`: what one replica has, for a group without a leader (default `linearizable`: all that was acknowledged
-   * before the export began).
+   * `linearizable` (default) includes all writes that were acknowledged before the export began. `stale` reads one
+   * replica's state, and works without a leader.
    */
   readonly consistency?: 'linearizable' | 'stale';
 }
@@ -33,7 +34,7 @@ export interface ClusterLayout {
   readonly vshards: readonly number[];
 }
 
-/** A replica of a data group, and how far it has got. */
+/** A replica of a data group, with its progress. */
 export interface GroupReplica {
   readonly node: number;
   readonly group: number;
@@ -52,15 +53,14 @@ export interface GroupPage {
   /** The revision that all pages of an export show. */
   readonly revision: number;
   /**
-   * The export begins, or begins again at a later revision since no replica has the former one any more: forget the
-   * pages before.
+   * The export starts, or restarts at a later revision because the former one was compacted. Discard all earlier
+   * pages.
    */
   readonly first: boolean;
   /** Pairs of all keyspaces, as `readStoredPairs` of `@flotilla/kv/protocol` reads them. */
   readonly pairs: Uint8Array;
 }
 
-/** What exports work with. */
 export interface GroupExportParts {
   readonly view: ClusterView;
   readonly runtime: Runtime;
@@ -70,7 +70,7 @@ export interface GroupExportParts {
   readonly waitsFor: (reason: FlotillaError | undefined) => void;
 }
 
-/** Doublings of the time that one attempt gets. */
+/** How often the timeout of an attempt can double. */
 const ATTEMPT_DOUBLINGS_MAX = 4;
 const FROM_START = new Uint8Array(0);
 
@@ -103,9 +103,9 @@ export async function* exportGroup(
 }
 
 /**
- * Asks each node how far its replicas of these groups have got, without a majority. The view learns the map of each.
+ * Asks each node for the progress of its replicas of these groups, and for its map. Needs no quorum.
  *
- * Throws Timeout if a node does not say.
+ * Throws Timeout if a node does not answer.
  */
 export async function findReplicas(
   parts: GroupExportParts,
@@ -146,14 +146,14 @@ async function progressOf(
   }
 }
 
-/** The replicas of a group, as an export asks them. */
+/** Fetches the pages of an export from the replicas of a group. */
 class Replicas {
   readonly #parts: GroupExportParts;
   readonly #group: number;
   readonly #options: ExportOptions;
   readonly #splits: number;
   readonly #node: number | undefined;
-  /** The one that answered last. */
+  /** The replica that answered last. */
   #link: NodeLink | undefined;
 
   constructor(parts: GroupExportParts, group: number, options: ExportOptions, source: Source | undefined) {
@@ -171,7 +171,7 @@ class Replicas {
     const { signal, timeoutMs: ms = requestTimeoutMs } = this.#options;
     let last: FlotillaError | undefined;
     const where = this.#node === undefined ? '' : ` from node ${this.#node}`;
-    const expired = (): FlotillaError => timedOut(`reading group ${this.#group}${where}`, ms, 'definite', last);
+    const expired = (): FlotillaError => callTimedOut(`reading group ${this.#group}${where}`, ms, 'definite', last);
     return withDeadline(runtime, { ms, signal, expired }, async (inner) => {
       for (let round = 1; ; round++) {
         const link = this.#next();
@@ -210,7 +210,7 @@ class Replicas {
   async #ask(link: NodeLink, request: ExportRequest, round: number, signal: AbortSignal): Promise<ExportPage> {
     const { runtime, attemptTimeoutMs } = this.#parts;
     const ms = attemptTimeoutMs * 2 ** Math.min(round - 1, ATTEMPT_DOUBLINGS_MAX);
-    const expired = (): FlotillaError => timedOut(`a page from ${link.address}`, ms, 'definite');
+    const expired = (): FlotillaError => callTimedOut(`a page from ${link.address}`, ms, 'definite');
     const body = encodeExportRequest(request);
     const reply = await withDeadline(runtime, { ms, signal, expired }, (inner) => link.request(body, inner));
     return decodeExportPage(decodeReply(reply));
@@ -223,5 +223,5 @@ function noSuchGroup(group: number): FlotillaError<'GroupNotFound'> {
 
 function tooOld(cause: FlotillaError): FlotillaError<'IncompatibleVersion'> {
   const reason = 'a replica runs a release that cannot hand out whole groups. Upgrade the servers';
-  return new FlotillaError('IncompatibleVersion', { message: reason, details: { ours: '2', theirs: '1' }, cause });
+  return incompatibleVersion('2', '1', reason, { cause });
 }

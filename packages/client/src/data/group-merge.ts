@@ -2,7 +2,7 @@ import { compare } from '@flotilla/bytes';
 import type { KeyValue, SortOrder, SortTarget } from '@flotilla/kv/protocol';
 import type { GroupRange } from './answers.js';
 
-/** Which of two pairs comes first: below 0, the first. */
+/** Compares two pairs. Negative if `a` comes first. */
 export type PairOrder = (a: KeyValue, b: KeyValue) => number;
 
 /** The order that a group sorts its answer in; ties in ascending order of keys. */

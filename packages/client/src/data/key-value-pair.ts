@@ -5,7 +5,7 @@ import type { KeyValue } from '@flotilla/kv/protocol';
 export class KeyValuePair implements KeyValue {
   /** The user's key. */
   readonly key: Uint8Array;
-  /** Empty where only keys were asked for. */
+  /** Empty if only keys were asked for. */
   readonly value: Uint8Array;
   /** Revision of the write that created the key, since it was last absent. */
   readonly createRevision: number;
@@ -25,12 +25,12 @@ export class KeyValuePair implements KeyValue {
     this.lease = kv.lease;
   }
 
-  /** The value as text. @throws {TypeError} where it is not UTF-8 */
+  /** The value as text. @throws {TypeError} if it is not UTF-8 */
   text(): string {
     return utf8Decode(this.value);
   }
 
-  /** The key as text. @throws {TypeError} where it is not UTF-8 */
+  /** The key as text. @throws {TypeError} if it is not UTF-8 */
   keyText(): string {
     return utf8Decode(this.key);
   }

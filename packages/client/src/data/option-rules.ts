@@ -29,7 +29,7 @@ export function callRules(call: string, rules: Rules, ...refused: readonly strin
   return { call, rules, names: Object.keys(rules), refused: new RegExp(`^(${refused.join('|')})$`) };
 }
 
-// What etcd, Redis, Deno KV, Consul and LevelDB call the options that change a result.
+// The names that etcd, Redis, Deno KV, Consul and LevelDB use for options that change a result.
 const PLACE = 'keyspace.*|namespace|db|database|bucket|table';
 const EXPIRY = '.*ttl.*|.*expir.*|[ep]x(at)?|maxage|lifetime|lease.*|.*lease';
 export const DRY_RUN = 'dry.*|preview|plan.*|simulate';

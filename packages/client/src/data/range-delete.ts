@@ -10,7 +10,7 @@ import type { DeleteOptions } from './requests.js';
 import type { DeleteResult, WriteResult } from './results.js';
 import { acrossSplits, spreadOf } from './spread.js';
 
-/** Keys that one step deletes. Other requests have their turn between steps. */
+/** Keys that one step deletes. Other requests run between steps. */
 const STEP_KEYS = 2_000;
 
 /** The limits that depend on how many keys a range has, and how large they are. */
@@ -25,7 +25,7 @@ function exceedsRangeLimit(error: unknown): error is FlotillaError<'LimitExceede
   return isFlotillaError(error, 'LimitExceeded') && RANGE_LIMITS.has(error.details.limit);
 }
 
-/** Adds the way out to the refusal of a transaction whose ranges hold too much. */
+/** Adds advice to the error of a transaction whose ranges hold too much. */
 export function explainLargeTxn(error: unknown): never {
   if (!exceedsRangeLimit(error)) throw error;
   const message = `${reasonOf(error)}. Use smaller ranges, or call delete() or scan() outside the transaction: they work in steps`;

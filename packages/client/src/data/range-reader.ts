@@ -11,7 +11,7 @@ import {
   prefixEnd,
   type RangeOperation,
 } from '@flotilla/kv/protocol';
-import { unexpectedResponse } from '../client-errors.js';
+import { invalidAnswer } from '../client-errors.js';
 import type { ClusterView } from '../cluster-view/cluster-view.js';
 import { type GroupRange, readRange } from './answers.js';
 import { badArgument } from './arguments.js';
@@ -28,10 +28,10 @@ import { acrossSplits, positionOf, type Spread, spreadOf } from './spread.js';
 const PAGE_LIMIT_DEFAULT = 1_000;
 const BUFFERED_PAIRS_DEFAULT = 4_096;
 
-/** Where a page begins: what is left of the range, and the revisions that its groups are read at. */
+/** The start of a page: the rest of the range, and the revision of each group. */
 interface PageStart {
   readonly range: KeyRange;
-  /** By group; empty: as it is now. */
+  /** By group. Empty for the current revisions. */
   readonly revisions: ReadonlyMap<number, number>;
   readonly scope: number;
 }
@@ -176,7 +176,7 @@ export class RangeReader {
 
 /** One page of one group's share of a scan. */
 class ScanPage {
-  /** Where the next page is. The same node is asked first: it has the revision, while others may be behind. */
+  /** The destination of the next page. The same node is asked first: it has the revision, while others may be behind. */
   readonly to: Destination;
   readonly revision: number;
   readonly #part: GroupRange;
@@ -189,7 +189,7 @@ class ScanPage {
     this.#part = part;
   }
 
-  /** The next pair; undefined: the page is used up. */
+  /** The next pair; undefined at the end of the page. */
   get head(): KeyValue | undefined {
     return this.#part.answer.kvs[this.#at];
   }
@@ -200,13 +200,13 @@ class ScanPage {
     return kv;
   }
 
-  /** What is left of the range after this page; undefined: nothing. */
+  /** The rest of the range after this page; undefined at the end. */
   rest(range: KeyRange, descending: boolean): KeyRange | undefined {
     const { group, answer } = this.#part;
     if (!answer.more) return undefined;
     const last = answer.kvs.at(-1);
     if (last !== undefined) return behind(range, last.key, descending);
-    throw unexpectedResponse(`group ${group}`, new Error('an empty page that has more'), 'definite');
+    throw invalidAnswer(`group ${group}`, new Error('an empty page that has more'), 'definite');
   }
 }
 

@@ -22,7 +22,7 @@ async function scanned(client: FlotillaClient, selector: KeySelector, options = 
 }
 
 describe('a range over all groups', () => {
-  test('comes in order of keys, whatever group they lie in', async () => {
+  test('returns keys in order across groups', async () => {
     const { cluster, client } = await filled(100);
     const { kvs, count, more } = await cluster.settle(client.range({ prefix: 'k' }));
     expect(names(kvs)).toEqual(names(kvs).toSorted());
@@ -30,7 +30,7 @@ describe('a range over all groups', () => {
     expect(new Set(cluster.groups.map(({ pairs }) => pairs.size > 0))).toEqual(new Set([true]));
   });
 
-  test('comes in pages that a cursor continues, each pair once, at the revisions of the first page', async () => {
+  test('pages by cursor, returning each pair once, at the revisions of the first page', async () => {
     const { cluster, client } = await filled(100);
     const seen: string[] = [];
     let cursor: string | undefined;
@@ -56,7 +56,7 @@ describe('a range over all groups', () => {
     expect(new Set(revisions)).toEqual(new Set(['1@0', '2@0', '3@0', ...now]));
   });
 
-  test('descends, and its pages too', async () => {
+  test('supports descending order, also across pages', async () => {
     const { cluster, client } = await filled(20);
     const first = await cluster.settle(client.range({ prefix: 'k' }, { limit: 5, sortOrder: 'descend' }));
     expect(names(first.kvs)).toEqual(['k0019', 'k0018', 'k0017', 'k0016', 'k0015']);
@@ -66,13 +66,13 @@ describe('a range over all groups', () => {
     expect(names(next.kvs)).toEqual(['k0014', 'k0013', 'k0012']);
   });
 
-  test('counts over all groups without pairs', async () => {
+  test('counts keys without returning pairs', async () => {
     const { cluster, client } = await filled(50);
     const { kvs, count, more, cursor } = await cluster.settle(client.range({ prefix: 'k' }, { countOnly: true }));
     expect([kvs.length, count, more, cursor]).toEqual([0, 50, false, undefined]);
   });
 
-  test('at one revision is refused: groups count for themselves; a hash tag or a pinned keyspace is not', async () => {
+  test('refuses a fixed revision, which only a hash tag or a pinned keyspace allows', async () => {
     const { cluster, client } = await filled(5);
     expect(await cluster.failure(client.range({ prefix: 'k' }, { revision: 2 }))).toMatchObject({
       code: 'InvalidArgument',
@@ -82,7 +82,7 @@ describe('a range over all groups', () => {
     await cluster.settle(client.range({ prefix: 'k' }, { revision: 1, keyspace: 2 }));
   });
 
-  test('with a cursor of another range, or of none, is refused', async () => {
+  test('refuses a malformed cursor, and the cursor of another range', async () => {
     const { cluster, client } = await filled(30);
     const { cursor } = await cluster.settle(client.range({ prefix: 'k' }, { limit: 3 }));
     for (const given of [cursor as string, 'nonsense', '']) {
@@ -107,7 +107,7 @@ describe('a range over all groups', () => {
 });
 
 describe('a scan', () => {
-  test('gives every pair once, in order, in both directions, from short pages', async () => {
+  test('yields every pair once and in order, in both directions, with small pages', async () => {
     const { cluster, client } = await filled(100);
     const all = Array.from({ length: 100 }, (_, at) => `k${String(at).padStart(4, '0')}`);
     expect(await cluster.settle(scanned(client, { prefix: 'k' }, { bufferedPairsMax: 9 }))).toEqual(all);
@@ -116,7 +116,7 @@ describe('a scan', () => {
     ).toEqual(all.toReversed());
   });
 
-  test('equals a sort of the keys, whatever they are', async () => {
+  test('returns arbitrary keys in sorted order', async () => {
     await fc.assert(
       fc.asyncProperty(fc.uniqueArray(fc.string({ minLength: 1, maxLength: 4 }), { maxLength: 30 }), async (keys) => {
         const cluster = await FakeCluster.start(1, 4);
@@ -138,7 +138,7 @@ describe('a scan', () => {
 });
 
 describe('a delete', () => {
-  test('of a prefix is done by every group, and counted together', async () => {
+  test('of a prefix runs in every group, and sums the counts', async () => {
     const { cluster, client } = await filled(40);
     const { deleted, prevKvs, writes } = await cluster.settle(client.delete({ prefix: 'k' }, { prevKv: true }));
     expect(deleted).toBe(40);
@@ -147,7 +147,7 @@ describe('a delete', () => {
     expect((await cluster.settle(client.range({ prefix: 'k' }))).count).toBe(0);
   });
 
-  test('that one group refuses after another has done its part has an unknown outcome', async () => {
+  test('has an unknown outcome if it succeeds in one group and fails in another', async () => {
     const { cluster, client } = await filled(40);
     const refusal = new FlotillaError('LimitExceeded', {
       message: 'too many',
@@ -162,7 +162,7 @@ describe('a delete', () => {
 });
 
 describe('a transaction', () => {
-  test('is built or given whole, and done in one step', async () => {
+  test('runs atomically, from a builder or from a plain object', async () => {
     const cluster = await FakeCluster.start();
     const client = await cluster.connect();
     const built = await cluster.settle(
@@ -174,7 +174,7 @@ describe('a transaction', () => {
     expect(given.results).toMatchObject([{ kind: 'delete', deleted: 1 }]);
   });
 
-  test('may be awaited before it is done', async () => {
+  test('does not run when its builder is awaited', async () => {
     const cluster = await FakeCluster.start();
     const client = await cluster.connect();
     const builder = await client.txn().do(op.put('a', '1'));
@@ -183,7 +183,7 @@ describe('a transaction', () => {
     expect(cluster.groupOf('a').applied).toEqual(['a']);
   });
 
-  test('over two vShards is refused, with both, before anything is sent', async () => {
+  test('over two vShards is refused before it is sent, and the error names both', async () => {
     const cluster = await FakeCluster.start();
     const client = await cluster.connect();
     const error = await cluster.failure(client.txn({ success: [op.put('a', '1'), op.put('b', '2')] }));
@@ -207,7 +207,7 @@ describe('a transaction', () => {
 });
 
 describe('a compaction', () => {
-  test('is of one group, or of all groups of a cursor', async () => {
+  test('targets one group, or all groups of a cursor', async () => {
     const { cluster, client } = await filled(20);
     expect(await cluster.settle(client.compact({ group: 2, revision: 3 }))).toMatchObject([{ group: 2 }]);
     expect(await cluster.settle(client.compact({ keyspace: 3, revision: 3 }))).toMatchObject([{ group: 3 }]);

@@ -28,7 +28,7 @@ export interface PutOptions extends KeyCallOptions {
 
 /** Options for `get`. */
 export interface GetOptions extends KeyCallOptions {
-  /** How fresh (default `linearizable`). */
+  /** The consistency of the read (default `linearizable`). */
   readonly consistency?: Consistency;
   /** As of this revision of the key's group; default: now. */
   readonly revision?: number;
@@ -44,11 +44,11 @@ export interface DeleteOptions extends KeyCallOptions {
 
 /** Options for `range`. */
 export interface RangeOptions extends KeyCallOptions {
-  /** How fresh (default `linearizable`). */
+  /** The consistency of the read (default `linearizable`). */
   readonly consistency?: Consistency;
   /** Maximum number of pairs in the page (default 1,000). */
   readonly limit?: number;
-  /** What to sort by (default `key`). Only pages by key can be continued by a cursor. */
+  /** The field to sort by (default `key`). Only pages by key can be continued by a cursor. */
   readonly sortTarget?: SortTarget;
   /** Direction (default ascending). */
   readonly sortOrder?: SortOrder;
@@ -82,7 +82,7 @@ export interface ScanOptions extends KeyCallOptions {
 }
 
 /**
- * What `compact` drops: history of one group, of a pinned keyspace's group, or of all groups up to a cursor's
+ * The target of `compact`: the history of one group, of a pinned keyspace's group, or of all groups up to a cursor's
  * revisions.
  */
 export type CompactTarget =

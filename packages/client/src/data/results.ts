@@ -1,6 +1,6 @@
 import type { KeyValuePair } from './key-value-pair.js';
 
-/** Where a write is in the history of its group. */
+/** The position of a write in the history of its group. */
 export interface WriteResult {
   readonly group: number;
   /** The group's revision after the write. */
@@ -48,8 +48,8 @@ export type TxnOpResult =
 
 /** The result of a transaction. */
 export interface TxnResult extends WriteResult {
-  /** The compares held, and `success` was done. */
+  /** Whether all conditions held, so that `success` ran. */
   readonly succeeded: boolean;
-  /** One for each operation that was done, in order. */
+  /** One for each operation that ran, in order. */
   readonly results: readonly TxnOpResult[];
 }

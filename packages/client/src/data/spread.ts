@@ -4,14 +4,14 @@ import { lineageOf } from '@flotilla/routing';
 import type { ClusterView } from '../cluster-view/cluster-view.js';
 import type { Destination } from './call.js';
 
-/** Where a range has to be read: in one place, or in every group. */
+/** The destinations of a range: a single one, or every group. */
 export interface Spread {
   readonly destinations: readonly Destination[];
-  /** One place holds all of it. */
+  /** Whether one destination holds the whole range. */
   readonly single: boolean;
 }
 
-/** The places that hold the keys of a range. */
+/** The destinations that hold the keys of a range. */
 export function spreadOf(view: ClusterView, keyspace: number, range: KeyRange): Spread {
   const pinned = groupOfKeyspace(keyspace);
   if (pinned !== undefined) return { destinations: [{ vshard: GROUP_WIDE_VSHARD, group: pinned }], single: true };

@@ -3,11 +3,8 @@ import type { Runtime, Timer } from '@flotilla/runtime';
 import { DONE } from '../request/long-calls.js';
 import type { Lease } from './lease-api.js';
 
-/**
- * The part of its time to live for which a lease is relied on: its owner's clock and its leader's may differ in rate by
- * a tenth.
- */
-const RELIED_ON = 0.9;
+/** The share of its time to live for which a lease is trusted. The client's and the leader's clock may drift by 10%. */
+const TRUSTED_SHARE = 0.9;
 
 /** Why a lease is lost, if its key is gone and the cause is not known yet. */
 export const KEY_GONE = 'its key was deleted, or the lease was revoked';
@@ -43,8 +40,8 @@ export interface HeldLeaseOwner {
 }
 
 /**
- * A lease that this client has. It counts as lost as soon as its end can be near, by the clock of this process: from
- * when the last keep-alive that was confirmed was sent.
+ * A lease that this client holds. It counts as lost shortly before it can expire, measured by the local clock from the
+ * time when the last confirmed keep-alive was sent.
  */
 export class HeldLease implements Lease {
   readonly id: number;
@@ -52,12 +49,12 @@ export class HeldLease implements Lease {
   readonly ttlMs: number;
 
   /** A keep-alive is in flight. */
-  isAsked = false;
+  isRenewing = false;
   /** When the next keep-alive is due. */
   renewAt = 0;
   /** The revision of its group at the last confirmation. */
   revision = 0;
-  /** Its key is gone, and the cluster is being asked why. Any look at the lease finds it lost. */
+  /** Its key is gone, and the cluster is being asked why. Every check finds the lease lost. */
   isKeyGone = false;
   /** A loss does not revoke the lease: its owner first moves the keys to another one. */
   isKeptOnLoss = false;
@@ -82,7 +79,7 @@ export class HeldLease implements Lease {
 
   /** Created on demand, since a signal costs more than the rest of a lock. */
   get signal(): AbortSignal {
-    return (this.#signal ??= this.#lookingAtTheClock());
+    return (this.#signal ??= this.#clockCheckingSignal());
   }
 
   /** Aborts when the lease is lost or released. */
@@ -101,7 +98,7 @@ export class HeldLease implements Lease {
   }
 
   /** The signal, with an `aborted` that reads the clock: after a pause, timers and answers may come in any order. */
-  #lookingAtTheClock(): AbortSignal {
+  #clockCheckingSignal(): AbortSignal {
     const { signal } = this.#loss;
     let isAborted = signal.aborted;
     // The first listener: those that follow must find the signal aborted. `abort` itself must not, or it does nothing
@@ -121,16 +118,16 @@ export class HeldLease implements Lease {
     });
   }
 
-  /** How long the lease is relied on without another keep-alive, in ms. A loss does not reset it. */
+  /** How long the lease is trusted without another keep-alive, in ms. A loss does not reset it. */
   get remainingMs(): number {
-    return Math.max(0, this.ttlMs * RELIED_ON - elapsedSince(this.#owner.runtime, this.#confirmed));
+    return Math.max(0, this.ttlMs * TRUSTED_SHARE - elapsedSince(this.#owner.runtime, this.#confirmed));
   }
 
   get isReleased(): boolean {
     return this.#released !== undefined;
   }
 
-  /** The lease lives for its time to live from when this was sent. */
+  /** Records a confirmed keep-alive. The time to live counts from when it was sent. */
   confirm(sent: Moment): void {
     this.#confirmed = sent;
     this.renewAt = sent.now + this.ttlMs / 3;
@@ -138,14 +135,14 @@ export class HeldLease implements Lease {
     this.#timer?.cancel();
     const { runtime } = this.#owner;
     // One more ms than is left: rounding must not let the timer come too early.
-    const leftMs = sent.now + this.ttlMs * RELIED_ON - runtime.now();
+    const leftMs = sent.now + this.ttlMs * TRUSTED_SHARE - runtime.now();
     this.#timer = runtime.setTimer(leftMs + 1, () => this.#check());
   }
 
   #check(): void {
     if (this.isKeyGone) return this.lose(KEY_GONE);
     const elapsedMs = elapsedSince(this.#owner.runtime, this.#confirmed);
-    if (this.isReleased || elapsedMs < this.ttlMs * RELIED_ON) return;
+    if (this.isReleased || elapsedMs < this.ttlMs * TRUSTED_SHARE) return;
     this.lose(`it was not kept alive for ${Math.round(elapsedMs)} ms, and has ${this.ttlMs} ms to live`);
   }
 
@@ -159,7 +156,7 @@ export class HeldLease implements Lease {
     if (!this.isKeptOnLoss) void this.release();
   }
 
-  /** Waits for the cluster only while the lease can be relied on. The owner goes on trying after that. */
+  /** Waits for the cluster only while the lease is trusted. The owner goes on trying after that. */
   release(): Promise<void> {
     if (this.#released !== undefined) return this.#released;
     const { runtime, requestTimeoutMs } = this.#owner;

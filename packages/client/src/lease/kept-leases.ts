@@ -1,13 +1,13 @@
 import { isFlotillaError } from '@flotilla/errors';
 import { type LeaseGrantOperation, LEASES_AT_ONCE_MAX, type TxnOperation } from '@flotilla/kv/protocol';
-import { delay, type Runtime, type Timer } from '@flotilla/runtime';
+import type { Runtime, Timer } from '@flotilla/runtime';
 import type { CallOptions } from '../data/requests.js';
-import { DONE, type LongCalls } from '../request/long-calls.js';
+import { DONE, type LongCalls, pause } from '../request/long-calls.js';
 import { elapsedSince, HeldLease, type HeldLeaseOwner, KEY_GONE, type Moment, momentOf } from './held-lease.js';
 import type { LeaseCalls, LeasedTxn } from './lease-calls.js';
 
-/** Parts of a time to live: keep-alives that are due so soon go along, and a failed one is repeated so soon. */
-const SOON = 1 / 12;
+/** A share of the time to live. Keep-alives that are due within it are batched, and a failed one is retried after it. */
+const BATCH_SHARE = 1 / 12;
 /** A client that closes stops waiting for the end of its leases after this long without an answer, in ms. */
 const CLOSING_MS = 1_000;
 /** The same while a group may only be electing a leader. */
@@ -54,14 +54,14 @@ export class KeptLeases implements HeldLeaseOwner {
   readonly #long: LongCalls;
   readonly #options: KeptLeasesOptions;
   readonly #held = new Set<HeldLease>();
-  /** Aborts when `close` has nothing left to wait for, or has waited in vain. */
+  /** Aborts when `close` has nothing left to wait for, or stops waiting. */
   readonly #closed = new AbortController();
   /** Grants and revocations in flight. */
   #pending = 0;
   /** Revocations that have ended. */
   #revoked = 0;
   #timer: Timer | undefined;
-  #wakeAt = Infinity;
+  #timerAt = Infinity;
 
   constructor(options: KeptLeasesOptions) {
     this.#options = options;
@@ -79,7 +79,7 @@ export class KeptLeases implements HeldLeaseOwner {
    */
   async grant(
     { keyspace, key, ttlMs, isKeptOnLoss = false }: LeaseRequest,
-    rules: CallOptions,
+    call: CallOptions,
     txnOf: (grant: LeaseGrantOperation) => Omit<TxnOperation, 'kind'>,
   ): Promise<Grant | undefined> {
     for (;;) {
@@ -89,13 +89,13 @@ export class KeptLeases implements HeldLeaseOwner {
       let isGranted = false;
       this.#pending++;
       try {
-        const done = await this.#calls.txn(operation, keyspace, id, rules);
+        const done = await this.#calls.txn(operation, keyspace, id, call);
         const [granted] = done.answer.answers;
         if (granted?.kind !== 'leaseGrant') return undefined;
         isGranted = true;
         if (this.isLate(sent)) {
           sent = momentOf(this.runtime);
-          if ((await this.#calls.keepAlive(keyspace, [id], rules)).ttlMs[0] === 0) continue;
+          if ((await this.#calls.keepAlive(keyspace, [id], call)).ttlMs[0] === 0) continue;
         }
         this.#long.closing.throwIfAborted();
         const lease = new HeldLease(this, keyspace, id, granted.ttlMs, sent);
@@ -103,7 +103,7 @@ export class KeptLeases implements HeldLeaseOwner {
         lease.revision = done.revision;
         lease.isKeptOnLoss = isKeptOnLoss;
         this.#held.add(lease);
-        this.#by(lease.renewAt);
+        this.#scheduleRenewal(lease.renewAt);
         return { ...done, lease };
       } catch (error) {
         if (isGranted || (isFlotillaError(error) && error.outcome === 'unknown')) void this.#revoke(keyspace, id);
@@ -122,8 +122,9 @@ export class KeptLeases implements HeldLeaseOwner {
   /** Loses a lease whose key is gone. A keep-alive tells whether the key was deleted, or ended with the lease. */
   async keyDeleted(lease: HeldLease): Promise<void> {
     lease.isKeyGone = true;
-    const rules = { timeoutMs: CAUSE_MS, signal: lease.ended };
-    const answer = await this.#calls.keepAlive(lease.keyspace, [lease.id], rules).catch(() => undefined);
+    const call = { timeoutMs: CAUSE_MS, signal: lease.ended };
+    // The lease is lost either way. Without an answer, only the cause is less exact.
+    const answer = await this.#calls.keepAlive(lease.keyspace, [lease.id], call).catch(() => undefined);
     if (answer === undefined) lease.lose(KEY_GONE);
     else lease.lose(answer.ttlMs[0] === 0 ? this.#whyEnded(lease, answer.revision) : 'its key was deleted');
   }
@@ -139,25 +140,25 @@ export class KeptLeases implements HeldLeaseOwner {
     for (const lease of this.#held) lease.lose(why);
   }
 
-  #by(time: number): void {
-    if (time >= this.#wakeAt) return;
+  #scheduleRenewal(time: number): void {
+    if (time >= this.#timerAt) return;
     this.#timer?.cancel();
-    this.#wakeAt = time;
+    this.#timerAt = time;
     this.#timer = this.runtime.setTimer(time - this.runtime.now(), () => this.#renewDue());
   }
 
   #renewDue(): void {
-    this.#wakeAt = Infinity;
+    this.#timerAt = Infinity;
     const sent = momentOf(this.runtime);
     const due = new Map<string, HeldLease[]>();
     let next = Infinity;
     for (const lease of this.#held) {
-      if (lease.isAsked || lease.ended.aborted) continue;
+      if (lease.isRenewing || lease.ended.aborted) continue;
       const group = this.#calls.groupOf(lease.keyspace, lease.id);
-      if (lease.renewAt > sent.now + lease.ttlMs * SOON) {
+      if (lease.renewAt > sent.now + lease.ttlMs * BATCH_SHARE) {
         next = Math.min(next, lease.renewAt);
       } else if (group === undefined) {
-        lease.renewAt = sent.now + lease.ttlMs * SOON;
+        lease.renewAt = sent.now + lease.ttlMs * BATCH_SHARE;
         next = Math.min(next, lease.renewAt);
       } else {
         const name = `${lease.keyspace}/${group}`;
@@ -171,7 +172,7 @@ export class KeptLeases implements HeldLeaseOwner {
         void this.#renew(leases.slice(at, at + LEASES_AT_ONCE_MAX), sent);
       }
     }
-    this.#by(next);
+    this.#scheduleRenewal(next);
   }
 
   /** Keeps leases of one keyspace and group alive. */
@@ -180,25 +181,25 @@ export class KeptLeases implements HeldLeaseOwner {
     const ids: number[] = [];
     let timeoutMs = Infinity;
     for (const lease of leases) {
-      lease.isAsked = true;
+      lease.isRenewing = true;
       ids.push(lease.id);
       timeoutMs = Math.min(timeoutMs, lease.ttlMs / 3);
     }
-    // Without an answer in time the next attempt finds out again which group has the lease.
+    // After a failure, the next attempt looks up the lease's group again.
     const answer = await this.#calls.keepAlive(keyspace, ids, { timeoutMs }).catch(() => undefined);
     if (answer !== undefined) this.#options.renewed();
     const now = this.runtime.now();
     for (const [at, lease] of leases.entries()) {
-      lease.isAsked = false;
+      lease.isRenewing = false;
       if (answer === undefined) {
-        lease.renewAt = now + lease.ttlMs * SOON;
+        lease.renewAt = now + lease.ttlMs * BATCH_SHARE;
       } else if ((answer.ttlMs[at] ?? 0) > 0) {
         lease.confirm(sent);
         lease.revision = answer.revision;
       } else {
         lease.lose(this.#whyEnded(lease, answer.revision));
       }
-      if (!lease.ended.aborted) this.#by(lease.renewAt);
+      if (!lease.ended.aborted) this.#scheduleRenewal(lease.renewAt);
     }
   }
 
@@ -225,12 +226,12 @@ export class KeptLeases implements HeldLeaseOwner {
   /** Ends all leases, also those being granted, so that others need not wait for the time to live. */
   async close(): Promise<void> {
     this.#timer?.cancel();
-    this.#wakeAt = -Infinity;
+    this.#timerAt = -Infinity;
     this.loseAll('the client was closed');
     for (const lease of this.#held) void lease.release();
     for (let quietMs = 0; this.#pending > 0;) {
       const before = this.#revoked;
-      await delay(this.runtime, CLOSING_STEP_MS, this.#closed.signal).catch(() => undefined);
+      await pause(this.runtime, CLOSING_STEP_MS, this.#closed.signal);
       quietMs = this.#revoked > before ? 0 : quietMs + CLOSING_STEP_MS;
       if (quietMs > 0 && quietMs >= (this.#options.mayHaveQuorum() ? CLOSING_ELECTION_MS : CLOSING_MS)) break;
     }

@@ -31,11 +31,11 @@ export interface Lease extends AsyncDisposable {
   release(): Promise<void>;
 }
 
-/** What the cluster knows of a lease. */
+/** The state of a lease in the cluster. */
 export interface LeaseInfo {
   readonly id: number;
   readonly ttlMs: number;
-  /** Until the lease ends, unless it is kept alive. */
+  /** Time until the lease ends, unless it is kept alive. */
   readonly remainingMs: number;
   /** Number of attached keys. */
   readonly keyCount: number;
@@ -45,12 +45,12 @@ export interface LeaseInfo {
 
 /** Leases by id, for manual keep-alives and for operators. */
 export interface Leases {
-  /** Grants a lease that nobody keeps alive. */
+  /** Grants a lease without keeping it alive. */
   grant(options?: LeaseOptions): Promise<{ readonly id: number; readonly ttlMs: number }>;
-  /** Starts the time to live again. Resolves to it, or to 0 if the lease has ended. */
+  /** Renews a lease. Resolves to its time to live, or to 0 if the lease has ended. */
   keepAlive(id: number, options?: KeyCallOptions): Promise<number>;
   /**
-   * Ends a lease and deletes its keys: so an operator takes a lock from its holder. Rejects with LeaseExpired if the
+   * Ends a lease and deletes its keys, for example to take a lock from its holder. Rejects with LeaseExpired if the
    * lease has ended.
    */
   revoke(id: number, options?: KeyCallOptions): Promise<void>;

@@ -2,7 +2,6 @@ import { vshardOfKey } from '@flotilla/routing';
 import {
   type CommandAnswer,
   type Consistency,
-  GROUP_WIDE_VSHARD,
   groupOfKeyspace,
   type KeyValue,
   type LeaseGrantOperation,
@@ -14,20 +13,19 @@ import {
 } from '@flotilla/kv/protocol';
 import type { Runtime } from '@flotilla/runtime';
 import type { ClusterView } from '../cluster-view/cluster-view.js';
-import type { Caller, Destination } from '../data/call.js';
+import { type Caller, type Destination, groupWide } from '../data/call.js';
 import type { CallOptions } from '../data/requests.js';
-import { otherKind } from '../data/answers.js';
+import { wrongAnswerKind } from '../data/answers.js';
 import { acrossSplits, wholeGroup } from '../data/spread.js';
 import type { LeaseInfo } from './lease-api.js';
 
-/** What requests about leases need of a client. */
 export interface LeaseCallsOptions {
   readonly caller: Caller;
   readonly view: ClusterView;
   readonly runtime: Runtime;
 }
 
-/** A transaction that was done, and the revision that it made. */
+/** The result of a transaction, and its revision. */
 export interface LeasedTxn {
   readonly revision: number;
   readonly answer: TxnAnswer;
@@ -46,7 +44,7 @@ export interface KeptAlive {
   readonly ttlMs: readonly number[];
 }
 
-/** Requests about leases, one by one. */
+/** Single requests about leases. */
 export class LeaseCalls {
   readonly #caller: Caller;
   readonly #view: ClusterView;
@@ -58,7 +56,7 @@ export class LeaseCalls {
     this.#runtime = runtime;
   }
 
-  /** A new id of a lease to which `key` can be attached. */
+  /** A new id for a lease to which `key` can be attached. */
   newId(keyspace: number, key: Uint8Array): number {
     return leaseOfVshard(keyspace === 0 ? vshardOfKey(key) : 0, this.#runtime.random());
   }
@@ -68,12 +66,12 @@ export class LeaseCalls {
     const operation: LeaseGrantOperation = { kind: 'leaseGrant', lease, ttlMs };
     const to = destinationOf(keyspace, lease);
     return this.#caller.write('granting a lease', { keyspace, operation }, to, options, ({ answer }) => {
-      if (answer.kind !== 'leaseGrant') throw otherKind(answer, 'grant');
+      if (answer.kind !== 'leaseGrant') throw wrongAnswerKind(answer, 'grant');
       return answer.ttlMs;
     });
   }
 
-  /** Does a transaction on keys of the lease's vShard. */
+  /** Runs a transaction on keys of the lease's vShard. */
   txn(
     operation: Extract<Operation, { readonly kind: 'txn' }>,
     keyspace: number,
@@ -82,7 +80,7 @@ export class LeaseCalls {
   ): Promise<LeasedTxn> {
     const to = destinationOf(keyspace, lease);
     return this.#caller.write('a transaction', { keyspace, operation }, to, options, ({ revision, answer }) => {
-      if (answer.kind !== 'txn') throw otherKind(answer, 'txn');
+      if (answer.kind !== 'txn') throw wrongAnswerKind(answer, 'txn');
       return { revision, answer };
     });
   }
@@ -101,7 +99,7 @@ export class LeaseCalls {
     const to = { ...destinationOf(keyspace, id), near };
     const read = (consistency: Consistency): Promise<LeasedRange> =>
       this.#caller.read('range', { keyspace, operation }, to, consistency, options, ({ revision, answer }) => {
-        if (answer.kind !== 'range') throw otherKind(answer, 'range');
+        if (answer.kind !== 'range') throw wrongAnswerKind(answer, 'range');
         return { revision, kvs: answer.kvs };
       });
     if (since === Infinity) return read('linearizable');
@@ -115,7 +113,7 @@ export class LeaseCalls {
     return this.#caller.write('revoking a lease', command, destinationOf(keyspace, lease), options, () => undefined);
   }
 
-  /** The group that has a lease; undefined: it is not known now. */
+  /** The group that holds a lease; undefined if that is not known now. */
   groupOf(keyspace: number, lease: number): number | undefined {
     return groupOfKeyspace(keyspace) ?? this.#view.groupOf(vshardOfLease(lease));
   }
@@ -124,7 +122,7 @@ export class LeaseCalls {
   keepAlive(keyspace: number, leases: readonly number[], options?: CallOptions): Promise<KeptAlive> {
     const command = { keyspace, operation: { kind: 'leaseKeepAlive', leases } } as const;
     const read = ({ revision, answer }: CommandAnswer): KeptAlive => {
-      if (answer.kind !== 'leaseKeepAlive') throw otherKind(answer, 'keep-alive');
+      if (answer.kind !== 'leaseKeepAlive') throw wrongAnswerKind(answer, 'keep-alive');
       return { revision, ttlMs: answer.ttlMs };
     };
     // One lease follows its vShard through a split. A batch fails with WrongOwner, and the caller regroups it.
@@ -147,7 +145,7 @@ export class LeaseCalls {
   #list(keyspace: number, to: Destination, lease: number, options?: CallOptions): Promise<readonly LeaseInfo[]> {
     const command = { keyspace, operation: { kind: 'leaseList', lease } } as const;
     return this.#caller.read('listing leases', command, to, 'linearizable', options, ({ answer }) => {
-      if (answer.kind !== 'leaseList') throw otherKind(answer, 'list of leases');
+      if (answer.kind !== 'leaseList') throw wrongAnswerKind(answer, 'list of leases');
       const { keys } = answer;
       return answer.leases.map(({ lease: id, ...state }) => ({ id, ...state, ...(lease === 0 ? {} : { keys }) }));
     });
@@ -157,8 +155,4 @@ export class LeaseCalls {
 function destinationOf(keyspace: number, lease: number): Destination {
   const pinned = groupOfKeyspace(keyspace);
   return pinned === undefined ? { vshard: vshardOfLease(lease), group: 0 } : groupWide(pinned);
-}
-
-function groupWide(group: number): Destination {
-  return { vshard: GROUP_WIDE_VSHARD, group };
 }

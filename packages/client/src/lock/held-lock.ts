@@ -2,36 +2,36 @@ import type { BytesLike } from '../data/arguments.js';
 import type { KeyValueClient } from '../client-api.js';
 import { KEY_GONE, leaseLost } from '../lease/held-lease.js';
 import type { Leadership, Lock } from './lock-api.js';
-import type { Place } from './lock-queue.js';
+import type { QueueEntry } from './lock-queue.js';
 
 /** A lock that this client holds. */
 export class HeldLock implements Lock {
   readonly name: string;
-  readonly #place: Place;
+  readonly #entry: QueueEntry;
 
-  constructor(name: string, place: Place) {
+  constructor(name: string, entry: QueueEntry) {
     this.name = name;
-    this.#place = place;
+    this.#entry = entry;
   }
 
   get token(): number {
-    return this.#place.revision;
+    return this.#entry.revision;
   }
 
   get lease(): number {
-    return this.#place.lease.id;
+    return this.#entry.lease.id;
   }
 
   get signal(): AbortSignal {
-    return this.#place.lease.signal;
+    return this.#entry.lease.signal;
   }
 
   get remainingMs(): number {
-    return this.signal.aborted || this.#place.lease.isReleased ? 0 : this.#place.lease.remainingMs;
+    return this.signal.aborted || this.#entry.lease.isReleased ? 0 : this.#entry.lease.remainingMs;
   }
 
   release(): Promise<void> {
-    return this.#place.lease.release();
+    return this.#entry.lease.release();
   }
 
   [Symbol.asyncDispose](): Promise<void> {
@@ -39,16 +39,16 @@ export class HeldLock implements Lock {
   }
 }
 
-/** An office that this client won. */
-export class HeldOffice extends HeldLock implements Leadership {
+/** The leadership that this client won in an election. */
+export class HeldLeadership extends HeldLock implements Leadership {
   readonly #client: KeyValueClient;
   readonly #key: Uint8Array;
   readonly #keyspace: number;
 
-  constructor(name: string, place: Place, client: KeyValueClient, keyspace: number) {
-    super(name, place);
+  constructor(name: string, entry: QueueEntry, client: KeyValueClient, keyspace: number) {
+    super(name, entry);
     this.#client = client;
-    this.#key = place.key;
+    this.#key = entry.key;
     this.#keyspace = keyspace;
   }
 

@@ -3,22 +3,22 @@ import type { KeyCallOptions } from '../data/requests.js';
 
 /** Options for `tryLock`. */
 export interface TryLockOptions extends KeyCallOptions {
-  /** Until others can take the lock after its holder died, in ms (default 10,000; at least 1,000). */
+  /** How long the lock outlives a holder that died, in ms (default 10,000; at least 1,000). */
   readonly ttlMs?: number;
-  /** Shares the lock with others who ask for a shared one: readers together, or one writer (default false). */
+  /** Takes a shared lock, which many readers can hold together (default false). */
   readonly shared?: boolean;
   /** Identifies the holder to other clients (default: empty). */
   readonly value?: BytesLike;
 }
 
-/** Options for `lock`. `timeoutMs` is how long to wait for the lock; by default there is no bound. */
+/** Options for `lock`. `timeoutMs` is how long to wait for the lock; by default there is no limit. */
 export type LockOptions = TryLockOptions;
 
 /** A lock that is held. Its holder keeps it by keeping the process alive and connected. */
 export interface Lock extends AsyncDisposable {
   readonly name: string;
   /**
-   * Higher than that of all who held the lock before. Send it along with whatever the lock protects: a store that
+   * The fencing token: higher than that of every earlier holder. Send it with each protected request. A store that
    * refuses lower numbers than it has seen is safe from holders that were paused and do not know yet that they lost the
    * lock.
    */
@@ -41,15 +41,15 @@ export interface Lock extends AsyncDisposable {
 
 /** The leader of an election. */
 export interface Leader {
-  /** What the leader said of itself, as text. If that is not UTF-8, use `bytes`. */
+  /** The value that the leader published, as text. If that is not UTF-8, use `bytes`. */
   readonly value: string;
   /** The value as it is stored. Not enumerable. */
   readonly bytes: Uint8Array;
-  /** Higher than that of all leaders before. */
+  /** The fencing token: higher than that of every earlier leader. */
   readonly token: number;
 }
 
-/** A holder of a lock, a leader, or one who waits. A waiter's `token` is the one that it will hold the lock with. */
+/** A lock holder, a leader, or a waiter. A waiter's `token` is the one that it will hold the lock with. */
 export interface Contender extends Leader {
   /** Revoking this lease takes the lock from a holder, and sends a waiter to the end of the queue. */
   readonly lease: number;
@@ -65,16 +65,16 @@ export interface ContendersOptions extends KeyCallOptions {
   readonly election?: boolean;
 }
 
-/** Options for `elect`. `timeoutMs` is how long to wait for the office; by default there is no bound. */
+/** Options for `elect`. `timeoutMs` is how long to campaign; by default there is no limit. */
 export interface ElectOptions extends Omit<LockOptions, 'shared' | 'value'> {
-  /** What this candidate says of itself, such as its address. */
+  /** The value that this candidate publishes, such as its address. */
   readonly value?: BytesLike;
 }
 
-/** An office that this process won. */
+/** The leadership that this process won in an election. */
 export interface Leadership extends Lock {
   /** Changes the value that observers see. Rejects with LeaseExpired if leadership was lost. */
   proclaim(value: BytesLike): Promise<void>;
-  /** Leaves the office to the next candidate. The same as `release`. */
+  /** Passes the leadership to the next candidate. The same as `release`. */
   resign(): Promise<void>;
 }

@@ -55,7 +55,7 @@ export class LockKeys {
     return key[this.prefix.length] === READER;
   }
 
-  /** All who hold the lock exclusively or wait for that. */
+  /** The keys of exclusive holders and waiters. */
   get writers(): KeyRange {
     return prefixRange(Uint8Array.of(...this.prefix, ...utf8Encode('w/')));
   }

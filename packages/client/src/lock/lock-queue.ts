@@ -1,11 +1,10 @@
 import type { FlotillaError } from '@flotilla/errors';
 import { type Compare, type KeyValue, putOperation, rangeOperation } from '@flotilla/kv/protocol';
-import { delay } from '@flotilla/runtime';
 import type { CallOptions } from '../data/requests.js';
 import { type HeldLease, KEY_GONE, momentOf } from '../lease/held-lease.js';
 import type { KeptLeases } from '../lease/kept-leases.js';
 import type { LeaseCalls } from '../lease/lease-calls.js';
-import { DONE, linkedAbort, type LongCalls } from '../request/long-calls.js';
+import { DONE, linkedAbort, type LongCalls, pause } from '../request/long-calls.js';
 import type { KeyDeletions } from '../watch/key-deletions.js';
 import type { LockKeys } from './lock-keys.js';
 import { WaiterLimit } from './waiter-limit.js';
@@ -14,7 +13,7 @@ import { WaiterLimit } from './waiter-limit.js';
 const QUEUED_MAX = 1_024;
 /** Entries into one queue in flight. A larger burst would delay keep-alives until all waiters had to enter again. */
 const ENTERING_MAX = 16;
-/** Until a key is watched again after all nodes refused the client, in ms. */
+/** Delay before a key is watched again after all nodes refused the client, in ms. */
 const REFUSED_MS = 1_000;
 
 export interface LockQueueOptions {
@@ -34,8 +33,8 @@ export interface LockRequest {
   readonly value: Uint8Array;
 }
 
-/** A place in a queue. */
-export interface Place {
+/** A holder's or waiter's entry in a queue. */
+export interface QueueEntry {
   readonly lease: HeldLease;
   readonly key: Uint8Array;
   /** Create revision of the key: the order of the queue, and the fencing token. */
@@ -45,7 +44,7 @@ export interface Place {
 }
 
 /** The key to wait for, and the revision at which it was read. */
-type Predecessor = Pick<Place, 'before' | 'revision'>;
+type Predecessor = Pick<QueueEntry, 'before' | 'revision'>;
 
 /**
  * Grants locks in order of arrival. Each waiter watches only its predecessor and its own key, so a release wakes one
@@ -60,31 +59,31 @@ export class LockQueue {
     this.#options = options;
   }
 
-  /** Takes the lock if nobody must leave first. */
-  tryOnce(request: LockRequest, options: CallOptions): Promise<Place | undefined> {
+  /** Takes the lock if it is free now. */
+  tryOnce(request: LockRequest, options: CallOptions): Promise<QueueEntry | undefined> {
     const { keys, shared } = request;
     const free = { ...keys.before(shared), target: 'version', relation: 'equal', operand: 0 } as const;
-    return this.#options.long.withinTimeout('trying the lock', options, async (rules) => {
+    return this.#options.long.withinTimeout('trying the lock', options, async (call) => {
       for (;;) {
-        const place = await this.#enter(request, [free], rules);
-        if (place?.lease.isLost !== true) return place;
+        const entry = await this.#enter(request, [free], call);
+        if (entry?.lease.isLost !== true) return entry;
       }
     });
   }
 
-  /** Waits until the lock is held, and queues again whenever the place is lost. Leaves the queue if it rejects. */
-  wait(request: LockRequest, options: CallOptions): Promise<Place> {
+  /** Waits until the lock is held, and queues again whenever the entry is lost. Leaves the queue if it rejects. */
+  wait(request: LockRequest, options: CallOptions): Promise<QueueEntry> {
     const { long, outage } = this.#options;
     const { keys, keyspace } = request;
     const queue = `${keyspace} ${keys.kind} ${keys.name}`;
-    const take = async (signal: AbortSignal): Promise<Place> => {
+    const take = async (signal: AbortSignal): Promise<QueueEntry> => {
       for (;;) {
-        const place = await this.#entering.run(queue, signal, () =>
+        const entry = await this.#entering.run(queue, signal, () =>
           long.retry(keyspace, signal, () => this.#enter(request, [], { signal })),
         );
-        if (place === undefined) continue;
-        if (place.before !== undefined) await this.#waitForTurn(request, place, signal);
-        if (!place.lease.isLost) return place;
+        if (entry === undefined) continue;
+        if (entry.before !== undefined) await this.#waitForTurn(request, entry, signal);
+        if (!entry.lease.isLost) return entry;
       }
     };
     return long.wait(
@@ -95,12 +94,12 @@ export class LockQueue {
     );
   }
 
-  /** One write: a lease, and a key in the queue that is attached to it. Undefined: a condition does not hold. */
-  async #enter(request: LockRequest, compares: readonly Compare[], rules: CallOptions): Promise<Place | undefined> {
+  /** One write: a lease, and a key in the queue that is attached to it. Undefined if a condition fails. */
+  async #enter(request: LockRequest, compares: readonly Compare[], call: CallOptions): Promise<QueueEntry | undefined> {
     const { keys, keyspace, shared, ttlMs, value } = request;
     const { kept } = this.#options;
     const sent = momentOf(kept.runtime);
-    const granted = await kept.grant({ keyspace, key: keys.prefix, ttlMs }, rules, (grant) => ({
+    const granted = await kept.grant({ keyspace, key: keys.prefix, ttlMs }, call, (grant) => ({
       compares,
       success: [grant, keys.last(shared, 1, 0), putOperation(keys.own(shared, grant.lease), value, grant)],
       failure: [],
@@ -109,12 +108,12 @@ export class LockQueue {
     const { lease, revision, answer } = granted;
     const [, last] = answer.answers;
     const before = last?.kind === 'range' ? last.kvs[0] : undefined;
-    const place = { lease, key: keys.own(shared, lease.id), revision, before };
-    void this.#watchOwnKey(keys, place);
-    if (before !== undefined || !kept.isLate(sent)) return place;
+    const entry = { lease, key: keys.own(shared, lease.id), revision, before };
+    void this.#watchOwnKey(keys, entry);
+    if (before !== undefined || !kept.isLate(sent)) return entry;
     try {
-      await this.#lastBefore(request, place, Infinity, rules);
-      return place;
+      await this.#lastBefore(request, entry, Infinity, call);
+      return entry;
     } catch (error) {
       void lease.release();
       throw error;
@@ -122,28 +121,28 @@ export class LockQueue {
   }
 
   /** Ends the lease when its key is deleted: from then on, others get the lock. */
-  async #watchOwnKey({ kindPrefix }: LockKeys, { lease, key, revision }: Place): Promise<void> {
+  async #watchOwnKey({ kindPrefix }: LockKeys, { lease, key, revision }: QueueEntry): Promise<void> {
     const { deletions, kept } = this.#options;
     while (!lease.ended.aborted) {
       try {
         await deletions.wait({ lease, key, prefix: kindPrefix }, revision, lease.ended);
         return await kept.keyDeleted(lease);
       } catch {
-        await delay(kept.runtime, REFUSED_MS, lease.ended).catch(() => undefined);
+        await pause(kept.runtime, REFUSED_MS, lease.ended);
       }
     }
   }
 
-  /** Waits until this place is first, or its lease is lost. */
-  async #waitForTurn(request: LockRequest, place: Place, given: AbortSignal): Promise<void> {
+  /** Waits until this entry is first, or its lease is lost. */
+  async #waitForTurn(request: LockRequest, entry: QueueEntry, given: AbortSignal): Promise<void> {
     const { deletions, kept, long } = this.#options;
-    const { lease } = place;
+    const { lease } = entry;
     const end = linkedAbort(given, lease.ended);
     const { signal } = end;
     const read = (since: number): Promise<Predecessor> =>
-      long.retry(lease.keyspace, signal, () => this.#lastBefore(request, place, since, { signal }));
+      long.retry(lease.keyspace, signal, () => this.#lastBefore(request, entry, since, { signal }));
     try {
-      for (let seen: Predecessor = place; seen.before !== undefined;) {
+      for (let seen: Predecessor = entry; seen.before !== undefined;) {
         const predecessor = { lease, key: seen.before.key, prefix: request.keys.kindPrefix };
         const leftAt = await deletions.wait(predecessor, seen.revision, signal);
         const sent = momentOf(kept.runtime);
@@ -160,23 +159,23 @@ export class LockQueue {
   }
 
   /**
-   * Nobody can enter ahead of a place, so an old answer never grants the lock too early. Also checks the own key: a
+   * No client can enter ahead of an entry, so a stale answer never grants the lock too early. Also checks the own key: a
    * waiter whose lease was revoked must not take the lock along with the next one.
    */
   async #lastBefore(
     { keys, shared }: LockRequest,
-    place: Place,
+    entry: QueueEntry,
     since: number,
-    rules: CallOptions,
+    call: CallOptions,
   ): Promise<Predecessor> {
     const { calls } = this.#options;
-    const { lease, key } = place;
-    const { kvs, revision } = await calls.range(keys.last(shared, 2, place.revision), lease, since, rules);
+    const { lease, key } = entry;
+    const { kvs, revision } = await calls.range(keys.last(shared, 2, entry.revision), lease, since, call);
     // A reader's key is outside the range of the writers that it waits for.
     const [own] = shared
-      ? (await calls.range(rangeOperation({ key, end: undefined }), lease, revision, rules)).kvs
+      ? (await calls.range(rangeOperation({ key, end: undefined }), lease, revision, call)).kvs
       : kvs;
-    if (own?.createRevision === place.revision) return { before: kvs[shared ? 0 : 1], revision };
+    if (own?.createRevision === entry.revision) return { before: kvs[shared ? 0 : 1], revision };
     lease.lose(KEY_GONE);
     return { before: undefined, revision };
   }

@@ -1,17 +1,17 @@
 import { equals } from '@flotilla/bytes';
 import { isFlotillaError } from '@flotilla/errors';
+import type { KeyValueClient } from '../client-api.js';
 import { clientClosed } from '../client-errors.js';
-import type { KeyValuePair } from '../data/key-value-pair.js';
+import { type KeyValuePair, losslessText } from '../data/key-value-pair.js';
 import type { KeyCallOptions } from '../data/requests.js';
 import type { ObserverParts } from '../presence/live-pairs.js';
-import { leaderOf } from './contenders.js';
-import type { Leader } from './lock-api.js';
+import type { Contender, Leader } from './lock-api.js';
 import type { LockKeys } from './lock-keys.js';
 
 const OPERATION = 'observing the election';
 
 /**
- * Gives the leader of an election, then each that follows, and undefined whenever there is none. It reads the leader
+ * Yields the leader of an election, then each successor, and undefined whenever there is none. It reads the leader
  * after a change, so a slow reader misses leaders and gets the newest. Ends without an error when the client closes.
  */
 export async function* observeLeader(
@@ -20,11 +20,10 @@ export async function* observeLeader(
   options: KeyCallOptions,
 ): AsyncGenerator<Leader | undefined, void, undefined> {
   if (long.closing.aborted) throw clientClosed(OPERATION, 'definite');
-  const { keyspace = 0, signal: given } = options;
+  const { keyspace = 0 } = options;
   const { key, end } = keys.writers;
   const selector = { key, end: end as Uint8Array };
-  const rules = { keyspace, ...(given === undefined ? {} : { signal: given }) };
-  let told: KeyValuePair | undefined;
+  let lastYielded: KeyValuePair | undefined;
   for (let isFirst = true; ; isFirst = false) {
     try {
       const { kvs, revisions } = await long.wait(
@@ -37,13 +36,13 @@ export async function* observeLeader(
         () => outage(keyspace, key),
       );
       const [first] = kvs;
-      if (isFirst || !isSame(told, first)) {
-        told = first;
+      if (isFirst || !isSame(lastYielded, first)) {
+        lastYielded = first;
         yield first === undefined ? undefined : leaderOf(first);
       }
       const startRevision = (revisions[0]?.revision ?? 0) + 1;
       // Candidates that only line up behind the leader change nothing.
-      for await (const { events } of client.watch(selector, { ...rules, startRevision })) {
+      for await (const { events } of client.watch(selector, { keyspace, signal: options.signal, startRevision })) {
         if (events.some(({ kv }) => first === undefined || equals(kv.key, first.key))) break;
       }
     } catch (error) {
@@ -55,4 +54,27 @@ export async function* observeLeader(
 
 function isSame(left: KeyValuePair | undefined, right: KeyValuePair | undefined): boolean {
   return left?.createRevision === right?.createRevision && left?.modRevision === right?.modRevision;
+}
+
+/** Reads a queue as of one revision, in order of arrival. */
+export async function readContenders(
+  client: KeyValueClient,
+  keys: LockKeys,
+  options: KeyCallOptions,
+): Promise<Contender[]> {
+  const pairs: KeyValuePair[] = [];
+  for await (const pair of client.scan({ prefix: keys.prefix }, options)) pairs.push(pair);
+  pairs.sort((a, b) => a.createRevision - b.createRevision);
+  let onlyReaders = true;
+  return pairs.map((pair, at) => {
+    const shared = keys.isShared(pair.key);
+    onlyReaders &&= shared;
+    return Object.assign(leaderOf(pair), { lease: pair.lease, shared, holds: at === 0 || onlyReaders });
+  });
+}
+
+/** `bytes` is not enumerable, so that a leader prints and compares as its text and token. */
+function leaderOf({ value, createRevision }: KeyValuePair): Leader {
+  const leader = { value: losslessText(value), token: createRevision, bytes: value };
+  return Object.defineProperty(leader, 'bytes', { enumerable: false });
 }

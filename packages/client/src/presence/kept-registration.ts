@@ -1,20 +1,34 @@
 import { isFlotillaError } from '@flotilla/errors';
 import { checkCommand, type Compare, putOperation } from '@flotilla/kv/protocol';
-import { delay } from '@flotilla/runtime';
 import { type BytesLike, bytesOf } from '../data/arguments.js';
-import type { CallOptions } from '../data/requests.js';
+import type { CallOptions, KeyCallOptions } from '../data/requests.js';
 import type { Grant, KeptLeases, LeaseRequest } from '../lease/kept-leases.js';
 import type { LeaseCalls } from '../lease/lease-calls.js';
-import { DONE, linkedAbort, type LongCalls } from '../request/long-calls.js';
+import { DONE, linkedAbort, type LongCalls, pause } from '../request/long-calls.js';
 import type { KeyDeletions } from '../watch/key-deletions.js';
-import type { Registration } from './presence-api.js';
 
-/** Until a key that was lost is written again after a failure, in ms. */
+/** Options for `register`. */
+export interface RegisterOptions extends KeyCallOptions {
+  /** How long the key outlives this process, in ms (default 10,000; at least 1,000). */
+  readonly ttlMs?: number;
+}
+
+/**
+ * A key that exists as long as this process is alive and connected. After an interruption that was too long, it is
+ * written again.
+ */
+export interface Registration extends AsyncDisposable {
+  /** Changes the value. */
+  update(value: BytesLike): Promise<void>;
+  /** Deletes the key. Never rejects: a key that cannot be deleted now is gone after its time to live. */
+  release(): Promise<void>;
+}
+
+/** Delay before a failed rewrite of the key is retried, in ms. */
 const RETRY_MS = 1_000;
 /** Registered keys have no common prefix. */
 const ANY_PREFIX = new Uint8Array(0);
 
-/** What a registration needs of a client. */
 export interface RegistrationParts {
   readonly calls: LeaseCalls;
   readonly kept: KeptLeases;
@@ -52,8 +66,8 @@ export class KeptRegistration implements Registration {
     value: Uint8Array,
     options: CallOptions,
   ): Promise<KeptRegistration> {
-    return parts.long.withinTimeout('registering', options, async (rules) => {
-      return new KeptRegistration(parts, request, value, await write(parts.kept, request, value, [], rules));
+    return parts.long.withinTimeout('registering', options, async (call) => {
+      return new KeptRegistration(parts, request, value, await write(parts.kept, request, value, [], call));
     });
   }
 
@@ -65,7 +79,7 @@ export class KeptRegistration implements Registration {
         if (isCurrent) await this.#untilLost();
         isCurrent = await this.#writeAgain();
       } catch {
-        await delay(this.#parts.kept.runtime, RETRY_MS, signal).catch(() => undefined);
+        await pause(this.#parts.kept.runtime, RETRY_MS, signal);
       }
     }
   }
@@ -80,7 +94,7 @@ export class KeptRegistration implements Registration {
     }
   }
 
-  /** Moves the key to a new lease, unless another client has written it. False: the value changed meanwhile. */
+  /** Moves the key to a new lease, unless another client has written it. Returns false if `update` ran meanwhile. */
   async #writeAgain(): Promise<boolean> {
     const { signal } = this.#end;
     const { key } = this.#request;
@@ -141,9 +155,9 @@ async function write(
   request: LeaseRequest,
   value: Uint8Array,
   compares: readonly Compare[],
-  rules: CallOptions,
+  call: CallOptions,
 ): Promise<Grant> {
-  const granted = await kept.grant({ ...request, isKeptOnLoss: true }, rules, (grant) => ({
+  const granted = await kept.grant({ ...request, isKeptOnLoss: true }, call, (grant) => ({
     compares,
     success: [grant, putOperation(request.key, value, grant)],
     failure: [grant],

@@ -1,16 +1,22 @@
 import { type FlotillaError, isFlotillaError } from '@flotilla/errors';
 import { onAbort } from '@flotilla/runtime';
-import { aborted, clientClosed } from '../client-errors.js';
+import { callAborted, clientClosed } from '../client-errors.js';
 import type { KeyValueClient } from '../client-api.js';
 import type { KeySelector } from '../data/key-selector.js';
 import { detachedPair, type KeyValuePair, losslessText } from '../data/key-value-pair.js';
 import type { KeyCallOptions } from '../data/requests.js';
 import { DONE, linkedAbort, type LongCalls } from '../request/long-calls.js';
-import type { LiveView } from './presence-api.js';
+
+/** A live copy of a range. Iterating yields its pairs by key: first the current ones, then again after each change. */
+export interface LiveView extends AsyncIterable<ReadonlyMap<string, KeyValuePair>>, AsyncDisposable {
+  /** The pairs by key, ascending when first read. Empty until the first iteration has yielded them. */
+  readonly pairs: ReadonlyMap<string, KeyValuePair>;
+  close(): void;
+}
 
 const OPERATION = 'following the keys';
 
-/** What `follow` and `observe` need of a client. */
+/** The parts of a client that `follow` and `observe` use. */
 export interface ObserverParts {
   readonly client: KeyValueClient;
   readonly long: LongCalls;
@@ -81,7 +87,7 @@ export class LivePairs implements LiveView {
         if (!signal.aborted) yield (this.pairs = changes.take());
       }
       if (signal.reason === DONE) return;
-      throw given?.aborted === true ? aborted(OPERATION, given.reason, 'definite') : signal.reason;
+      throw given?.aborted === true ? callAborted(OPERATION, given.reason, 'definite') : signal.reason;
     } finally {
       this.close();
     }
@@ -91,16 +97,16 @@ export class LivePairs implements LiveView {
   async #receive(changes: PendingChanges, signal: AbortSignal): Promise<never> {
     const { client, long, outage } = this.#parts;
     const { keyspace = 0 } = this.#options;
-    const rules = { ...this.#options, signal };
+    const call = { ...this.#options, signal };
     for (;;) {
       const cursor = await long.wait(
         OPERATION,
-        rules,
+        call,
         (inner) => long.retry(keyspace, inner, () => this.#read(changes, inner)),
         () => outage(keyspace),
       );
       try {
-        for await (const { events } of client.watch(this.#selector, { ...rules, cursor })) {
+        for await (const { events } of client.watch(this.#selector, { ...call, cursor })) {
           for (const { type, kv } of events) changes.set(kv.key, type === 'put' ? detachedPair(kv) : undefined);
           changes.ready.resolve();
         }
@@ -111,13 +117,13 @@ export class LivePairs implements LiveView {
     }
   }
 
-  /** Reads everything, and gives the cursor from which a watch misses nothing. */
+  /** Reads the whole range, and returns the cursor from which a watch misses nothing. */
   async #read(changes: PendingChanges, signal: AbortSignal): Promise<string> {
     const pairs: KeyValuePair[] = [];
-    const rules = { ...this.#options, signal };
+    const call = { ...this.#options, signal };
     let cursor: string | undefined;
     for (let more = true; more;) {
-      const page = await this.#parts.client.range(this.#selector, cursor === undefined ? rules : { ...rules, cursor });
+      const page = await this.#parts.client.range(this.#selector, cursor === undefined ? call : { ...call, cursor });
       pairs.push(...page.kvs);
       ({ cursor, more } = page);
     }

@@ -1,23 +1,23 @@
 import { type ErrorCode, type FlotillaError, isFlotillaError } from '@flotilla/errors';
 import { groupOfKeyspace } from '@flotilla/kv/protocol';
 import { delay, onAbort, type Runtime } from '@flotilla/runtime';
-import { aborted, clientClosed, timedOut } from '../client-errors.js';
+import { callAborted, callTimedOut, clientClosed } from '../client-errors.js';
 import type { ClusterView } from '../cluster-view/cluster-view.js';
 import { type Backoff, backoffMs } from '../connection/backoff.js';
 import type { CallOptions } from '../data/requests.js';
 import { failureKind } from './retry-rules.js';
 
-/** Between two requests, each of which has made its own retries. */
+/** Backoff between two requests, each of which has made its own retries. */
 const BACKOFF: Backoff = { firstMs: 50, maxMs: 500 };
 /** The engine retries these for a single node. If a request ends with one, another request would, too. */
-const LASTING: ReadonlySet<ErrorCode> = new Set([
+const PERMANENT: ReadonlySet<ErrorCode> = new Set([
   'Unauthorized',
   'WrongCluster',
   'IncompatibleVersion',
   'UnexpectedResponse',
 ]);
 
-/** The reason of an abort that nobody is told of. The default reason would cost a stack trace. */
+/** The reason of an internal abort, which no caller sees. The default reason would cost a stack trace. */
 export const DONE: Error = new Error('done');
 
 /** A controller that also aborts when one of `signals` does. Abort it after use, which detaches it from them. */
@@ -30,6 +30,11 @@ export function linkedAbort(...signals: readonly (AbortSignal | undefined)[]): A
     else onAbort(controller.signal, onAbort(signal, abort));
   }
   return controller;
+}
+
+/** Waits for `ms`, or until the signal aborts. An abort is not an error: the caller's loop checks the signal. */
+export function pause(runtime: Runtime, ms: number, signal: AbortSignal): Promise<void> {
+  return delay(runtime, ms, signal).catch(() => undefined);
 }
 
 export interface LongCallsOptions {
@@ -56,11 +61,7 @@ export class LongCalls {
   }
 
   /** Runs a call that fails as a single request does. Each request gets the time that is left. */
-  async withinTimeout<T>(
-    operation: string,
-    options: CallOptions,
-    work: (rules: CallOptions) => Promise<T>,
-  ): Promise<T> {
+  async withinTimeout<T>(operation: string, options: CallOptions, work: (call: CallOptions) => Promise<T>): Promise<T> {
     const { runtime, requestTimeoutMs } = this.#options;
     const deadline = runtime.now() + (options.timeoutMs ?? requestTimeoutMs);
     const end = linkedAbort(this.closing, options.signal);
@@ -91,14 +92,14 @@ export class LongCalls {
     cause: () => FlotillaError | undefined,
   ): Promise<T> {
     const end = linkedAbort(this.closing, signal);
-    const expire = (): void => end.abort(timedOut(operation, timeoutMs, 'definite', cause()));
+    const expire = (): void => end.abort(callTimedOut(operation, timeoutMs, 'definite', cause()));
     const timer = timeoutMs === Infinity ? undefined : this.#options.runtime.setTimer(timeoutMs, expire);
     try {
       end.signal.throwIfAborted();
       return await work(end.signal);
     } catch (error) {
       if (this.closing.aborted) throw clientClosed(operation, 'definite');
-      if (signal?.aborted === true) throw aborted(operation, signal.reason, 'definite');
+      if (signal?.aborted === true) throw callAborted(operation, signal.reason, 'definite');
       throw end.signal.aborted ? end.signal.reason : error;
     } finally {
       timer?.cancel();
@@ -113,17 +114,17 @@ export class LongCalls {
       try {
         return await attempt();
       } catch (error) {
-        if (signal.aborted || !isFlotillaError(error) || !this.#mayPass(error, keyspace)) throw error;
+        if (signal.aborted || !isFlotillaError(error) || !this.#isTransient(error, keyspace)) throw error;
       }
       await delay(runtime, backoffMs(runtime, BACKOFF, failures), signal);
     }
   }
 
-  #mayPass(error: FlotillaError, keyspace: number): boolean {
+  #isTransient(error: FlotillaError, keyspace: number): boolean {
     const pinned = groupOfKeyspace(keyspace);
     if (pinned !== undefined && this.#options.view.routing?.groups.has(pinned) !== true) return false;
     // A new attempt has a new session, and reads at a new revision.
     if (['SessionExpired', 'Compacted', 'FutureRevision'].includes(error.code)) return true;
-    return failureKind(error) !== 'refused' && !LASTING.has(error.code);
+    return failureKind(error) !== 'refused' && !PERMANENT.has(error.code);
   }
 }

@@ -1,11 +1,11 @@
 import type { FlotillaError } from '@flotilla/errors';
 import type { ClientFrameWriter, CommandAnswer, Consistency } from '@flotilla/kv/protocol';
 import type { Timer } from '@flotilla/runtime';
-import type { LinkRequest } from '../connection/link-traffic.js';
-import type { NodeLink } from '../connection/node-link.js';
+import { encodeSessionEnvelope } from '@flotilla/wire';
+import type { LinkRequest, NodeLink } from '../connection/node-link.js';
 import type { ClientSession } from '../session/client-session.js';
 
-/** What a request does: changes a group through its log, registers a session there, or reads. */
+/** A request writes through a group's log, registers a session, or reads. */
 export type RequestKind = 'write' | 'register' | 'read';
 
 /** Converts an answer to the caller's result. `node` is the one that answered. */
@@ -27,10 +27,10 @@ export interface RequestSpec {
   readonly command: Uint8Array;
   /** The vShard whose group is asked, or GROUP_WIDE_VSHARD together with `group`. */
   readonly vshard: number;
-  /** The group of a group-wide request; 0: that of the vShard. */
+  /** The group of a group-wide request; 0 for the owner of the vShard. */
   readonly group: number;
   readonly consistency: Consistency;
-  /** The node to ask first, which gave the page before; 0: any. */
+  /** The node to try first, which served the previous page; 0 for any. */
   readonly near: number;
   /** See `Destination.splits`. */
   readonly splits: number | undefined;
@@ -48,28 +48,28 @@ export class PendingRequest implements LinkRequest {
   readonly spec: RequestSpec;
   readonly #owner: RequestOwner;
   linkId: number = 0;
-  /** Where the present attempt is; undefined between attempts. */
+  /** The link of the current attempt; undefined between attempts. */
   link: NodeLink | undefined = undefined;
   /** The group that the present or last attempt is for. */
   group = 0;
   /** The group to which the vShard was split off, if a refusal named one; else 0. */
   hint = 0;
-  /** The node that the present or last attempt went to; 0: not known which one it was. */
-  asked = 0;
-  /** How the present attempt reads: a replica that is behind the wanted revision leaves the question to the leader. */
+  /** The node that the present or last attempt went to; 0 if unknown. */
+  targetNode = 0;
+  /** The consistency of the current attempt. If a replica lacks the wanted revision, the read goes to the leader. */
   consistency: Consistency;
   /** Attempts begun. */
   attempts = 0;
-  /** Attempts in a row that ended without a hint of whom to ask next. */
+  /** Consecutive failed attempts, for the backoff. */
   failures = 0;
   /** When the current attempt times out, by the runtime's clock. */
   attemptDeadline: number = Infinity;
   /** An earlier attempt may have been, or may yet be, applied. */
   uncertain = false;
-  session: ClientSession | undefined = undefined;
+  session: ClientSession<PendingRequest> | undefined = undefined;
   sequence = 0;
   lastError: FlotillaError | undefined = undefined;
-  /** Until the next attempt. */
+  /** The timer of the next attempt. */
   retryTimer: Timer | undefined = undefined;
   /** Removes the listener from the caller's signal. */
   forgetSignal: (() => void) | undefined = undefined;
@@ -97,7 +97,30 @@ export class PendingRequest implements LinkRequest {
   lost(error: FlotillaError, sent: boolean): void {
     this.#owner.lost(this, error, sent);
   }
+
   unanswered(): void {
     this.#owner.unanswered(this);
   }
+}
+
+/**
+ * Appends a request, with its session's current acknowledgement.
+ *
+ * @param ttlMs The time to live, if the request registers a session
+ */
+export function writeRequest(request: PendingRequest, writer: ClientFrameWriter, id: number, ttlMs: number): void {
+  const { spec, group } = request;
+  if (spec.kind === 'read') writer.read(id, group, request.consistency, spec.command);
+  else writer.propose(id, group, envelopeOf(request, ttlMs));
+}
+
+function envelopeOf({ spec, session, sequence }: PendingRequest, ttlMs: number): Uint8Array {
+  const { command } = spec;
+  if (session === undefined) return encodeSessionEnvelope({ kind: 'bare', command });
+  const { clientId, vshard, acknowledged } = session;
+  return encodeSessionEnvelope(
+    spec.kind === 'register'
+      ? { kind: 'register', clientId, vshard, ttlMs }
+      : { kind: 'command', clientId, sequence, acknowledged, vshard, command },
+  );
 }

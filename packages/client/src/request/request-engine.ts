@@ -2,36 +2,32 @@ import { decodeError, type FlotillaError, isFlotillaError, type Outcome } from '
 import { answerOf, type ClientFrameWriter, decodeAnswer, errorOfAnswer } from '@flotilla/kv/protocol';
 import { DeadlineSweep, onAbort, type Runtime } from '@flotilla/runtime';
 import {
-  aborted,
+  callAborted,
+  callTimedOut,
   clientClosed,
   clientOverloaded,
+  invalidAnswer,
   noAnswer,
   noReplica,
   notMapped,
-  timedOut,
-  unexpectedResponse,
   withOutcome,
 } from '../client-errors.js';
 import type { ClientSettings } from '../client-options.js';
 import type { ClusterView } from '../cluster-view/cluster-view.js';
 import { backoffMs, leaderlessRounds, RETRY_BACKOFF, skipLateRetry } from '../connection/backoff.js';
 import type { NodeLink } from '../connection/node-link.js';
-import type { ClientSession } from '../session/client-session.js';
-import { ClientSessions } from '../session/client-sessions.js';
-import { SessionEnd } from '../session/session-end.js';
-import { PendingRequest, type RequestOwner, type RequestSpec } from './pending-request.js';
+import { ClientSessions, type Session } from '../session/client-sessions.js';
+import { PendingRequest, type RequestOwner, type RequestSpec, writeRequest } from './pending-request.js';
 import { failureKind, mayRepeat } from './retry-rules.js';
-import { writeRequest } from './write-request.js';
 
 /** Consecutive redirects that are followed at once. Later ones back off, since nodes may redirect in a circle. */
 const PROMPT_REDIRECTS = 3;
-/** Doublings of the time that one attempt gets. */
+/** How often the timeout of an attempt can double. */
 const ATTEMPT_DOUBLINGS_MAX = 4;
 /** First byte of an answer whose error occurred before the command ran. */
 const ANSWER_ERROR = 1;
-const EMPTY = new Uint8Array(0);
 
-/** Until a link that is not open yet is left for another, in ms. */
+/** Dial timeout before the next node is tried, in ms. */
 const DIAL_ATTEMPT_MS = 1_000;
 
 /**
@@ -40,7 +36,6 @@ const DIAL_ATTEMPT_MS = 1_000;
  */
 const FOLLOWER_SHARE = 0.25;
 
-/** Options for the engine. */
 export interface RequestEngineOptions {
   readonly view: ClusterView;
   readonly runtime: Runtime;
@@ -57,7 +52,7 @@ export class RequestEngine implements RequestOwner {
   readonly #settings: ClientSettings;
   readonly #sessions: ClientSessions;
   readonly #pending = new Set<PendingRequest>();
-  /** Requests that wait for a leader, and are tried when one is heard of. */
+  /** Requests that wait for a leader, and are retried when one becomes known. */
   readonly #leaderless = new Set<PendingRequest>();
   #pendingBytes = 0;
   readonly #deadlines: DeadlineSweep;
@@ -67,7 +62,12 @@ export class RequestEngine implements RequestOwner {
     this.#view = options.view;
     this.#runtime = options.runtime;
     this.#settings = options.settings;
-    this.#sessions = new ClientSessions(options.runtime, options.settings.sessionTtlMs);
+    this.#sessions = new ClientSessions(options.runtime, options.settings.sessionTtlMs, {
+      owner: this,
+      admit: (request) => this.#admit(request),
+      attempt: (request) => this.#attempt(request),
+      fail: (request, error) => this.#reject(request, withOutcome(error, this.#outcome(request))),
+    });
     this.#deadlines = new DeadlineSweep(options.runtime, (now) => this.#sweep(now));
   }
 
@@ -81,7 +81,7 @@ export class RequestEngine implements RequestOwner {
     const { pendingRequestsMax, pendingBytesMax } = this.#settings.limits;
     const { operation, signal } = spec;
     if (this.#closed) return spec.reject(clientClosed(operation, 'definite'));
-    if (signal?.aborted === true) return spec.reject(aborted(operation, signal.reason, 'definite'));
+    if (signal?.aborted === true) return spec.reject(callAborted(operation, signal.reason, 'definite'));
     if (this.#pending.size >= pendingRequestsMax) {
       return spec.reject(clientOverloaded('requests of this client without an outcome', pendingRequestsMax));
     }
@@ -91,7 +91,7 @@ export class RequestEngine implements RequestOwner {
     const request = new PendingRequest(this, spec);
     if (signal !== undefined) {
       request.forgetSignal = onAbort(signal, () =>
-        this.#giveUp(request, aborted(operation, signal.reason, this.#outcome(request))),
+        this.#reject(request, callAborted(operation, signal.reason, this.#outcome(request))),
       );
     }
     this.#admit(request);
@@ -114,12 +114,12 @@ export class RequestEngine implements RequestOwner {
     }
   }
 
-  /** A node can be reached: requests that wait for it are sent. */
+  /** Sends the requests that waited for a node which is now reachable. */
   linkOpened({ nodeId }: NodeLink): void {
     for (const request of this.#pending) {
       const { link, group } = request;
       const waits = link === undefined && this.#leaderless.has(request) && this.#view.leaderOf(group)?.node === nodeId;
-      const isQueuedElsewhere = link?.isOpen === false && !request.isSent && request.asked === nodeId;
+      const isQueuedElsewhere = link?.isOpen === false && !request.isSent && request.targetNode === nodeId;
       if (isQueuedElsewhere) link.cancel(request);
       if (!waits && !isQueuedElsewhere) continue;
       request.retryTimer?.cancel();
@@ -127,10 +127,10 @@ export class RequestEngine implements RequestOwner {
     }
   }
 
-  /** Why the oldest call, of one group or of any, waits for a node that can serve it; undefined: none does. */
-  waitingFor(of?: number): FlotillaError | undefined {
+  /** The last error of the oldest call that is being retried, in one group or in any. */
+  waitingFor(inGroup?: number): FlotillaError | undefined {
     for (const { lastError, group } of this.#pending) {
-      if (lastError !== undefined && (of ?? group) === group) return lastError;
+      if (lastError !== undefined && (inGroup ?? group) === group) return lastError;
     }
     return undefined;
   }
@@ -140,12 +140,12 @@ export class RequestEngine implements RequestOwner {
     if (this.#closed) return;
     this.#closed = true;
     for (const request of this.#pending) {
-      this.#giveUp(request, clientClosed(request.spec.operation, this.#outcome(request)));
+      this.#reject(request, clientClosed(request.spec.operation, this.#outcome(request)));
     }
     this.#deadlines.stop();
-    for (const { group, envelope } of this.#sessions.endAll()) {
-      const link = this.#view.leaderLink(group);
-      if (link?.isOpen === true) link.send(new SessionEnd(group, envelope));
+    for (const end of this.#sessions.endAll()) {
+      const link = this.#view.leaderLink(end.group);
+      if (link?.isOpen === true) link.send(end);
     }
   }
 
@@ -159,7 +159,7 @@ export class RequestEngine implements RequestOwner {
     const group = spec.group === 0 ? Math.max(this.#view.groupOf(spec.vshard) ?? 0, request.hint) : spec.group;
     if (group === 0) return this.#failed(request, notMapped(spec.vshard), false);
     request.group = group;
-    if (spec.kind === 'write' && this.#settings.sessions === 'on' && !this.#enterSession(request)) return;
+    if (spec.kind === 'write' && this.#settings.sessions === 'on' && !this.#sessions.enter(request)) return;
     const link = this.#route(request);
     if (link === undefined) return this.#failed(request, noReplica(group), false);
     request.attempts++;
@@ -167,8 +167,8 @@ export class RequestEngine implements RequestOwner {
     const doublings = Math.min(request.attempts - 1, ATTEMPT_DOUBLINGS_MAX);
     const attemptTimeoutMs =
       this.#settings.attemptTimeoutMs * (request.consistency === 'follower' ? FOLLOWER_SHARE : 1);
-    const patienceMs = link.isOpen ? attemptTimeoutMs : Math.min(attemptTimeoutMs, DIAL_ATTEMPT_MS);
-    request.attemptDeadline = this.#runtime.now() + patienceMs * 2 ** doublings;
+    const limitMs = link.isOpen ? attemptTimeoutMs : Math.min(attemptTimeoutMs, DIAL_ATTEMPT_MS);
+    request.attemptDeadline = this.#runtime.now() + limitMs * 2 ** doublings;
     this.#deadlines.by(request.attemptDeadline);
     link.send(request);
   }
@@ -183,74 +183,19 @@ export class RequestEngine implements RequestOwner {
     }
     const leader = toLeader ? this.#view.leaderLink(group) : undefined;
     if (leader !== undefined) {
-      request.asked = this.#view.leaderOf(group)?.node ?? leader.nodeId;
+      request.targetNode = this.#view.leaderOf(group)?.node ?? leader.nodeId;
       return leader;
     }
     const replica = this.#view.replicaLink(group, !toLeader);
-    request.asked = replica?.nodeId ?? 0;
+    request.targetNode = replica?.nodeId ?? 0;
     return replica;
-  }
-
-  /** Gives the request its place in a session. False: it waits for the session to be registered. */
-  #enterSession(request: PendingRequest): boolean {
-    if (request.session !== undefined) {
-      request.session.usedAt = this.#runtime.now();
-      return true;
-    }
-    const session = this.#sessions.use(request.spec.vshard, request.group);
-    if (session.state === 'open') {
-      request.session = session;
-      request.sequence = session.begin();
-      return true;
-    }
-    session.waiting.add(request);
-    if (session.registration === undefined) this.#register(session, request.spec);
-    return false;
-  }
-
-  #register(session: ClientSession, first: RequestSpec): void {
-    const registration = new PendingRequest(this, {
-      kind: 'register',
-      operation: 'registering a session',
-      command: EMPTY,
-      vshard: first.vshard,
-      group: first.group,
-      consistency: 'linearizable',
-      near: 0,
-      splits: undefined,
-      read: () => undefined,
-      deadline: Infinity,
-      timeoutMs: Infinity,
-      signal: undefined,
-      resolve: () => this.#registered(session),
-      reject: (error) => this.#notRegistered(session, error),
-    });
-    session.registration = registration;
-    registration.session = session;
-    this.#admit(registration);
-  }
-
-  #registered(session: ClientSession): void {
-    session.state = 'open';
-    session.registration = undefined;
-    const waiting = [...session.waiting];
-    session.waiting.clear();
-    for (const request of waiting) this.#attempt(request);
-  }
-
-  #notRegistered(session: ClientSession, error: FlotillaError): void {
-    session.registration = undefined;
-    const waiting = [...session.waiting];
-    session.waiting.clear();
-    this.#sessions.end(session, session.group);
-    for (const request of waiting) this.#giveUp(request, withOutcome(error, this.#outcome(request)));
   }
 
   /** Appends the message; called by the link as it sends. */
   write(request: PendingRequest, writer: ClientFrameWriter, id: number): void {
     // An address may lead to another node than the one that was meant.
     const nodeId = request.link?.nodeId ?? 0;
-    if (nodeId !== 0) request.asked = nodeId;
+    if (nodeId !== 0) request.targetNode = nodeId;
     writeRequest(request, writer, id, this.#settings.sessionTtlMs);
   }
 
@@ -264,10 +209,10 @@ export class RequestEngine implements RequestOwner {
       if (request.spec.kind === 'register') return this.#settle(request, undefined);
       const refusal = errorOfAnswer(inner);
       if (refusal?.code === 'WrongOwner') return this.#failed(request, refusal, true);
-      if (refusal !== undefined) return this.#giveUp(request, refusal);
-      this.#settle(request, request.spec.read(decodeAnswer(inner), request.group, request.asked));
+      if (refusal !== undefined) return this.#reject(request, refusal);
+      this.#settle(request, request.spec.read(decodeAnswer(inner), request.group, request.targetNode));
     } catch (error) {
-      this.#giveUp(request, unexpectedResponse(from, error, request.spec.kind === 'write' ? 'unknown' : 'definite'));
+      this.#reject(request, invalidAnswer(from, error, request.spec.kind === 'write' ? 'unknown' : 'definite'));
     }
   }
 
@@ -278,8 +223,8 @@ export class RequestEngine implements RequestOwner {
   #failed(request: PendingRequest, error: FlotillaError, sent: boolean): void {
     request.link = undefined;
     request.attemptDeadline = Infinity;
-    // That a group has lost its quorum explains more than what the other replicas then say.
-    if (request.lastError?.code !== 'QuorumLost' || !isVague(error)) request.lastError = error;
+    // A lost quorum explains more than the errors that the other replicas then report.
+    if (request.lastError?.code !== 'QuorumLost' || !isUnspecific(error)) request.lastError = error;
     const unknown = sent && error.outcome === 'unknown' && request.spec.kind === 'write';
     if (error.code === 'SessionExpired' && request.session !== undefined) return this.#sessionExpired(request, error);
     if (isFlotillaError(error, 'WrongOwner')) return this.#wrongOwner(request, error);
@@ -289,21 +234,21 @@ export class RequestEngine implements RequestOwner {
     if (isBehind) return this.#attempt(request);
     const kind = failureKind(error);
     const repeatable = !unknown || mayRepeat(request.spec.kind, request.session !== undefined);
-    if (kind === 'refused' || !repeatable) return this.#giveUp(request, withOutcome(error, this.#outcome(request)));
+    if (kind === 'refused' || !repeatable) return this.#reject(request, withOutcome(error, this.#outcome(request)));
     const redirected = this.#learnFrom(request, error);
     if (redirected && request.failures < PROMPT_REDIRECTS) {
       request.failures++;
       return this.#attempt(request);
     }
     const refusal = kind === 'broken' ? this.#view.refusal() : undefined;
-    if (refusal !== undefined) return this.#giveUp(request, withOutcome(refusal, this.#outcome(request)));
+    if (refusal !== undefined) return this.#reject(request, withOutcome(refusal, this.#outcome(request)));
     this.#retryLater(request, kind === 'busy');
   }
 
   /** A request for one vShard follows the hint. One for a whole group ends when the map shows the new parts. */
   #wrongOwner(request: PendingRequest, error: FlotillaError<'WrongOwner'>): void {
     const { group, splits = Infinity } = request.spec;
-    if (this.#view.childrenOf(group).length > splits) return this.#giveUp(request, error);
+    if (this.#view.childrenOf(group).length > splits) return this.#reject(request, error);
     this.#view.refresh();
     const { hint = 0 } = error.details;
     if (group !== 0 || hint <= request.group) return this.#retryLater(request, false);
@@ -311,25 +256,25 @@ export class RequestEngine implements RequestOwner {
     this.#attempt(request);
   }
 
-  /** The node fell silent: whatever may be repeated goes elsewhere. */
+  /** The node stopped answering. A request that is safe to retry goes to another one. */
   unanswered(request: PendingRequest): void {
     this.#attemptTimedOut(request);
   }
 
   /** Updates the view from a failure. Returns true if the failure names the node to try next. */
   #learnFrom(request: PendingRequest, error: FlotillaError): boolean {
-    const { group, asked } = request;
+    const { group, targetNode } = request;
     const kind = failureKind(error);
     if (kind === 'busy') return false;
-    if (request.consistency !== 'linearizable') this.#view.avoid(asked);
-    if (isNotLeader(error) && error.details.group === group) {
+    if (request.consistency !== 'linearizable') this.#view.avoid(targetNode);
+    if (isFlotillaError(error, 'NotLeader') && error.details.group === group) {
       const { leader, address } = error.details;
-      if (leader !== undefined && leader !== asked) {
+      if (leader !== undefined && leader !== targetNode) {
         this.#view.setLeader(group, { node: leader, address });
         return true;
       }
     }
-    this.#view.forgetLeader(group, asked);
+    this.#view.forgetLeader(group, targetNode);
     this.#view.refresh();
     return false;
   }
@@ -352,10 +297,10 @@ export class RequestEngine implements RequestOwner {
    * After several attempts its outcome is unknown.
    */
   #sessionExpired(request: PendingRequest, error: FlotillaError): void {
-    const session = request.session as ClientSession;
+    const session = request.session as Session;
     this.#sessions.end(session, request.group);
     if (request.uncertain || request.spec.kind === 'register') {
-      return this.#giveUp(request, withOutcome(error, this.#outcome(request)));
+      return this.#reject(request, withOutcome(error, this.#outcome(request)));
     }
     session.settle(request.sequence);
     request.session = undefined;
@@ -374,14 +319,14 @@ export class RequestEngine implements RequestOwner {
     request.spec.resolve(value);
   }
 
-  #giveUp(request: PendingRequest, error: FlotillaError): void {
+  #reject(request: PendingRequest, error: FlotillaError): void {
     if (request.settled) return;
     this.#forget(request);
     request.spec.reject(error);
   }
 
   #forget(request: PendingRequest): void {
-    const { spec, session } = request;
+    const { spec } = request;
     request.settled = true;
     this.#pending.delete(request);
     this.#leaderless.delete(request);
@@ -390,18 +335,7 @@ export class RequestEngine implements RequestOwner {
     request.link?.cancel(request);
     request.link = undefined;
     request.forgetSignal?.();
-    if (spec.kind !== 'write' || this.#settings.sessions === 'off') return;
-    if (session !== undefined) session.settle(request.sequence);
-    else this.#leaveWaiting(request);
-  }
-
-  /** Removes a request that waited for its session, and cancels the registration if it was the last one. */
-  #leaveWaiting(request: PendingRequest): void {
-    if (request.group === 0) return;
-    const session = this.#sessions.peek(request.spec.vshard, request.group);
-    if (session === undefined || !session.waiting.delete(request) || session.waiting.size > 0) return;
-    const { registration } = session;
-    if (registration !== undefined) this.#giveUp(registration, clientClosed(registration.spec.operation, 'definite'));
+    if (spec.kind === 'write' && this.#settings.sessions === 'on') this.#sessions.leave(request);
   }
 
   // Deadlines
@@ -412,7 +346,7 @@ export class RequestEngine implements RequestOwner {
     for (const request of this.#pending) {
       const { operation, deadline, timeoutMs } = request.spec;
       if (deadline <= now) {
-        this.#giveUp(request, timedOut(operation, timeoutMs, this.#outcome(request), this.#reasonOf(request)));
+        this.#reject(request, callTimedOut(operation, timeoutMs, this.#outcome(request), this.#reasonOf(request)));
         continue;
       }
       if (request.attemptDeadline <= now) this.#attemptTimedOut(request);
@@ -421,7 +355,7 @@ export class RequestEngine implements RequestOwner {
     return next;
   }
 
-  /** Why a request has no answer yet; of one that waits for its session, why that is not registered. */
+  /** The last error of a request, or of the registration that it waits for. */
   #reasonOf({ lastError, spec, group }: PendingRequest): FlotillaError | undefined {
     return lastError ?? this.#sessions.peek(spec.vshard, group)?.registration?.lastError;
   }
@@ -432,7 +366,7 @@ export class RequestEngine implements RequestOwner {
     if (link === undefined) return;
     request.attemptDeadline = Infinity;
     if (request.isSent && !mayRepeat(request.spec.kind, request.session !== undefined)) {
-      this.#view.forgetLeader(group, request.asked);
+      this.#view.forgetLeader(group, request.targetNode);
       this.#view.refresh();
       return;
     }
@@ -442,10 +376,6 @@ export class RequestEngine implements RequestOwner {
 }
 
 /** Whether an error only reports that a node is unreachable or not the leader. */
-function isVague({ code }: FlotillaError): boolean {
+function isUnspecific({ code }: FlotillaError): boolean {
   return failureKind({ code }) !== 'refused' && code !== 'QuorumLost';
-}
-
-function isNotLeader(error: FlotillaError): error is FlotillaError<'NotLeader'> {
-  return error.code === 'NotLeader';
 }

@@ -1,24 +1,22 @@
-import type { PendingRequest } from '../request/pending-request.js';
-
 /**
  * One session: the pair of a client id and a vShard. Its commands are numbered; the server keeps each one's result
  * until it is acknowledged, and answers a repetition from there.
  */
-export class ClientSession {
+export class ClientSession<Request> {
   /** 16 bytes; no other session of this client has them. */
   readonly clientId: Uint8Array;
   readonly vshard: number;
   /** `opening`: its registration is in flight, and no command was sent. `ended`: it must not be reused. */
   state: 'opening' | 'open' | 'ended' = 'opening';
   /** Requests that wait for the registration. */
-  readonly waiting: Set<PendingRequest> = new Set();
+  readonly waiting: Set<Request> = new Set();
   /** The pending registration. */
-  registration: PendingRequest | undefined;
+  registration: Request | undefined;
   /** When a command was last sent, by the runtime's clock. */
   usedAt = 0;
-  /** The group that it was last used in. */
+  /** The group of its last command. */
   group = 0;
-  /** Every sequence up to and including it is settled here. */
+  /** All sequence numbers up to and including this one are settled. */
   acknowledged = 0;
   readonly #settledAhead = new Set<number>();
   #lastSequence = 0;
@@ -28,7 +26,7 @@ export class ClientSession {
     this.vshard = vshard;
   }
 
-  /** The last sequence that was given out. */
+  /** The last sequence number that was assigned. */
   get lastSequence(): number {
     return this.#lastSequence;
   }
@@ -38,7 +36,7 @@ export class ClientSession {
     return this.acknowledged < this.#lastSequence;
   }
 
-  /** Numbers one more command. */
+  /** Assigns the next sequence number. */
   begin(): number {
     return ++this.#lastSequence;
   }

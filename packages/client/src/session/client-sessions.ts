@@ -1,17 +1,102 @@
+import type { FlotillaError } from '@flotilla/errors';
+import { type ClientFrameWriter, GROUP_WIDE_VSHARD } from '@flotilla/kv/protocol';
 import type { Runtime } from '@flotilla/runtime';
-import { GROUP_WIDE_VSHARD } from '@flotilla/kv/protocol';
 import { CLIENT_ID_BYTES, encodeSessionEnvelope } from '@flotilla/wire';
+import { clientClosed } from '../client-errors.js';
+import type { LinkRequest } from '../connection/node-link.js';
+import { PendingRequest, type RequestOwner, type RequestSpec } from '../request/pending-request.js';
 import { ClientSession } from './client-session.js';
 
-/** The sessions of a client, at most one for each vShard and for each group. */
+const EMPTY = new Uint8Array(0);
+
+export type Session = ClientSession<PendingRequest>;
+
+/** The part of the request engine that sessions use. */
+export interface SessionEngine {
+  readonly owner: RequestOwner;
+  /** Starts a registration. */
+  admit(request: PendingRequest): void;
+  /** Sends a write that waited for its session. */
+  attempt(request: PendingRequest): void;
+  fail(request: PendingRequest, error: FlotillaError): void;
+}
+
+/** The sessions of a client, at most one for each vShard and for each group. Each is registered at its first write. */
 export class ClientSessions {
   readonly #runtime: Runtime;
   readonly #ttlMs: number;
-  readonly #sessions = new Map<number, ClientSession>();
+  readonly #engine: SessionEngine;
+  readonly #sessions = new Map<number, Session>();
 
-  constructor(runtime: Runtime, ttlMs: number) {
+  constructor(runtime: Runtime, ttlMs: number, engine: SessionEngine) {
     this.#runtime = runtime;
     this.#ttlMs = ttlMs;
+    this.#engine = engine;
+  }
+
+  /** Assigns a write its session and sequence number. Returns false if it must wait for the session's registration. */
+  enter(request: PendingRequest): boolean {
+    if (request.session !== undefined) {
+      request.session.usedAt = this.#runtime.now();
+      return true;
+    }
+    const session = this.#use(request.spec.vshard, request.group);
+    if (session.state === 'open') {
+      request.session = session;
+      request.sequence = session.begin();
+      return true;
+    }
+    session.waiting.add(request);
+    if (session.registration === undefined) this.#register(session, request.spec);
+    return false;
+  }
+
+  #register(session: Session, first: RequestSpec): void {
+    const registration = new PendingRequest(this.#engine.owner, {
+      kind: 'register',
+      operation: 'registering a session',
+      command: EMPTY,
+      vshard: first.vshard,
+      group: first.group,
+      consistency: 'linearizable',
+      near: 0,
+      splits: undefined,
+      read: () => undefined,
+      deadline: Infinity,
+      timeoutMs: Infinity,
+      signal: undefined,
+      resolve: () => this.#registered(session),
+      reject: (error) => this.#registrationFailed(session, error),
+    });
+    session.registration = registration;
+    registration.session = session;
+    this.#engine.admit(registration);
+  }
+
+  #registered(session: Session): void {
+    session.state = 'open';
+    session.registration = undefined;
+    const waiting = [...session.waiting];
+    session.waiting.clear();
+    for (const request of waiting) this.#engine.attempt(request);
+  }
+
+  #registrationFailed(session: Session, error: FlotillaError): void {
+    session.registration = undefined;
+    const waiting = [...session.waiting];
+    session.waiting.clear();
+    this.end(session, session.group);
+    for (const request of waiting) this.#engine.fail(request, error);
+  }
+
+  /** Settles a write. If it was the last one to wait for a registration, that is cancelled. */
+  leave(request: PendingRequest): void {
+    if (request.session !== undefined) return request.session.settle(request.sequence);
+    const session = request.group === 0 ? undefined : this.peek(request.spec.vshard, request.group);
+    if (session === undefined || !session.waiting.delete(request) || session.waiting.size > 0) return;
+    const { registration } = session;
+    if (registration !== undefined)
+      this.#engine.fail(registration, clientClosed(registration.spec.operation, 'definite'));
   }
 
   /**
@@ -19,7 +104,7 @@ export class ClientSessions {
    *
    * Each new session gets a new client id, so that a retry can never reach a session that has forgotten the command.
    */
-  use(vshard: number, group: number): ClientSession {
+  #use(vshard: number, group: number): Session {
     const key = keyOf(vshard, group);
     const known = this.#sessions.get(key);
     const now = this.#runtime.now();
@@ -28,42 +113,66 @@ export class ClientSessions {
       known.group = group;
       return known;
     }
-    const session = new ClientSession(this.#runtime.randomBytes(CLIENT_ID_BYTES), vshard);
+    const session = new ClientSession<PendingRequest>(this.#runtime.randomBytes(CLIENT_ID_BYTES), vshard);
     session.usedAt = now;
     session.group = group;
     this.#sessions.set(key, session);
     return session;
   }
 
-  /** The session for commands of a vShard, or of a whole group, where there is one. */
-  peek(vshard: number, group: number): ClientSession | undefined {
+  /** The session for commands of a vShard, or of a whole group, if there is one. */
+  peek(vshard: number, group: number): Session | undefined {
     return this.#sessions.get(keyOf(vshard, group));
   }
 
-  /** A session is not to be used again. */
-  end(session: ClientSession, group: number): void {
+  /** Retires a session, so that it is not used again. */
+  end(session: Session, group: number): void {
     session.state = 'ended';
     const key = keyOf(session.vshard, group);
     if (this.#sessions.get(key) === session) this.#sessions.delete(key);
   }
 
-  /** For each group, the envelope that ends the sessions in it which nothing waits for; the sessions are forgotten. */
-  endAll(): { readonly group: number; readonly envelope: Uint8Array }[] {
-    const byGroup = new Map<number, ClientSession[]>();
-    for (const session of this.#sessions.values()) {
-      if (session.state !== 'open' || session.isBusy) continue;
-      const list = byGroup.get(session.group);
-      if (list === undefined) byGroup.set(session.group, [session]);
-      else list.push(session);
-    }
+  /** Forgets all sessions. Returns one request for each group, which ends the idle sessions there. */
+  endAll(): SessionEnd[] {
+    const idle = [...this.#sessions.values()].filter(({ state, isBusy }) => state === 'open' && !isBusy);
     this.#sessions.clear();
-    return [...byGroup].map(([group, list]) => ({
-      group,
-      envelope: encodeSessionEnvelope({
-        kind: 'expire',
-        sessions: list.map(({ clientId, vshard, lastSequence }) => ({ clientId, vshard, sequence: lastSequence })),
-      }),
-    }));
+    const groups = new Set(idle.map(({ group }) => group));
+    return [...groups].map(
+      (group) =>
+        new SessionEnd(
+          group,
+          idle.filter((session) => session.group === group),
+        ),
+    );
+  }
+}
+
+/** Ends sessions of a group. Its outcome is ignored, because sessions also expire by themselves. */
+export class SessionEnd implements LinkRequest {
+  linkId: number = 0;
+  readonly group: number;
+  readonly #envelope: Uint8Array;
+
+  constructor(group: number, ended: readonly Session[]) {
+    const sessions = ended.map(({ clientId, vshard, lastSequence }) => ({ clientId, vshard, sequence: lastSequence }));
+    this.group = group;
+    this.#envelope = encodeSessionEnvelope({ kind: 'expire', sessions });
+  }
+
+  write(writer: ClientFrameWriter, id: number): void {
+    writer.propose(id, this.group, this.#envelope);
+  }
+
+  answered(): void {
+    this.linkId = 0;
+  }
+
+  lost(): void {
+    this.linkId = 0;
+  }
+
+  unanswered(): void {
+    this.linkId = 0;
   }
 }
 

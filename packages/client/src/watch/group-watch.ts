@@ -3,13 +3,12 @@ import type { KeyRange, WatchEvent, WatchMessage } from '@flotilla/kv/protocol';
 import type { Runtime, Timer } from '@flotilla/runtime';
 import type { ClusterView } from '../cluster-view/cluster-view.js';
 import { backoffMs, WATCH_BACKOFF } from '../connection/backoff.js';
-import type { LinkWatch, WatchReply } from '../connection/link-traffic.js';
-import type { NodeLink } from '../connection/node-link.js';
+import type { LinkWatch, NodeLink, WatchReply } from '../connection/node-link.js';
 import type { Destination } from '../data/call.js';
 import { splitOff, wholeGroup } from '../data/spread.js';
 import { failureKind } from '../request/retry-rules.js';
 
-/** What a watch asks for, of every group. */
+/** The parameters of a watch, which are the same in every group. */
 export interface WatchSpec {
   readonly keyspace: number;
   readonly range: KeyRange;
@@ -18,12 +17,12 @@ export interface WatchSpec {
   readonly noDelete: boolean;
 }
 
-/** A node that does not begin a watch within this long is left for another, in ms. */
+/** If a node does not start a watch within this time, another is tried, in ms. */
 const START_MS = 3_000;
 
 /** Receives the events of one group's watch. */
 export interface GroupWatchOwner {
-  /** The group has begun, for the first time. */
+  /** The watch has started for the first time. */
   began(watch: GroupWatch): void;
   /** Whole revisions, up to and including `through`. */
   events(watch: GroupWatch, through: number, events: readonly WatchEvent[]): void;
@@ -37,7 +36,6 @@ export interface GroupWatchOwner {
   connectionChanged(): void;
 }
 
-/** Options for the watch of a group. */
 export interface GroupWatchOptions {
   readonly owner: GroupWatchOwner;
   readonly view: ClusterView;
@@ -65,7 +63,7 @@ export class GroupWatch implements LinkWatch {
   /** Events of the incomplete revision `#nextRevision`. */
   #held: WatchEvent[] = [];
   #link: NodeLink | undefined;
-  /** Until the next attempt, or until the present one has taken too long. */
+  /** The timer of the next attempt, or the timeout of the current one. */
   #timer: Timer | undefined;
   #failures = 0;
   #state: 'idle' | 'running' | 'paused' | 'ended' = 'idle';
@@ -116,7 +114,7 @@ export class GroupWatch implements LinkWatch {
     this.#open();
   }
 
-  /** Asks the group how far it is. */
+  /** Requests a progress message from the group. */
   requestProgress(): void {
     this.#link?.requestProgress(this);
   }

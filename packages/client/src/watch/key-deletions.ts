@@ -30,7 +30,7 @@ export interface KeyDeletionsOptions {
 
 interface Listener {
   readonly since: number;
-  /** @param revision Of the deletion; undefined if only a read can tell */
+  /** @param revision The revision of the deletion; undefined if only a read can tell */
   resolve(revision: number | undefined): void;
   reject(error: FlotillaError): void;
 }
@@ -159,12 +159,12 @@ export class KeyDeletions {
 
   /** Returns the function that removes the listener. The watch ends with its last listener. */
   #listen(feed: Feed, key: string, listener: Listener): () => void {
-    const ofKey = feed.listeners.get(key) ?? new Set();
-    feed.listeners.set(key, ofKey.add(listener));
+    const listeners = feed.listeners.get(key) ?? new Set();
+    feed.listeners.set(key, listeners.add(listener));
     feed.watch.run();
     return () => {
-      ofKey.delete(listener);
-      if (ofKey.size === 0) feed.listeners.delete(key);
+      listeners.delete(listener);
+      if (listeners.size === 0) feed.listeners.delete(key);
       if (feed.listeners.size === 0) this.#end(feed);
     };
   }
@@ -173,8 +173,8 @@ export class KeyDeletions {
   #end(feed: Feed, error?: FlotillaError): void {
     feed.watch.end();
     if (this.#feeds.get(feed.name) === feed) this.#feeds.delete(feed.name);
-    for (const ofKey of feed.listeners.values()) {
-      for (const { resolve, reject } of ofKey) {
+    for (const listeners of feed.listeners.values()) {
+      for (const { resolve, reject } of listeners) {
         if (error === undefined) resolve(undefined);
         else reject(error);
       }

@@ -26,7 +26,7 @@ function encoded(event: WatchEvent): Uint8Array {
   return writer.take();
 }
 
-/** What the iteration of a watch gave so far, as text, and its end. */
+/** The batches that a watch has yielded so far, as text, and how it ended. */
 class Follower {
   readonly seen: string[] = [];
   readonly cursors: (string | undefined)[] = [];
@@ -61,7 +61,7 @@ interface Scene {
     readonly connection: Connection;
   };
   until(condition: () => boolean): Promise<void>;
-  /** Waits for a watch to begin somewhere and tells it so. */
+  /** Waits until a node receives the watch, and confirms its start. */
   start(nextRevision: number): Promise<void>;
   events(through: number, events: readonly WatchEvent[], partial?: boolean): Promise<void>;
 }
@@ -103,7 +103,7 @@ async function scene(options: Partial<ClientOptions> = {}): Promise<Scene> {
 }
 
 describe('a watch', () => {
-  test('begins after now, and gives events as they come', async () => {
+  test('starts at the current revision, and delivers later events', async () => {
     const { client, serving, start, events, cluster } = await scene();
     const watch = client.watch({ prefix: 'k' }, { keyspace: KEYSPACE, prevKv: true, filters: ['delete'] });
     const follower = new Follower(watch);
@@ -115,7 +115,7 @@ describe('a watch', () => {
     expect(follower.seen).toEqual(['k1@5 k2@6']);
   });
 
-  test('goes on after a break from the revision after the last one it gave whole, each event once', async () => {
+  test('resumes after a disconnect at the next revision, delivering each event once', async () => {
     const { client, serving, start, events, until } = await scene();
     const follower = new Follower(client.watch({ prefix: 'k' }, { keyspace: KEYSPACE }));
     await start(5);
@@ -125,13 +125,13 @@ describe('a watch', () => {
     first.break();
     await until(() => follower.ended !== undefined || safe(serving)?.message.startRevision === 8);
     await start(8);
-    // A server that sends again what was given does no harm.
+    // Events that the server sends twice are delivered once.
     await events(9, [put('k2', 7), put('k3', 9)]);
     expect(follower.seen).toEqual(['k1@5 k2@7', 'k3@9']);
     expect(follower.ended).toBeUndefined();
   });
 
-  test('that breaks before anything happened goes on from where it began', async () => {
+  test('resumes at its start revision if it is disconnected before the first event', async () => {
     const { client, serving, start, until, cluster } = await scene();
     const follower = new Follower(client.watch('k', { keyspace: KEYSPACE }));
     await start(42);
@@ -144,7 +144,7 @@ describe('a watch', () => {
     expect(follower.ended).toBeUndefined();
   });
 
-  test('never splits a revision, also where it breaks in the middle of one', async () => {
+  test('never splits a revision, even if it is disconnected in the middle of one', async () => {
     const { client, serving, start, events, until } = await scene();
     const follower = new Follower(client.watch({ prefix: 'k' }, { keyspace: KEYSPACE }));
     await start(5);
@@ -160,7 +160,7 @@ describe('a watch', () => {
     expect(follower.seen).toEqual(['k1@5', 'k2@6 k3@6 k4@6']);
   });
 
-  test('looks elsewhere when a node no longer serves it, and ends where the history is gone', async () => {
+  test('moves to another replica when a node drops it, and fails if the history is compacted', async () => {
     const { client, serving, start, until } = await scene();
     const watch = client.watch('k', { keyspace: KEYSPACE });
     const follower = new Follower(watch);
@@ -180,7 +180,7 @@ describe('a watch', () => {
     expect(follower.ended).toMatchObject({ code: 'Compacted', details: { compactRevision: 9 } });
   });
 
-  test('has a cursor behind the last batch that its reader took, from which another goes on', async () => {
+  test('has a cursor after the last delivered batch, from which another watch resumes', async () => {
     const { client, serving, start, events, until } = await scene();
     const follower = new Follower(client.watch({ prefix: 'k' }, { keyspace: KEYSPACE }));
     await start(5);
@@ -193,7 +193,7 @@ describe('a watch', () => {
     expect(() => client.watch({ prefix: 'other' }, { keyspace: KEYSPACE, cursor })).toThrow('CursorInvalid');
   });
 
-  test('begins just after a range that was read to its end, and refuses one that was not', async () => {
+  test('starts at the cursor of a fully read range, and refuses that of a partly read one', async () => {
     const { client, cluster, serving, until } = await scene();
     await cluster.settle(client.put('k1', '1', { keyspace: KEYSPACE }));
     await cluster.settle(client.put('k2', '1', { keyspace: KEYSPACE }));
@@ -207,7 +207,7 @@ describe('a watch', () => {
     );
   });
 
-  test('whose reader is slow stops receiving, and goes on without a loss once it has read', async () => {
+  test('pauses for a slow reader, and resumes without losing events', async () => {
     const { client, serving, start, events, until, cluster } = await scene({ limits: { watchEventsMax: 4 } });
     const watch = client.watch({ prefix: 'k' }, { keyspace: KEYSPACE });
     await start(1);
@@ -221,7 +221,7 @@ describe('a watch', () => {
     expect((await cluster.settle(iterator.next())).value?.revision).toBe(4);
   });
 
-  test('moves on by signs of progress, which it gives only where asked to', async () => {
+  test('advances its cursor on progress notifications, and delivers them only on request', async () => {
     const { client, serving, start, cluster } = await scene();
     const silent = client.watch('k', { keyspace: KEYSPACE });
     const follower = new Follower(silent);
@@ -248,7 +248,7 @@ describe('a watch', () => {
     expect(heard.seen).toEqual(['..95']);
   });
 
-  test('moves away from a frozen node within seconds, without a loss, and tells that it was disconnected', async () => {
+  test('leaves a frozen node within seconds without losing events, and reports the disconnect', async () => {
     const { client, serving, start, events, until, cluster } = await scene();
     const told: boolean[] = [];
     const watch = client.watch({ prefix: 'k' }, { keyspace: KEYSPACE, onConnection: (is) => told.push(is) });
@@ -273,7 +273,7 @@ describe('a watch', () => {
     expect([watch.connected, told]).toEqual([false, [true, false, true, false]]);
   });
 
-  test('that a node does not begin is begun at another one', async () => {
+  test('tries another node if the first does not start it', async () => {
     const { client, serving, start, until, cluster } = await scene();
     const watch = client.watch('k', { keyspace: KEYSPACE });
     await until(() => cluster.heard('watch') === 1);
@@ -307,7 +307,7 @@ describe('a watch', () => {
     expect(() => client.watch('k')).toThrow('Shutdown');
   });
 
-  test('over all groups needs a cursor to begin in the past, and more watches than the bound are refused', async () => {
+  test('over all groups needs a cursor to start in the past; watches above the limit are refused', async () => {
     const cluster = await FakeCluster.start(1, 3);
     const client = await cluster.connect({ limits: { watchesMax: 1 } });
     expect(() => client.watch({ prefix: 'k' }, { startRevision: 3 })).toThrow('InvalidArgument');

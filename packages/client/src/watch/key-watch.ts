@@ -1,7 +1,7 @@
 import type { FlotillaError } from '@flotilla/errors';
 import { checkRange, cursorScope, decodeCursor, encodeCursor, type WatchEvent } from '@flotilla/kv/protocol';
 import type { Runtime } from '@flotilla/runtime';
-import { aborted, clientClosed } from '../client-errors.js';
+import { callAborted, clientClosed } from '../client-errors.js';
 import type { ClusterView } from '../cluster-view/cluster-view.js';
 import { badArgument } from '../data/arguments.js';
 import type { Destination } from '../data/call.js';
@@ -12,14 +12,13 @@ import { positionOf, spreadOf } from '../data/spread.js';
 import { GroupWatch, type GroupWatchOwner } from './group-watch.js';
 import type { ConnectedWatch, WatchBatch, WatchedEvent, WatchOptions } from './watch-api.js';
 
-/** Options for a watch over several groups. */
 export interface KeyWatchOptions {
   readonly view: ClusterView;
   readonly runtime: Runtime;
   /** Events, and bytes of their pairs, to hold for the reader. */
   readonly eventsMax: number;
   readonly bytesMax: number;
-  /** It ended, for whatever reason. */
+  /** Called when the watch ends, for any reason. */
   ended(watch: KeyWatch): void;
 }
 
@@ -30,10 +29,10 @@ interface Queued {
   readonly bytes: number;
 }
 
-type Turn = IteratorResult<WatchBatch, undefined>;
+type Step = IteratorResult<WatchBatch, undefined>;
 
 interface Reader {
-  resolve(turn: Turn): void;
+  resolve(turn: Step): void;
   reject(error: FlotillaError): void;
 }
 
@@ -44,7 +43,7 @@ export class KeyWatch implements ConnectedWatch {
   connected = false;
   readonly started: Promise<void>;
   readonly #options: KeyWatchOptions;
-  readonly #given: WatchOptions;
+  readonly #watchOptions: WatchOptions;
   readonly #scope: number;
   readonly #groups: GroupWatch[];
   /** The last revision of each group that the reader was given. */
@@ -53,7 +52,7 @@ export class KeyWatch implements ConnectedWatch {
   readonly #readers: Reader[] = [];
   /** Settles `started`; undefined once it is resolved. */
   #begin: { resolve(): void; reject(error: FlotillaError): void } | undefined;
-  readonly #onAbort = (): void => this.#finish(aborted('the watch', this.#given.signal?.reason, 'definite'));
+  readonly #onAbort = (): void => this.#finish(callAborted('the watch', this.#watchOptions.signal?.reason, 'definite'));
   #queue: Queued[] = [];
   #events = 0;
   #bytes = 0;
@@ -77,9 +76,9 @@ export class KeyWatch implements ConnectedWatch {
         startRevision,
       );
     }
-    if (given.signal?.aborted === true) throw aborted('the watch', given.signal.reason, 'definite');
+    if (given.signal?.aborted === true) throw callAborted('the watch', given.signal.reason, 'definite');
     this.#options = options;
-    this.#given = given;
+    this.#watchOptions = given;
     this.#scope = cursorScope(keyspace, range.key, range.end);
     const starts = cursorStarts(given.cursor, this.#scope);
     const spec = {
@@ -121,7 +120,7 @@ export class KeyWatch implements ConnectedWatch {
     return encodeCursor({ scope: this.#scope, positions, after: undefined });
   }
 
-  /** Why a group is not followed now; undefined: all are, or nothing failed yet. */
+  /** Why one of the groups is not being watched now; undefined if none has failed. */
   get waitingFor(): FlotillaError | undefined {
     return this.#groups.find((group) => group.waitingFor !== undefined)?.waitingFor;
   }
@@ -159,7 +158,7 @@ export class KeyWatch implements ConnectedWatch {
     for await (const { events } of this) yield* events;
   }
 
-  // What the groups say
+  // Messages from the groups
 
   /** The child inherits the reader's position, and the queued batches of its parent move that position on. */
   #forked(parent: GroupWatch, child: GroupWatch): void {
@@ -183,8 +182,9 @@ export class KeyWatch implements ConnectedWatch {
     const connected = this.#end === undefined && this.#groups.every((group) => group.isConnected);
     if (connected === this.connected) return;
     this.connected = connected;
-    // What the application's callback throws is its own affair, and must not end a connection.
-    if (this.#given.onConnection !== undefined) queueMicrotask(() => this.#given.onConnection?.(connected));
+    // A microtask, so that an exception in the application's callback cannot end a connection.
+    if (this.#watchOptions.onConnection !== undefined)
+      queueMicrotask(() => this.#watchOptions.onConnection?.(connected));
   }
 
   #received(watch: GroupWatch, through: number, events: readonly WatchEvent[]): void {
@@ -198,7 +198,7 @@ export class KeyWatch implements ConnectedWatch {
 
   #progressed(watch: GroupWatch, through: number): void {
     if (this.#progressWanted > 0) this.#progressWanted--;
-    else if (this.#given.progress !== true) {
+    else if (this.#watchOptions.progress !== true) {
       if ((this.#queued.get(watch) ?? 0) === 0 && this.#positions.has(watch)) this.#positions.set(watch, through);
       return;
     }
@@ -222,16 +222,16 @@ export class KeyWatch implements ConnectedWatch {
     for (const group of this.#groups) group.pause();
   }
 
-  // What the reader takes
+  // The reader's side
 
-  #next(): Promise<Turn> {
+  #next(): Promise<Step> {
     const item = this.#queue.shift();
-    if (item !== undefined) return Promise.resolve(this.#give(item));
+    if (item !== undefined) return Promise.resolve(this.#dequeue(item));
     if (this.#end !== undefined) return this.#ended(this.#end);
     return new Promise((resolve, reject) => this.#readers.push({ resolve, reject }));
   }
 
-  #give({ batch, sources, bytes }: Queued): Turn {
+  #dequeue({ batch, sources, bytes }: Queued): Step {
     for (const source of sources) {
       this.#positions.set(source, batch.revision);
       this.#queued.set(source, (this.#queued.get(source) ?? 1) - 1);
@@ -247,7 +247,7 @@ export class KeyWatch implements ConnectedWatch {
   }
 
   /** Throws the error once, and then ends the iteration. */
-  #ended(end: { readonly error: FlotillaError | undefined }): Promise<Turn> {
+  #ended(end: { readonly error: FlotillaError | undefined }): Promise<Step> {
     this.#end = { error: undefined };
     return end.error === undefined ? Promise.resolve({ done: true, value: undefined }) : Promise.reject(end.error);
   }
@@ -257,8 +257,8 @@ export class KeyWatch implements ConnectedWatch {
     this.#end = { error };
     for (const group of this.#groups) group.end();
     this.#connectionChanged();
-    this.#given.signal?.removeEventListener('abort', this.#onAbort);
-    this.#begin?.reject(notStarted ?? aborted('the watch', undefined, 'definite'));
+    this.#watchOptions.signal?.removeEventListener('abort', this.#onAbort);
+    this.#begin?.reject(notStarted ?? callAborted('the watch', undefined, 'definite'));
     for (const reader of this.#readers.splice(0)) this.#ended(this.#end).then(reader.resolve, reader.reject);
     this.#options.ended(this);
   }

@@ -3,7 +3,7 @@ import type { KeyValuePair } from '../data/key-value-pair.js';
 /** Options for `watch`. */
 export interface WatchOptions {
   /** Aborts the watch. The iteration then throws `Aborted`. */
-  readonly signal?: AbortSignal;
+  readonly signal?: AbortSignal | undefined;
   /** 0 (default): spread over all groups. Any other is pinned to one group. */
   readonly keyspace?: number;
   /** The first revision to deliver. The keys must be in one group. Default: only future changes. */
@@ -37,16 +37,16 @@ export interface WatchBatch {
   readonly group: number;
   /** This batch completes the group's events up to and including this revision. */
   readonly revision: number;
-  /** Empty: a sign of progress. */
+  /** Empty in a progress notification. */
   readonly events: readonly WatchedEvent[];
 }
 
 /**
- * A watch over all groups that hold its keys. Iterating gives batches; events of one group come in order, each once,
- * also across broken connections and other leaders. Between groups there is no order. Iterate it once.
+ * A watch over all groups that hold its keys. Iterating yields batches; events of one group come in order, each once,
+ * also across broken connections and leader changes. Between groups there is no order. Iterate it once.
  */
 export interface Watch extends AsyncIterable<WatchBatch>, AsyncDisposable {
-  /** Resolves when every group has begun: changes acknowledged after that are seen. Rejects as the watch does. */
+  /** Resolves when the watch has started in every group. It sees all later changes. Rejects as the watch does. */
   readonly started: Promise<void>;
   /** The position after the last delivered batch. Pass it to another watch to resume. Undefined before `started`. */
   readonly cursor: string | undefined;
@@ -54,11 +54,11 @@ export interface Watch extends AsyncIterable<WatchBatch>, AsyncDisposable {
   events(): AsyncIterable<WatchedEvent>;
   /** Requests a progress batch from every group. It arrives after all earlier events. */
   requestProgress(): void;
-  /** Ends the watch; its iteration ends after what was received. */
+  /** Ends the watch; its iteration ends after the batches already received. */
   close(): void;
 }
 
-/** A watch that tells whether it is connected. */
+/** A watch that reports whether it is connected. */
 export interface ConnectedWatch extends Watch {
   /** Whether a server follows every group for this watch. While it is false, changes come late. */
   readonly connected: boolean;

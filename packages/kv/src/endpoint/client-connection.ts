@@ -1,15 +1,15 @@
-import { FlotillaError } from '@flotilla/errors';
+import type { FlotillaError } from '@flotilla/errors';
+import { invalidArgument, malformedFrame } from '@flotilla/errors/internal';
 import type { Runtime, Timer } from '@flotilla/runtime';
-import type { CloseReason, Connection } from '@flotilla/transport';
+import type { Connection } from '@flotilla/transport';
 import { type ClientMessage, readClientFrame, type WatchMessage } from '../protocol/client-frame.js';
 import type { CommandAnswer } from '../protocol/operation.js';
 import type { WatchChunk, Watcher } from '../watch/watch-hub.js';
-import type { EndpointLimits } from './endpoint-limits.js';
-import { Outbox } from './send-buffer.js';
+import { type EndpointLimits, overloaded } from './endpoint-limits.js';
+import { SendBuffer } from './send-buffer.js';
 import type { Proposals } from './proposals.js';
 import type { Reads } from './reads.js';
-import { overloaded } from './refusals.js';
-import type { Requester } from './requester.js';
+import type { Requester } from './pending-requests.js';
 import type { Watches, WatchRequester } from './watches.js';
 
 export interface ClientServices {
@@ -28,30 +28,27 @@ export interface ClientServices {
 export class ClientConnection implements Requester {
   readonly #connection: Connection;
   readonly #services: ClientServices;
-  readonly #outbox: Outbox;
+  readonly #buffer: SendBuffer;
   readonly #watches = new Map<number, ConnectionWatch>();
-  readonly #take = (message: ClientMessage): void => this.#dispatch(message);
+  readonly #onMessage = (message: ClientMessage): void => this.#dispatch(message);
   #inFlight = 0;
   #progressTimer: Timer | undefined;
   closed = false;
 
-  /** Attaches to a connection that was just handed over. */
+  /** Attaches to a connection that was just accepted. */
   constructor(connection: Connection, services: ClientServices) {
     this.#connection = connection;
     this.#services = services;
-    this.#outbox = new Outbox(connection, services.limits.unsentBytesMax);
+    this.#buffer = new SendBuffer(connection, services.limits.unsentBytesMax);
     connection.attach({
       frames: (frames) => this.#frames(frames),
       request: (body, signal) => services.lane(body, signal),
       stream: (stream) =>
         stream.abort(
-          new FlotillaError('InvalidArgument', {
-            message: 'clients open no streams here',
-            details: { argument: 'stream', reason: 'not part of the protocol' },
-          }),
+          invalidArgument('stream', 'not part of the protocol', { message: 'clients must not open streams' }),
         ),
       drained: () => this.#drained(),
-      closed: (reason) => this.#closed(reason),
+      closed: () => this.#closed(),
     });
   }
 
@@ -69,7 +66,7 @@ export class ClientConnection implements Requester {
     try {
       for (const frame of frames) {
         if (this.closed) return;
-        readClientFrame(frame, this.#take);
+        readClientFrame(frame, this.#onMessage);
       }
     } catch (error) {
       // The next message cannot be located after a malformed one, so the connection is unusable.
@@ -109,48 +106,45 @@ export class ClientConnection implements Requester {
   answer(id: number, body: Uint8Array): void {
     this.#inFlight--;
     if (this.closed) return;
-    this.#outbox.writer.answer(id, body);
-    this.#outbox.written();
+    this.#buffer.writer.answer(id, body);
+    this.#buffer.written();
   }
 
   readAnswer(id: number, answer: CommandAnswer): void {
     this.#inFlight--;
     if (this.closed) return;
-    this.#outbox.writer.readAnswer(id, answer);
-    this.#outbox.written();
+    this.#buffer.writer.readAnswer(id, answer);
+    this.#buffer.written();
   }
 
   fail(id: number, error: unknown): void {
     this.#inFlight--;
     if (this.closed) return;
-    this.#outbox.writer.error(id, error);
-    this.#outbox.written();
+    this.#buffer.writer.error(id, error);
+    this.#buffer.written();
   }
 
   #watch(received: WatchMessage): void {
     const { id, range } = received;
     const { watches, limits } = this.#services;
     if (this.#watches.has(id)) {
-      throw new FlotillaError('MalformedFrame', {
-        message: `watch ${id} is under way on this connection already`,
-        details: { reason: 'an id that is taken' },
-      });
+      throw malformedFrame('an id that is taken', { message: `watch id ${id} is already in use on this connection` });
     }
     if (this.#watches.size >= limits.watchesMax) {
-      this.#outbox.writer.watchEnded(id, overloaded('watches on one connection', limits.watchesMax));
-      this.#outbox.written();
+      this.#buffer.writer.watchEnded(id, overloaded('watches on one connection', limits.watchesMax));
+      this.#buffer.written();
       return;
     }
-    // Copies: the keys are views of a whole frame, which the watch would keep in memory.
+    // Copy the keys: they are views of a whole frame, which the watch would keep in memory.
     const message = { ...received, range: { key: range.key.slice(), end: range.end?.slice() } };
-    const watch = new ConnectionWatch(message, this.#outbox, watches, () => this.#watches.delete(id));
+    const watch = new ConnectionWatch(message, this.#buffer, watches, () => this.#watches.delete(id));
     this.#watches.set(id, watch);
     watches.begin(message, watch);
     if (message.progress) this.#armProgress();
   }
 
   #unwatch(id: number): void {
-    this.#watches.get(id)?.give();
+    this.#watches.get(id)?.cancel();
     this.#watches.delete(id);
   }
 
@@ -165,23 +159,23 @@ export class ClientConnection implements Requester {
   }
 
   #drained(): void {
-    this.#outbox.drained();
-    if (this.#outbox.clogged) return;
+    this.#buffer.drained();
+    if (this.#buffer.isCongested) return;
     for (const watch of this.#watches.values()) watch.resume();
   }
 
-  #closed(_reason: CloseReason): void {
+  #closed(): void {
     this.closed = true;
     this.#progressTimer?.cancel();
-    for (const watch of this.#watches.values()) watch.give();
+    for (const watch of this.#watches.values()) watch.cancel();
     this.#watches.clear();
-    this.#outbox.drop();
+    this.#buffer.drop();
     this.#services.closed(this);
   }
 
   /** Closes gracefully. */
   close(): Promise<void> {
-    this.#outbox.flush();
+    this.#buffer.flush();
     return this.#connection.close();
   }
 }
@@ -189,46 +183,46 @@ export class ClientConnection implements Requester {
 /** One watch of one connection. */
 class ConnectionWatch implements WatchRequester {
   readonly #message: WatchMessage;
-  readonly #outbox: Outbox;
+  readonly #buffer: SendBuffer;
   readonly #watches: Watches;
-  readonly #gone: () => void;
+  readonly #onEnded: () => void;
   #watcher: Watcher | undefined;
   #progressWanted = false;
-  given = false;
+  cancelled = false;
 
-  constructor(message: WatchMessage, outbox: Outbox, watches: Watches, gone: () => void) {
+  constructor(message: WatchMessage, buffer: SendBuffer, watches: Watches, onEnded: () => void) {
     this.#message = message;
-    this.#outbox = outbox;
+    this.#buffer = buffer;
     this.#watches = watches;
-    this.#gone = gone;
+    this.#onEnded = onEnded;
   }
 
   started(watcher: Watcher, nextRevision: number): void {
     this.#watcher = watcher;
-    this.#outbox.writer.watchStarted(this.#message.id, nextRevision);
-    this.#outbox.written();
+    this.#buffer.writer.watchStarted(this.#message.id, nextRevision);
+    this.#buffer.written();
     if (this.#progressWanted) this.wantProgress();
   }
 
   offer(chunk: WatchChunk): boolean {
-    if (this.#outbox.clogged) return false;
-    this.#outbox.writer.watchEvents(this.#message.id, chunk.through, chunk.partial, chunk.events);
-    this.#outbox.written();
+    if (this.#buffer.isCongested) return false;
+    this.#buffer.writer.watchEvents(this.#message.id, chunk.through, chunk.partial, chunk.events);
+    this.#buffer.written();
     return true;
   }
 
   ended(error: FlotillaError): void {
-    this.#gone();
+    this.#onEnded();
     this.#watcher = undefined;
-    this.#outbox.writer.watchEnded(this.#message.id, error);
-    this.#outbox.written();
+    this.#buffer.writer.watchEnded(this.#message.id, error);
+    this.#buffer.written();
   }
 
   caughtUp(revision: number): void {
     if (this.#progressWanted) this.#sendProgress(revision);
   }
 
-  /** The client asks for the revision up to which it has everything. */
+  /** The client asks up to which revision it has received all events. */
   wantProgress(): void {
     this.#progressWanted = true;
     this.progressDue(true);
@@ -236,15 +230,15 @@ class ConnectionWatch implements WatchRequester {
 
   /** Sends a progress message if one was requested and the watch has caught up. */
   progressDue(asked: boolean = this.#message.progress): void {
-    if (!asked || this.#watcher === undefined || this.#outbox.clogged) return;
+    if (!asked || this.#watcher === undefined || this.#buffer.isCongested) return;
     const revision = this.#watches.progress(this.#message.group, this.#watcher);
     if (revision !== undefined) this.#sendProgress(revision);
   }
 
   #sendProgress(revision: number): void {
     this.#progressWanted = false;
-    this.#outbox.writer.watchProgress(this.#message.id, revision);
-    this.#outbox.written();
+    this.#buffer.writer.watchProgress(this.#message.id, revision);
+    this.#buffer.written();
   }
 
   resume(): void {
@@ -253,8 +247,8 @@ class ConnectionWatch implements WatchRequester {
   }
 
   /** The client cancelled the watch. */
-  give(): void {
-    this.given = true;
+  cancel(): void {
+    this.cancelled = true;
     const watcher = this.#watcher;
     this.#watcher = undefined;
     if (watcher !== undefined) this.#watches.end(this.#message.group, watcher);

@@ -1,14 +1,16 @@
+import { FlotillaError } from '@flotilla/errors';
+
 /** Limits of the endpoint. A request that would exceed one is refused with `Overloaded` and has no effect. */
 export interface EndpointLimits {
-  /** Requests of one connection without an answer. */
+  /** Requests in flight per connection. */
   readonly requestsInFlightMax: number;
-  /** Watches of one connection. */
+  /** Watches per connection. */
   readonly watchesMax: number;
-  /** Bytes of answers that a connection has not taken; a client that does not read is cut off above it. */
+  /** Bytes of unsent answers per connection. A client that lets more pile up is disconnected. */
   readonly unsentBytesMax: number;
   /** Long range scans in progress, across all connections. */
   readonly scansMax: number;
-  /** Keys that one step of a scan looks at. Other work has its turn between steps. */
+  /** Keys that one step of a scan visits. Other work runs between steps. */
   readonly scanStepKeys: number;
   /** Events examined in one catch-up step. */
   readonly watchStepEvents: number;
@@ -28,3 +30,11 @@ export const DEFAULT_ENDPOINT_LIMITS: EndpointLimits = {
   progressIntervalMs: 5_000,
   leaderlessMs: 3_000,
 };
+
+/** One of the limits is reached. */
+export function overloaded(resource: string, limit: number): FlotillaError<'Overloaded'> {
+  return new FlotillaError('Overloaded', {
+    message: `${resource}: the limit of ${limit} is reached; nothing was done, try again a little later`,
+    details: { resource, limit },
+  });
+}

@@ -8,12 +8,11 @@ import type { KvGroups } from '../state-machine/kv-groups.js';
 import type { KvStore } from '../store/kv-store.js';
 import type { Pin } from '../store/store-contents.js';
 import { versionAt } from '../store/version.js';
-import type { EndpointLimits } from './endpoint-limits.js';
+import { type EndpointLimits, overloaded } from './endpoint-limits.js';
 import type { FullNode } from './endpoint-node.js';
 import type { Reads } from './reads.js';
-import { diskStuck, explained, groupNotFound, overloaded } from './refusals.js';
+import { diskStuck, withCause, groupNotFound } from './refusals.js';
 
-/** What exports are made of. */
 export interface GroupExportsOptions {
   readonly node: FullNode;
   readonly groups: KvGroups;
@@ -22,27 +21,27 @@ export interface GroupExportsOptions {
   readonly reads: Pick<Reads, 'checkReplayed'>;
 }
 
-/** A revision is kept for this long after a page of it was asked for (ms). */
-const KEPT_MS = 30_000;
+/** A revision stays pinned this long after the last request for one of its pages (ms). */
+const PINNED_MS = 30_000;
 
-/** Steps after which a page ends, however little is in it: where most keys were deleted, it would take too long. */
+/** A page ends after this many steps, even if it is small. Filling it could take long if most keys were deleted. */
 const PAGE_STEPS_MAX = 64;
 
 /** A revision that is being exported. It is pinned against compaction. */
-interface KeptRevision {
+interface PinnedRevision {
   readonly store: KvStore;
   readonly pin: Pin;
   timer: Timer;
 }
 
 /**
- * Hands out the whole content of groups, page by page, each at one revision. Nothing is known of who reads: a page that
- * is asked for keeps its revision for a while, and any replica that still has the revision can give the next page.
+ * Exports a whole group at one revision, page by page. It keeps no state per reader: each request pins its revision for
+ * a while, and any replica that still has the revision can serve the next page.
  */
 export class GroupExports {
   readonly #options: GroupExportsOptions;
   /** By group and revision. */
-  readonly #kept = new Map<string, KeptRevision>();
+  readonly #pinned = new Map<string, PinnedRevision>();
 
   constructor(options: GroupExportsOptions) {
     this.#options = options;
@@ -57,7 +56,7 @@ export class GroupExports {
       if (stale) this.#options.reads.checkReplayed(group);
       else await this.#readIndex(group);
     }
-    const kept = this.#kept.get(keyOf(group, revision));
+    const kept = this.#pinned.get(keyOf(group, revision));
     const store = kept?.store ?? this.#options.groups.machine(group)?.store;
     if (store === undefined) throw groupNotFound(group);
     // A pinned revision stays readable after compaction.
@@ -69,17 +68,17 @@ export class GroupExports {
     return page;
   }
 
-  /** Resolves once this replica shows all that was acknowledged before. */
+  /** Resolves once this replica has applied all acknowledged writes. */
   #readIndex(group: number): Promise<void> {
     const { node } = this.#options;
     return new Promise((ready, failed) => {
       if (node.isDiskStuck) throw diskStuck();
-      node.submitRead(group, { ready: () => ready(), failed: (_, error) => failed(explained(node, error)) }, 0);
+      node.submitRead(group, { ready: () => ready(), failed: (_, error) => failed(withCause(node, error)) }, 0);
     });
   }
 
   async #read(store: KvStore, group: number, revision: number, from: string, signal: AbortSignal): Promise<Uint8Array> {
-    this.#keep(store, group, revision);
+    this.#pin(store, group, revision);
     const writer = new ByteWriter(4_096);
     let next: string | undefined = from;
     for (let step = 0; next !== undefined && step < PAGE_STEPS_MAX && writer.length < RANGE_PAGE_BYTES; step++) {
@@ -112,28 +111,28 @@ export class GroupExports {
     return undefined;
   }
 
-  #keep(store: KvStore, group: number, revision: number): void {
+  #pin(store: KvStore, group: number, revision: number): void {
     const key = keyOf(group, revision);
-    const known = this.#kept.get(key);
+    const known = this.#pinned.get(key);
     const { scansMax } = this.#options.limits;
-    if (known === undefined && this.#kept.size >= scansMax) throw overloaded('groups being exported', scansMax);
+    if (known === undefined && this.#pinned.size >= scansMax) throw overloaded('groups being exported', scansMax);
     known?.timer.cancel();
-    const timer = this.#options.runtime.setTimer(KEPT_MS, () => this.#release(key));
-    if (known === undefined) this.#kept.set(key, { store, pin: store.pin(revision), timer });
+    const timer = this.#options.runtime.setTimer(PINNED_MS, () => this.#release(key));
+    if (known === undefined) this.#pinned.set(key, { store, pin: store.pin(revision), timer });
     else known.timer = timer;
   }
 
   #release(key: string): void {
-    const kept = this.#kept.get(key);
+    const kept = this.#pinned.get(key);
     if (kept === undefined) return;
-    this.#kept.delete(key);
+    this.#pinned.delete(key);
     kept.timer.cancel();
     kept.store.unpin(kept.pin);
   }
 
   /** Releases all pinned revisions. */
   stop(): void {
-    for (const key of this.#kept.keys()) this.#release(key);
+    for (const key of this.#pinned.keys()) this.#release(key);
   }
 }
 

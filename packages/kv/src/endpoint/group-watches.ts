@@ -5,7 +5,7 @@ import { type Watcher, WatchHub, type WatchSink, type WatchSpec } from '../watch
 
 /** A sink that wants to know when its watcher has caught up. */
 export interface GroupWatchSink extends WatchSink {
-  /** The watcher has all events up to `revision`. Called after a step that brought lagging watchers up. */
+  /** The watcher has all events up to `revision`. Called when a lagging watcher has caught up. */
   caughtUp(revision: number): void;
 }
 
@@ -16,7 +16,7 @@ export class GroupWatches {
   readonly #hub: WatchHub;
   readonly #runtime: Runtime;
   readonly #stepEvents: number;
-  readonly #silence: () => void;
+  readonly #unlisten: () => void;
   readonly #catchingUp = new Map<Watcher, GroupWatchSink>();
   readonly #step = (): void => this.#catchUp();
   #scheduled = false;
@@ -25,7 +25,7 @@ export class GroupWatches {
     this.#hub = new WatchHub(machine.store);
     this.#runtime = runtime;
     this.#stepEvents = stepEvents;
-    this.#silence = machine.listen({
+    this.#unlisten = machine.listen({
       applied: () => this.#hub.advance(),
       forked: () => this.#hub.forked(machine.store.splits),
       restored: () => {
@@ -52,21 +52,21 @@ export class GroupWatches {
     this.#hub.remove(watcher);
   }
 
-  /** The sink of a watcher that refused has room again. */
+  /** Resumes a watcher that was paused by backpressure. */
   resume(watcher: Watcher, sink: GroupWatchSink): void {
     if (watcher.state !== 'paused') return;
     this.#hub.resume(watcher);
     this.#track(watcher, sink);
   }
 
-  /** The revision up to which the watcher has all events, where it does not lag. */
+  /** The revision up to which the watcher has all events; undefined if it lags. */
   progress(watcher: Watcher): number | undefined {
     return this.#hub.progress(watcher);
   }
 
   /** Ends all watches with an error, and stops. */
   end(error: FlotillaError): void {
-    this.#silence();
+    this.#unlisten();
     this.#catchingUp.clear();
     this.#hub.endAll(error);
   }

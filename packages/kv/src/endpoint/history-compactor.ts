@@ -12,10 +12,10 @@ import type { KvStore } from '../store/kv-store.js';
 import { VERSION_BYTES } from '../store/version.js';
 import type { FullNode } from './endpoint-node.js';
 import type { HistoryReaders } from './history-readers.js';
-import type { Leadership } from './leader-cache.js';
+import type { LeaderCache } from './leader-cache.js';
 import type { Watches } from './watches.js';
 
-/** How much history each group keeps for readers of old revisions and for watches that were away. */
+/** How much history each group keeps for readers of old revisions and for watches that reconnect. */
 export interface HistoryPolicy {
   /** Versions (default 100,000). */
   readonly versions: number;
@@ -37,8 +37,8 @@ const QUOTA_SHARE = 1 / 8;
  * compacted.
  */
 const EXCEEDED_SHARE = 1 / 64;
-/** Rest between two steps that drop versions, in ms. Without it, a compaction or a purge would fill a core. */
-const DROP_REST_MS = 4;
+/** Pause between two steps that drop versions, in ms. Without it, a compaction or a purge would fill a core. */
+const DROP_PAUSE_MS = 4;
 /** The history may keep this many bytes of deleted data, or this part of the live data, within the policy. */
 const DELETED_BYTES = 1_048_576;
 const DELETED_SHARE = 1 / 8;
@@ -54,11 +54,10 @@ const HELD_MS = 500;
 /** Above this part of a memory quota, no reader is waited for: each delete takes memory until it is compacted. */
 const CRITICAL_USE = 1.1;
 
-/** Options for a `HistoryKeeper`. */
-export interface HistoryKeeperOptions {
+export interface HistoryCompactorOptions {
   readonly node: FullNode;
   readonly groups: KvGroups;
-  readonly leadership: Leadership;
+  readonly leaders: LeaderCache;
   readonly watches: Watches;
   readonly readers: HistoryReaders;
   readonly runtime: Runtime;
@@ -71,17 +70,15 @@ export interface HistoryKeeperOptions {
  *
  * On every replica, it also frees compacted versions in the background.
  */
-export class HistoryKeeper implements ProposalSink {
+export class HistoryCompactor implements ProposalSink {
   readonly #node: FullNode;
   readonly #groups: KvGroups;
-  readonly #leadership: Leadership;
+  readonly #leaders: LeaderCache;
   readonly #watches: Watches;
   readonly #readers: HistoryReaders;
   readonly #policy: HistoryPolicy;
   readonly #runtime: Runtime;
-  /**
-   * Commands that were proposed to a group and come next, the last one being a compaction or what makes one possible.
-   */
+  /** Groups with a compaction in flight, each with the commands that are still to be proposed. */
   readonly #busy = new Map<number, Command[]>();
   /** Groups whose compacted versions are being dropped. */
   readonly #dropping = new Set<number>();
@@ -89,20 +86,20 @@ export class HistoryKeeper implements ProposalSink {
   readonly #ends: readonly (() => void)[];
   #stopped = false;
 
-  constructor({ node, groups, leadership, watches, readers, runtime, policy }: HistoryKeeperOptions) {
+  constructor({ node, groups, leaders, watches, readers, runtime, policy }: HistoryCompactorOptions) {
     this.#node = node;
     this.#groups = groups;
-    this.#leadership = leadership;
+    this.#leaders = leaders;
     this.#watches = watches;
     this.#readers = readers;
     this.#runtime = runtime;
     this.#policy = policy;
     const watch = (group: number, machine: KvStateMachine): void => {
-      const look = (): void => this.#look(group, machine);
-      machine.listen({ applied: look, restored: look, dropped: look });
+      const check = (): void => this.#check(group, machine);
+      machine.listen({ applied: check, restored: check, dropped: check });
     };
     this.#eachGroup(watch);
-    this.#ends = [groups.onOpened(watch), groups.quota.watch(() => this.look())];
+    this.#ends = [groups.onOpened(watch), groups.quota.watch(() => this.checkAll())];
   }
 
   #eachGroup(visit: (group: number, machine: KvStateMachine) => void): void {
@@ -113,27 +110,27 @@ export class HistoryKeeper implements ProposalSink {
   }
 
   /** Checks all groups. Writes trigger the check too, but none may follow a delete. */
-  look(): void {
-    this.#eachGroup((group, machine) => this.#look(group, machine));
+  checkAll(): void {
+    this.#eachGroup((group, machine) => this.#check(group, machine));
   }
 
-  #look(group: number, machine: KvStateMachine): void {
+  #check(group: number, machine: KvStateMachine): void {
     if (this.#stopped) return;
     const { store } = machine;
-    if (store.compactionPending) this.#dropLater(group, machine);
+    if (store.compactionPending) this.#scheduleDrop(group, machine);
     const allowed = this.#allowed(group);
     const deleted = this.#deletedIn(store);
     deleted.measure(deletedBytesAllowed(store, allowed), this.#runtime.now());
-    if (this.#busy.has(group) || !this.#leadership.leads(group)) return;
+    if (this.#busy.has(group) || !this.#leaders.leads(group)) return;
     if (!isExcessive(store, allowed, deleted) && !this.#mayFree(group, deleted)) return;
     this.#busy.set(group, []);
     this.#runtime.nextTurn(() => this.#compact(group, machine.store));
   }
 
-  #dropLater(group: number, machine: KvStateMachine): void {
+  #scheduleDrop(group: number, machine: KvStateMachine): void {
     if (this.#dropping.has(group)) return;
     this.#dropping.add(group);
-    this.#runtime.setTimer(DROP_REST_MS, () => {
+    this.#runtime.setTimer(DROP_PAUSE_MS, () => {
       this.#dropping.delete(group);
       if (!this.#stopped) machine.dropCompacted();
     });
@@ -163,7 +160,7 @@ export class HistoryKeeper implements ProposalSink {
     return this.#readers.oldest(group) ?? (this.#watches.count(group) > 0 ? Infinity : undefined);
   }
 
-  /** What a group may keep now. */
+  /** The history that a group may keep now. */
   #allowed(group: number): HistoryPolicy {
     const { quota, size } = this.#groups;
     const full = quota.exceeded(group);
@@ -195,7 +192,7 @@ export class HistoryKeeper implements ProposalSink {
     if (next === undefined) {
       this.#busy.delete(group);
       const machine = this.#groups.machine(group);
-      if (machine !== undefined) this.#look(group, machine);
+      if (machine !== undefined) this.#check(group, machine);
       return;
     }
     this.#busy.set(group, later);
@@ -249,7 +246,7 @@ function policyPoint({ history, revision }: KvStore, policy: HistoryPolicy): num
     if (bytes > policy.bytes) break;
   }
   const point = position < history.end ? history.at(position).mod : revision;
-  // Compaction keeps the revision itself as a whole: one that is cut in two goes.
+  // Compaction keeps or drops a revision as a whole, so drop one that only partly fits.
   const isCut = position > history.first && history.at(position - 1).mod === point;
   return isCut ? Math.min(point + 1, revision) : point;
 }

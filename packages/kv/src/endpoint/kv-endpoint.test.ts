@@ -102,7 +102,7 @@ describe('requests', () => {
     expect(answer(client, 2)).toMatchObject({ revision: 2, answer: { count: 1, kvs: [{ version: 1 }] } });
   });
 
-  test('the answers of a turn leave as one frame', async () => {
+  test('the answers of one turn are sent in one frame', async () => {
     const client = start();
     client.say((writer) => {
       for (let id = 1; id <= 100; id++) writer.read(id, groupOf('a'), 'stale', get('a'));
@@ -112,7 +112,7 @@ describe('requests', () => {
     expect(client.frames).toBe(1);
   });
 
-  test('a request for another owner is refused with the owner, and nothing is proposed', async () => {
+  test('a key of another group is refused with WrongOwner and a hint, and nothing is proposed', async () => {
     const client = start();
     const wrong = groupOf('a') === 1 ? 2 : 1;
     client.say((writer) => {
@@ -127,7 +127,7 @@ describe('requests', () => {
     expect(node.proposals).toBe(0);
   });
 
-  test('a node that does not lead says who does; a follower reads linearizably on request, without leading', async () => {
+  test('a follower redirects to the leader, but serves follower reads itself', async () => {
     const client = start();
     node.elect(1, 3);
     client.say((writer) => {
@@ -144,7 +144,7 @@ describe('requests', () => {
     expect(message?.kind === 'answer' && text(message.body)).toContain('mem://n3:1');
   });
 
-  test('a stale read is refused until what was committed before the start is applied', async () => {
+  test('a stale read is refused until the log is replayed after a start', async () => {
     const client = start();
     node.applied = { commitIndex: 9, appliedIndex: 4 };
     client.say((writer) => writer.read(1, 1, 'stale', get('k', 1)));
@@ -156,7 +156,7 @@ describe('requests', () => {
     expect(node.reads).toBe(0);
   });
 
-  test('a bad command costs no place in the log', async () => {
+  test('an invalid command never enters the log', async () => {
     const client = start();
     const session = (vshard: number): Uint8Array =>
       encodeSessionEnvelope({
@@ -196,7 +196,7 @@ describe('requests', () => {
     expect(node.proposals).toBe(0);
   });
 
-  test('more requests in flight than the bound are refused, definitely', async () => {
+  test('requests above the in-flight limit are refused with a definite outcome', async () => {
     const client = start({ requestsInFlightMax: 3 });
     client.say((writer) => {
       for (let id = 1; id <= 5; id++) writer.propose(id, groupOf('a'), put('a', 'x'));
@@ -210,7 +210,7 @@ describe('requests', () => {
     expect(typeof answer(client, 6)).toBe('object');
   });
 
-  test('hostile frames break their own connection, and no other', async () => {
+  test('malformed frames close only their own connection', async () => {
     const client = start();
     const noise = fc.sample(fc.uint8Array({ minLength: 1, maxLength: 50 }), { numRuns: 300, seed: 1 });
     for (const bytes of noise) {
@@ -242,7 +242,7 @@ describe('a long range', () => {
   }
   const all = encodeCommand({ keyspace: 1, operation: rangeOperation(ALL_KEYS) });
 
-  test('is read in steps and shows one revision, whatever is written and compacted meanwhile', async () => {
+  test('is read in steps at one revision, despite concurrent writes and compaction', async () => {
     const client = await fill({ scanStepKeys: 50 });
     client.say((writer) => writer.read(9001, 1, 'linearizable', all));
     await world.step();
@@ -264,7 +264,7 @@ describe('a long range', () => {
     expect(machine.store.compactionPending).toBe(false);
   });
 
-  test('stops when it is cancelled or its client is gone, and more of them than the bound are refused', async () => {
+  test('stops on cancellation or disconnect; scans above the limit are refused', async () => {
     const client = await fill({ scanStepKeys: 50, scansMax: 2 });
     const other = connect();
     client.say((writer) => {
@@ -281,7 +281,7 @@ describe('a long range', () => {
     expect(answer(client, 9001)).toBeUndefined();
   });
 
-  test('is cut by size, with more', async () => {
+  test('is truncated at the page size, and sets `more`', async () => {
     const client = start();
     client.say((writer) => {
       for (let id = 1; id <= 5; id++)
@@ -298,7 +298,7 @@ describe('a watch', () => {
   const write = (client: FakeConnection, id: number, key: string): void =>
     client.say((writer) => writer.propose(id, 1, bare(putOperation(utf8(key), utf8('v')), 1)));
 
-  test('from now begins after all that was acknowledged before, and tells what comes', async () => {
+  test('without a start revision begins after all acknowledged writes, and delivers later ones', async () => {
     const client = start();
     write(client, 1, 'a');
     await world.advance(0);
@@ -310,7 +310,7 @@ describe('a watch', () => {
     expect(events(client, 50)).toEqual(['put b @3']);
   });
 
-  test('replays history, ends on request, and its id is free again', async () => {
+  test('replays history, and frees its id when it is cancelled', async () => {
     const client = start();
     for (let id = 1; id <= 5; id++) write(client, id, `k${id}`);
     await world.advance(0);
@@ -327,7 +327,7 @@ describe('a watch', () => {
     expect(client.about(50).at(-1)?.kind).toBe('watchStarted');
   });
 
-  test('below the compaction point ends at once and names it', async () => {
+  test('below the compacted revision fails at once, and reports that revision', async () => {
     const client = start();
     for (let id = 1; id <= 5; id++) write(client, id, 'k');
     client.say((writer) =>
@@ -348,7 +348,7 @@ describe('a watch', () => {
     ]);
   });
 
-  test('waits while its client takes nothing, holds no events for it, holds up nobody, and loses nothing', async () => {
+  test('pauses under backpressure without buffering events, losing them, or delaying other watches', async () => {
     const slow = start({ unsentBytesMax: 1000 });
     const quick = connect();
     for (const client of [slow, quick]) client.say((writer) => writer.watch(watch(50, ALL_KEYS)));
@@ -369,7 +369,7 @@ describe('a watch', () => {
     expect(events(slow, 50).at(-1)).toBe('put last @302');
   });
 
-  test('tells its progress at intervals, or when asked and not behind', async () => {
+  test('reports progress periodically, and on request if it has caught up', async () => {
     const client = start({ progressIntervalMs: 1000 });
     client.say((writer) => {
       writer.watch(watch(50, { key: utf8('quiet'), end: undefined }, { progress: true }));
@@ -385,7 +385,7 @@ describe('a watch', () => {
     expect(client.about(51).at(-1)).toEqual({ kind: 'watchProgress', id: 51, through: 2 });
   });
 
-  test('asked for its progress while it lags, it tells it once it has everything', async () => {
+  test('that lags answers a progress request once it has caught up', async () => {
     const client = start({ watchStepEvents: 10 });
     for (let id = 1; id <= 3000; id++) write(client, id, `k${id}`);
     await world.advance(0);
@@ -400,7 +400,7 @@ describe('a watch', () => {
     expect(client.about(9000).filter(({ kind }) => kind === 'watchProgress').length).toBe(1);
   });
 
-  test('ends when its group stays without a leader, but not for a short election, and when the group leaves the node', async () => {
+  test('survives a short election, but ends if its group stays leaderless or leaves the node', async () => {
     const client = start({ leaderlessMs: 3000 });
     client.say((writer) => writer.watch(watch(50, ALL_KEYS)));
     await world.advance(0);
@@ -420,7 +420,7 @@ describe('a watch', () => {
     expect(client.about(50).at(-1)).toMatchObject({ kind: 'watchEnded', error: { code: 'GroupNotFound' } });
   });
 
-  test('given up before it began, it never begins', async () => {
+  test('never starts if it is cancelled first', async () => {
     const client = start();
     node.readsHeld = [];
     client.say((writer) => writer.watch(watch(50, ALL_KEYS)));
@@ -430,7 +430,7 @@ describe('a watch', () => {
     expect(client.about(50)).toEqual([]);
   });
 
-  test('more watches than the bound are refused', async () => {
+  test('above the limit of the connection is refused', async () => {
     const client = start({ watchesMax: 1 });
     client.say((writer) => {
       writer.watch(watch(50, ALL_KEYS));
@@ -442,7 +442,7 @@ describe('a watch', () => {
 });
 
 describe('a client that reads slowly', () => {
-  test('gets its answers in the order in which they were given', async () => {
+  test('receives its answers in order', async () => {
     const client = start();
     const read = (id: number): void => client.say((writer) => writer.read(id, groupOf('a'), 'stale', get('a')));
     client.full = true;
@@ -462,7 +462,7 @@ describe('a client that reads slowly', () => {
 });
 
 describe('a client that does not read', () => {
-  test('is cut off when its answers exceed the bound', async () => {
+  test('is disconnected when its unsent answers exceed the limit', async () => {
     const client = start({ unsentBytesMax: 10_000 });
     client.full = true;
     for (let id = 1; id <= 2000 && client.destroyed === undefined; id++) {
@@ -487,7 +487,7 @@ describe('history', () => {
     expect(compactRevision).toBeGreaterThan(700);
   });
 
-  test('is kept within its bytes too', async () => {
+  test('is also kept within its byte limit', async () => {
     const client = start({}, { bytes: 100_000 });
     for (let id = 1; id <= 300; id++) {
       client.say((writer) => writer.propose(id, 1, bare(putOperation(utf8('k'), new Uint8Array(5000)), 1)));
@@ -508,7 +508,7 @@ describe('a quota', () => {
     return answer(client, id);
   }
 
-  /** Writes keys until one is refused, and says how many were not. */
+  /** Writes keys until one is refused, and returns the number of accepted writes. */
   async function fill(valueBytes: number): Promise<number> {
     for (let keys = 0; ; keys++) {
       const written = await propose(putOperation(key(keys), new Uint8Array(valueBytes)));
@@ -518,7 +518,7 @@ describe('a quota', () => {
     }
   }
 
-  test('refuses puts once it is used up, and takes them again by itself after deletes', async () => {
+  test('refuses puts when it is exceeded, and accepts them again after deletes', async () => {
     client = start({}, {}, { quotaBytes: 1_000_000 });
     const keys = await fill(10_000);
     expect(keys).toBeGreaterThan(80);
@@ -532,7 +532,7 @@ describe('a quota', () => {
     expect(await propose(putOperation(key(0), utf8('again')))).toMatchObject({ answer: { kind: 'put' } });
   });
 
-  test('has room again after one delete of everything, though no later write lets its history go', async () => {
+  test('is freed by a single delete of all keys, even if no write follows', async () => {
     client = start({}, {}, { quotaBytes: 1_000_000 });
     const keys = await fill(0);
     expect(await propose(deleteRangeOperation(ALL_KEYS))).toMatchObject({ answer: { deleted: keys } });
@@ -543,7 +543,7 @@ describe('a quota', () => {
 });
 
 describe('the request lane', () => {
-  test('gives the map', async () => {
+  test('returns the cluster map', async () => {
     const client = start();
     const map = decodeClusterMap(decodeReply(await client.ask(encodeMapRequest())));
     expect(map).toMatchObject({
@@ -557,7 +557,7 @@ describe('the request lane', () => {
     expect(map.routing).toEqual(node.routing());
   });
 
-  test('serves operators, with the fields of the host', async () => {
+  test('serves admin requests, and adds the host fields to the status', async () => {
     const client = start();
     const ask = async (request: Parameters<typeof encodeAdminRequest>[0]): Promise<unknown> =>
       decodeJsonReply(await client.ask(encodeAdminRequest(request)));

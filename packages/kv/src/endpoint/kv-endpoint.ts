@@ -1,5 +1,6 @@
 import { FlotillaError } from '@flotilla/errors';
-import type { MetricFamily, MetricSample } from '@flotilla/cluster';
+import { shutdown } from '@flotilla/errors/internal';
+import type { MetricFamily } from '@flotilla/cluster';
 import type { Runtime } from '@flotilla/runtime';
 import { systemRuntime } from '@flotilla/runtime/system';
 import type { Connection } from '@flotilla/transport';
@@ -8,16 +9,17 @@ import { ClientConnection, type ClientServices } from './client-connection.js';
 import { DEFAULT_ENDPOINT_LIMITS, type EndpointLimits } from './endpoint-limits.js';
 import { type EndpointNode, withDefaults } from './endpoint-node.js';
 import { GroupExports } from './group-exports.js';
-import { DEFAULT_HISTORY_POLICY, HistoryKeeper, type HistoryPolicy } from './history-compactor.js';
+import { DEFAULT_HISTORY_POLICY, HistoryCompactor, type HistoryPolicy } from './history-compactor.js';
 import { HistoryReaders } from './history-readers.js';
-import { Leadership } from './leader-cache.js';
+import { LeaderCache } from './leader-cache.js';
 import { LeaseKeeper } from './lease-keeper.js';
-import { MemoryWatch } from './memory-monitor.js';
+import { MemoryMonitor } from './memory-monitor.js';
 import { Proposals } from './proposals.js';
 import { Reads } from './reads.js';
 import { groupNotFound } from './refusals.js';
 import { serveLane } from './request-lane.js';
 import { RequestMeter } from './request-meter.js';
+import { gauge } from './store-metrics.js';
 import { Watches } from './watches.js';
 
 export interface KvEndpointOptions {
@@ -31,16 +33,15 @@ export interface KvEndpointOptions {
   /** Overrides of the default history policy, for the groups that this node leads. */
   readonly history?: Partial<HistoryPolicy>;
   /**
-   * Bytes of memory that the data of this node may take: above it, writes that add data are refused with QuotaExceeded.
-   * Left out, it follows from the memory of the process, where the runtime knows it, and that bound holds beside a
-   * given one, too. 0: no bound at all.
+   * Bytes of memory that the data of this node may take. Above it, writes that add data are refused with QuotaExceeded.
+   * A second limit follows from the memory of the process, if the runtime knows it. 0 disables both.
    */
   readonly quotaBytes?: number;
   /** Fields that the host adds to the answer of `nodeStatus`, such as its process id; they must survive JSON. */
   readonly hostStatus?: () => Readonly<Record<string, unknown>>;
 }
 
-/** Numbers of an endpoint, for metrics. */
+/** The counts of an endpoint, for metrics. */
 export interface EndpointStats {
   readonly connections: number;
   /** Proposals without an outcome. */
@@ -59,25 +60,26 @@ export class KvEndpoint implements AsyncDisposable {
   readonly #options: KvEndpointOptions;
   readonly #services: ClientServices;
   readonly #connections = new Set<ClientConnection>();
-  readonly #leadership: Leadership;
+  readonly #leaders: LeaderCache;
   readonly #leases: LeaseKeeper;
   readonly #meter: RequestMeter;
   readonly #proposals: Proposals;
   readonly #reads: Reads;
   readonly #watches: Watches;
   readonly #exports: GroupExports;
-  readonly #keeper: HistoryKeeper;
-  readonly #memory: MemoryWatch;
+  readonly #compactor: HistoryCompactor;
+  readonly #memory: MemoryMonitor;
   readonly #unobserve: () => void;
   #stopped = false;
 
-  /** Begins to serve at once. */
+  /** Starts serving at once. */
   constructor(options: KvEndpointOptions) {
     const { groups, runtime = systemRuntime } = options;
     const node = withDefaults(options.node);
     const limits: EndpointLimits = { ...DEFAULT_ENDPOINT_LIMITS, ...options.limits };
     this.#options = options;
-    this.#leadership = new Leadership(node);
+    this.#leaders = new LeaderCache(node);
+    groups.mayUseLeases = () => node.mayUse(2);
     this.#leases = new LeaseKeeper(node, groups, runtime);
     this.#meter = new RequestMeter(runtime);
     this.#proposals = new Proposals(node, this.#meter);
@@ -85,18 +87,18 @@ export class KvEndpoint implements AsyncDisposable {
     this.#reads = new Reads({
       node,
       groups,
-      leadership: this.#leadership,
+      leaders: this.#leaders,
       leases: this.#leases,
       readers,
       runtime,
       limits,
       meter: this.#meter,
     });
-    this.#watches = new Watches({ node, groups, leadership: this.#leadership, readers, runtime, limits });
-    this.#keeper = new HistoryKeeper({
+    this.#watches = new Watches({ node, groups, leaders: this.#leaders, readers, runtime, limits });
+    this.#compactor = new HistoryCompactor({
       node,
       groups,
-      leadership: this.#leadership,
+      leaders: this.#leaders,
       watches: this.#watches,
       readers,
       runtime,
@@ -111,13 +113,13 @@ export class KvEndpoint implements AsyncDisposable {
       runtime,
       hostStatus: options.hostStatus ?? (() => ({})),
     };
-    this.#memory = new MemoryWatch({
+    this.#memory = new MemoryMonitor({
       node,
       groups,
       runtime,
       quotaBytes: options.quotaBytes,
       hearsOtherQuotas: options.node.fullVoterOf !== undefined,
-      counted: () => this.#keeper.look(),
+      counted: () => this.#compactor.checkAll(),
     });
     this.#services = {
       proposals: this.#proposals,
@@ -136,14 +138,14 @@ export class KvEndpoint implements AsyncDisposable {
     const { node, groups } = this.#options;
     return node.observe({
       leaderChanged: (change) => {
-        this.#leadership.changed(change);
+        this.#leaders.changed(change);
         this.#leases.leaderChanged(change);
         this.#watches.leaderChanged(change);
       },
       confChangeApplied: ({ group }) => this.#leases.membersChanged(group),
-      groupAdded: (group) => this.#leadership.opened(group),
+      groupAdded: (group) => this.#leaders.opened(group),
       groupRemoved: (group) => {
-        this.#leadership.removed(group);
+        this.#leaders.removed(group);
         this.#leases.removed(group);
         this.#reads.forget(group);
         this.#watches.endGroup(group, groupNotFound(group));
@@ -164,7 +166,7 @@ export class KvEndpoint implements AsyncDisposable {
   }
 
   #accept(connection: Connection): void {
-    if (this.#stopped) connection.destroy(shutdown());
+    if (this.#stopped) connection.destroy(nodeStopping());
     else this.#connections.add(new ClientConnection(connection, this.#services));
   }
 
@@ -180,7 +182,7 @@ export class KvEndpoint implements AsyncDisposable {
     };
   }
 
-  /** Requests, clients and watches, as a scrape shows them. */
+  /** The metrics of requests, clients and watches. */
   metrics(): readonly MetricFamily[] {
     const { connections, proposals, reads, scans, watches } = this.stats;
     return [
@@ -196,11 +198,11 @@ export class KvEndpoint implements AsyncDisposable {
     if (this.#stopped) return;
     this.#stopped = true;
     this.#unobserve();
-    this.#keeper.stop();
+    this.#compactor.stop();
     const leasesStopped = this.#leases.stop();
     this.#exports.stop();
     this.#memory.stop();
-    this.#watches.endAll(shutdown());
+    this.#watches.endAll(nodeStopping());
     await Promise.all([leasesStopped, ...[...this.#connections].map((connection) => connection.close())]);
   }
 
@@ -209,11 +211,6 @@ export class KvEndpoint implements AsyncDisposable {
   }
 }
 
-function gauge(name: string, help: string, value: number): MetricFamily {
-  const samples: readonly MetricSample[] = [{ labels: {}, value }];
-  return { name, help, type: 'gauge', samples };
-}
-
-function shutdown(): FlotillaError<'Shutdown'> {
-  return new FlotillaError('Shutdown', { message: 'this node is stopping; go to another one', details: {} });
+function nodeStopping(): FlotillaError {
+  return shutdown('this node is stopping; go to another one');
 }

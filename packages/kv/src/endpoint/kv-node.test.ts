@@ -5,7 +5,7 @@ import { MemoryNetwork } from '@flotilla/transport/memory';
 import { expect, test } from 'vitest';
 import { startKvNode } from './kv-node.js';
 
-test('a node serves clients with its own endpoint options, and gives up its storage when it stops', async () => {
+test('a node serves clients with its own endpoint options, and closes its storage when it stops', async () => {
   const world = new VirtualWorld();
   const runtime = world.createRuntime();
   const files = new MemoryFiles();

@@ -4,12 +4,12 @@ import type { FullNode } from './endpoint-node.js';
 import { groupNotFound, notLeader, quorumLost } from './refusals.js';
 
 /** Caches the leader of each local group. */
-export class Leadership {
+export class LeaderCache {
   readonly #node: FullNode;
-  /** Leader of each group held; 0: unknown. */
+  /** The leader of each local group; 0 if unknown. */
   readonly #leaders = new Map<number, number>();
-  /** Groups whose leader was heard of since this node started. */
-  readonly #met = new Set<number>();
+  /** Groups that have had a known leader since this node started. */
+  readonly #seenLeader = new Set<number>();
 
   constructor(node: FullNode) {
     this.#node = node;
@@ -26,17 +26,17 @@ export class Leadership {
 
   #set(group: number, leader: number): void {
     this.#leaders.set(group, leader);
-    if (leader !== 0) this.#met.add(group);
+    if (leader !== 0) this.#seenLeader.add(group);
   }
 
   removed(group: number): void {
     this.#leaders.delete(group);
-    this.#met.delete(group);
+    this.#seenLeader.delete(group);
   }
 
-  /** Whether a leader of the group was heard of since this node started. */
-  met(group: number): boolean {
-    return this.#met.has(group);
+  /** Whether the group has had a known leader since this node started. */
+  hasSeenLeader(group: number): boolean {
+    return this.#seenLeader.has(group);
   }
 
   /** Whether this node leads the group. */
@@ -50,7 +50,7 @@ export class Leadership {
     return [...this.#leaders.keys()].filter((group) => this.leads(group)).sort((a, b) => a - b);
   }
 
-  /** Why a request for the leader is not for this node. */
+  /** The error for a request that only the leader can serve. */
   refusal(group: number): FlotillaError {
     if (!this.#leaders.has(group)) return groupNotFound(group);
     const leader = this.#node.leaderHint(group);

@@ -14,7 +14,7 @@ import type { FullNode } from './endpoint-node.js';
 import { notLeader } from './refusals.js';
 import { RunningTime } from './running-time.js';
 
-/** Until a refused request is repeated, in ms. */
+/** Delay before a refused request is retried, in ms. */
 const RETRY_MS = 200;
 /** How long a node that stops waits for its last checkpoints, in ms. */
 const STOP_MS = 250;
@@ -50,8 +50,7 @@ export class LeaseKeeper {
     this.#node = node;
     this.#groups = groups;
     this.#runtime = runtime;
-    this.#time = new RunningTime(runtime, () => this.#led.forEach((led) => this.#look(led)));
-    groups.mayUseLeases = () => node.mayUse(2);
+    this.#time = new RunningTime(runtime, () => this.#led.forEach((led) => this.#check(led)));
     for (const group of groups.groups()) {
       const machine = groups.machine(group);
       if (machine !== undefined) this.#listen(group, machine);
@@ -79,18 +78,18 @@ export class LeaseKeeper {
     const led = this.#led.get(group);
     if (led === undefined) return;
     const now = this.#time.now();
-    if (led.clock === undefined) this.#time.tickBy(now);
+    if (led.clock === undefined) this.#time.scheduleTick(now);
     else led.clock.granted(lease, now);
   }
 
-  /** This node became the leader of a group, or is it no longer. */
+  /** This node won or lost the leadership of a group. */
   leaderChanged({ group, leader, term }: Pick<LeaderChange, 'group' | 'leader' | 'term'>): void {
     const leads = leader !== 0 && leader === this.#node.nodeId;
     if (leads && this.termOf(group) === term) return;
     this.removed(group);
     if (!leads) return;
     this.#led.set(group, { group, term, clock: undefined, idleFrom: -Infinity, waiting: [] });
-    if (this.#hasLeases(group)) this.#time.tickBy(-Infinity);
+    if (this.#hasLeases(group)) this.#time.scheduleTick(-Infinity);
   }
 
   /** The group left this node. */
@@ -109,16 +108,16 @@ export class LeaseKeeper {
     return (this.#groups.machine(group)?.store.leases.size ?? 0) > 0;
   }
 
-  /** The term in which this node leads a group; 0: it does not. What is read of leases holds for this term alone. */
+  /** The term in which this node leads a group, or 0. A read of leases is valid only within this term. */
   termOf(group: number): number {
     return this.#led.get(group)?.term ?? 0;
   }
 
   /**
-   * Starts the time to live of leases again, once a quorum has confirmed that this node leads the group in `term`. So
-   * no later leader can have begun to measure before.
+   * Renews leases, once a quorum has confirmed that this node leads the group in `term`. So no later leader can have
+   * started its countdown earlier.
    *
-   * @param done - Gets the time to live of each lease, 0 for those that have ended. It holds unless there is an error
+   * @param done - Gets the time to live of each lease, 0 for those that have ended. Valid only if there is no error
    * @throws {FlotillaError} NotLeader
    */
   keepAlive(
@@ -139,10 +138,10 @@ export class LeaseKeeper {
     });
     if (!mustBeLogged) return done(ttlMs);
     led.waiting.push((error) => done(ttlMs, error));
-    this.#time.tickBy(now);
+    this.#time.scheduleTick(now);
   }
 
-  /** One lease of a keyspace with its keys, or all (`id` 0) without. @throws {FlotillaError} NotLeader */
+  /** Lists one lease with its keys, or with `id` 0 all of the keyspace. @throws {FlotillaError} NotLeader */
   list(group: number, term: number, keyspace: number, id: number): LeaseListAnswer {
     const { clock, leases } = this.#confirmed(group, term);
     const one = id === 0 ? undefined : leases.get(keyspace, id);
@@ -171,13 +170,13 @@ export class LeaseKeeper {
     return { led, clock: led.clock, leases };
   }
 
-  #look(led: LedGroup): void {
+  #check(led: LedGroup): void {
     const now = this.#time.now();
     const { clock } = led;
     if (now < led.idleFrom) return;
     if (clock === undefined) return this.#hasLeases(led.group) ? this.#startClock(led) : undefined;
     const dueAt = clock.nextDue();
-    if (dueAt > now) this.#time.tickBy(dueAt);
+    if (dueAt > now) this.#time.scheduleTick(dueAt);
     else this.#propose(led, clock, clock.takeDue(now));
   }
 
@@ -218,7 +217,7 @@ export class LeaseKeeper {
 
   #settled(led: LedGroup, failure: FlotillaError | undefined): void {
     led.idleFrom = this.#time.now() + (failure === undefined ? 0 : RETRY_MS);
-    this.#time.tickBy(led.idleFrom);
+    this.#time.scheduleTick(led.idleFrom);
   }
 
   /** Logs the time once more, so that a restart loses none. Resolves soon, even if that fails. */

@@ -10,7 +10,7 @@ const COUNT_MS = 1_000;
 /** Memory that a session with one result takes on the heap, in bytes; measured on Node 24. */
 const SESSION_BYTES = 900;
 
-export interface MemoryWatchOptions {
+export interface MemoryMonitorOptions {
   readonly node: FullNode;
   readonly groups: KvGroups;
   readonly runtime: Runtime;
@@ -22,17 +22,17 @@ export interface MemoryWatchOptions {
 }
 
 /**
- * Gives the quota of a node its bounds, and tells it what the node keeps in memory beside the stores. Where the runtime
- * does not know the memory of the process, only the operator's bound holds, which is on the stores alone.
+ * Sets the limits of a node's quota, and measures the memory of logs and sessions for it. If the runtime does not know
+ * the memory of the process, only the operator's limit applies, which counts the stores alone.
  */
-export class MemoryWatch {
+export class MemoryMonitor {
   readonly #node: FullNode;
   readonly #groups: KvGroups;
   readonly #runtime: Runtime;
   readonly #counted: () => void;
   #timer: Timer | undefined;
 
-  constructor({ node, groups, runtime, quotaBytes, hearsOtherQuotas, counted }: MemoryWatchOptions) {
+  constructor({ node, groups, runtime, quotaBytes, hearsOtherQuotas, counted }: MemoryMonitorOptions) {
     this.#node = node;
     this.#groups = groups;
     this.#runtime = runtime;
@@ -41,23 +41,23 @@ export class MemoryWatch {
     groups.quota.limit(bounds);
     groups.quota.respect((group) => node.fullVoterOf(group));
     node.measureMemory(() => this.#measure());
-    if (bounds.length > 0 || hearsOtherQuotas) this.#countLater();
+    if (bounds.length > 0 || hearsOtherQuotas) this.#scheduleCount();
   }
 
-  #countLater(): void {
+  #scheduleCount(): void {
     this.#timer = this.#runtime.setTimer(COUNT_MS, () => {
       const { quota } = this.#groups;
-      quota.keptBeside(this.#keptBeside());
+      quota.keptBeside(this.#logsAndSessions());
       this.#node.reportQuota(quota.state === 'exceeded' ? quota.uses[0] : undefined);
       this.#counted();
-      this.#countLater();
+      this.#scheduleCount();
     });
   }
 
-  /** All quotas are given for each replica: another node may have one that this node lacks. */
+  /** Measures each replica for every kind of quota, since another node may have one that this node lacks. */
   #measure(): NodeMemory {
     const { quota } = this.#groups;
-    quota.keptBeside(this.#keptBeside());
+    quota.keptBeside(this.#logsAndSessions());
     const replicas = new Map<number, Footprint>();
     for (const { group, logHeapBytes, logBytes } of this.#node.groupLoads()) {
       const { heapBytes, valueBytes } = quota.stores.get(group) ?? { heapBytes: 0, valueBytes: 0 };
@@ -71,7 +71,7 @@ export class MemoryWatch {
     return { quotas: quota.uses, replicas };
   }
 
-  #keptBeside(): KvStoreMemory {
+  #logsAndSessions(): KvStoreMemory {
     let heapBytes = 0;
     let valueBytes = 0;
     for (const { logHeapBytes, logBytes } of this.#node.groupLoads()) {

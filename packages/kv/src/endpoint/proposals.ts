@@ -1,5 +1,6 @@
 import type { ProposalSink } from '@flotilla/cluster';
-import { FlotillaError } from '@flotilla/errors';
+import type { FlotillaError } from '@flotilla/errors';
+import { invalidArgument as wrongArgument, limitExceeded } from '@flotilla/errors/internal';
 import { decodeSessionEnvelope, encodeSessionEnvelope } from '@flotilla/wire';
 import { withExactTtl } from '../lease/lease.js';
 import { checkCommand, invalidArgument } from '../protocol/command-check.js';
@@ -9,10 +10,9 @@ import { SHARDED_KEYSPACE } from '../protocol/keyspace.js';
 import { REQUEST_BYTES_MAX } from '../protocol/limits.js';
 import { GROUP_WIDE_VSHARD, vshardOfCommand } from '../protocol/vshard-of-command.js';
 import type { FullNode } from './endpoint-node.js';
-import { checkOwner, explained } from './refusals.js';
+import { checkOwner, withCause } from './refusals.js';
 import { type Metered, type MeteredOperation, meteredOperation, type RequestMeter } from './request-meter.js';
-import type { Requester } from './requester.js';
-import { SlotTable } from './pending-requests.js';
+import { type Requester, SlotTable } from './pending-requests.js';
 
 interface Waiting extends Metered {
   readonly requester: Requester;
@@ -22,12 +22,12 @@ interface Waiting extends Metered {
 /** Bytes that an envelope may have around its command. */
 const ENVELOPE_BYTES_MAX = REQUEST_BYTES_MAX + 64;
 
-/** Proposes what clients sent and carries the results back. A proposal costs one slot and no promise. */
+/** Proposes the commands of clients and returns the results. A proposal costs one slot and no promise. */
 export class Proposals implements ProposalSink {
   readonly #node: FullNode;
   readonly #meter: RequestMeter;
   readonly #waiting = new SlotTable<Waiting>();
-  /** What the envelope that is checked asks for, as far as it was read. */
+  /** The operation in the envelope that is being checked, for the metrics of a refusal. */
   #operation: MeteredOperation = 'malformed';
 
   constructor(node: FullNode, meter: RequestMeter) {
@@ -55,10 +55,10 @@ export class Proposals implements ProposalSink {
     this.#node.submit(group, checked, this, this.#waiting.put({ requester, id, begun, operation }));
   }
 
-  /** Every replica would reject an invalid envelope. Refusing it here keeps it out of the log. Returns what to propose. */
+  /** Returns the envelope to propose. Refuses an invalid one, which every replica would reject, to keep it out of the log. */
   #checked(group: number, bytes: Uint8Array): Uint8Array {
     this.#operation = 'malformed';
-    if (bytes.length > ENVELOPE_BYTES_MAX) throw overlong(bytes.length);
+    if (bytes.length > ENVELOPE_BYTES_MAX) throw requestTooLarge(bytes.length);
     const envelope = decodeSessionEnvelope(bytes);
     if (envelope.kind === 'register' || envelope.kind === 'expire') {
       this.#operation = 'session';
@@ -75,12 +75,9 @@ export class Proposals implements ProposalSink {
     checkOwner(this.#node, group, command.keyspace, vshard);
     if (vshard !== undefined) this.#node.countRequest(vshard);
     if (envelope.kind === 'command' && envelope.vshard !== (vshard ?? GROUP_WIDE_VSHARD)) {
-      throw new FlotillaError('InvalidArgument', {
-        message: `the session is of vShard ${envelope.vshard}, the command of ${
-          command.keyspace === SHARDED_KEYSPACE && vshard !== undefined ? vshard : 'the whole group'
-        }; nothing was written`,
-        details: { argument: 'vshard', reason: 'not the vShard of the command' },
-      });
+      const owner = command.keyspace === SHARDED_KEYSPACE && vshard !== undefined ? vshard : 'the whole group';
+      const message = `the session is of vShard ${envelope.vshard}, the command of ${owner}; nothing was written`;
+      throw wrongArgument('vshard', 'not the vShard of the command', { message });
     }
     const exact = withExactTtl(command);
     if (exact === undefined || !this.#node.mayUse(3)) return bytes;
@@ -97,7 +94,7 @@ export class Proposals implements ProposalSink {
   failed(slot: number, error: FlotillaError): void {
     const waiting = this.#waiting.take(slot);
     if (waiting === undefined) return;
-    const refusal = explained(this.#node, error);
+    const refusal = withCause(this.#node, error);
     this.#meter.failed(waiting, refusal);
     waiting.requester.fail(waiting.id, refusal);
   }
@@ -108,9 +105,7 @@ function isRefusal(result: Uint8Array): boolean {
   return result[0] !== 0 || result[1] === AnswerKind.error;
 }
 
-function overlong(length: number): FlotillaError {
-  return new FlotillaError('LimitExceeded', {
-    message: `a request of ${length} bytes, where ${ENVELOPE_BYTES_MAX} are allowed; nothing was written`,
-    details: { limit: 'request bytes', maximum: ENVELOPE_BYTES_MAX, actual: length },
-  });
+function requestTooLarge(length: number): FlotillaError {
+  const message = `request too large: ${length} bytes, limit ${ENVELOPE_BYTES_MAX}; nothing was written`;
+  return limitExceeded('request bytes', ENVELOPE_BYTES_MAX, length, message);
 }

@@ -1,5 +1,6 @@
 import type { ReadSink } from '@flotilla/cluster';
-import { FlotillaError } from '@flotilla/errors';
+import type { FlotillaError } from '@flotilla/errors';
+import { notReady } from '@flotilla/errors/internal';
 import type { Runtime } from '@flotilla/runtime';
 import type { Consistency } from '../protocol/client-frame.js';
 import { checkCommand, invalidArgument } from '../protocol/command-check.js';
@@ -15,15 +16,14 @@ import { compositeRange } from '../store/key-index.js';
 import type { KvStore } from '../store/kv-store.js';
 import type { Pin } from '../store/store-contents.js';
 import { RangeScan } from '../store/range-scan.js';
-import type { EndpointLimits } from './endpoint-limits.js';
+import { type EndpointLimits, overloaded } from './endpoint-limits.js';
 import type { FullNode } from './endpoint-node.js';
 import type { HistoryReaders } from './history-readers.js';
 import type { LeaseKeeper } from './lease-keeper.js';
-import type { Leadership } from './leader-cache.js';
-import { checkOwner, diskStuck, explained, groupNotFound, overloaded, quorumLost } from './refusals.js';
+import type { LeaderCache } from './leader-cache.js';
+import { checkOwner, diskStuck, withCause, groupNotFound, quorumLost } from './refusals.js';
 import { type Metered, meteredOperation, type RequestMeter } from './request-meter.js';
-import type { Requester } from './requester.js';
-import { SlotTable } from './pending-requests.js';
+import { type Requester, SlotTable } from './pending-requests.js';
 
 interface Read extends Metered {
   readonly requester: Requester;
@@ -31,7 +31,7 @@ interface Read extends Metered {
   readonly group: number;
   readonly command: Command;
   readonly query: RangeOperation | LeaseReadOperation;
-  /** The term in which this node led the group when it took in a question about leases. */
+  /** The term in which this node led the group when it accepted a read of leases. */
   readonly term: number;
 }
 
@@ -44,14 +44,13 @@ interface Scan extends Read {
   cancelled: boolean;
 }
 
-/** A replica without a leader serves stale reads this long after its start, in ms. The quorum may be lost. */
-const ALONE_MS = 3_000;
+/** A replica that has no leader this long after its start serves stale reads anyway, in ms. The quorum may be lost. */
+const LEADERLESS_MS = 3_000;
 
-/** Options for reads. */
 export interface ReadsOptions {
   readonly node: FullNode;
   readonly groups: KvGroups;
-  readonly leadership: Leadership;
+  readonly leaders: LeaderCache;
   readonly runtime: Runtime;
   readonly limits: EndpointLimits;
   readonly meter: RequestMeter;
@@ -66,7 +65,7 @@ export interface ReadsOptions {
 export class Reads implements ReadSink {
   readonly #options: ReadsOptions;
   readonly #waiting = new SlotTable<Read>();
-  /** Groups whose log was seen replayed here. */
+  /** Groups whose log is known to be replayed on this node. */
   readonly #replayed = new Set<number>();
   readonly #startedAt: number;
   #scans: Scan[] = [];
@@ -88,15 +87,15 @@ export class Reads implements ReadSink {
     return this.#scans.length;
   }
 
-  /** Checks and serves a read; the answer, or why there is none, goes to the requester. */
+  /** Checks and serves a read; the answer or the error goes to the requester. */
   read(requester: Requester, id: number, group: number, consistency: Consistency, command: Uint8Array): void {
-    const { node, leadership, meter } = this.#options;
+    const { node, leaders, meter } = this.#options;
     const begun = meter.now();
     try {
       const read = this.#checked(requester, id, group, begun, command);
-      const isOfLeases = read.query.kind !== 'range';
-      if (consistency === 'stale' && !isOfLeases) return this.#serveStale(read);
-      if ((consistency === 'linearizable' || isOfLeases) && !leadership.leads(group)) throw leadership.refusal(group);
+      const isLeaseRead = read.query.kind !== 'range';
+      if (consistency === 'stale' && !isLeaseRead) return this.#serveStale(read);
+      if ((consistency === 'linearizable' || isLeaseRead) && !leaders.leads(group)) throw leaders.refusal(group);
       if (node.isDiskStuck) throw diskStuck();
       node.submitRead(group, this, this.#waiting.put(read));
     } catch (error) {
@@ -139,11 +138,12 @@ export class Reads implements ReadSink {
    */
   checkReplayed(group: number): void {
     if (this.#replayed.has(group)) return;
-    const { node, leadership, runtime } = this.#options;
+    const { node, leaders, runtime } = this.#options;
     const { commitIndex, appliedIndex } = node.groupStatus(group);
-    const isAlone = runtime.now() - this.#startedAt >= ALONE_MS && quorumLost(node, group) !== undefined;
-    if (appliedIndex < commitIndex || !(leadership.met(group) || isAlone)) throw replaying(group, appliedIndex);
-    if (!isAlone) this.#replayed.add(group);
+    const isLeaderless = runtime.now() - this.#startedAt >= LEADERLESS_MS && quorumLost(node, group) !== undefined;
+    const knowsCommitIndex = leaders.hasSeenLeader(group) || isLeaderless;
+    if (appliedIndex < commitIndex || !knowsCommitIndex) throw replaying(group, appliedIndex);
+    if (!isLeaderless) this.#replayed.add(group);
   }
 
   /** The group left this node. */
@@ -163,7 +163,7 @@ export class Reads implements ReadSink {
 
   failed(slot: number, error: FlotillaError): void {
     const read = this.#waiting.take(slot);
-    if (read !== undefined) this.#fail(read, explained(this.#options.node, error));
+    if (read !== undefined) this.#fail(read, withCause(this.#options.node, error));
   }
 
   #fail(read: Read, error: unknown): void {
@@ -190,7 +190,7 @@ export class Reads implements ReadSink {
       case 'leaseKeepAlive':
         return leases.keepAlive(group, term, keyspace, query.leases, (ttlMs, error) => {
           if (error === undefined) this.#confirmKeepAlive(read, store, ttlMs);
-          else this.#fail(read, explained(this.#options.node, error));
+          else this.#fail(read, withCause(this.#options.node, error));
         });
       case 'leaseList':
         return this.#answer(read, { revision, answer: leases.list(group, term, keyspace, query.lease) });
@@ -264,8 +264,6 @@ export class Reads implements ReadSink {
 }
 
 function replaying(group: number, appliedIndex: number): FlotillaError<'NotReady'> {
-  return new FlotillaError('NotReady', {
-    message: `group ${group} has had no known leader since this node started, or is catching up (${appliedIndex} is applied)`,
-    details: { reason: 'the replica is behind since its start' },
-  });
+  const message = `group ${group} has had no known leader since this node started, or is catching up (${appliedIndex} is applied)`;
+  return notReady('the replica is behind since its start', { message });
 }

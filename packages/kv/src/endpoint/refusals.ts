@@ -1,16 +1,9 @@
 import { FlotillaError, isFlotillaError } from '@flotilla/errors';
+import { notReady } from '@flotilla/errors/internal';
 import { groupOfVshard } from '@flotilla/routing';
 import { invalidArgument } from '../protocol/command-check.js';
 import { groupOfKeyspace } from '../protocol/keyspace.js';
 import type { FullNode } from './endpoint-node.js';
-
-/** A bound of the endpoint is reached. */
-export function overloaded(resource: string, limit: number): FlotillaError<'Overloaded'> {
-  return new FlotillaError('Overloaded', {
-    message: `${resource}: the limit of ${limit} is reached; nothing was done, try again a little later`,
-    details: { resource, limit },
-  });
-}
 
 /** This node holds no replica of the group. */
 export function groupNotFound(group: number): FlotillaError<'GroupNotFound'> {
@@ -36,10 +29,7 @@ export function notLeader(
   });
 }
 
-/**
- * Too few voters of the group can be reached from this node to elect a leader; undefined: enough can, or it is not
- * known.
- */
+/** The error if this node cannot reach a quorum of the group. Undefined if it can, or does not know. */
 export function quorumLost(node: FullNode, group: number): FlotillaError<'QuorumLost'> | undefined {
   const known = node.reachableVoters(group);
   if (known === undefined) return undefined;
@@ -54,17 +44,15 @@ export function quorumLost(node: FullNode, group: number): FlotillaError<'Quorum
 }
 
 /** Returns the refusal, or its cause: a group without a leader may have lost its quorum. */
-export function explained(node: FullNode, error: FlotillaError): FlotillaError {
+export function withCause(node: FullNode, error: FlotillaError): FlotillaError {
   if (!isFlotillaError(error, 'NotLeader') || error.details.leader !== undefined) return error;
   return quorumLost(node, error.details.group) ?? error;
 }
 
-/** This node applies nothing new, so that it would show an old state for ever. */
+/** This node applies nothing new, so its reads would stay stale. */
 export function diskStuck(): FlotillaError<'NotReady'> {
-  return new FlotillaError('NotReady', {
-    message: 'the disk of this node is full or hangs, so that it falls behind; go to another replica',
-    details: { reason: 'the disk is full or hangs' },
-  });
+  const message = 'the disk of this node is full or hangs, so that it falls behind; go to another replica';
+  return notReady('the disk is full or hangs', { message });
 }
 
 /**
@@ -81,7 +69,7 @@ export function checkOwner(node: FullNode, group: number, keyspace: number, vsha
   if (vshard === undefined) return;
   const owner = groupOfVshard(node.routing(), vshard);
   if (owner === group) return;
-  // A child exists only after its parent has given the vShard up, so it need not wait for the routing.
+  // A child exists only after its parent has released the vShard, so it need not wait for the routing.
   if (node.pendingSplits().some(({ child, vshards }) => child === group && vshards.includes(vshard))) return;
   if (owner === undefined) {
     throw new FlotillaError('VShardNotMapped', {

@@ -5,7 +5,6 @@ import type { Command } from '../protocol/operation.js';
 
 /** Requests as metrics name them; `session` opens or ends a client's session. */
 const OPERATIONS = ['range', 'put', 'delete', 'txn', 'compact', 'lease', 'session', 'malformed'] as const;
-/** What a request does. */
 export type MeteredOperation = (typeof OPERATIONS)[number];
 
 /**
@@ -13,7 +12,6 @@ export type MeteredOperation = (typeof OPERATIONS)[number];
  * or impossible. `unavailable`: this node could not serve it now. `unknown`: it may have been applied.
  */
 const OUTCOMES = ['ok', 'redirected', 'refused', 'unavailable', 'unknown'] as const;
-/** How a request ended. */
 export type MeteredOutcome = (typeof OUTCOMES)[number];
 
 const REDIRECTING: ReadonlySet<string> = new Set(['NotLeader', 'WrongOwner', 'GroupNotFound', 'VShardNotMapped']);
@@ -31,14 +29,14 @@ const UNAVAILABLE: ReadonlySet<string> = new Set([
 
 const RESOLVED = Promise.resolve();
 
-/** A request that was begun. */
+/** A request in progress. */
 export interface Metered {
   /** Microseconds that wrap at 2^32: a small integer, which costs no memory of its own. */
   readonly begun: number;
   readonly operation: MeteredOperation;
 }
 
-/** Counts requests and their durations, by operation and outcome. The hot path adds to numbers that are there. */
+/** Counts requests and their durations, by operation and outcome. The hot path allocates nothing. */
 export class RequestMeter {
   readonly #runtime: Runtime;
   readonly #histograms = new Map(

@@ -36,8 +36,8 @@ export class RunningTime {
     return now - this.#pausedMs;
   }
 
-  /** Makes sure that there is a tick by this time. */
-  tickBy(time: number): void {
+  /** Schedules a tick no later than `time`. */
+  scheduleTick(time: number): void {
     if (time !== Infinity) this.#tickIn(Math.min(Math.max(time - this.now(), TICK_MS_MIN), TICK_MS_MAX));
   }
 

@@ -1,14 +1,14 @@
 import type { Connection } from '@flotilla/transport';
 import { CLIENT_FRAME_BYTES_TARGET, ServerFrameWriter } from '../protocol/client-frame.js';
-import { overloaded } from './refusals.js';
+import { overloaded } from './endpoint-limits.js';
 
 const RESOLVED = Promise.resolve();
 
 /**
  * The outgoing messages of a connection. Messages of one turn are sent in one frame. Refused frames are queued, and
- * `clogged` signals backpressure. A client that does not read is disconnected.
+ * `isCongested` signals backpressure. A client that does not read is disconnected.
  */
-export class Outbox {
+export class SendBuffer {
   readonly #connection: Connection;
   readonly #unsentBytesMax: number;
   readonly #writer = new ServerFrameWriter();
@@ -22,17 +22,17 @@ export class Outbox {
     this.#unsentBytesMax = unsentBytesMax;
   }
 
-  /** The connection refused a frame and has not asked for more yet. */
-  get clogged(): boolean {
+  /** The connection refused a frame and has not drained yet. */
+  get isCongested(): boolean {
     return this.#unsent.length > 0;
   }
 
-  /** Where messages are written; `written` must be called after each. */
+  /** The writer for messages. Call `written` after each. */
   get writer(): ServerFrameWriter {
     return this.#writer;
   }
 
-  /** A message was written: it leaves at the end of this turn, or at once where the frame is full. */
+  /** Schedules the written message for the end of this turn, or sends it at once if the frame is full. */
   written(): void {
     if (this.#writer.length >= CLIENT_FRAME_BYTES_TARGET) {
       this.flush();
@@ -42,12 +42,12 @@ export class Outbox {
     }
   }
 
-  /** Sends what was written. */
+  /** Sends the current frame. */
   flush(): void {
     this.#scheduled = false;
     const frame = this.#writer.take();
     if (frame === undefined) return;
-    if (this.#unsent.length > 0 || !this.#send(frame)) this.#keep(frame);
+    if (this.#unsent.length > 0 || !this.#send(frame)) this.#enqueue(frame);
   }
 
   #send(frame: Uint8Array): boolean {
@@ -59,7 +59,7 @@ export class Outbox {
     }
   }
 
-  #keep(frame: Uint8Array): void {
+  #enqueue(frame: Uint8Array): void {
     this.#unsent.push(frame);
     this.#unsentBytes += frame.length;
     if (this.#unsentBytes <= this.#unsentBytesMax) return;
@@ -78,7 +78,7 @@ export class Outbox {
     this.#unsent = this.#unsent.slice(sent);
   }
 
-  /** The connection is gone: forgets all. */
+  /** Drops all queued frames. */
   drop(): void {
     this.#unsent = [];
     this.#unsentBytes = 0;

@@ -3,7 +3,7 @@ import type { HostMemory } from '@flotilla/runtime';
 import type { KvGroups } from '../state-machine/kv-groups.js';
 import type { KvStoreStats } from '../store/store-contents.js';
 
-/** Numbers of the stores of a node, of its quota and of the heap, as a scrape shows them. */
+/** The metrics of a node's stores, of its quota and of the heap. */
 export function storeMetrics(groups: KvGroups, memory: HostMemory | undefined): MetricFamily[] {
   const uses = groups.quota.uses;
   const perGroup = (read: (stats: KvStoreStats) => number): MetricSample[] =>
@@ -13,7 +13,6 @@ export function storeMetrics(groups: KvGroups, memory: HostMemory | undefined): 
     });
   const perQuota = (read: (use: (typeof uses)[number]) => number): MetricSample[] =>
     uses.map((use) => ({ labels: { quota: use.quota }, value: read(use) }));
-  const one = (value: number): MetricSample[] => [{ labels: {}, value }];
   return [
     gauge(
       'flotilla_group_keys',
@@ -48,17 +47,18 @@ export function storeMetrics(groups: KvGroups, memory: HostMemory | undefined): 
     gauge(
       'flotilla_quota_exceeded',
       'Whether this node refuses writes that add data.',
-      one(groups.quota.state === 'exceeded' ? 1 : 0),
+      groups.quota.state === 'exceeded' ? 1 : 0,
     ),
     ...(memory === undefined
       ? []
       : [
-          gauge('flotilla_heap_used_bytes', 'Heap in use, garbage included.', one(memory.heapUsedBytes)),
-          gauge('flotilla_heap_limit_bytes', 'Heap at which the engine ends the process.', one(memory.heapLimitBytes)),
+          gauge('flotilla_heap_used_bytes', 'Heap in use, garbage included.', memory.heapUsedBytes),
+          gauge('flotilla_heap_limit_bytes', 'Heap at which the engine ends the process.', memory.heapLimitBytes),
         ]),
   ];
 }
 
-function gauge(name: string, help: string, samples: readonly MetricSample[]): MetricFamily {
+export function gauge(name: string, help: string, value: number | readonly MetricSample[]): MetricFamily {
+  const samples = typeof value === 'number' ? [{ labels: {}, value }] : value;
   return { name, help, type: 'gauge', samples };
 }

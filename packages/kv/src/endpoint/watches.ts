@@ -11,31 +11,30 @@ import type { EndpointLimits } from './endpoint-limits.js';
 import type { FullNode } from './endpoint-node.js';
 import { GroupWatches, type GroupWatchSink } from './group-watches.js';
 import type { HistoryReaders } from './history-readers.js';
-import type { Leadership } from './leader-cache.js';
-import { checkOwner, diskStuck, explained, groupNotFound, notLeader } from './refusals.js';
+import type { LeaderCache } from './leader-cache.js';
+import { checkOwner, diskStuck, withCause, groupNotFound, notLeader } from './refusals.js';
 import { SlotTable } from './pending-requests.js';
 
-/** Where the events of one watch go. */
+/** Receives the events of one watch. */
 export interface WatchRequester extends GroupWatchSink {
   /** The watch was cancelled before it started. */
-  readonly given: boolean;
-  /** The watch began: its first event has at least this revision. */
+  readonly cancelled: boolean;
+  /** The watch has started. Its first event has at least this revision. */
   started(watcher: Watcher, nextRevision: number): void;
 }
 
-interface Beginning {
+interface StartingWatch {
   readonly message: WatchMessage;
   readonly requester: WatchRequester;
 }
 
 /** Interval between checks for a stuck disk, in ms. Two failed checks in a row end the watches. */
-const DISK_LOOK_MS = 1_000;
+const DISK_CHECK_MS = 1_000;
 
-/** Options for watches. */
 export interface WatchesOptions {
   readonly node: FullNode;
   readonly groups: KvGroups;
-  readonly leadership: Leadership;
+  readonly leaders: LeaderCache;
   readonly readers: HistoryReaders;
   readonly runtime: Runtime;
   readonly limits: EndpointLimits;
@@ -48,16 +47,16 @@ export interface WatchesOptions {
 export class Watches implements ReadSink {
   readonly #options: WatchesOptions;
   readonly #groups = new Map<number, GroupWatches>();
-  readonly #beginning = new SlotTable<Beginning>();
+  readonly #starting = new SlotTable<StartingWatch>();
   /** Groups with watches and without a leader. */
   readonly #leaderless = new Map<number, Timer>();
-  #diskLook: Timer | undefined;
+  #diskTimer: Timer | undefined;
 
   constructor(options: WatchesOptions) {
     this.#options = options;
   }
 
-  /** Watches of a group. */
+  /** The number of watches of a group. */
   count(group: number): number {
     return this.#groups.get(group)?.size ?? 0;
   }
@@ -75,26 +74,26 @@ export class Watches implements ReadSink {
       requester.ended(error as FlotillaError);
       return;
     }
-    const slot = this.#beginning.put({ message, requester });
+    const slot = this.#starting.put({ message, requester });
     if (this.#needsNoQuorum(message)) this.ready(slot);
     else node.submitRead(group, this, slot);
   }
 
-  /** A given start makes "now" irrelevant. A leader that has lost its quorum steps down, which ends its watches. */
+  /** A watch with a start revision needs no read index. A leader that has lost its quorum steps down, which ends its watches. */
   #needsNoQuorum({ group, startRevision }: WatchMessage): boolean {
-    const { groups, leadership } = this.#options;
+    const { groups, leaders } = this.#options;
     const revision = groups.machine(group)?.store.revision ?? 0;
-    return startRevision > 0 && startRevision <= revision + 1 && leadership.leads(group);
+    return startRevision > 0 && startRevision <= revision + 1 && leaders.leads(group);
   }
 
   ready(slot: number): void {
-    const beginning = this.#beginning.take(slot);
-    if (beginning === undefined || beginning.requester.given) return;
-    const { message, requester } = beginning;
+    const starting = this.#starting.take(slot);
+    if (starting === undefined || starting.requester.cancelled) return;
+    const { message, requester } = starting;
     try {
       const machine = this.#options.groups.machine(message.group);
       if (machine === undefined) throw groupNotFound(message.group);
-      const watches = this.#ofGroup(message.group);
+      const watches = this.#watchesOf(message.group);
       const watcher = watches.add(message, requester);
       if (watcher.state === 'behind') this.#options.readers.read(message.group, watcher.minRevision);
       requester.started(watcher, watcher.minRevision);
@@ -104,13 +103,13 @@ export class Watches implements ReadSink {
   }
 
   failed(slot: number, error: FlotillaError): void {
-    const beginning = this.#beginning.take(slot);
-    if (beginning !== undefined && !beginning.requester.given) {
-      beginning.requester.ended(explained(this.#options.node, error));
+    const starting = this.#starting.take(slot);
+    if (starting !== undefined && !starting.requester.cancelled) {
+      starting.requester.ended(withCause(this.#options.node, error));
     }
   }
 
-  #ofGroup(group: number): GroupWatches {
+  #watchesOf(group: number): GroupWatches {
     const { groups, runtime, limits } = this.#options;
     const present = this.#groups.get(group);
     if (present !== undefined) return present;
@@ -118,19 +117,19 @@ export class Watches implements ReadSink {
     if (machine === undefined) throw groupNotFound(group);
     const watches = new GroupWatches(machine, runtime, limits.watchStepEvents);
     this.#groups.set(group, watches);
-    this.#lookAtDisk(false);
+    this.#checkDisk(false);
     return watches;
   }
 
   /** A replica that cannot write applies nothing, and its watches would be silent for ever. */
-  #lookAtDisk(wasStuck: boolean): void {
+  #checkDisk(wasStuck: boolean): void {
     const { runtime, node } = this.#options;
-    if (this.#diskLook !== undefined || this.#groups.size === 0) return;
-    this.#diskLook = runtime.setTimer(DISK_LOOK_MS, () => {
-      this.#diskLook = undefined;
+    if (this.#diskTimer !== undefined || this.#groups.size === 0) return;
+    this.#diskTimer = runtime.setTimer(DISK_CHECK_MS, () => {
+      this.#diskTimer = undefined;
       const isStuck = node.isDiskStuck;
       if (isStuck && wasStuck) this.endAll(diskStuck());
-      else this.#lookAtDisk(isStuck);
+      else this.#checkDisk(isStuck);
     });
   }
 
@@ -145,13 +144,13 @@ export class Watches implements ReadSink {
     this.#groups.delete(group);
   }
 
-  /** The owner of a watch that refused events has room again. */
+  /** Resumes a watch that was paused by backpressure. */
   resume(group: number, watcher: Watcher, requester: WatchRequester): void {
     if (watcher.state === 'paused') this.#options.readers.read(group, watcher.through + 1);
     this.#groups.get(group)?.resume(watcher, requester);
   }
 
-  /** The revision up to which a watch has all events, where it does not lag. */
+  /** The revision up to which a watch has all events; undefined if it lags. */
   progress(group: number, watcher: Watcher): number | undefined {
     return this.#groups.get(group)?.progress(watcher);
   }
@@ -166,7 +165,7 @@ export class Watches implements ReadSink {
     } else if (this.#groups.has(group) && !this.#leaderless.has(group)) {
       const timer = runtime.setTimer(limits.leaderlessMs, () => {
         this.#leaderless.delete(group);
-        this.endGroup(group, explained(node, notLeader(group, node.leaderHint(group))));
+        this.endGroup(group, withCause(node, notLeader(group, node.leaderHint(group))));
       });
       this.#leaderless.set(group, timer);
     }

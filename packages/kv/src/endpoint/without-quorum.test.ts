@@ -67,7 +67,7 @@ function put() {
 }
 
 describe('a group without a quorum', () => {
-  test('refuses writes and linearizable reads with the numbers, and operators too', async () => {
+  test('refuses writes, linearizable reads and admin changes with QuorumLost and the voter counts', async () => {
     serve();
     node.elect(1, 0);
     node.voters = { voters: 3, reachable: 1 };
@@ -79,21 +79,21 @@ describe('a group without a quorum', () => {
     expect(() => decodeJsonReply(reply)).toThrow('group 0 has no leader: 1 of 3 voters reachable, 2 needed');
   });
 
-  test('is not what an election is: then the refusal only says that there is no leader yet', async () => {
+  test('differs from a group in an election, which answers NotLeader', async () => {
     serve();
     node.elect(1, 0);
     node.voters = { voters: 3, reachable: 2 };
     expect((await read('linearizable')).code).toBe('NotLeader');
   });
 
-  test('answers stale reads where it ever heard of a leader, first read or not', async () => {
+  test('serves stale reads if it has seen a leader since the start', async () => {
     serve();
     node.elect(1, 0);
     node.voters = { voters: 3, reachable: 1 };
     expect(await read('stale')).toEqual({});
   });
 
-  test('answers them after a restart too, once nobody came who knows more', async () => {
+  test('serves stale reads after a restart too, once it has waited for a leader in vain', async () => {
     node.leads.set(1, 0);
     node.voters = { voters: 3, reachable: 1 };
     serve();
@@ -106,7 +106,7 @@ describe('a group without a quorum', () => {
 });
 
 describe('a node whose disk is full or hangs', () => {
-  test('sends its watches and new ones away, and serves none but stale reads', async () => {
+  test('ends its watches, refuses new ones, and serves only stale reads', async () => {
     serve();
     const watch = (id: number) => ({
       id,

@@ -1,0 +1,54 @@
+import { toFlotillaError } from '@flotilla/errors';
+import { type Command, cursorScope, decodeCursor, groupOfKeyspace } from '@flotilla/kv/protocol';
+import { withOutcome } from '../client-errors.js';
+import { readCompact } from './answers.js';
+import { badArgument, check, checkOptions, POSITIVE, record } from './arguments.js';
+import { type Caller, groupWide } from './call.js';
+import { rangeOf } from './key-selector.js';
+import { checkCall, COMPACT_RULES, COMPACT_TARGET_RULES } from './option-rules.js';
+import type { CallOptions, CompactTarget } from './requests.js';
+import type { WriteResult } from './results.js';
+
+/** Compacts each group that the target names. */
+export async function compact(
+  caller: Caller,
+  target: CompactTarget,
+  options?: CallOptions,
+): Promise<readonly WriteResult[]> {
+  checkCall(options, COMPACT_RULES);
+  const parts = compactions(target).map(({ group, revision }) => {
+    const command: Command = { keyspace: 0, operation: { kind: 'compact', revision } };
+    return caller.write<WriteResult>('compact', command, groupWide(group), options, readCompact);
+  });
+  return all(parts);
+}
+
+function compactions(target: CompactTarget): readonly { readonly group: number; readonly revision: number }[] {
+  record('target', target);
+  checkOptions(target, COMPACT_TARGET_RULES);
+  if ('cursor' in target) {
+    const { key, end } = rangeOf(target.selector);
+    return decodeCursor(target.cursor, cursorScope(target.keyspace ?? 0, key, end)).positions;
+  }
+  check('revision', target.revision, POSITIVE);
+  if ('group' in target) return [target];
+  const group = groupOfKeyspace(target.keyspace);
+  if (group === undefined) {
+    throw badArgument('keyspace', 'be a pinned one: the keys of keyspace 0 are in many groups; give a cursor', 0);
+  }
+  return [{ group, revision: target.revision }];
+}
+
+/** Waits for all parts of a call. If only some succeeded, the outcome is `unknown`. */
+async function all<T>(parts: readonly Promise<T>[]): Promise<T[]> {
+  const settled = await Promise.allSettled(parts);
+  const done: T[] = [];
+  let failed: PromiseRejectedResult | undefined;
+  for (const part of settled) {
+    if (part.status === 'fulfilled') done.push(part.value);
+    else if (failed === undefined || toFlotillaError(part.reason).outcome === 'unknown') failed = part;
+  }
+  if (failed === undefined) return done;
+  const error = toFlotillaError(failed.reason);
+  throw done.length === 0 ? error : withOutcome(error, 'unknown');
+}

@@ -1,9 +1,9 @@
 import { DEFAULT_GROUP_LIMITS } from '@flotilla/cluster';
 import type { ServerConfig } from '@flotilla/node/internal/server';
 import { expect, test } from 'vitest';
-import { SERVE_SETTINGS } from '../config/serve-settings.js';
-import type { SettingValue } from '../config/setting.js';
 import { serveConfig } from './serve-config.js';
+import { SERVE_SETTINGS } from './serve-settings.js';
+import type { SettingValue } from './setting.js';
 
 const configOf = (values: Readonly<Record<string, SettingValue>>): ServerConfig =>
   serveConfig(

@@ -2,10 +2,10 @@ import { relative, resolve } from 'node:path';
 import { invalidConfig } from '@flotilla/errors/internal';
 import { LOG_LEVELS } from '@flotilla/node/internal';
 import type { ServerConfig } from '@flotilla/node/internal/server';
-import type { SettingSource } from '../config/load-settings.js';
-import { nodeConfig } from '../config/node-settings.js';
-import type { SettingValue } from '../config/setting.js';
 import { parseAllowedHosts } from '../http/http-address.js';
+import type { SettingSource } from './load-settings.js';
+import { nodeConfig } from './node-settings.js';
+import type { SettingValue } from './setting.js';
 
 /** A day. */
 const MS_MAX = 86_400_000;

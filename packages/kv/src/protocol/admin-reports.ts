@@ -11,7 +11,7 @@ export interface MemberReport {
   readonly incarnation: string;
   /** Whether it may vote. */
   readonly voter: boolean;
-  /** Keys that it may show, as SHA-256 of the SubjectPublicKeyInfo: 64 hexadecimal digits each. Empty: not pinned. */
+  /** Its pinned keys, as SHA-256 of the SubjectPublicKeyInfo: 64 hexadecimal digits each. Empty: not pinned. */
   readonly spkiPins: readonly string[];
   /** Groups in which it votes, ascending. */
   readonly voterOf: readonly number[];
@@ -30,7 +30,7 @@ export interface AddedMemberReport {
   readonly seeds: readonly string[];
 }
 
-/** What a sweep of the rebalancer did, or why it did nothing. */
+/** The result of a sweep of the rebalancer. */
 export interface RebalanceReport {
   /** When it ended, in ms since 1970. */
   readonly at: number;
@@ -73,11 +73,11 @@ export interface MigrationReport {
   /** The group that owns this vShard and no other. */
   readonly group: number;
   readonly voters: readonly number[];
-  /** What was not done, although the data has moved. */
+  /** Set if the data moved but the leadership did not. */
   readonly remark?: string;
 }
 
-/** What a repair did, or would do. Both lists are empty if every group has a majority. */
+/** The result or the plan of a repair. Both lists are empty if every group has a majority. */
 export interface RepairReport {
   /** The nodes that it takes out of the cluster for good. */
   readonly lostNodes: readonly number[];

@@ -1,5 +1,5 @@
 import { FlotillaError, toFlotillaError } from '@flotilla/errors';
-import { invalidArgument, notReady } from '@flotilla/errors/internal';
+import { aborted, invalidArgument, notReady, shutdown } from '@flotilla/errors/internal';
 import {
   groupOfVshard,
   leavingHalf,
@@ -53,7 +53,7 @@ export interface MigrationResult {
   /** The group that owns this vShard and no other. */
   readonly group: number;
   readonly voters: readonly number[];
-  /** What was not done, although the data has moved. */
+  /** Set if the data moved but the leadership did not. */
   readonly remark?: string;
 }
 
@@ -63,7 +63,6 @@ export interface ReplicationFactorOptions extends WaitOptions {
   readonly wait?: boolean;
 }
 
-/** Options for `ManualMoves`. */
 export interface ManualMovesOptions {
   readonly view: MetadataView;
   readonly metadata: MetadataAuthority;
@@ -123,7 +122,7 @@ export class ManualMoves {
   /** Moves a vShard to a node, then its leadership. */
   async migrate(vshard: number, node: number, options: MigrateOptions): Promise<MigrationResult> {
     const result = await this.#moveData(vshard, node, options);
-    // The data has moved even if this fails, as it may during an election. The leader balancer decides in the end anyway.
+    // The data has moved even if this fails, as it may during an election.
     return this.transfer(result.group, node, options).then(
       () => result,
       (error: unknown) => ({ ...result, remark: `the leadership did not move: ${toFlotillaError(error).message}` }),
@@ -155,7 +154,7 @@ export class ManualMoves {
     const { view, leaders } = this.#options;
     const loads = await this.#options.loads.read();
     const { state } = view;
-    checkHome(state, loads, node);
+    checkTargetNode(state, loads, node);
     const group = groupOfVshard(state.routing, vshard) ?? METADATA_GROUP;
     const owned = vshardCounts(state.routing).get(group) ?? 1;
     const isThere = targetOf(state, group).voters.includes(node);
@@ -200,10 +199,10 @@ export class ManualMoves {
     const now = view.state.replicationFactor;
     if (now === factor) return;
     const message = `the replication factor was set to ${factor}, and then changed to ${now} by another request`;
-    throw new FlotillaError('Aborted', { message, details: {}, outcome: 'unknown' });
+    throw aborted(message, { outcome: 'unknown' });
   }
 
-  /** Commits what was planned from `state`, and waits until this node knows more. False: the plan was stale. */
+  /** Commits an entry planned from `state`, and waits for newer metadata. Returns false if the plan was stale. */
   async #propose(entry: MetadataEntry, state: MetadataState, wait: WaitOptions): Promise<boolean> {
     let isApplied = true;
     try {
@@ -222,12 +221,10 @@ export class ManualMoves {
       watch: (listener) => view.watch(listener),
       check: () => isDone(view.state) || undefined,
       signal: signal === undefined ? stopping : AbortSignal.any([signal, stopping]),
-      aborted: () =>
-        new FlotillaError(stopping.aborted ? 'Shutdown' : 'Aborted', {
-          message: `${stopping.aborted ? 'the node stops' : 'aborted by the caller'}; a split or move that has begun goes on`,
-          details: {},
-          outcome: 'unknown',
-        }),
+      aborted: () => {
+        const [error, why] = stopping.aborted ? [shutdown, 'the node stops'] : [aborted, 'aborted by the caller'];
+        return error(`${why}; a split or move that has begun goes on`, { outcome: 'unknown' });
+      },
     });
   }
 }
@@ -243,7 +240,7 @@ function checkClients(group: number, loads: readonly NodeLoad[]): void {
   );
 }
 
-/** Steps that were taken stay, so the failure is not definite. */
+/** Completed steps are not undone, so the failure is not definite. */
 function partlyDone(done: readonly string[], error: FlotillaError): FlotillaError {
   const reason = error.message.replace(`${error.code}: `, '');
   const message = `${done.join(', and ')}, but then: ${reason}. Repeat the migration to finish it`;
@@ -261,7 +258,7 @@ function checkVshard(vshard: number): void {
   throw invalidArgument('vshard', `a vShard must be an integer from 0 to ${VSHARD_COUNT - 1}, got ${String(vshard)}`);
 }
 
-function checkHome({ topology }: MetadataState, loads: readonly NodeLoad[], node: number): void {
+function checkTargetNode({ topology }: MetadataState, loads: readonly NodeLoad[], node: number): void {
   const info = topology.nodes.get(node);
   if (info?.state !== 'active' || !info.voter || info.addresses.length === 0) {
     throw invalidArgument(

@@ -1,5 +1,5 @@
-import { invalidArgument } from '@flotilla/errors/internal';
-import { check, checkOptions, FlotillaError, WHOLE } from '@flotilla/errors';
+import { aborted, invalidArgument } from '@flotilla/errors/internal';
+import { check, checkOptions, type FlotillaError, WHOLE } from '@flotilla/errors';
 import { METADATA_GROUP, nodesInState } from '@flotilla/routing';
 import { checkDrainLevel } from '../members/drain-changes.js';
 import type { MetadataView } from '../metadata/metadata-view.js';
@@ -10,7 +10,6 @@ import type { AddedMember, Member, Members, PinChange } from '../members/members
 import { abortedByCaller } from '../../host/errors.js';
 import { waitUntil } from '../../host/async/waits.js';
 
-/** Options for `MemberCommands`. */
 export interface MemberCommandsOptions {
   readonly view: MetadataView;
   readonly leaders: KnownLeaders;
@@ -48,14 +47,14 @@ export class MemberCommands implements Members {
   async remove(node: number, options: WaitOptions = {}): Promise<void> {
     check('node', node, WHOLE);
     await this.#options.decisions.decide({ kind: 'remove', node }, options);
-    await this.#untilOut(node, options.signal);
+    await this.#untilRemoved(node, options.signal);
   }
 
   async replace(oldNode: number, newNode: number, options: WaitOptions = {}): Promise<void> {
     check('oldNode', oldNode, WHOLE);
     check('newNode', newNode, WHOLE);
     await this.#options.decisions.decide({ kind: 'replace', node: oldNode, replacement: newNode }, options);
-    await this.#untilOut(oldNode, options.signal);
+    await this.#untilRemoved(oldNode, options.signal);
   }
 
   async keep(node: number, options: WaitOptions = {}): Promise<void> {
@@ -71,7 +70,7 @@ export class MemberCommands implements Members {
     await this.#options.decisions.decide({ kind: 'pin', node, add, remove }, options);
   }
 
-  #untilOut(node: number, signal: AbortSignal | undefined): Promise<unknown> {
+  #untilRemoved(node: number, signal: AbortSignal | undefined): Promise<unknown> {
     const { view } = this.#options;
     let isLeaving = false;
     return waitUntil({
@@ -79,7 +78,7 @@ export class MemberCommands implements Members {
       check: () => {
         const state = view.state.topology.nodes.get(node)?.state;
         if (state === 'draining') isLeaving = true;
-        else if (isLeaving && state !== 'decommissioned') throw calledOff(node);
+        else if (isLeaving && state !== 'decommissioned') throw removalCancelled(node);
         return state === 'decommissioned' ? state : undefined;
       },
       signal,
@@ -94,10 +93,7 @@ function checkPin(key: string): void {
   throw invalidArgument('pin', reason);
 }
 
-function calledOff(node: number): FlotillaError {
-  return new FlotillaError('Aborted', {
-    message: `the removal of node ${node} was called off (members keep): it stays. Replicas that have left it stay away`,
-    details: {},
-    outcome: 'unknown',
-  });
+function removalCancelled(node: number): FlotillaError {
+  const message = `the removal of node ${node} was called off (members keep): it stays. Replicas that have left it stay away`;
+  return aborted(message, { outcome: 'unknown' });
 }

@@ -1,5 +1,5 @@
 import { FlotillaError } from '@flotilla/errors';
-import { notReady } from '@flotilla/errors/internal';
+import { aborted, notReady } from '@flotilla/errors/internal';
 import { hasQuorum, METADATA_GROUP } from '@flotilla/routing';
 import { delay, type Runtime } from '@flotilla/runtime';
 import type { HostedGroups, WaitOptions } from '../../host/group-set/hosted-groups.js';
@@ -28,7 +28,7 @@ export interface RepairOptions extends WaitOptions {
   readonly lostNodes?: readonly number[] | undefined;
 }
 
-/** What a repair did, or would do. Both lists are empty if every group has a majority. */
+/** The result or the plan of a repair. Both lists are empty if every group has a majority. */
 export interface RepairResult {
   /** The nodes that it takes out of the cluster for good, ascending. */
   readonly lostNodes: readonly number[];
@@ -36,7 +36,6 @@ export interface RepairResult {
   readonly groups: readonly RepairedGroup[];
 }
 
-/** Options for `RepairCommands`. */
 export interface RepairCommandsOptions {
   readonly runtime: Runtime;
   readonly metadata: MetadataAuthority;
@@ -47,8 +46,8 @@ export interface RepairCommandsOptions {
   readonly stopping: AbortSignal;
 }
 
-/** Interval between looks at a repair that is under way, and between two plans (ms). */
-const LOOK_MS = 50;
+/** Interval for polling a running repair, and for planning again (ms). */
+const POLL_MS = 50;
 
 /**
  * Repairs that an operator asks for, on any node. One entry of group 0 decides a repair, and the chosen survivors carry
@@ -69,7 +68,7 @@ export class RepairCommands {
         return await this.#attempt(options, signal);
       } catch (error) {
         if (!isStalePlan(error)) throw error;
-        await delay(runtime, LOOK_MS, signal);
+        await delay(runtime, POLL_MS, signal);
       }
     }
   }
@@ -112,7 +111,7 @@ export class RepairCommands {
     return [...surveyReplicas(groups, asked), ...answers.flat()];
   }
 
-  /** @param index Group 0's index from which on the repairs are in its state */
+  /** @param index The index of the entry in group 0 that starts the repairs */
   async #untilEnded(repairs: readonly GroupRepair[], index: number, signal: AbortSignal): Promise<void> {
     const { runtime, metadata, peers } = this.#options;
     const isPending = ({ group }: GroupRepair): boolean =>
@@ -120,8 +119,8 @@ export class RepairCommands {
     while (repairs.some(isPending)) {
       const stalled = repairs.filter(isPending).find(({ node }) => node !== peers.nodeId && !peers.isAlive(node));
       if (stalled !== undefined) throw survivorDown(stalled);
-      await delay(runtime, LOOK_MS, signal).catch(() => {
-        throw new FlotillaError('Aborted', { message: 'aborted; the repair goes on', details: {}, outcome: 'unknown' });
+      await delay(runtime, POLL_MS, signal).catch(() => {
+        throw aborted('aborted; the repair goes on', { outcome: 'unknown' });
       });
     }
   }

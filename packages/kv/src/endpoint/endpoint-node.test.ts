@@ -1,0 +1,23 @@
+import { expect, test } from 'vitest';
+import { type EndpointNode, withDefaults } from './endpoint-node.js';
+
+/** A node of the first release, with only the members that this test uses. */
+class OldNode {
+  #id = 0;
+
+  get nodeId(): number {
+    return this.#id;
+  }
+
+  transfer(): Promise<void> {
+    this.#id = 7;
+    return Promise.resolve();
+  }
+}
+
+test('a node without the optional members keeps its own, and refuses newer admin operations', async () => {
+  const node = withDefaults(new OldNode() as unknown as EndpointNode);
+  await node.transfer(1, 7);
+  expect([node.nodeId, node.isDiskStuck, node.mayUse(3)]).toEqual([7, false, true]);
+  expect(() => node.split(1)).toThrow('this node does not support split');
+});

@@ -15,7 +15,7 @@ async function runs(options: SimulateOptions): Promise<SimulationResult[]> {
 }
 
 describe('a simulation', () => {
-  test('of the same seed is the same run twice, and of another seed another', async () => {
+  test('is identical for the same seed, and different for another', async () => {
     const seeds = { from: 3, to: 5 };
     const first = await runs({ seeds, ...SHORT });
     const second = await runs({ seeds, ...SHORT });
@@ -25,14 +25,14 @@ describe('a simulation', () => {
     expect(new Set(first.map(({ hash }) => hash)).size).toBe(3);
   });
 
-  test('of one machine, and of none of the faults, holds too', async () => {
+  test('passes with one machine and no faults', async () => {
     const [run] = await runs({ seeds: { from: 1, to: 1 }, ...SHORT, nodes: 1, mode: 'safety', faults: [] });
     expect(run?.violation).toBeUndefined();
     expect(run?.counts.size).toBe(0);
     expect(run?.operations).toBeGreaterThan(10);
   });
 
-  test('of zones and a small machine ends with a placement that respects both', async () => {
+  test('with zones and a small machine ends with a placement that respects both', async () => {
     const layout = { zones: 'aaabc', small: { machine: 'n1', replicas: 1 } };
     const config = { numGroups: 5, replicationFactor: 3 };
     const faults = ['disk-missing'];
@@ -40,7 +40,7 @@ describe('a simulation', () => {
     expect(run?.violation).toBeUndefined();
   });
 
-  test('with fewer actions of its plan is a run of the same seed', async () => {
+  test('can replay a subset of the actions of its seed', async () => {
     const [all] = await runs({ seeds: { from: 4, to: 4 }, ...SHORT });
     const numbers = all?.plan.actions.map(({ number }) => number) ?? [];
     const only = numbers.filter((number) => number % 2 === 0);
@@ -52,16 +52,16 @@ describe('a simulation', () => {
 
   test.each([
     ['a range that ends before it begins', { seeds: { from: 2, to: 1 } }],
-    ['a seed that is no whole number', { seeds: { from: 0.5, to: 1 } }],
-    ['a fault that there is not', { seeds: { from: 1, to: 1 }, faults: ['meteor'] }],
+    ['a seed that is not an integer', { seeds: { from: 0.5, to: 1 } }],
+    ['an unknown fault', { seeds: { from: 1, to: 1 }, faults: ['meteor'] }],
     ['no machines', { seeds: { from: 1, to: 1 }, nodes: 0 }],
-  ])('is refused %s', async (_, options) => {
+  ])('rejects %s', async (_, options) => {
     await expect(simulate(options)).rejects.toMatchObject({ code: 'InvalidArgument' });
   });
 });
 
-describe('a state machine of one’s own', () => {
-  test('holds when it is deterministic', async () => {
+describe('a custom state machine', () => {
+  test('passes if it is deterministic', async () => {
     const result = await simulate({
       seeds: { from: 1, to: 4 },
       subject: counterSubject(() => new Counter()),
@@ -71,7 +71,7 @@ describe('a state machine of one’s own', () => {
     expect(result.operations).toBeGreaterThan(100);
   });
 
-  test('that forgets in its snapshot is found, with a story that says which faults it took', async () => {
+  test('fails if its snapshot loses state, with a story of the faults that exposed it', async () => {
     class Forgetful extends Counter {
       override async restore(chunks: AsyncIterable<Uint8Array>): Promise<void> {
         for await (const chunk of chunks) this.total = Math.max(0, bytesNumber(chunk) - 1);
@@ -88,7 +88,7 @@ describe('a state machine of one’s own', () => {
     expect(found && storyText(found)).toContain('violated: ');
   });
 
-  test('that applies by chance is found', async () => {
+  test('fails if it is not deterministic', async () => {
     let applied = 0;
     class Fickle extends Counter {
       override apply(commands: readonly Command[]): readonly Uint8Array[] {
@@ -106,7 +106,7 @@ describe('a state machine of one’s own', () => {
     expect(result.violations.length).toBeGreaterThan(0);
   });
 
-  test('that throws is found: its group stops', async () => {
+  test('fails if it throws, which stops its group', async () => {
     class Broken extends Counter {
       override apply(commands: readonly Command[]): readonly Uint8Array[] {
         if (this.total > 5) throw new Error('more than I can count');

@@ -9,7 +9,7 @@ import { minimised } from './story/minimise.js';
 import { kvSubject } from './subjects/kv-subject.js';
 import type { Subject } from './subjects/subject.js';
 
-/** Seeds of runs, both ends included. */
+/** A range of seeds, including both ends. */
 export interface SeedRange {
   readonly from: number;
   readonly to: number;
@@ -22,13 +22,13 @@ export interface SimulateOptions extends PlanOverrides {
   readonly subject?: Subject;
   /** Runs only the actions with these numbers. */
   readonly only?: readonly number[] | undefined;
-  /** Re-runs that the search for a shorter story of a violation may take (default 60); 0: none. */
+  /** Maximum number of runs spent on reducing a failure (default 60). 0 disables that. */
   readonly minimiseRuns?: number | undefined;
-  /** Whether stories are kept of runs without a violation too (default false). */
+  /** Also keeps the stories of passing runs (default false). */
   readonly story?: boolean | undefined;
   /** Called after each run. */
   readonly onRun?: (result: SimulationResult) => void;
-  /** No further seed is begun once it is aborted. */
+  /** Once it aborts, no further seed starts. */
   readonly signal?: AbortSignal;
   /**
    * Subscribes to the host's unhandled rejections, and returns a function that unsubscribes. Each rejection is a
@@ -40,10 +40,9 @@ export interface SimulateOptions extends PlanOverrides {
 const MINIMISE_RUNS = 60;
 
 /**
- * Runs one simulation for each seed, one after another. Resolves whatever the runs find: a violation is part of the
- * result.
+ * Runs one simulation for each seed, one after another. A violation is part of the result, not a rejection.
  *
- * @throws {FlotillaError} InvalidArgument for options that make no sense
+ * @throws {FlotillaError} InvalidArgument for invalid options
  */
 export async function simulate(options: SimulateOptions): Promise<SimulateResult> {
   checkOptions(options);
@@ -56,7 +55,7 @@ export async function simulate(options: SimulateOptions): Promise<SimulateResult
   return tally.result();
 }
 
-/** One run; where it finds a violation, runs again with fewer faults, and a story. */
+/** Runs one seed. After a violation, repeats it with fewer faults and records the story. */
 async function simulateSeed(seed: number, options: SimulateOptions): Promise<SimulationResult> {
   const plan = drawPlan(seed, FAULTS, options);
   const chosen = options.only === undefined ? plan : onlyActions(plan, options.only);

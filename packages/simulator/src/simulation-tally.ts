@@ -2,22 +2,22 @@ import type { SimulationResult } from './simulation.js';
 
 /** The totals of many runs. */
 export interface SimulateResult {
-  /** Runs made. */
+  /** The number of runs. */
   readonly seeds: number;
   /** Virtual ms of all runs. */
   readonly virtualMs: number;
   readonly operations: number;
-  /** Histories for which the checker came to no verdict within its budget. */
+  /** The number of histories that the checker could not decide within its budget. */
   readonly undecided: number;
   /** How often each kind of fault took effect. */
   readonly counts: ReadonlyMap<string, number>;
-  /** Kinds that some plan had actions of, and that never took effect. */
+  /** Kinds of fault that were planned but never took effect. */
   readonly neverInjected: readonly string[];
   /** The failed runs, each minimised and with its story. */
   readonly violations: readonly SimulationResult[];
 }
 
-/** Sums of many runs, wherever they were made. */
+/** Adds up the results of runs, which may come from several processes. */
 export class SimulationTally {
   #seeds = 0;
   #virtualMs = 0;

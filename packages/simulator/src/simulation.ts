@@ -17,12 +17,12 @@ import { Story, type StoryLine } from './story/story.js';
 import { requireVerdicts, type Subject, type Workload } from './subjects/subject.js';
 import { SimulatedCluster } from './world/simulated-cluster.js';
 
-/** What one run needs beside its plan. */
+/** Options for `Simulation`. */
 export interface SimulationOptions {
   readonly subject: Subject;
   /** All kinds of fault that the plan may name. */
   readonly faults: readonly Fault[];
-  /** Made again for each run. `bounds` are those that the plan's configuration sets to what waits in a node. */
+  /** Creates the invariants of one run. `bounds` are the queue limits that follow from the plan's configuration. */
   readonly invariants: (bounds?: QueueBounds) => readonly Invariant[];
   /** Whether the story is kept (default false). */
   readonly story?: boolean;
@@ -31,16 +31,16 @@ export interface SimulationOptions {
 /** The result of one run. */
 export interface SimulationResult {
   readonly plan: SimulationPlan;
-  /** The first rule that did not hold. */
+  /** The first violation. */
   readonly violation: Violation | undefined;
   /** A hash of all observations, as 16 hex digits. */
   readonly hash: string;
   readonly observations: number;
-  /** Virtual ms, start and end of the cluster included. */
+  /** The duration in virtual ms, including the start and the shutdown of the cluster. */
   readonly virtualMs: number;
-  /** Operations that clients began. */
+  /** The number of operations that clients started. */
   readonly operations: number;
-  /** Histories that the checker could not decide within its budget of steps. Any is a violation, `undecided`. */
+  /** The number of histories that the checker could not decide. Any such history is the violation `undecided`. */
   readonly undecided: number;
   /** How often each kind of fault took effect. */
   readonly counts: ReadonlyMap<string, number>;
@@ -49,15 +49,15 @@ export interface SimulationResult {
 
 /** Time allowed for a fault-free cluster to settle after its start (virtual ms). */
 const START: Wait = { withinMs: 120_000, otherwise: 'stuck' };
-/** After all was healed: joins and replacements that were waiting have backed off up to 32 s. */
+/** Time allowed after all faults are healed. Pending joins and replacements may have backed off for up to 32 s. */
 const SETTLE: Wait = { withinMs: 300_000, otherwise: 'stuck' };
 /** Time allowed for a healed core to settle. */
 const CORE: Wait = { withinMs: 180_000, otherwise: 'liveness' };
 /** Time allowed for client operations and graceful stops. */
 const OUTCOME: Wait = { withinMs: 120_000, otherwise: 'stuck' };
-/** A core that serves is watched for this many election timeouts. */
+/** The leaders of a core are observed for this many election timeouts. */
 const STABLE_ELECTIONS = 20;
-/** In that time a group may see this many new terms: leaders may still be handed over to spread them evenly. */
+/** New terms allowed per group in that time, since the leader balancer may still transfer leaderships. */
 const STABLE_TERMS_MAX = 4;
 
 /**
@@ -167,8 +167,8 @@ export class Simulation {
   }
 
   /**
-   * A node can only go back to the first release while another one still runs it: from the start, until its first
-   * restart after that.
+   * A downgrade is only possible while some node still runs the first release. So one node starts with that release,
+   * and is upgraded at its first restart after the first downgrade.
    */
   #delayUpgrade(): void {
     const goesBack = this.#plan.actions.find(({ kind }) => kind === earlierRelease.kind);
@@ -217,7 +217,7 @@ export class Simulation {
     }
   }
 
-  /** Every group is written to, whoever leads it. */
+  /** Writes once to every group. */
   async #write(names: readonly string[], wait: Wait): Promise<void> {
     const machines = names.map((name) => this.#cluster.node(name));
     await this.#driver.settle('a command of group 0', proposeMetadata(this.#cluster, machines), wait);
@@ -230,7 +230,7 @@ export class Simulation {
     await this.#driver.until(() => unrest(this.#cluster, machines), wait);
     await this.#driver.settle('a read of every replica', serves(this.#cluster, machines), wait);
     await this.#driver.settle('a write and a read of every group', this.#workload.probe(), wait);
-    // Where a part of the cluster stays broken, requests to it may wait.
+    // Requests may stay pending while a part of the cluster is still broken.
     const whole = [...this.#cluster.nodes.values()].every(({ name, isUp }) => !isUp || names.includes(name));
     const whyUnstable = (): string | undefined =>
       unrest(this.#cluster, machines) ?? (whole ? unanswered(machines) : undefined);
@@ -268,7 +268,7 @@ export class Simulation {
     return terms;
   }
 
-  /** All is healed and everybody is up: the cluster comes to rest, and serves. */
+  /** Heals all faults and starts all machines. The cluster must settle and serve. */
   async #healAndSettle(): Promise<void> {
     this.#heal();
     await this.#driver.until(() => this.#whyUnsettled(), SETTLE);

@@ -26,12 +26,12 @@ export class Counter implements StateMachine {
   }
 }
 
-/** What a client asks of a counter: to add, or to read where `add` is 0. */
+/** A request to a counter. `add: 0` is a read. */
 export interface CounterInput {
   readonly add: number;
 }
 
-/** A counter that nobody replicates. */
+/** The sequential model of a counter. */
 const COUNTER_MODEL: Model<number, CounterInput, number> = {
   init: 0,
   step: (sum, { add }, output) => (output === undefined || output === sum + add ? sum + add : undefined),

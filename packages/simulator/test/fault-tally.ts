@@ -1,7 +1,7 @@
 import type { Command, PinnedSnapshot, StateMachine } from '@flotilla/cluster';
 import type { Application } from '../src/world/application.js';
 
-/** Of a snapshot, so that it is sent in several pieces. */
+/** The size of a snapshot, large enough for several chunks. */
 const SNAPSHOT_BYTES = 4_096;
 
 /** Counts the commands that it applied. */
@@ -33,5 +33,5 @@ class Tally implements StateMachine {
   }
 }
 
-/** An application whose only state is how many commands it was given. */
+/** An application that only counts its commands. */
 export const tally: Application = { open: () => ({ stateMachine: () => new Tally() }) };

@@ -11,12 +11,12 @@ import { tally } from './fault-tally.js';
 
 const PUT_EVERY_MS = 100;
 
-/** A cluster of real nodes, to which tests do one fault. */
+/** A cluster of real nodes, into which a test injects one fault. */
 export class TormentedCluster {
   readonly world: VirtualWorld;
   readonly cluster: SimulatedCluster;
   readonly crashes: Error[] = [];
-  /** Puts that were acknowledged, and what the others ended with. */
+  /** The number of acknowledged puts, and the errors of the others. */
   puts = 0;
   readonly refusals: FlotillaError[] = [];
   #actions = 0;
@@ -40,7 +40,7 @@ export class TormentedCluster {
     });
   }
 
-  /** A cluster that serves, and to which somebody writes all the time. */
+  /** A running cluster with a continuous writer. */
   static async started(nodes: number, config: Partial<ClusterNodeConfig> = {}): Promise<TormentedCluster> {
     const tormented = new TormentedCluster(nodes, config);
     const { world, cluster } = tormented;
@@ -51,7 +51,7 @@ export class TormentedCluster {
     return tormented;
   }
 
-  /** What faults of the network do from now on, as `effect from>to`, each once. */
+  /** Collects the distinct effects of network faults from now on, as `effect from>to`. */
   networkEffects(): Set<string> {
     const seen = new Set<string>();
     activeFaults(this.cluster);
@@ -64,7 +64,7 @@ export class TormentedCluster {
     return seen;
   }
 
-  /** Virtual ms that a put takes at whoever leads the data group, on average over some that succeeded, refusals in between included. */
+  /** The mean latency of a few puts at the leader of the data group, including retries, in virtual ms. */
   async putMs(count = 5): Promise<number> {
     const began = this.world.now();
     for (let done = 0; done < count;) {
@@ -96,7 +96,7 @@ export class TormentedCluster {
     return this.cluster.counts.get(kind) ?? 0;
   }
 
-  /** An action that nobody drew. */
+  /** Builds an action by hand. */
   action(kind: string, parts: Partial<FaultAction> = {}): FaultAction {
     return {
       number: this.#actions++,
@@ -118,7 +118,7 @@ export class TormentedCluster {
     void faultOf(action.kind).heal?.(this.cluster, action);
   }
 
-  /** All machines run, and each group has a leader and all the voters that it can get: an odd number. */
+  /** Waits until all machines run, and each group has a leader and its full, odd number of voters. */
   isWhole(): boolean {
     const { cluster } = this;
     const nodes = [...cluster.nodes.values()];
@@ -133,7 +133,7 @@ export class TormentedCluster {
     });
   }
 
-  /** Puts go through again: as many as it takes to be sure. */
+  /** Waits until several puts have succeeded again. */
   async serves(): Promise<void> {
     const before = this.puts;
     await this.until(() => this.puts >= before + 5);

@@ -20,7 +20,7 @@ import type { ObservedReplica } from '../src/observation/observed-replica.js';
 import type { Invariant } from '../src/invariants/invariant.js';
 import { InvariantSet } from '../src/invariants/invariant-set.js';
 
-/** The group that all of a synthetic cluster is about. */
+/** The only group of a synthetic cluster. */
 export const GROUP = 1;
 
 /** A configuration of voters and learners. */
@@ -28,7 +28,7 @@ export function conf(voters: readonly number[], more: Partial<ConfState> = {}): 
   return { ...EMPTY_CONFIGURATION, voters, ...more };
 }
 
-/** An entry with a command, or, with an empty text, the one that a leader begins with. */
+/** An entry with a command. An empty text gives the first entry of a leader. */
 export function entry(term: number, index: number, text: string = `${index}`): Entry {
   return { term, index, type: EntryType.Normal, data: utf8Encode(text) };
 }
@@ -42,8 +42,8 @@ export function change(term: number, index: number): Entry {
 export type EventWithoutId<E extends TraceEvent = TraceEvent> = E extends TraceEvent ? Omit<E, 'id'> : never;
 
 /**
- * Observations of three or more nodes of one group, written by hand: what a node says is under the control of a test, step by step, and
- * given to invariants as a run would. Machine `n3` holds node 3, unless it was wiped.
+ * Hand-written observations of three or more nodes of one group. A test creates them step by step, and the invariants
+ * receive them as in a run. Machine `n3` holds node 3, unless it was wiped.
  */
 export class SyntheticCluster {
   readonly observed: ObservedCluster = new ObservedCluster();
@@ -85,7 +85,7 @@ export class SyntheticCluster {
     return this;
   }
 
-  /** What must hold at rest; all machines that were seen are of the core, unless said otherwise. */
+  /** Runs the checks of a settled cluster. By default, the core is all observed machines. */
   settled(core: readonly string[] = [...this.observed.machines.keys()]): this {
     this.#set.settled(core);
     return this;
@@ -93,7 +93,7 @@ export class SyntheticCluster {
 
   // Lives
 
-  /** A process starts over an empty disk, or over what is told. */
+  /** Starts a process with an empty disk, or with the given recovered data. */
   starts(node: number, found: readonly Omit<RecoveredGroup, 'group'>[] = []): this {
     const life = (this.#lives.get(node) ?? 0) + 1;
     this.#lives.set(node, life);
@@ -122,7 +122,7 @@ export class SyntheticCluster {
     });
   }
 
-  /** A replica is opened, with what its core says that it begins with. */
+  /** Opens a replica, whose core reports the given initial state. */
   opens(
     node: number,
     from: Partial<
@@ -188,7 +188,7 @@ export class SyntheticCluster {
 
   // The disk
 
-  /** A write is handed to the log; the batch that it is can be made durable. */
+  /** Submits a write to the log, and returns its batch so that a test can make it durable. */
   hands(node: number, write: Omit<GroupWrite, 'group'>): LogBatch {
     const batch = [{ ...write, group: GROUP }];
     this.observe({ kind: 'append', node: `n${node}`, life: this.#lives.get(node) ?? 1, batch });
@@ -204,7 +204,7 @@ export class SyntheticCluster {
     return this.lands(node, this.hands(node, write));
   }
 
-  // Whole steps of Raft, as they should be
+  // Correct steps of Raft
 
   /** A node is elected by itself and by others, and appends its first entry. */
   elects(node: number, term: number, by: readonly number[] = this.voters.filter((id) => id !== node)): this {
@@ -233,7 +233,7 @@ export class SyntheticCluster {
     return proposed;
   }
 
-  /** What a leader's log has is durable on itself and on others, which acknowledge it. */
+  /** Makes the leader's log durable on the leader and on other nodes, which acknowledge it. */
   replicates(leader: number, to: readonly number[] = this.voters.filter((id) => id !== leader)): this {
     const { term, log } = this.replica(leader);
     for (const node of [leader, ...to]) {
@@ -266,7 +266,7 @@ export class SyntheticCluster {
     return this;
   }
 
-  /** A replica applies what is committed, up to an index, and shows it. */
+  /** A replica applies the committed entries up to an index. */
   applies(node: number, to: number, results: (command: Entry) => string = ({ index }) => `result ${index}`): this {
     const { log, watermark, machineIndex } = this.replica(node);
     const commands = log.entries.filter(
@@ -297,7 +297,7 @@ export class SyntheticCluster {
     return this.writes(node, { snapshotMark: { index, term, confState }, compactTo });
   }
 
-  /** A replica takes in the newest snapshot of another. */
+  /** A replica installs the newest snapshot of another. */
   installs(node: number, from: number): this {
     const mark = this.replica(from).machine.disk.get(GROUP)?.snapshotMark;
     if (mark === undefined) throw new Error(`node ${from} has no snapshot`);
@@ -321,7 +321,7 @@ export class SyntheticCluster {
     return this.traces(node, { kind: TraceKind.AppliedAdvanced, applied: index });
   }
 
-  /** A node says something of itself. */
+  /** A node reports its status. */
   polls(node: number, status: Partial<NodeStatus>, load?: Partial<GroupLoad>): this {
     return this.observe({
       kind: 'polled',

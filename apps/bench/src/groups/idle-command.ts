@@ -12,7 +12,7 @@ since the row before.`,
   measure,
 };
 
-/** These groups pay for what is needed only once, such as compiled code. */
+/** These groups absorb one-time costs, such as compiled code. */
 const FIRST_GROUPS = 100;
 
 async function measure(flags: Flags): Promise<Table> {

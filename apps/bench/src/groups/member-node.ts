@@ -12,13 +12,13 @@ import { receiveCopies, sendCopy } from './plain-copy.js';
 
 const WAIT_MS = 120_000;
 
-/** What differs from the defaults of a node. */
+/** Overrides of a node's defaults. */
 export interface MemberSettings extends Pick<MultiRaftOptions, 'snapshotting'> {
   /** Size of the snapshots of group 1. */
   readonly snapshotMiB?: number;
 }
 
-/** One node among others. Its id is its position in `addresses`, from 1. */
+/** The setup of one node. Its id is its one-based position in `addresses`. */
 export interface MemberPlan extends MemberSettings {
   readonly id: number;
   readonly addresses: readonly string[];
@@ -28,7 +28,7 @@ export interface MemberPlan extends MemberSettings {
 const COMMAND = new Uint8Array(256).fill(7);
 const FILLED_AT_ONCE = 1_000;
 
-/** A MultiRaft node on a real disk and real sockets, with what the benchmarks ask of it. */
+/** A MultiRaft node on a real disk and real sockets, with the calls that the benchmarks need. */
 export class MemberNode {
   readonly #plan: MemberPlan;
   #started: MultiRaft | undefined;
@@ -95,7 +95,7 @@ export class MemberNode {
     return this.#node.joinGroup(1);
   }
 
-  /** Sends a file the way of a snapshot, if this node leads group 1. */
+  /** Sends a file over the transport of snapshots, if this node leads group 1. */
   async sendCopy(path: string, address: string): Promise<void> {
     if (this.#node.status(1).role === 'leader') await sendCopy(path, address);
   }

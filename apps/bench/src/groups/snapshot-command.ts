@@ -15,7 +15,7 @@ over the same transport. During both, clients write to another group of the same
   measure,
 };
 
-/** With the default policy, the log has lost its beginning after this many entries. */
+/** With the default policy, the log is compacted after this many entries. */
 const ENTRIES = 21_000;
 const NEWCOMER = 4;
 

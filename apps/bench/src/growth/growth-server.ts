@@ -8,7 +8,7 @@ import { webSocketTransport } from '@flotilla/transport-ws';
 import { answerCalls } from '../processes/remote.js';
 import { type DiskModel, SlowDisk } from './slow-disk.js';
 
-/** What the benchmark asks of this process. */
+/** The calls that the benchmark makes to this process. */
 export interface GrowthServer {
   start(folder: string, config: ClusterNodeConfig): Promise<void>;
   useDisk(model: DiskModel | null): void;

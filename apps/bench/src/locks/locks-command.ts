@@ -51,7 +51,7 @@ async function compare(flags: Flags, flotilla: Side, etcd: Side): Promise<Row[]>
   const rows: Row[] = [];
   for (const share of ['own', 'one'] as const) {
     for (const side of [flotilla, etcd]) await side(16, WARM_UP_SECONDS, share);
-    // A single locker has nobody to share with.
+    // A single locker has no contention.
     for (const lockers of counts.filter((count) => share === 'own' || count > 1)) {
       const ours: number[] = [];
       const theirs: number[] = [];

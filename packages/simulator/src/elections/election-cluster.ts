@@ -12,15 +12,15 @@ export interface ElectionTime {
    * servers start with fresh timers.
    */
   readonly fromLastHeartbeatMs: number;
-  /** From the leader's crash, somewhere between two heartbeats, until another led, ms. */
+  /** Time from the leader's crash, between two heartbeats, until the next leader, in ms. */
   readonly fromCrashMs: number;
-  /** Terms that were tried. More than one: votes were split. */
+  /** The number of terms that the election took. More than one means split votes. */
   readonly terms: number;
 }
 
-/** A segment just large enough: disks are not part of the figures. */
+/** Small, since disks are not part of the measurement. */
 const SEGMENT_BYTES = 32_768;
-/** Longest wait for anything, virtual ms. */
+/** The limit for each wait, in virtual ms. */
 const DEADLINE_MS = 120_000;
 /** All peers redial a restarted server within this time (virtual ms). */
 const REJOIN_MS = 450;
@@ -31,7 +31,7 @@ class Server {
   files = new MemoryFiles();
   runtime!: VirtualRuntime;
   node: RaftNode | undefined;
-  /** When its election clock was last set by a leader, world's ms. */
+  /** When a leader last reset its election timer, in ms of the virtual world. */
   heardAtMs = 0;
 
   constructor(cluster: ElectionCluster, id: number) {
@@ -74,7 +74,7 @@ class Server {
     await this.node.start();
   }
 
-  /** Its process is killed; what it had sent is still on its way. */
+  /** Kills the process. Messages that it has sent are still delivered. */
   kill(): void {
     this.runtime.halt();
     this.cluster.network.crash(this.name);
@@ -83,10 +83,7 @@ class Server {
   }
 }
 
-/**
- * Real servers of one Raft group (`RaftNode`, with its engine, links and core) in a world of virtual time, whose leader
- * is killed again and again.
- */
+/** Real servers of one Raft group (`RaftNode`) in virtual time, whose leader is killed repeatedly. */
 export class ElectionCluster {
   readonly world: VirtualWorld;
   readonly network: MemoryNetwork;
@@ -145,7 +142,7 @@ export class ElectionCluster {
     return this.#up().find(({ leads }) => leads);
   }
 
-  /** Every server that is up follows the one leader. */
+  /** Resolves once all running servers follow the same leader. */
   #untilLeaderKnown(): Promise<void> {
     return this.world.runUntil(
       () => {

@@ -6,7 +6,7 @@ export interface ElectionSetup {
   readonly servers: number;
   /** Servers that are down while a leader is elected, the killed one included. */
   readonly failed: number;
-  /** From any server to any other, one way. */
+  /** The one-way latency between any two servers. */
   readonly latency: Delay;
   /** Election timeouts are drawn from [minMs, 2 * minMs), in whole ticks. */
   readonly electionTimeoutMinMs: number;
@@ -27,8 +27,8 @@ export interface ElectionFigure {
 }
 
 /**
- * The simulated WAN of the thesis, section 9.4 (`leaderelection:simulation`): five servers, each message 30 to 40 ms
- * under way, timeouts of 300 to 600 ms. The leader beats twice in the shortest timeout, as in the figures before it.
+ * The simulated WAN of the thesis, section 9.4: five servers, latencies of 30 to 40 ms, and timeouts of 300 to 600 ms.
+ * The leader sends two heartbeats per minimum timeout.
  */
 function wan(failed: number): ElectionSetup {
   return {

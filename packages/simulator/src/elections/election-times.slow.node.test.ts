@@ -8,8 +8,8 @@ test('elections take as long as the Raft thesis says, within 10 % (section 9.4: 
     const { name } = figure.setup;
     expect([name, times.count, Math.abs(meanDeviation) <= 0.1, agrees]).toEqual([name, 300, true, true]);
   }
-  // Section 9.2: votes are split where too many servers time out within a message's way of each other, and more with
-  // fewer servers.
+  // Section 9.2: votes split if too many servers time out within one latency of each other, more often with fewer
+  // servers.
   const [one, two] = comparisons;
   expect(one?.times.splitRate).toBeGreaterThan(0.05);
   expect(one?.times.splitRate).toBeLessThan(0.14);
@@ -17,7 +17,7 @@ test('elections take as long as the Raft thesis says, within 10 % (section 9.4: 
   expect(two?.times.splitRate).toBeLessThan(0.4);
 });
 
-test('from the crash it takes half a heartbeat interval less, and a message’s way more, than from the last heartbeat', async () => {
+test('measured from the crash, an election is half a heartbeat interval shorter and one latency longer', async () => {
   const setup = THESIS_FIGURES[0]!.setup;
   const times = await measureElections(setup, 100, 'crash');
   const expectedMs = times.meanMs - setup.heartbeatMs / 2 + 35;
@@ -27,13 +27,12 @@ test('from the crash it takes half a heartbeat interval less, and a message’s 
 test('a narrower range of timeouts splits more votes, as often as the theory says (thesis, section 9.2)', async () => {
   const setup = { ...THESIS_FIGURES[1]!.setup, name: 'narrow', electionTimeoutMinMs: 150, heartbeatMs: 70 };
   const times = await measureElections(setup, 100, 'narrow');
-  // With a bare majority of three, votes are split unless both others time out more than a message's way after the
-  // first.
+  // With a bare majority of three, votes split unless both others time out more than one latency after the first.
   const theory = 1 - (1 - 35 / 150) ** 3;
   expect(Math.abs(times.splitRate - theory)).toBeLessThan(0.1);
 });
 
-test('of one seed the same elections', async () => {
+test('the same seed gives the same election times', async () => {
   const setup = THESIS_FIGURES[0]!.setup;
   const [one, again, other] = [
     await measureElections(setup, 5, 1),

@@ -4,7 +4,7 @@ import { type ElectionFigure, type ElectionSetup, THESIS_FIGURES } from './elect
 /** All servers restart after this many elections, so that the tick phases of one start do not bias the result. */
 const ELECTIONS_PER_CLUSTER = 100;
 
-/** How long elections of one setup took. */
+/** The durations of the elections of one setup. */
 export class ElectionTimes {
   readonly setup: ElectionSetup;
   readonly #elections: readonly ElectionTime[];
@@ -31,7 +31,7 @@ export class ElectionTimes {
     return mean(this.#elections.map(({ fromCrashMs }) => fromCrashMs));
   }
 
-  /** The part of terms that ended without a leader. */
+  /** The fraction of terms that ended without a leader. */
   get splitRate(): number {
     const terms = this.#elections.reduce((sum, election) => sum + election.terms, 0);
     return (terms - this.count) / terms;
@@ -44,11 +44,7 @@ export class ElectionTimes {
   }
 }
 
-/**
- * Kills the leader of real servers `count` times and measures how long they take to elect another.
- *
- * @param seed decides all chance
- */
+/** Kills the leader `count` times and measures how long the next election takes. `seed` determines all randomness. */
 export async function measureElections(
   setup: ElectionSetup,
   count: number,
@@ -71,7 +67,7 @@ export interface ElectionComparison {
   readonly times: ElectionTimes;
   /** How far the mean is from the figure's: 0.1 is 10 % above. */
   readonly meanDeviation: number;
-  /** Whether the mean is within 10 % of the figure's, and 99.9 % of the elections within its bound and 10 %. */
+  /** Whether the mean is within 10 % of the figure's, and the 99.9th percentile at most 10 % above its bound. */
   readonly agrees: boolean;
 }
 

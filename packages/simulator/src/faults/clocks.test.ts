@@ -10,7 +10,7 @@ beforeEach(async () => {
 
 const on = (node: string): Pick<FaultAction, 'target'> => ({ target: { kind: 'node', node } });
 
-/** How far a machine's clock goes on in a second of the world. */
+/** How far a machine's clock advances in one virtual second. */
 async function secondOf(machine: string): Promise<number> {
   const before = tormented.node(machine).runtime?.now() ?? 0;
   await tormented.run(1_000);
@@ -22,7 +22,7 @@ function wallOffset(machine: string): number {
   return (tormented.node(machine).runtime?.wallClock() ?? 0) - tormented.cluster.director.wallClock();
 }
 
-test('clock-drift: a clock runs a fifth too fast, also in the next life, until that is undone', async () => {
+test('clock-drift: a clock runs 20 % too fast, also after a restart, until the fault is healed', async () => {
   const action = tormented.action('clock-drift', { ...on('n2'), amount: 200_000 });
   tormented.inject(action);
   expect(await secondOf('n2')).toBeCloseTo(1_200, 6);
@@ -36,7 +36,7 @@ test('clock-drift: a clock runs a fifth too fast, also in the next life, until t
   await tormented.until(() => tormented.isWhole());
 });
 
-test('clock-drift: of two the last one holds, and the clock is right when both are undone, in any order', async () => {
+test('clock-drift: the later of two drifts applies, and healing both in any order restores the clock', async () => {
   const fast = tormented.action('clock-drift', { ...on('n2'), amount: 100_000 });
   const slow = tormented.action('clock-drift', { ...on('n2'), amount: -100_000 });
   tormented.inject(fast);
@@ -48,7 +48,7 @@ test('clock-drift: of two the last one holds, and the clock is right when both a
   expect(await secondOf('n2')).toBeCloseTo(1_000, 6);
 });
 
-test('clock-jump: the monotonic clock is ahead at once, and the cluster goes on', async () => {
+test('clock-jump: the monotonic clock jumps ahead, and the cluster keeps serving', async () => {
   const before = tormented.node('n2').runtime?.now() ?? 0;
   tormented.inject(tormented.action('clock-jump', { ...on('n2'), amount: 20_000 }));
   expect((tormented.node('n2').runtime?.now() ?? 0) - before).toBe(20_000);
@@ -57,7 +57,7 @@ test('clock-jump: the monotonic clock is ahead at once, and the cluster goes on'
   await tormented.until(() => tormented.isWhole());
 });
 
-test('wall-clock-jump: the wall clock is off until that is undone; the monotonic one never', async () => {
+test('wall-clock-jump: shifts the wall clock until it is healed, but not the monotonic clock', async () => {
   const action = tormented.action('wall-clock-jump', { ...on('n2'), amount: -3_600_000 });
   tormented.inject(action);
   expect(wallOffset('n2')).toBe(-3_600_000);
@@ -67,7 +67,7 @@ test('wall-clock-jump: the wall clock is off until that is undone; the monotonic
   expect(tormented.count('wall-clock-jump')).toBe(1);
 });
 
-test('clock-strobe: the wall clock jumps to and fro', async () => {
+test('clock-strobe: the wall clock jumps back and forth', async () => {
   const action = tormented.action('clock-strobe', { ...on('n2'), amount: 700 });
   const seen = new Set<number>();
   tormented.inject(action);

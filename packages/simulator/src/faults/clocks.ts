@@ -8,7 +8,7 @@ import { drawAction, drawLogUniform, drawMachine, targetMachine } from './target
 const DRIFT_PPM_MAX = 200_000;
 const STROBE_MS = 200;
 
-/** A clock that runs too fast or too slow, by a few millionths or by a fifth. */
+/** A clock runs too fast or too slow, by up to 20 %. */
 export const clockDrift: Fault = {
   kind: 'clock-drift',
   family: 'clock',
@@ -27,7 +27,7 @@ export const clockDrift: Fault = {
   heal: (cluster, action) => activeFaults(cluster).drifts.remove(action.number),
 };
 
-/** The monotonic clock jumps ahead, as after a pause that nobody saw: timers that it passes fall due at once. */
+/** The monotonic clock jumps ahead, as after an unnoticed pause. Overdue timers fire at once. */
 export const clockJump: Fault = {
   kind: 'clock-jump',
   family: 'clock',
@@ -61,7 +61,7 @@ export const wallClockJump: Fault = {
   heal: undoFault,
 };
 
-/** The wall clock jumps to and fro, many times a second (Jepsen's strobe). */
+/** The wall clock jumps back and forth several times a second (Jepsen's strobe). */
 export const clockStrobe: Fault = {
   kind: 'clock-strobe',
   family: 'clock',

@@ -10,7 +10,7 @@ const drawn = (seed: number, faults = FAULTS): FaultAction[] => drawFaults(scope
 const kindsOf = (actions: readonly FaultAction[]): string[] => [...new Set(actions.map(({ kind }) => kind))].sort();
 
 describe('drawing faults', () => {
-  test('a seed gives the same plain data every time, numbered in the order of time', () => {
+  test('a seed always gives the same actions, numbered in order of time', () => {
     const actions = drawn(5);
     expect(drawn(5)).toEqual(actions);
     expect(JSON.parse(JSON.stringify(actions))).toEqual(actions);
@@ -21,7 +21,7 @@ describe('drawing faults', () => {
     }
   });
 
-  test('seeds differ in kind: some have few kinds, some nearly all, hardly two the same', () => {
+  test('seeds activate different subsets of the fault kinds, from a few to nearly all', () => {
     const kinds = Array.from({ length: 100 }, (_, seed) => kindsOf(drawn(seed)));
     expect(new Set(kinds.map((each) => each.join())).size).toBeGreaterThan(95);
     const sizes = kinds.map(({ length }) => length);
@@ -29,7 +29,7 @@ describe('drawing faults', () => {
     expect(Math.max(...sizes)).toBeGreaterThan(35);
   });
 
-  test('every kind comes in many of a hundred seeds', () => {
+  test('every kind of fault occurs in many of 100 seeds', () => {
     const seeds = new Map<string, number>();
     for (let seed = 0; seed < 100; seed++) {
       for (const kind of kindsOf(drawn(seed))) seeds.set(kind, (seeds.get(kind) ?? 0) + 1);
@@ -37,7 +37,7 @@ describe('drawing faults', () => {
     for (const { kind } of FAULTS) expect(seeds.get(kind) ?? 0, kind).toBeGreaterThan(10);
   });
 
-  test('a kind that is added changes nothing but numbers in the actions of others', () => {
+  test('adding a kind of fault only renumbers the other actions', () => {
     const others = FAULTS.filter(({ kind }) => kind !== 'wipe');
     const bare = (actions: readonly FaultAction[]): unknown[] =>
       actions.filter(({ kind }) => kind !== 'wipe').map((action) => ({ ...action, number: 0, durationMs: 0 }));
@@ -49,7 +49,7 @@ describe('drawing faults', () => {
     expect(bare(drawn(seed))).toEqual(bare(drawn(seed, others)));
   });
 
-  test('no more than a few actions are in force at once, on average', () => {
+  test('on average, only a few faults are active at once', () => {
     let most = 0;
     for (let seed = 0; seed < 100; seed++) {
       const lasting = drawn(seed).reduce((sum, { durationMs }) => sum + durationMs, 0);
@@ -59,7 +59,7 @@ describe('drawing faults', () => {
     expect(most).toBeLessThan(4.2);
   });
 
-  test('where clocks are trusted nothing strikes them', () => {
+  test('a run with trusted clocks has no clock faults', () => {
     for (let seed = 0; seed < 30; seed++) {
       const actions = drawFaults(scope, new Prng(seed), { faults: FAULTS, trustedClocks: true });
       expect(actions.filter(({ kind }) => faultOf(kind).family === 'clock')).toEqual([]);
@@ -67,13 +67,13 @@ describe('drawing faults', () => {
   });
 });
 
-test('kinds have names of their own, and an unknown one is refused', () => {
+test('fault kinds have unique names, and an unknown name is refused', () => {
   expect(new Set(FAULTS.map(({ kind }) => kind)).size).toBe(FAULTS.length);
   for (const { kind } of FAULTS) expect(kind).toMatch(/^[a-z]+(-[a-z]+)*$/u);
   expect(() => faultOf('earthquake')).toThrow('there is no fault earthquake');
 });
 
-describe('faults that cannot be done now do nothing', () => {
+describe('a fault does nothing while no machine is running', () => {
   test.each(FAULTS.map(({ kind }) => kind))('%s', async (kind) => {
     // Machines exist, and nothing was ever started on them.
     const tormented = new TormentedCluster(kind.length % 2 === 0 ? 1 : 3);

@@ -4,9 +4,9 @@ import type { Fault, FaultAction, FaultScope } from './fault.js';
 export interface DrawFaultsOptions {
   /** Kinds to draw from. */
   readonly faults: readonly Fault[];
-  /** Whether a random part of the kinds is in play (the default), or each of them. */
+  /** Activates a random subset of the kinds (the default), or all of them. */
   readonly inPlay?: 'some' | 'all';
-  /** Clocks are trusted in this run (lease reads): no fault strikes them. */
+  /** Leaves out clock faults, for runs with lease reads. */
   readonly trustedClocks?: boolean;
 }
 
@@ -40,7 +40,7 @@ export function drawFaults(
     const own = prng.fork(fault.kind);
     if (!own.chance(share) || (trustedClocks && fault.family === 'clock')) continue;
     const gapMs = fault.everyMs / (pace * own.pick(RATES));
-    // Rare kinds come once anyway, somewhere in the run.
+    // Even a rare kind occurs at least once.
     const times = timesOf(scope.durationMs, gapMs, own);
     for (const atMs of times) drawn.push({ atMs, kind: fault.kind, ...fault.draw(scope, own) });
   }
@@ -51,7 +51,7 @@ export function drawFaults(
     .map((action, number) => ({ number, ...action }));
 }
 
-/** Times at random distances, `gapMs` on average; at least one. */
+/** At least one time, with random gaps of `gapMs` on average. */
 function timesOf(durationMs: number, gapMs: number, prng: Prng): number[] {
   const times: number[] = [];
   for (let at = 2 * gapMs * prng.float(); at < durationMs; at += 2 * gapMs * prng.float()) times.push(Math.floor(at));

@@ -1,11 +1,11 @@
 import type { Prng } from '@flotilla/runtime/virtual';
 import type { SimulatedCluster } from '../world/simulated-cluster.js';
 
-/** What is known of a run when its faults are drawn. */
+/** The shape of a run, for drawing its faults. */
 export interface FaultScope {
   /** Machines that exist from the start, such as `n1`, `n2`, `n3`. */
   readonly nodes: readonly string[];
-  /** Groups, 0 included. */
+  /** The number of groups, including group 0. */
   readonly groups: number;
   /** Duration of the faults, in virtual ms. */
   readonly durationMs: number;
@@ -22,7 +22,7 @@ export interface FaultAction {
   readonly atMs: number;
   readonly kind: string;
   readonly target: FaultTarget;
-  /** How long until it is undone, in virtual ms; 0 where there is nothing to undo. */
+  /** Time until the fault is healed, in virtual ms. 0 if there is nothing to heal. */
   readonly durationMs: number;
   /** The fault's magnitude, in a unit that depends on the kind. 0 if unused. */
   readonly amount: number;
@@ -30,7 +30,7 @@ export interface FaultAction {
   readonly choice: number;
 }
 
-/** Whom a fault strikes. Names are machines (`n1`); `leader` is whichever leads the group when it happens. */
+/** The target of a fault. Names such as `n1` are machines. `leader` is the group's leader at the time of injection. */
 export type FaultTarget =
   | { readonly kind: 'node'; readonly node: string }
   | { readonly kind: 'leader'; readonly group: number }
@@ -38,12 +38,12 @@ export type FaultTarget =
   | { readonly kind: 'split'; readonly sides: readonly (readonly string[])[] }
   | { readonly kind: 'cluster' };
 
-/** What a fault strikes. */
+/** The part of the system that a fault affects. */
 export type FaultFamily = 'network' | 'disk' | 'clock' | 'process' | 'membership' | 'snapshot' | 'overload';
 
 /** One kind of fault. It is stateless: anything needed to heal it is stored with the cluster. */
 export interface Fault {
-  /** Kebab-case, such as `one-way-cut`. Counts, stories and plans name it so. */
+  /** The name in counts, stories and plans, such as `one-way-cut`. */
   readonly kind: string;
   readonly family: FaultFamily;
   /** Mean time between occurrences when this kind is active, in virtual ms. */
@@ -55,6 +55,6 @@ export interface Fault {
    * it first has an effect: a failing sync that is never called does not count.
    */
   inject(cluster: SimulatedCluster, action: FaultAction): void | Promise<void>;
-  /** Undoes it, after `durationMs` or when all faults stop. Idempotent. */
+  /** Heals the fault, after `durationMs` or when all faults end. Must be idempotent. */
   heal?(cluster: SimulatedCluster, action: FaultAction): void | Promise<void>;
 }

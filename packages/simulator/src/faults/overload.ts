@@ -10,14 +10,14 @@ import { chosen, drawAction, drawMachine, targetMachine } from './targets.js';
 
 const OUTSIDER = 'stranger';
 const FLOOD_CONNECTIONS = 40;
-/** The kind of a first piece, and its magic number, "FLOT". */
+/** The first bytes of a handshake: its kind and the magic number "FLOT". */
 const HELLO_BEGINNING = [0x01, 0x46, 0x4c, 0x4f, 0x54];
 const DIAL_TIMEOUT_MS = 10_000;
-/** As long as ids of clusters and incarnations are, in hexadecimal digits. */
+/** The lengths of a cluster id and an incarnation, in hexadecimal digits. */
 const CLUSTER_ID_DIGITS = 32;
 const INCARNATION_DIGITS = 16;
 
-/** A stranger sends garbage: random bytes, oversized messages, or a broken handshake. */
+/** An outsider sends garbage: random bytes, oversized messages, or a broken handshake. */
 export const garbageFrames: Fault = {
   kind: 'garbage-frames',
   family: 'overload',
@@ -64,8 +64,7 @@ export const connectionFlood: Fault = {
 };
 
 /**
- * A node of another cluster, or one that calls itself a member and has another disk, dials as a peer. It must be
- * refused: being let in is a violation.
+ * A node of another cluster, or one with a member's id and another disk, dials as a peer. Accepting it is a violation.
  */
 export const foreignPeer: Fault = {
   kind: 'foreign-peer',
@@ -115,8 +114,8 @@ async function dialAs(cluster: SimulatedCluster, action: FaultAction, address: s
 
 function reportAccepted(cluster: SimulatedCluster, connection: Connection, { nodeId, clusterId }: Hello): void {
   cluster.background('stranger', connection.close());
-  const who = `node ${nodeId} of cluster ${clusterId}, which is not who it says`;
-  cluster.crashed(new Error(`a stranger was let in as a peer: ${who}`));
+  const who = `node ${nodeId} of cluster ${clusterId}, whose identity is false`;
+  cluster.crashed(new Error(`an outsider was accepted as a peer: ${who}`));
 }
 
 /** Whether the error came from the peer rather than the network. */

@@ -36,7 +36,7 @@ export const heldBackFollower: Fault = {
   heal: undoFault,
 };
 
-/** Between two snapshots close together, at most, in virtual ms. */
+/** Maximum time between the two snapshots, in virtual ms. */
 const APART_MS = 40;
 
 /** Forces two snapshots in quick succession, so that the first may still be in transfer. */
@@ -57,7 +57,7 @@ export const snapshotNow: Fault = {
   },
 };
 
-/** Whether the log of some group's leader begins behind what a machine has of it. */
+/** Whether some leader has compacted entries that this machine lacks. */
 function isBehindCompaction(cluster: SimulatedCluster, node: SimulatedNode): boolean {
   for (const { group, lastIndex } of node.running?.groupStatuses() ?? []) {
     const leader = cluster.leader(group);

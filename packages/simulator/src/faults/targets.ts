@@ -3,7 +3,7 @@ import type { SimulatedCluster } from '../world/simulated-cluster.js';
 import type { SimulatedNode } from '../world/simulated-node.js';
 import type { Fault, FaultAction, FaultScope, FaultTarget } from './fault.js';
 
-/** How often a fault that may strike any machine strikes the leader of a group, which is where it hurts. */
+/** The probability that a fault targets a group's leader, where it does the most harm. */
 const LEADER_CHANCE = 0.35;
 
 /** How the actions of one kind of fault are drawn. */
@@ -25,7 +25,7 @@ export function drawAction({ target, lastsMs, amount }: ActionShape): Fault['dra
   });
 }
 
-/** A machine, or whichever leads a group when it happens. */
+/** A named machine, or the leader of a group. */
 export function drawMachine(scope: FaultScope, prng: Prng): FaultTarget {
   if (prng.chance(LEADER_CHANCE)) return drawLeader(scope, prng);
   return drawNamedMachine(scope, prng);
@@ -40,7 +40,7 @@ export function wholeCluster(): FaultTarget {
   return { kind: 'cluster' };
 }
 
-/** Whichever machine leads a group when it happens. */
+/** The leader of a group at the time of injection. */
 export function drawLeader(scope: FaultScope, prng: Prng): FaultTarget {
   return { kind: 'leader', group: prng.integer(0, scope.groups) };
 }

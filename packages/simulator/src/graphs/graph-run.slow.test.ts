@@ -12,30 +12,38 @@ function cutOf(name: string): LinkGraph {
 const run = (graph: LinkGraph, leader: string | undefined): Promise<GraphOutcome> =>
   new GraphRun({ graph, leader, seed: 7, watchedMs: 30_000 }).run();
 
-describe('links cut for good', () => {
-  test('Howard and Abraham’s graph has one stable leader, whom some cannot hear', { timeout: 60_000 }, async () => {
-    const outcome = await run(HOWARD_ABRAHAM, 'n3');
-    expect(outcome).toMatchObject({ violation: undefined, served: true, changes: 0 });
-  });
+describe('permanently cut links', () => {
+  test(
+    'Howard and Abraham’s graph has one stable leader, although some nodes cannot reach it',
+    { timeout: 60_000 },
+    async () => {
+      const outcome = await run(HOWARD_ABRAHAM, 'n3');
+      expect(outcome).toMatchObject({ violation: undefined, served: true, changes: 0 });
+    },
+  );
 
   test('the graph of Cloudflare’s outage keeps its leader', { timeout: 60_000 }, async () => {
     const outcome = await run(CLOUDFLARE, 'n5');
     expect(outcome).toMatchObject({ violation: undefined, served: true, changes: 0, settledMs: 0 });
   });
 
-  test('a leader that is heard and does not hear steps down, and another one serves', { timeout: 60_000 }, async () => {
-    const outcome = await run(cutOf('n2>n1 n3>n1'), 'n1');
-    expect(outcome).toMatchObject({ violation: undefined, served: true, changes: 0 });
-    expect(outcome.settledMs).toBeGreaterThan(0);
-  });
+  test(
+    'a leader that can send but not receive steps down, and another node takes over',
+    { timeout: 60_000 },
+    async () => {
+      const outcome = await run(cutOf('n2>n1 n3>n1'), 'n1');
+      expect(outcome).toMatchObject({ violation: undefined, served: true, changes: 0 });
+      expect(outcome.settledMs).toBeGreaterThan(0);
+    },
+  );
 
-  test('on a one-way ring nobody leads, and all is well again afterwards', { timeout: 60_000 }, async () => {
+  test('a one-way ring has no leader, and the cluster recovers once it is healed', { timeout: 60_000 }, async () => {
     const outcome = await run(cutOf('n1>n3 n2>n1 n3>n2'), undefined);
     expect(outcome).toMatchObject({ violation: undefined, served: false, duty: 'refuse', settledMs: undefined });
   });
 
   test(
-    'without pre-vote and check-quorum the same graph has no rest: the measure can fail',
+    'without pre-vote and check-quorum, the leader of Howard and Abraham’s graph keeps changing',
     { timeout: 60_000 },
     async () => {
       const outcome = await new GraphRun({

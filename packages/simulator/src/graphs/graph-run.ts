@@ -16,7 +16,7 @@ export interface GraphCase {
   readonly seed: number;
   /** Enables pre-vote and check-quorum (default true). Without them, only safety is checked. */
   readonly preVote?: boolean;
-  /** For how long the leaders are watched, in virtual ms (default 120,000). */
+  /** How long the leaders are observed, in virtual ms (default 120,000). */
   readonly watchedMs?: number;
   /** Whether the story is kept (default false). */
   readonly story?: boolean;
@@ -28,13 +28,13 @@ export interface GraphOutcome {
   readonly duty: GraphDuty;
   /** Time from the cut until every group had a stable leader, in virtual ms. Undefined after a timeout. */
   readonly settledMs: number | undefined;
-  /** How often after that any group's leader changed or was not there, while it was watched. */
+  /** How often a group changed or lost its leader after that. */
   readonly changes: number;
-  /** Virtual ms for which it was watched. */
+  /** How long the leaders were observed, in virtual ms. */
   readonly watchedMs: number;
-  /** Whether clients could write and read, at the beginning and at the end of that. */
+  /** Whether clients could write and read at the start and at the end of that time. */
   readonly served: boolean;
-  /** The first rule that did not hold. */
+  /** The first violation. */
   readonly violation: Violation | undefined;
   readonly story: readonly StoryLine[];
 }
@@ -43,7 +43,7 @@ const TICK_MS = 50;
 const ELECTION_MS = 500;
 /** A stable leader must emerge within this many election timeouts. */
 const SETTLED_ELECTIONS = 10;
-/** Watched for this long after that; there must be fewer changes than minutes. */
+/** The leaders are then observed for this long, and must change less than once a minute. */
 const WATCHED_MS = 120_000;
 const MINUTE_MS = 60_000;
 const LATENCY_MS = 2;
@@ -140,8 +140,8 @@ export class GraphRun {
   }
 
   /**
-   * A cluster at rest, under the leader that is wanted. Clients write all the time, unless the logs must be level when
-   * the links are cut.
+   * Starts the cluster with the wanted leader, and cuts the links. Clients keep writing, unless the logs must be equal
+   * at the cut.
    */
   async #start(): Promise<void> {
     const cluster = this.#cluster;
@@ -155,7 +155,7 @@ export class GraphRun {
     for (const [from, to] of this.#case.graph.cut) cluster.network.cut(from, to);
   }
 
-  /** One machine leads all groups. */
+  /** Makes one machine the leader of all groups. */
   async #makeLeader(name: string): Promise<void> {
     const cluster = this.#cluster;
     const id = cluster.node(name).nodeId ?? 0;
@@ -181,7 +181,7 @@ export class GraphRun {
     for (const name of names) network.rejoin(name);
   }
 
-  /** For ten election timeouts; then there must be one leader, or none. */
+  /** Waits for ten election timeouts. Then each group must have one leader, or none if the graph has no quorum. */
   async #settle(): Promise<void> {
     const beganMs = this.#world.now();
     const endMs = beganMs + SETTLED_ELECTIONS * ELECTION_MS;
@@ -210,7 +210,7 @@ export class GraphRun {
     }
   }
 
-  /** Some minutes, with a write and a read of every group at both ends where there is a leader. */
+  /** Observes the leaders for some minutes. If there is a quorum, writes and reads every group before and after. */
   async #watch(): Promise<void> {
     if (this.#duty !== 'refuse') await this.#serve();
     const endMs = this.#world.now() + this.#watchedMs;
@@ -244,7 +244,7 @@ export class GraphRun {
     await this.#driver.settle('outcomes of all operations', this.#workload.stop(), SETTLE);
   }
 
-  /** All links work again: all come to rest, and serve. */
+  /** Restores all links. The cluster must settle and serve. */
   async #heal(): Promise<void> {
     this.#story.note('all links work again');
     this.#cluster.network.restore();
@@ -271,7 +271,7 @@ export class GraphRun {
     );
   }
 
-  /** The leaders, where every group has exactly one. */
+  /** The leaders, if every group has exactly one. */
   #oneLeaderEach(): string | undefined {
     const leaders = this.#leaders();
     const { groups } = this.#cluster;

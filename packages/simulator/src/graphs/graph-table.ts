@@ -2,7 +2,7 @@ import type { GraphOutcome } from './graph-run.js';
 
 const HEAD = ['leader', 'duty', 'settled', 'changes', 'served', 'outcome', 'graph'] as const;
 
-/** Outcomes as a table in fixed columns: one line a run, the graph last, since it may be long. */
+/** Formats outcomes as a table with one line per run. The graph comes last, since its name may be long. */
 export function graphTable(outcomes: readonly GraphOutcome[]): string {
   const rows = outcomes.map((outcome) => cells(outcome));
   const widths = HEAD.map((head, at) => Math.max(head.length, ...rows.map((row) => row[at]?.length ?? 0)));
@@ -16,7 +16,7 @@ export function graphTable(outcomes: readonly GraphOutcome[]): string {
     .join('\n');
 }
 
-/** One line for all: graphs, of which this many served, refused, and violations. */
+/** Summarises outcomes in one line. */
 export function graphSummary(outcomes: readonly GraphOutcome[]): string {
   const violations = outcomes.filter(({ violation }) => violation !== undefined).length;
   const served = outcomes.filter((outcome) => outcome.served).length;

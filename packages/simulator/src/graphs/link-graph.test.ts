@@ -4,7 +4,7 @@ import { CLOUDFLARE, directedCuts, dutyOf, fiveNodeGraphs, HOWARD_ABRAHAM, type 
 const countOf = (graphs: readonly LinkGraph[], duty: string): number =>
   graphs.filter((graph) => dutyOf(graph) === duty).length;
 
-test('three machines have 64 sets of cut directions, each once', () => {
+test('three machines have 64 distinct sets of cut directions', () => {
   const graphs = directedCuts();
   expect(new Set(graphs.map(({ name }) => name)).size).toBe(64);
   expect(graphs.map(({ cut }) => cut.length).toSorted((a, b) => a - b)).toEqual(
@@ -12,17 +12,17 @@ test('three machines have 64 sets of cut directions, each once', () => {
   );
 });
 
-describe('what a graph obliges to', () => {
-  test('of three machines two that hear each other must serve; else nobody may lead', () => {
+describe('the required behaviour on a graph', () => {
+  test('three machines must serve if two are connected both ways, and otherwise have no leader', () => {
     const graphs = directedCuts();
-    // Three pairs of machines, each hears both ways, one way, the other, or not at all: 3^3 leave no pair that hears
-    // both ways.
+    // Each of the three pairs has four states, and three of them are not connected both ways. So 3^3 graphs have no
+    // such pair.
     expect([countOf(graphs, 'serve'), countOf(graphs, 'serve-if-level'), countOf(graphs, 'refuse')]).toEqual([
       37, 0, 27,
     ]);
   });
 
-  test('a ring of one-way links has a path between any two, and nobody who could lead', () => {
+  test('a ring of one-way links cannot have a leader', () => {
     const ring: LinkGraph = {
       name: 'ring',
       nodes: ['n1', 'n2', 'n3'],
@@ -35,18 +35,17 @@ describe('what a graph obliges to', () => {
     expect(dutyOf(ring)).toBe('refuse');
   });
 
-  test('five machines need three that all hear each other, or one that two others hear, with level logs', () => {
+  test('five machines must serve if three are fully connected, or if one reaches two others and the logs are equal', () => {
     expect([dutyOf(HOWARD_ABRAHAM), dutyOf(CLOUDFLARE)]).toEqual(['serve', 'serve']);
     const star = fiveNodeGraphs().find(({ name }) => name === '1-2 1-3 1-4 1-5');
     expect(star && dutyOf(star)).toBe('serve-if-level');
   });
 });
 
-test('31 of the 34 shapes of five machines hold a connected majority', () => {
+test('31 of the 34 graphs of five machines have a connected majority', () => {
   const graphs = fiveNodeGraphs();
   expect(graphs).toHaveLength(31);
-  // Numbers of links: a shape and its complement are counted together, so this is symmetric but for the three that are
-  // left out.
+  // Shapes by number of links. Complements make the counts symmetric, except for the three shapes that are left out.
   const byLinks = Array.from(
     { length: 11 },
     (_, links) => graphs.filter(({ cut }) => 20 - cut.length === 2 * links).length,

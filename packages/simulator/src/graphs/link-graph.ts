@@ -1,6 +1,6 @@
 /** Machines n1, n2, … and the directed links between them that are permanently cut. */
 export interface LinkGraph {
-  /** What a table calls it. */
+  /** The name in tables. */
   readonly name: string;
   /** Machines. */
   readonly nodes: readonly string[];
@@ -8,22 +8,20 @@ export interface LinkGraph {
   readonly cut: readonly (readonly [from: string, to: string])[];
 }
 
-/** Whether two machines hear each other. */
+/** Whether two machines are connected in both directions. */
 function areLinked({ cut }: LinkGraph, a: string, b: string): boolean {
   return !cut.some(([from, to]) => (from === a && to === b) || (from === b && to === a));
 }
 
 /**
- * What a graph obliges a cluster to that votes with all its machines, with pre-vote and check-quorum on:
+ * What a cluster must do on a graph, if all machines are voters and pre-vote and check-quorum are on:
  *
- * - `serve`: a majority of machines of which every two hear each other. Among them one has the newest log, and all others grant it their votes;
- *   no one else can force it out: who hears the leader waits, and who does not asks for pre-votes that nobody grants who does hear
- *   it. All else that the graph does is of no matter: a machine that sends and does not hear cannot win, and gives up what it leads
- *   within two election timeouts (check-quorum); one that hears and does not send is a follower, or asks in vain.
- * - `serve-if-level`: no such majority, but a machine that hears, and is heard by, enough others to be a majority with them. It can lead; but if
- *   it lacks an entry that one of those few has, it is refused, and that one has too few to be elected itself. So it must serve where
- *   all had the same log when the links were cut, and what a leader since then appended went to all its neighbours.
- * - `refuse`: no machine has a majority that hears it and that it hears. Nobody may lead once check-quorum has struck.
+ * - `serve`: a majority of the machines are all connected to each other. The one with the newest log wins their votes.
+ *   No other machine can depose it, since nodes with a live leader refuse pre-votes. A machine that can only send
+ *   cannot win, and steps down within two election timeouts. One that can only receive follows, or campaigns in vain.
+ * - `serve-if-level`: there is no such majority, but one machine is connected to enough others to form one. It cannot
+ *   be elected if it lacks an entry of a neighbour, so it must serve only if all logs were equal at the cut.
+ * - `refuse`: no machine is connected to a majority. There must be no leader once check-quorum has taken effect.
  */
 export type GraphDuty = 'serve' | 'serve-if-level' | 'refuse';
 
@@ -38,7 +36,7 @@ export function dutyOf(graph: LinkGraph): GraphDuty {
   return hasClique(graph, nodes, [], quorum) ? 'serve' : 'serve-if-level';
 }
 
-/** Whether this many machines, `chosen` and some of `rest`, all hear each other. */
+/** Whether `chosen` can be extended from `rest` to `size` machines that are all connected to each other. */
 function hasClique(graph: LinkGraph, rest: readonly string[], chosen: readonly string[], size: number): boolean {
   if (chosen.length === size) return true;
   return rest.some(
@@ -59,8 +57,8 @@ export function directedCuts(): LinkGraph[] {
 }
 
 /**
- * Howard and Abraham's example (2020): 1, 2 and 3 hear each other, 4 hears only 2, and 5 only 3. Without pre-vote 4 and
- * 5 depose every leader that they cannot hear.
+ * Howard and Abraham's example (2020): 1, 2 and 3 are connected to each other, 4 only to 2, and 5 only to 3. Without
+ * pre-vote, 4 and 5 depose every leader that they cannot reach.
  */
 export const HOWARD_ABRAHAM: LinkGraph = symmetric('howard-abraham', 5, [
   [1, 2],
@@ -71,9 +69,8 @@ export const HOWARD_ABRAHAM: LinkGraph = symmetric('howard-abraham', 5, [
 ]);
 
 /**
- * The outage of Cloudflare's control plane in November 2020, among five: all hear each other but for one follower (1)
- * and the leader (5), whom a switch keeps apart. Without pre-vote the follower campaigns again and again through the
- * others.
+ * The outage of Cloudflare's control plane in November 2020, with five machines: only the link between a follower (1)
+ * and the leader (5) is cut. Without pre-vote, the follower keeps forcing elections.
  */
 export const CLOUDFLARE: LinkGraph = symmetric(
   'cloudflare-2020',
@@ -110,7 +107,7 @@ function pairsOf(count: number): Pair[] {
   return pairs;
 }
 
-/** Exactly these pairs hear each other. */
+/** A graph in which exactly these pairs are connected. */
 function symmetric(name: string, count: number, linked: readonly Pair[]): LinkGraph {
   const has = (a: number, b: number): boolean => linked.some(([x, y]) => x === a && y === b);
   const cut = pairsOf(count)

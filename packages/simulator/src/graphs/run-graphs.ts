@@ -21,8 +21,8 @@ export function runLinkCuts(options: RunGraphsOptions = {}): Promise<readonly Gr
 
 export interface RunFiveNodeGraphsOptions extends RunGraphsOptions {
   /**
-   * `named` (the default): those of Howard and Abraham, and of Cloudflare's outage; `all`: one of each shape that
-   * obliges to serve, too.
+   * `named` (default): the graphs of Howard and Abraham and of Cloudflare's outage. `all`: also every shape that must
+   * serve.
    */
   readonly graphs?: 'named' | 'all';
 }

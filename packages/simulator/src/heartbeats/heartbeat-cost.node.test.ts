@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { measureHeartbeats } from './heartbeat-cost.js';
 
 test(
-  'an idle server sends eight heartbeats a second to each other one, and next to nothing else',
+  'an idle server sends eight heartbeats per second to each peer, and little else',
   { timeout: 120_000 },
   async () => {
     const { connections, messagesPerSecond } = await measureHeartbeats(5, 1);

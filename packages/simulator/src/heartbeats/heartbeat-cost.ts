@@ -4,7 +4,7 @@ import { Story } from '../story/story.js';
 import { kvApplication } from '../world/kv-application.js';
 import { SimulatedCluster } from '../world/simulated-cluster.js';
 
-/** What all nodes of an idle cluster send together. Bytes do not include the headers of WebSocket, TLS and TCP. */
+/** The total traffic of an idle cluster. Bytes do not include the headers of WebSocket, TLS and TCP. */
 export interface HeartbeatCost {
   readonly connections: number;
   readonly messagesPerSecond: number;
@@ -16,7 +16,7 @@ const STEP_MS = 1_000;
 /** The cluster is idle once no log has grown for this long. */
 const QUIET_MS = 5_000;
 const SETTLE_MS = 300_000;
-/** One interval of the rebalancer, so that its questions are included once. */
+/** One interval of the rebalancer, so that its requests are included once. */
 const MEASURED_MS = 30_000;
 
 /** Grows a cluster with the default timing to `nodes` servers, waits until it is idle, and counts all that is sent. */

@@ -13,12 +13,12 @@ const acknowledged = (c: SyntheticCluster, text = 'mine', term = 2): SyntheticCl
   c.observe({ kind: 'acknowledged', group: GROUP, index: 2, term, command: utf8Encode(text) });
 
 describe('acknowledged writes are present', () => {
-  test('in the log, the snapshot and the final state', () => {
+  test('accepts a write that is in the log, the snapshot and the final state', () => {
     const c = acknowledged(cluster().commitsAll(1)).snapshots(2, 2).elects(2, 3).replicates(2).commitsAll(2);
     expect(() => c.check().settled()).not.toThrow();
   });
 
-  test('a write that was not committed, or another one', () => {
+  test('detects an acknowledged write that was not committed, or differs from the committed one', () => {
     expect(() => acknowledged(cluster())).toThrow(
       /^acknowledged-writes-present: command 2 of term 2 .* nothing was committed there/,
     );
@@ -26,16 +26,16 @@ describe('acknowledged writes are present', () => {
     expect(() => acknowledged(cluster().commits(1, 2), 'other')).toThrow(/another command was committed there/);
   });
 
-  test('a later leader without it', () => {
+  test('detects a later leader that lacks an acknowledged write', () => {
     const c = acknowledged(cluster().commits(1, 2)).restarts(3).ends(3, 'wiped').starts(3).opens(3);
     c.role(3, Role.Leader, 3);
     expect(() => c.check()).toThrow(/^acknowledged-writes-present: group 1 on n3 .* lacks command 2 of term 2/);
   });
 
-  test('a replica that never comes to show it', () => {
+  test('detects a replica that never applies an acknowledged write', () => {
     const c = acknowledged(cluster().commitsAll(1, [2]));
     expect(() => c.settled()).toThrow(
-      /^acknowledged-writes-present: group 1 on n3 .* shows all up to 0, and command 2/,
+      /^acknowledged-writes-present: group 1 on n3 .* has applied up to 0, and command 2/,
     );
   });
 });

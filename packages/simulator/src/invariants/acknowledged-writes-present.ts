@@ -24,7 +24,8 @@ export class AcknowledgedWritesPresent implements Invariant {
     if (observation.kind !== 'acknowledged') return;
     const { group: id, index, term } = observation;
     const group = groups.get(id);
-    if (group === undefined) violated(this.name, `${place(observation)} was acknowledged, and nobody holds that group`);
+    if (group === undefined)
+      violated(this.name, `${place(observation)} was acknowledged, and that group has no replica`);
     this.#checkCommitted(group, observation);
     const acknowledged = this.#acknowledged.get(id);
     if (acknowledged === undefined) this.#acknowledged.set(id, [{ index, term }]);
@@ -45,7 +46,7 @@ export class AcknowledgedWritesPresent implements Invariant {
     }
   }
 
-  /** Every leader holds all of it. */
+  /** Every leader must have all acknowledged writes. */
   check(cluster: ObservedCluster): void {
     for (const [id, acknowledged] of this.#acknowledged) {
       for (const replica of cluster.groups.get(id)?.replicas.values() ?? []) {
@@ -58,7 +59,7 @@ export class AcknowledgedWritesPresent implements Invariant {
     }
   }
 
-  /** All that hold the group have it in their state. */
+  /** Every replica must have applied all acknowledged writes. */
   settled(cluster: ObservedCluster, core: readonly string[]): void {
     for (const [id, acknowledged] of this.#acknowledged) {
       const last = acknowledged.reduce((highest, { index }) => Math.max(highest, index), 0);
@@ -68,7 +69,7 @@ export class AcknowledgedWritesPresent implements Invariant {
         if (replica === undefined || replica.watermark >= last) continue;
         violated(
           this.name,
-          `${replica.toString()} shows all up to ${replica.watermark}, and command ${last} was acknowledged`,
+          `${replica.toString()} has applied up to ${replica.watermark}, and command ${last} was acknowledged`,
         );
       }
     }

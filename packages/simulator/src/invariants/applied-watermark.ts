@@ -19,16 +19,16 @@ export class AppliedWatermark implements Invariant {
       violated(this.name, `the watermark of ${subject.toString()} fell from ${previousWatermark} to ${watermark}`);
     }
     if (watermark > commit) {
-      violated(this.name, `${subject.toString()} shows all up to ${watermark}, and its commit index is ${commit}`);
+      violated(this.name, `${subject.toString()} has applied up to ${watermark}, and its commit index is ${commit}`);
     }
     if (group.id === METADATA_GROUP) return;
     if (isRestoring && watermark > previousWatermark) {
-      violated(this.name, `${subject.toString()} shows all up to ${watermark} before its snapshot is restored`);
+      violated(this.name, `${subject.toString()} has applied up to ${watermark} before its snapshot is restored`);
     }
     for (let index = Math.max(machineIndex, previousWatermark) + 1; index <= watermark; index++) {
       const entry = log.entryAt(index);
       if (entry !== undefined && isCommand(entry)) {
-        violated(this.name, `${subject.toString()} shows all up to ${watermark} before it applied command ${index}`);
+        violated(this.name, `${subject.toString()} has applied up to ${watermark} before it applied command ${index}`);
       }
     }
   }

@@ -14,16 +14,16 @@ function polled(load: Partial<GroupLoad>, settled = false): () => void {
 }
 
 describe('bounded queues', () => {
-  test('within the limits', () => {
+  test('accepts queues within their limits', () => {
     expect(polled({ proposals: 10, reads: 20, logEntries: 4 })).not.toThrow();
   });
 
-  test('more than the limits', () => {
+  test('detects too many pending proposals or reads', () => {
     expect(polled({ proposals: 11 })).toThrow(/^bounded-queues: 11 proposals wait in group 1 on n1/);
     expect(polled({ reads: 21 })).toThrow(/^bounded-queues: 21 reads wait/);
   });
 
-  test('a log in memory that is not compacted with the one on the disk', () => {
+  test('detects an in-memory log that is not compacted with the stored one', () => {
     const c = new SyntheticCluster(new BoundedQueues()).opened().elects(1, 2);
     c.proposes(1);
     c.replicates(1).commitsAll(1).snapshots(1, 2);
@@ -33,19 +33,19 @@ describe('bounded queues', () => {
     );
   });
 
-  test('a node that failed is past all that', () => {
+  test('ignores a node that has failed', () => {
     const c = new SyntheticCluster(new BoundedQueues()).opened().elects(1, 2);
     c.proposes(1);
     c.replicates(1).commitsAll(1).snapshots(1, 2);
     expect(() => c.polls(1, { lifecycle: 'failed' }, { logEntries: 2 })).not.toThrow();
   });
 
-  test('what waits at rest is never answered; elsewhere it may be', () => {
+  test('detects pending requests and long logs only once the whole cluster has settled', () => {
     expect(polled({ logEntries: 2 }, true)).not.toThrow();
     expect(polled({ proposals: 1 }, true)).toThrow(/^bounded-queues: at rest 1 proposals and 0 reads wait/);
     expect(polled({ reads: 2 }, true)).toThrow(/^bounded-queues: at rest 0 proposals and 2 reads wait/);
     expect(polled({ logEntries: 3 }, true)).toThrow(
-      /^bounded-queues: at rest the log .* holds 3 entries; 2 are the most/,
+      /^bounded-queues: at rest the log .* holds 3 entries; the limit is 2/,
     );
     const part = new SyntheticCluster(new BoundedQueues()).opened().polls(1, {}, { proposals: 1 });
     expect(() => part.settled(['n1', 'n2'])).not.toThrow();

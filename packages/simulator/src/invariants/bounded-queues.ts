@@ -6,9 +6,9 @@ import { type Invariant, violated } from './invariant.js';
 
 /** Limits on a replica's queues and log. */
 export interface QueueBounds {
-  /** Proposals without an outcome (default 16,384, as a node's own). */
+  /** Pending proposals (default 16,384, the limit of a node). */
   readonly proposalsMax?: number;
-  /** Reads without an outcome (default 65,536). */
+  /** Pending reads (default 65,536). */
   readonly readsMax?: number;
   /** Maximum entries in a settled log (default: unchecked). */
   readonly logEntriesMax?: number;
@@ -34,8 +34,7 @@ export class BoundedQueues implements Invariant {
   observe(observation: Observation, { machine }: ObservedCluster): void {
     if (observation.kind !== 'polled' || machine === undefined) return;
     const { loads, status } = observation.figures;
-    // The loops of a node that failed stopped within a turn: a core may have taken a snapshot that its log never learns
-    // of.
+    // A failed node stops in the middle of a turn, so a core may have taken a snapshot that its log never learns of.
     if (status.lifecycle === 'failed') return;
     for (const load of loads) this.#checkLoad(machine, load);
   }
@@ -55,7 +54,7 @@ export class BoundedQueues implements Invariant {
   }
 
   settled(cluster: ObservedCluster, core: readonly string[]): void {
-    // Where a part of the cluster stays broken, requests to it may wait.
+    // Requests may stay pending while a part of the cluster is still broken.
     if ([...cluster.machines.values()].some(({ isUp, name }) => isUp && !core.includes(name))) return;
     for (const name of core) {
       for (const { group, proposals, reads, logEntries } of cluster.machines.get(name)?.figures?.loads ?? []) {
@@ -65,7 +64,7 @@ export class BoundedQueues implements Invariant {
         if (logEntries > this.#logEntriesMax) {
           violated(
             this.name,
-            `at rest the log of group ${group} on ${name} holds ${logEntries} entries; ${this.#logEntriesMax} are the most`,
+            `at rest the log of group ${group} on ${name} holds ${logEntries} entries; the limit is ${this.#logEntriesMax}`,
           );
         }
       }

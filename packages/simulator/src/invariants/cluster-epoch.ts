@@ -9,7 +9,7 @@ import { type Invariant, violated } from './invariant.js';
 export class ClusterEpoch implements Invariant {
   readonly name = 'cluster-epoch';
   readonly hears: readonly ObservationKind[] = ['cluster-event', 'polled', 'node-started'];
-  /** By epoch: who acquired it. */
+  /** The process that acquired each epoch. */
   readonly #acquired = new Map<number, string>();
   readonly #epochs = new Map<string, number>();
 

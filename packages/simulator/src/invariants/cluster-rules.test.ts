@@ -12,18 +12,18 @@ describe('cluster epoch', () => {
   const bumped = (c: SyntheticCluster, node: number, epoch: number, life = 1): SyntheticCluster =>
     c.observe({ kind: 'cluster-event', node: `n${node}`, life, event: { name: 'epoch.bumped', epoch } });
 
-  test('one for each acquisition, told twice or late', () => {
+  test('accepts one epoch per leadership, even if it is reported twice or late', () => {
     expect(() => bumped(bumped(bumped(bumped(cluster(), 1, 1), 1, 1), 2, 3), 3, 2)).not.toThrow();
   });
 
-  test('two acquisitions of one epoch, by two nodes or two lives', () => {
+  test('detects an epoch that is acquired twice, by two nodes or across a restart', () => {
     expect(() => bumped(bumped(cluster(), 1, 1), 2, 1)).toThrow(
       /^cluster-epoch: life 1 of n2 acquired epoch 1, which life 1 of n1 had/,
     );
     expect(() => bumped(bumped(cluster(), 1, 1), 1, 1, 2)).toThrow(/^cluster-epoch: life 2 of n1/);
   });
 
-  test('the mark of a node falls in a life; a restart may have lost it', () => {
+  test('detects an epoch that decreases on a node, except across a restart', () => {
     const c = cluster().polls(1, { epoch: 3 }).polls(1, { epoch: 3 });
     expect(() => c.polls(1, { epoch: 2 })).toThrow(/^cluster-epoch: the epoch that n1 has seen fell from 3 to 2/);
     expect(() => c.restarts(1).polls(1, { epoch: 1 })).not.toThrow();
@@ -45,12 +45,12 @@ describe('ready once', () => {
       }
     };
 
-  test('from a start to an end', () => {
+  test('accepts the phases from startup to shutdown', () => {
     expect(phases('joining', 'joining', 'ready', 'ready', 'stopping')).not.toThrow();
     expect(phases('restarting', 'ready', 'failed', 'stopping')).not.toThrow();
   });
 
-  test('ready no more, ready again, ready from nothing', () => {
+  test('detects a node that leaves ready, or becomes ready after failing or without joining', () => {
     expect(phases('joining', 'ready', 'joining')).toThrow(/^ready-once: n1 was ready, and now it is joining/);
     expect(phases('restarting', 'failed', 'ready')).toThrow(/^ready-once: n1 was failed/);
     expect(phases('ready')).toThrow(/^ready-once: n1 was starting/);
@@ -60,20 +60,20 @@ describe('ready once', () => {
 describe('versions of metadata', () => {
   const cluster = (): SyntheticCluster => new SyntheticCluster(new MetadataVersions()).opened();
 
-  test('move on together, and may be old after a restart', () => {
+  test('accepts versions that increase, or are older after a restart', () => {
     const c = cluster()
       .polls(1, { metadataIndex: 5, topologyVersion: 2 })
       .polls(1, { metadataIndex: 7, topologyVersion: 3 });
     expect(() => c.restarts(1).polls(1, { metadataIndex: 5, topologyVersion: 2 })).not.toThrow();
   });
 
-  test.each(['metadataIndex', 'topologyVersion', 'routingVersion'] as const)('%s falls', (field) => {
+  test.each(['metadataIndex', 'topologyVersion', 'routingVersion'] as const)('detects a decrease of %s', (field) => {
     const c = cluster().polls(1, { metadataIndex: 5, topologyVersion: 5, routingVersion: 5 });
     const next = { metadataIndex: 6, topologyVersion: 6, routingVersion: 6, [field]: 4 };
     expect(() => c.polls(1, next)).toThrow(/^metadata-versions: n1 knew topology 5, routing 5 and level 1 at index 5/);
   });
 
-  test('two nodes know different things of one index', () => {
+  test('detects two nodes with different versions at the same index', () => {
     const c = cluster().polls(1, { metadataIndex: 5, routingVersion: 2 });
     expect(() => c.polls(2, { metadataIndex: 5, routingVersion: 3 })).toThrow(
       /^metadata-versions: n2 knows .* routing 3 and level 1 at index 5, and elsewhere/,
@@ -84,11 +84,11 @@ describe('versions of metadata', () => {
 describe('one cluster', () => {
   const cluster = (): SyntheticCluster => new SyntheticCluster(new OneCluster()).opened();
 
-  test('all belong to it, or to none yet', () => {
+  test('accepts nodes that belong to the same cluster, or to none yet', () => {
     expect(() => cluster().polls(1, {}).polls(2, { clusterId: null, id: 0 }).polls(2, {}).polls(3, {})).not.toThrow();
   });
 
-  test('two clusters from one list of seeds', () => {
+  test('detects two clusters from one list of seeds', () => {
     expect(() =>
       cluster()
         .polls(1, {})
@@ -96,7 +96,7 @@ describe('one cluster', () => {
     ).toThrow(/^one-cluster: n2 belongs to cluster ffff/);
   });
 
-  test('a cluster is founded once', () => {
+  test('detects that a second cluster is founded', () => {
     const founded = (node: string, clusterId: string): Observation => ({
       kind: 'cluster-event',
       node,
@@ -109,7 +109,7 @@ describe('one cluster', () => {
     expect(() => observe(founded('n1', 'b'.repeat(32)))).toThrow(/^one-cluster: n1 belongs to cluster bbbb/);
   });
 
-  test('two nodes of one id', () => {
+  test('detects two nodes with the same id', () => {
     expect(() => cluster().polls(1, {}).polls(2, { id: 1 })).toThrow(/^one-cluster: n2 and n1 are both node 1/);
   });
 });

@@ -10,7 +10,7 @@ function cluster(): SyntheticCluster {
 }
 
 describe('commit on a quorum', () => {
-  test('what is durable on a majority, the leader itself included or not', () => {
+  test('accepts committing an entry that is durable on a majority, with or without the leader', () => {
     expect(() => cluster().replicates(1, [2]).commits(1, 2)).not.toThrow();
     const without = cluster();
     without.takes(2, ...without.replica(1).log.entries).takes(3, ...without.replica(1).log.entries);
@@ -18,13 +18,13 @@ describe('commit on a quorum', () => {
     expect(() => without.commits(1, 2)).not.toThrow();
   });
 
-  test('what only the leader has', () => {
+  test('detects committing an entry that only the leader has', () => {
     expect(() => cluster().replicates(1, []).commits(1, 2)).toThrow(
       /^commit-on-quorum: .* commits entry 2, and only 1 of 1 2 3 hold it durably/,
     );
   });
 
-  test('what is in memory everywhere, and on one disk', () => {
+  test('detects committing an entry that is in all memories but on only one disk', () => {
     const c = cluster().replicates(1, []);
     for (const node of [2, 3]) {
       c.takes(node, ...c.replica(1).log.entries);
@@ -33,7 +33,7 @@ describe('commit on a quorum', () => {
     expect(() => c.commits(1, 2)).toThrow(/^commit-on-quorum: .* only 1 of 1 2 3/);
   });
 
-  test('figure 8: an entry of an earlier term on a majority is not committed by counting', () => {
+  test('detects committing an entry of an earlier term by counting replicas (paper, figure 8)', () => {
     const c = cluster().replicates(1, [2]);
     c.elects(3, 3, [1]).elects(1, 4, [2]);
     expect(() => c.commits(1, 2)).toThrow(
@@ -41,23 +41,23 @@ describe('commit on a quorum', () => {
     );
   });
 
-  test('both halves of a joint configuration', () => {
+  test('requires a majority in both halves of a joint configuration', () => {
     const joint = conf([1, 2, 3], { votersOutgoing: [1, 4, 5] });
     const c = cluster().replicates(1).traces(1, { kind: TraceKind.ConfigurationSwitched, configuration: joint });
     expect(() => c.commits(1, 2)).toThrow(/^commit-on-quorum: .* only 1 of 1 4 5/);
   });
 
-  test('a snapshot holds what it replaced, and a wiped disk held what it had', () => {
+  test('counts entries that a snapshot covers, and those that a wiped disk had', () => {
     const c = cluster().replicates(1).commits(1, 2).commits(2, 2).snapshots(2, 2);
     c.proposes(1);
     c.replicates(1, [2]).ends(2, 'wiped');
     expect(() => c.commits(1, 3)).not.toThrow();
   });
 
-  test('a follower that says more to be committed than any leader', () => {
+  test('detects a follower whose commit index exceeds that of every leader', () => {
     const c = cluster().replicates(1).commits(1, 1);
     expect(() => c.commits(2, 1).commits(2, 2)).toThrow(
-      /^commit-on-quorum: .* holds all up to 2 to be committed, and no leader committed more than 1/,
+      /^commit-on-quorum: .* has committed up to 2, and no leader committed more than 1/,
     );
   });
 });

@@ -30,7 +30,7 @@ export class CommitOnQuorum implements Invariant {
     } else if (commit > group.foundingEntries) {
       violated(
         this.name,
-        `${subject.toString()} holds all up to ${commit} to be committed, and no leader committed more than ${committed}`,
+        `${subject.toString()} has committed up to ${commit}, and no leader committed more than ${committed}`,
       );
     }
     this.#byLeaders.set(group.id, commit);

@@ -41,8 +41,8 @@ function electingGroup(node: ClusterNode | undefined): number | undefined {
 }
 
 /**
- * The cluster level rises only when every member understands it. So a member that has never run this release is not
- * refused for its level, unless it was asked to leave. Returns the violation, if the refusal of `node` is one.
+ * The cluster level rises only when every member supports it. So a member that has never run this release must not be
+ * refused for its level, unless it is being removed. Returns the violation, if the refusal of `node` is one.
  */
 export function levelRaisedEarly(cluster: SimulatedCluster, node: SimulatedNode): InvariantViolation | undefined {
   const { name, nodeId = 0 } = node;

@@ -10,29 +10,33 @@ const leads = (c: SyntheticCluster, node: number, term: number): SyntheticCluste
   c.role(node, Role.Candidate, term, { vote: node }).role(node, Role.Leader, term, { vote: node, leader: node });
 
 describe('election safety', () => {
-  test('one leader a term, and another in the next', () => {
+  test('accepts one leader per term', () => {
     expect(() => cluster().elects(1, 2).elects(2, 3).elects(1, 4)).not.toThrow();
   });
 
-  test('two leaders of one term', () => {
+  test('detects two leaders in one term', () => {
     const c = cluster().elects(1, 2, [2]);
     vote(2, 2, 3)(c);
     vote(3, 2, 3)(c);
-    expect(() => leads(c, 3, 2)).toThrow(/^election-safety: group 1 on n3 .* was elected, and before it that on n1/);
+    expect(() => leads(c, 3, 2)).toThrow(
+      /^election-safety: group 1 on n3 .* was elected, but so was the replica on n1/,
+    );
   });
 
-  test('a process that died and leads the same term again', () => {
+  test('detects a node that leads the same term again after a restart', () => {
     const c = cluster().elects(1, 2).restarts(1);
-    expect(() => leads(c, 1, 2)).toThrow(/^election-safety: .*life 2.* before it that on n1 \(node 1, life 1\)/);
+    expect(() => leads(c, 1, 2)).toThrow(
+      /^election-safety: .*life 2.* but so was the replica on n1 \(node 1, life 1\)/,
+    );
   });
 
-  test('votes of less than a majority', () => {
+  test('detects a leader without the votes of a majority', () => {
     const c = cluster();
     vote(1, 2, 1)(c);
     expect(() => leads(c, 1, 2)).toThrow(/^election-safety: .* only 1 of 1 2 3 have voted for it durably/);
   });
 
-  test('votes that were not durable do not count, and those that a later term replaced may have been given', () => {
+  test('counts only durable votes, and those that a later term may have overwritten', () => {
     const c = cluster();
     c.hands(1, { hardState: { term: 2, vote: 1, commit: 0 } });
     vote(2, 2, 1)(c);
@@ -43,7 +47,7 @@ describe('election safety', () => {
     expect(() => leads(late, 1, 2)).not.toThrow();
   });
 
-  test('the vote of a machine that was wiped since was given all the same', () => {
+  test('counts the vote of a machine that was wiped afterwards', () => {
     const c = cluster();
     vote(2, 2, 1)(c);
     vote(1, 2, 1)(c);

@@ -18,7 +18,7 @@ export class ElectionSafety implements Invariant {
     if (subject === undefined || subject.role !== Role.Leader) return;
     const leaders = this.#leadersOf(subject.group.id);
     const other = leaders.get(subject.term);
-    if (other !== undefined) violated(this.name, `${subject.toString()} was elected, and before it ${other}`);
+    if (other !== undefined) violated(this.name, `${subject.toString()} was elected, but so was ${other}`);
     leaders.set(subject.term, place(subject));
     this.#checkVotes(subject);
   }
@@ -40,12 +40,12 @@ export class ElectionSafety implements Invariant {
   }
 }
 
-/** The sets of voters of which each must agree: one, or the two of a joint configuration. */
+/** The sets of voters that each need a majority: one, or two in a joint configuration. */
 export function halvesOf({ voters, votersOutgoing }: ConfState): readonly (readonly number[])[] {
   return votersOutgoing.length === 0 ? [voters] : [voters, votersOutgoing];
 }
 
-/** The voters of a half on which an entry is durable, by what disks were seen to hold. */
+/** The voters of a half whose observed disks have the entry. */
 export function holdersOf(group: ObservedGroup, half: readonly number[], index: number, term: number): number[] {
   return half.filter((id) => group.disks.get(id)?.holds(index, term) ?? false);
 }
@@ -56,5 +56,5 @@ export function list(ids: readonly number[]): string {
 }
 
 function place({ machine, nodeId, life }: ObservedReplica): string {
-  return `that on ${machine.name} (node ${nodeId}, life ${life})`;
+  return `the replica on ${machine.name} (node ${nodeId}, life ${life})`;
 }

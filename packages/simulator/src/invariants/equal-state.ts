@@ -5,9 +5,9 @@ import type { ObservedReplica } from '../observation/observed-replica.js';
 import { type Invariant, violated } from './invariant.js';
 
 /**
- * Replicas that have applied the same commands are in the same state and gave the same results, whether they came there
- * command by command, by a snapshot, or by a restart (thesis, chapter 3: replicated state machines). Results are
- * compared command by command; states by a digest wherever two replicas were asked for one at the same index.
+ * Replicas that have applied the same commands have the same state and returned the same results, also after a snapshot
+ * or a restart (thesis, chapter 3). Results are compared for each command, and states by their digests at equal
+ * indexes.
  */
 export class EqualState implements Invariant {
   readonly name = 'equal-state';
@@ -37,7 +37,7 @@ export class EqualState implements Invariant {
       else if (before !== digest) {
         violated(
           this.name,
-          `${replica.toString()} came to another result for command ${command.index} than was seen before`,
+          `${replica.toString()} returned a different result for command ${command.index} than before`,
         );
       }
     }

@@ -18,17 +18,17 @@ function applied(...steps: readonly (readonly [sequence: number, result: Uint8Ar
 }
 
 describe('exactly once', () => {
-  test('a repeated command has the result that it had, or is refused', () => {
+  test('accepts a repeated command that gets its first result or is refused', () => {
     expect(() => applied([1, ok('a')], [2, ok('b')], [1, ok('a')], [1, refused], [3, refused])).not.toThrow();
   });
 
-  test('a repeated command with another result', () => {
+  test('detects a repeated command with a different result', () => {
     expect(() => applied([1, ok('a')], [2, ok('b')], [1, ok('c')])).toThrow(
       /^exactly-once: command 3 of group 1 was applied before/,
     );
   });
 
-  test('bytes that are no envelope', () => {
+  test('ignores commands without a session envelope', () => {
     const c = new SyntheticCluster(new ExactlyOnce()).opened();
     const commands = [{ index: 1, term: 1, data: new Uint8Array([99, 1]) }];
     expect(() => c.observe({ kind: 'applied', replica: c.id(1), commands, results: [refused] })).not.toThrow();

@@ -17,38 +17,38 @@ const appends = (c: SyntheticCluster, more: Partial<Message> = {}): SyntheticClu
   receives(c, 2, { type: MessageType.App, entries: [entry(2, 1)], ...more });
 
 describe('follows the leader', () => {
-  test('appends and commits on the word of a leader of its term', () => {
+  test('accepts appends and commits caused by the leader of the current term', () => {
     const c = appends(cluster(), { commit: 1 }).takes(2, entry(2, 1)).commits(2, 1);
     receives(c, 2, { type: MessageType.App, index: 1, entries: [entry(2, 2)], commit: 1 }).takes(2, entry(2, 2));
     expect(() => receives(c, 2, { type: MessageType.Heartbeat, commit: 2 }).commits(2, 2)).not.toThrow();
   });
 
-  test('obeys a leader of an earlier term', () => {
+  test('detects a follower that obeys a leader of an earlier term', () => {
     const c = appends(cluster().role(2, Role.Follower, 3));
     expect(() => c.takes(2, entry(2, 1))).toThrow(
-      /^follows-the-leader: .* appended entries up to 1, and the last message was one of node 1 in term 2/,
+      /^follows-the-leader: .* appended entries up to 1, and its last message came from node 1 in term 2/,
     );
   });
 
-  test('appends of its own accord', () => {
-    expect(() => cluster().takes(2, entry(2, 1))).toThrow(/^follows-the-leader: .* nobody has said anything/);
+  test('detects a follower that appends without a message from a leader', () => {
+    expect(() => cluster().takes(2, entry(2, 1))).toThrow(/^follows-the-leader: .* it has received no message/);
   });
 
-  test('commits what stands behind the entries of an append', () => {
+  test('detects a follower that commits beyond the entries of an append', () => {
     const c = appends(cluster()).takes(2, entry(2, 1), entry(2, 2), entry(2, 3));
     appends(c, { commit: 3 });
     expect(() => c.commits(2, 3)).toThrow(
-      /^follows-the-leader: .* all up to 3 to be committed on a message that covers 1/,
+      /^follows-the-leader: .* committed up to 3 after a message that covers only 1/,
     );
   });
 
-  test('commits more than a heartbeat says', () => {
+  test('detects a follower that commits beyond the commit index of a heartbeat', () => {
     const c = appends(cluster()).takes(2, entry(2, 1), entry(2, 2));
     receives(c, 2, { type: MessageType.Heartbeat, commit: 1 });
-    expect(() => c.commits(2, 2)).toThrow(/^follows-the-leader: .* covers 1/);
+    expect(() => c.commits(2, 2)).toThrow(/^follows-the-leader: .* covers only 1/);
   });
 
-  test('a leader and a candidate of one append by themselves', () => {
+  test('accepts that a leader or a sole candidate appends without a message', () => {
     const c = cluster()
       .role(2, Role.Candidate, 3)
       .takes(2, entry(3, 1, ''))
@@ -56,17 +56,15 @@ describe('follows the leader', () => {
     expect(() => c.takes(2, entry(3, 2)).commits(2, 2)).not.toThrow();
   });
 
-  test('acknowledges a tail that the leader does not have', () => {
+  test('detects a follower that acknowledges entries that the leader lacks', () => {
     const c = new SyntheticCluster(new FollowsTheLeader()).opened().elects(1, 2);
     appends(c).takes(2, entry(2, 1, ''), entry(2, 2));
     const acknowledges = (index: number) => () => c.leaves(2, { type: MessageType.AppResp, to: 1, term: 2, index });
     expect(acknowledges(1)).not.toThrow();
-    expect(acknowledges(2)).toThrow(
-      /^follows-the-leader: .* acknowledges entry 2 of term 2, which the log of the leader 1 has not/,
-    );
+    expect(acknowledges(2)).toThrow(/^follows-the-leader: .* acknowledges entry 2 of term 2, which the leader 1 lacks/);
   });
 
-  test('a heartbeat says to be committed what its follower lacks', () => {
+  test('detects a heartbeat whose commit index exceeds the follower’s log', () => {
     const beats = (replicated: readonly number[]) => () => {
       const c = new SyntheticCluster(new FollowsTheLeader()).opened().elects(1, 2);
       c.takes(1, entry(2, 2))

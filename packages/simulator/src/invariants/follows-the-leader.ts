@@ -19,7 +19,7 @@ export class FollowsTheLeader implements Invariant {
     TraceKind.MessageSent,
     'message-leaves',
   ];
-  /** The message that a replica handles, or handled last. */
+  /** The last message that each replica received. */
   readonly #handled = new WeakMap<ObservedReplica, Message>();
 
   observe(observation: Observation, { subject }: ObservedCluster): void {
@@ -41,7 +41,7 @@ export class FollowsTheLeader implements Invariant {
         case TraceKind.CommitAdvanced:
           return this.#checkCommit(subject, event.commit);
         case TraceKind.SnapshotRestoreStarted:
-          return this.#checkCause(subject, 'took in a snapshot', event.snapshotIndex, [MessageType.Snap]);
+          return this.#checkCause(subject, 'installed a snapshot', event.snapshotIndex, [MessageType.Snap]);
         default:
       }
     }
@@ -53,25 +53,18 @@ export class FollowsTheLeader implements Invariant {
     if (message !== undefined && message.term === replica.term && types.includes(message.type)) return;
     const last =
       message === undefined
-        ? 'nobody has said anything'
-        : `the last message was one of node ${message.from} in term ${message.term}`;
+        ? 'it has received no message'
+        : `its last message came from node ${message.from} in term ${message.term}`;
     violated(this.name, `${replica.toString()} ${did} up to ${index}, and ${last}`);
   }
 
   #checkCommit(replica: ObservedReplica, commit: number): void {
-    this.#checkCause(replica, 'took entries to be committed', commit, [
-      MessageType.App,
-      MessageType.Heartbeat,
-      MessageType.Snap,
-    ]);
+    this.#checkCause(replica, 'committed entries', commit, [MessageType.App, MessageType.Heartbeat, MessageType.Snap]);
     const message = this.#handled.get(replica);
     if (replica.role !== Role.Follower || message === undefined || commit <= replica.group.foundingEntries) return;
     const covered = coveredBy(message);
     if (commit <= covered) return;
-    violated(
-      this.name,
-      `${replica.toString()} took all up to ${commit} to be committed on a message that covers ${covered}`,
-    );
+    violated(this.name, `${replica.toString()} committed up to ${commit} after a message that covers only ${covered}`);
   }
 
   #checkHeartbeat(leader: ObservedReplica, { to, commit }: Message): void {
@@ -80,7 +73,7 @@ export class FollowsTheLeader implements Invariant {
     if (commit === 0 || committed < 0 || group.disks.get(to)?.holds(commit, committed) === true) return;
     violated(
       this.name,
-      `${leader.toString()} tells node ${to} that ${commit} is committed, which that does not hold durably`,
+      `${leader.toString()} tells node ${to} that ${commit} is committed, which is not durable there`,
     );
   }
 
@@ -93,7 +86,7 @@ export class FollowsTheLeader implements Invariant {
       if (index > leader.log.lastIndex || (own >= 0 && theirs >= 0 && own !== theirs)) {
         violated(
           this.name,
-          `${replica.toString()} acknowledges entry ${index} of term ${own}, which the log of the leader ${to} has not`,
+          `${replica.toString()} acknowledges entry ${index} of term ${own}, which the leader ${to} lacks`,
         );
       }
     }

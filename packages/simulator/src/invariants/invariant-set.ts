@@ -9,7 +9,7 @@ export class InvariantSet implements Observer {
   readonly #invariants: readonly Invariant[];
   readonly #byKind = new Map<ObservationKind, Invariant[]>();
   readonly #byTrace: Invariant[][] = [];
-  /** Those that hear everything. */
+  /** The invariants that subscribe to all observations. */
   readonly #always: readonly Invariant[];
 
   constructor(invariants: readonly Invariant[], cluster: ObservedCluster) {
@@ -29,7 +29,7 @@ export class InvariantSet implements Observer {
     else known.push(invariant);
   }
 
-  /** Brings the observed cluster up to date, then asks each invariant that hears of it. @throws {InvariantViolation} */
+  /** Updates the observed cluster, then calls each subscribed invariant. @throws {InvariantViolation} */
   observe(observation: Observation): void {
     this.cluster.observe(observation);
     const hearing =
@@ -38,12 +38,12 @@ export class InvariantSet implements Observer {
     for (const invariant of this.#always) invariant.observe?.(observation, this.cluster);
   }
 
-  /** All full checks. @throws {InvariantViolation} */
+  /** Runs all full checks. @throws {InvariantViolation} */
   check(): void {
     for (const invariant of this.#invariants) invariant.check?.(this.cluster);
   }
 
-  /** What must hold of a cluster at rest. @throws {InvariantViolation} */
+  /** Runs the checks of a settled cluster. @throws {InvariantViolation} */
   settled(core: readonly string[]): void {
     for (const invariant of this.#invariants) invariant.settled?.(this.cluster, core);
   }

@@ -2,28 +2,28 @@ import type { TraceKind } from '@flotilla/raft-core';
 import type { Observation, ObservationKind } from '../observation/observation.js';
 import type { ObservedCluster } from '../observation/observed-cluster.js';
 
-/** A rule that must hold at all times. One instance a run. */
+/** A rule that must always hold. Each run creates its own instance. */
 export interface Invariant {
-  /** Kebab-case, such as `election-safety`. */
+  /** The name in kebab-case, such as `election-safety`. */
   readonly name: string;
   /**
    * The kinds of observation and trace event that `observe` needs (default: all). Filtering matters, because
    * observations dominate the run time.
    */
   readonly hears?: readonly (ObservationKind | TraceKind)[];
-  /** Incremental: after each observation, `cluster` being up to date with it. @throws {InvariantViolation} */
+  /** Called after each observation, once `cluster` includes it. @throws {InvariantViolation} */
   observe?(observation: Observation, cluster: ObservedCluster): void;
-  /** Full: every k steps and at the end of the run. @throws {InvariantViolation} */
+  /** A full check, run periodically and at the end. @throws {InvariantViolation} */
   check?(cluster: ObservedCluster): void;
   /**
-   * What must hold once all is healed and the cluster has come to rest. `core`: the machines that are up and connected
-   * with one another, which hold a majority of every group.
+   * Called once the cluster has settled. `core` names the machines that are up and connected, which have a majority of
+   * every group.
    * @throws {InvariantViolation}
    */
   settled?(cluster: ObservedCluster, core: readonly string[]): void;
 }
 
-/** A rule was broken. */
+/** Thrown when an invariant is violated. */
 export class InvariantViolation extends Error {
   override readonly name = 'InvariantViolation';
   readonly invariant: string;

@@ -15,14 +15,14 @@ function busy(): SyntheticCluster {
   return cluster.replicates(1).commitsAll(1);
 }
 
-/** The first, which leads term 2, tells a node that all up to an index is committed. */
+/** Node 1, the leader of term 2, sends a commit index to a node. */
 const told = (cluster: SyntheticCluster, node: number, commit: number): SyntheticCluster =>
   node === 1
     ? cluster.commits(1, commit)
     : cluster.receives(node, { type: MessageType.Heartbeat, from: 1, term: 2, commit }).commits(node, commit);
 
-describe('legal histories, which no invariant may take for a violation', () => {
-  test('an election, commands, and rest', () => {
+describe('no invariant reports a violation when', () => {
+  test('a leader is elected, commits commands, and the cluster settles', () => {
     expect(() => busy().check().settled()).not.toThrow();
   });
 
@@ -39,7 +39,7 @@ describe('legal histories, which no invariant may take for a violation', () => {
     expect(cluster.replica(1).log.termAt(4)).toBe(3);
   });
 
-  test('an entry of an earlier term is committed by way of one of the leader (figure 8, e)', () => {
+  test('an entry of an earlier term is committed with one of the current term (paper, figure 8e)', () => {
     const cluster = busy();
     cluster.proposes(1, 'old');
     cluster.replicates(1, [2]);
@@ -49,7 +49,7 @@ describe('legal histories, which no invariant may take for a violation', () => {
     expect(() => cluster.check()).not.toThrow();
   });
 
-  test('a restart begins at its snapshot, applies again what follows it, and has forgotten how much was committed', () => {
+  test('a node restarts from its snapshot with a lower commit index, and applies later entries again', () => {
     const cluster = busy();
     cluster.snapshots(2, 2);
     cluster.proposes(1, 'three');
@@ -61,7 +61,7 @@ describe('legal histories, which no invariant may take for a violation', () => {
     expect(() => cluster.check().settled()).not.toThrow();
   });
 
-  test('a crash loses what was on its way to the disk, or does not', () => {
+  test('a crash loses or keeps the writes that were in flight', () => {
     for (const survives of [false, true]) {
       const cluster = busy();
       const written = cluster.replica(1).machine.disk.get(GROUP);
@@ -76,7 +76,7 @@ describe('legal histories, which no invariant may take for a violation', () => {
     }
   });
 
-  test('a follower far behind takes in a snapshot, and what follows it', () => {
+  test('a lagging follower installs a snapshot and appends the entries after it', () => {
     const cluster = busy();
     cluster.snapshots(1, 3);
     cluster.restarts(3);
@@ -86,7 +86,7 @@ describe('legal histories, which no invariant may take for a violation', () => {
     expect(() => cluster.check().settled()).not.toThrow();
   });
 
-  test('an old leader commits what it had on a quorum after another was elected', () => {
+  test('a deposed leader commits an entry that it had replicated to a quorum', () => {
     const cluster = busy();
     cluster.proposes(1, 'late');
     cluster.replicates(1, [2]);
@@ -95,14 +95,14 @@ describe('legal histories, which no invariant may take for a violation', () => {
     expect(() => cluster.check()).not.toThrow();
   });
 
-  test('a voter steps to a later term before its vote of an earlier one leaves: the disk holds the later term', () => {
+  test('a vote is sent after the voter has stored a later term', () => {
     const cluster = all();
     cluster.role(2, Role.Follower, 2, { vote: 1 }).role(2, Role.Follower, 3);
     cluster.writes(2, { hardState: { term: 3, vote: 0, commit: 0 } });
     expect(() => cluster.leaves(2, { type: MessageType.VoteResp, to: 1, term: 2 })).not.toThrow();
   });
 
-  test('acknowledged entries that a later term overwrote on the way to the disk', () => {
+  test('acknowledged entries are overwritten by a later term before they reach the disk', () => {
     const cluster = busy();
     cluster.hearsAppend(2, 1, [entry(2, 4), entry(2, 5)]).role(2, Role.Follower, 3);
     cluster.receives(2, { type: MessageType.App, from: 3, term: 3, index: 3 }).takes(2, entry(3, 4));
@@ -110,7 +110,7 @@ describe('legal histories, which no invariant may take for a violation', () => {
     expect(() => cluster.leaves(2, { type: MessageType.AppResp, to: 1, term: 2, index: 5 })).not.toThrow();
   });
 
-  test('members come and go: joint in, joint out, a wiped machine under another id', () => {
+  test('members change by joint consensus, and a wiped machine returns under a new id', () => {
     const cluster = busy();
     const joint = conf([1, 2, 4], { votersOutgoing: [1, 2, 3], autoLeave: true });
     cluster.starts(4).opens(4, { configuration: conf([]) });
@@ -132,7 +132,7 @@ describe('legal histories, which no invariant may take for a violation', () => {
     expect(cluster.observed.groups.get(GROUP)?.configuration).toEqual(conf([1, 2, 4]));
   });
 
-  test('founders have all of themselves from the start, and one by one when they replay', () => {
+  test('the initial members are applied at once by founders, and one by one during replay', () => {
     const cluster = new SyntheticCluster(INVARIANTS());
     const founding = [1, 2, 3].map((index) => ({ ...change(1, index), type: EntryType.ConfChange }));
     for (const node of [1, 2, 3]) {

@@ -4,9 +4,9 @@ import type { ObservedCluster } from '../observation/observed-cluster.js';
 import { type Invariant, violated } from './invariant.js';
 
 /**
- * A leader never overwrites or deletes entries of its log; it only appends, in its own term (Raft paper, figure 3,
- * Leader Append-Only). Its leadership begins with an entry of its own, without which it could commit nothing that it
- * found (section 5.4.2) and read nothing (thesis, section 6.4).
+ * A leader never overwrites or deletes entries, and appends only in its own term (Raft paper, figure 3, Leader
+ * Append-Only). It starts with an entry of that term, which it needs to commit earlier entries (section 5.4.2) and to
+ * serve reads (thesis, section 6.4).
  */
 export class LeaderAppendOnly implements Invariant {
   readonly name = 'leader-append-only';

@@ -5,38 +5,38 @@ import { entry, SyntheticCluster } from '../../test/synthetic-cluster.js';
 const cluster = (): SyntheticCluster => new SyntheticCluster(new LogMatching()).opened();
 
 describe('log matching', () => {
-  test('different entries of different terms at one index', () => {
+  test('accepts entries of different terms at one index', () => {
     const c = cluster()
       .takes(1, entry(1, 1), entry(2, 2, 'a'))
       .takes(2, entry(1, 1), entry(3, 2, 'b'));
     expect(() => c.takes(3, entry(1, 1), entry(2, 2, 'a')).takes(3, entry(3, 2, 'b'))).not.toThrow();
   });
 
-  test('other content under the same index and term', () => {
+  test('detects different data at the same index and term', () => {
     const c = cluster().takes(1, entry(1, 1, 'one'));
     expect(() => c.takes(2, entry(1, 1, 'other'))).toThrow(
       /^log-matching: .* entry 1 of term 1 was seen before with other content/,
     );
   });
 
-  test('an empty entry is not a change of membership of no bytes', () => {
+  test('distinguishes an empty entry from an empty membership change', () => {
     const c = cluster().takes(1, entry(1, 1, ''));
     expect(() => c.takes(2, { ...entry(1, 1, ''), type: 2 })).toThrow(/^log-matching: .* other content/);
   });
 
-  test('the same entry behind entries of different terms', () => {
+  test('detects the same entry after predecessors of different terms', () => {
     const c = cluster().takes(1, entry(1, 1), entry(3, 2)).takes(2, entry(2, 1));
     expect(() => c.takes(2, entry(3, 2))).toThrow(
-      /^log-matching: .* entry 2 of term 3 stands behind one of term 2, and elsewhere behind one of 1/,
+      /^log-matching: .* entry 2 of term 3 follows one of term 2, and elsewhere one of 1/,
     );
   });
 
-  test('a term that falls along a log', () => {
+  test('detects a term that decreases along a log', () => {
     const c = cluster().takes(1, entry(2, 1));
-    expect(() => c.takes(1, entry(1, 2))).toThrow(/^log-matching: .* stands behind one of term 2/);
+    expect(() => c.takes(1, entry(1, 2))).toThrow(/^log-matching: .* follows one of term 2/);
   });
 
-  test('a restart that finds other content than was written', () => {
+  test('detects a recovered entry that differs from the written one', () => {
     const hardState = { term: 1, vote: 0, commit: 0 };
     const c = cluster()
       .takes(1, entry(1, 1))
@@ -45,16 +45,16 @@ describe('log matching', () => {
     expect(() => c.opens(1, { ...hardState, lastIndex: 1 })).toThrow(/^log-matching: .* other content/);
   });
 
-  test('an entry goes to the disk with other content than it has in the log, or was never in it', () => {
+  test('detects writing an entry that differs from the in-memory log, or was never in it', () => {
     const c = cluster().takes(1, entry(1, 1));
     expect(() => c.writes(1, { entries: [entry(1, 1)] })).not.toThrow();
     expect(() => c.writes(1, { entries: [entry(1, 1, 'other')] })).toThrow(
       /^log-matching: .* goes to the disk with other content/,
     );
-    expect(() => c.writes(1, { entries: [entry(1, 2)] })).toThrow(/^log-matching: .* never stood in a log/);
+    expect(() => c.writes(1, { entries: [entry(1, 2)] })).toThrow(/^log-matching: .* was never in a log/);
   });
 
-  test('an entry on its way to the disk while the log has moved on', () => {
+  test('accepts writing an entry that the in-memory log has since replaced', () => {
     const c = cluster().takes(1, entry(1, 1)).takes(1, entry(2, 1));
     expect(() => c.writes(1, { entries: [entry(1, 1)] }).writes(1, { entries: [entry(2, 1)] })).not.toThrow();
   });

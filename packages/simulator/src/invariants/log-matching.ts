@@ -36,17 +36,13 @@ export class LogMatching implements Invariant {
     const { group, log } = replica;
     const previousTerm = log.termAt(entry.index - 1);
     if (previousTerm > entry.term) {
-      this.#fail(replica, entry, `stands behind one of term ${previousTerm}`);
+      this.#fail(replica, entry, `follows one of term ${previousTerm}`);
     }
     const known = group.entries.find(entry.index, entry.term);
     if (known === undefined) return;
     if (known.digest !== digestOf(entry)) this.#fail(replica, entry, 'was seen before with other content');
     if (previousTerm >= 0 && known.previousTerm >= 0 && known.previousTerm !== previousTerm) {
-      this.#fail(
-        replica,
-        entry,
-        `stands behind one of term ${previousTerm}, and elsewhere behind one of ${known.previousTerm}`,
-      );
+      this.#fail(replica, entry, `follows one of term ${previousTerm}, and elsewhere one of ${known.previousTerm}`);
     }
   }
 
@@ -57,7 +53,7 @@ export class LogMatching implements Invariant {
       const entry = entries[at] as Entry;
       if (log.entryAt(entry.index) === entry) continue;
       const known = group.entries.find(entry.index, entry.term);
-      if (known === undefined) this.#fail(replica, entry, 'goes to the disk, and never stood in a log');
+      if (known === undefined) this.#fail(replica, entry, 'goes to the disk, and was never in a log');
       else if (known.digest !== digestOf(entry))
         this.#fail(replica, entry, 'goes to the disk with other content than it has');
     }

@@ -11,8 +11,8 @@ interface Versions {
 }
 
 /**
- * What a node knows of the cluster only moves on in a life: group 0's index, the version of the topology, that of the
- * routing table, and the cluster level. And it is the same on all nodes that know the same index.
+ * While a node runs, its index of group 0, topology version, routing version and cluster level never decrease. Nodes at
+ * the same index agree on the other three.
  */
 export class MetadataVersions implements Invariant {
   readonly name = 'metadata-versions';

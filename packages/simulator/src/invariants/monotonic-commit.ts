@@ -4,9 +4,8 @@ import type { ObservedCluster } from '../observation/observed-cluster.js';
 import { type Invariant, violated } from './invariant.js';
 
 /**
- * In one life of a replica neither its commit index nor its applied index falls; applied never passes commit, and
- * commit never the end of the log. After a restart both may be lower: the commit index on disk is a hint, and delivery
- * begins again behind the snapshot.
+ * While a replica runs, its commit index and applied index never decrease, and applied ≤ commit ≤ last index. Both may
+ * be lower after a restart: the stored commit index is only a hint, and applying resumes after the snapshot.
  */
 export class MonotonicCommit implements Invariant {
   readonly name = 'monotonic-commit';

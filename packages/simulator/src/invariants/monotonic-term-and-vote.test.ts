@@ -18,38 +18,38 @@ const casts = (c: SyntheticCluster, node: number, to: number, term: number, type
   });
 
 describe('monotonic term and vote', () => {
-  test('a vote stays through the term, and ends with it', () => {
+  test('accepts a vote that is kept for its term and cleared in the next', () => {
     const c = casts(cluster().role(2, Role.Follower, 2), 2, 1, 2);
     c.role(2, Role.Follower, 2, { vote: 1, leader: 1 }).role(2, Role.PreCandidate, 2, { vote: 1 });
     expect(() => casts(casts(c, 2, 1, 2), 2, 3, 3, MessageType.PreVote).role(2, Role.Follower, 3)).not.toThrow();
   });
 
-  test('a term falls', () => {
+  test('detects a term that decreases', () => {
     const c = cluster().role(2, Role.Follower, 3);
     expect(() => c.role(2, Role.Follower, 2)).toThrow(/^monotonic-term-and-vote: the term of .* fell from 3/);
   });
 
-  test('a candidate that steps down in its own term forgets its vote', () => {
+  test('detects a candidate that forgets its vote when it steps down in the same term', () => {
     const c = cluster().role(2, Role.Candidate, 2, { vote: 2 });
     expect(() => c.role(2, Role.Follower, 2, { leader: 1 })).toThrow(/had voted for 2, and now its vote is nobody/);
   });
 
-  test('a second vote in a term', () => {
+  test('detects a second vote in one term', () => {
     const c = casts(cluster().role(2, Role.Follower, 2), 2, 1, 2);
     expect(() => casts(c, 2, 3, 2)).toThrow(/^monotonic-term-and-vote: .* had voted for 1, and now its vote is 3/);
   });
 
-  test('pre-votes move neither term nor vote', () => {
+  test('detects a pre-vote that changes the term or the vote', () => {
     const c = cluster().role(2, Role.Follower, 2, { vote: 1 });
     expect(() => c.role(2, Role.PreCandidate, 3)).toThrow(/^monotonic-term-and-vote: .* only asks/);
   });
 
-  test('a pre-candidate may vote for another in its term', () => {
+  test('accepts a pre-candidate that votes for another node', () => {
     const c = cluster().role(2, Role.Follower, 2).role(2, Role.PreCandidate, 2);
     expect(() => casts(c, 2, 1, 2).role(2, Role.PreCandidate, 2, { vote: 1 })).not.toThrow();
   });
 
-  test('a write that takes back what an earlier one said', () => {
+  test('detects a write that reverts the stored term, vote or commit index', () => {
     const written = (): SyntheticCluster => cluster().writes(1, { hardState: { term: 3, vote: 2, commit: 4 } });
     const then = (term: number, vote: number, commit: number) => () =>
       written().writes(1, { hardState: { term, vote, commit } });
@@ -60,7 +60,7 @@ describe('monotonic term and vote', () => {
     expect(then(3, 2, 3)).toThrow(/takes back term 3, vote 2, commit 4/);
   });
 
-  test('over a restart too; but a replica that was dropped begins anew', () => {
+  test('detects a reverted hard state across a restart, unless the replica was dropped', () => {
     const c = cluster()
       .writes(1, { hardState: { term: 3, vote: 2, commit: 0 } })
       .restarts(1);

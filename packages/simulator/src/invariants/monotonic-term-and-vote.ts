@@ -17,7 +17,7 @@ export class MonotonicTermAndVote implements Invariant {
     'append',
     'recovered',
   ];
-  /** What was last given to the disk of a machine, by group. */
+  /** The last hard state that each machine wrote, by group. */
   readonly #written = new Map<string, Map<number, HardState>>();
 
   observe(observation: Observation, { subject, machine }: ObservedCluster): void {

@@ -3,14 +3,14 @@ import type { ObservedCluster } from '../observation/observed-cluster.js';
 import { type Invariant, violated } from './invariant.js';
 
 /**
- * One list of seeds never comes to two clusters: a cluster is founded once, all nodes that belong to one belong to the
- * same, and no two of them have one id.
+ * One list of seeds never leads to two clusters: a cluster is founded once, all nodes belong to it, and node ids are
+ * unique.
  */
 export class OneCluster implements Invariant {
   readonly name = 'one-cluster';
   readonly hears: readonly ObservationKind[] = ['polled', 'cluster-event'];
   #cluster: { readonly id: string; readonly node: string } | undefined;
-  /** By id of a node: the machine that it is on. */
+  /** The machine of each node id. */
   readonly #machines = new Map<number, string>();
 
   observe(observation: Observation, _cluster: ObservedCluster): void {

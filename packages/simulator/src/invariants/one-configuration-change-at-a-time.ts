@@ -5,10 +5,9 @@ import type { ObservedReplica } from '../observation/observed-replica.js';
 import { type Invariant, violated } from './invariant.js';
 
 /**
- * A leader appends a change of membership only when it has applied every one before it: two of a group are never in
- * flight, not even those of two leaders (thesis, section 4.1, and the correction of 2015). So a joint configuration is
- * left only after it was committed and applied. A new leader makes no change before it has applied all that was in its
- * log when it was elected: a change of its predecessor may be there.
+ * A leader appends a membership change only after it has applied all earlier ones, including those of earlier leaders
+ * (thesis, section 4.1, and the correction of 2015). So a joint configuration is left only after it was applied. A new
+ * leader first applies all entries that it had when it was elected, since they may contain a change.
  */
 export class OneConfigurationChangeAtATime implements Invariant {
   readonly name = 'one-configuration-change-at-a-time';

@@ -7,7 +7,7 @@ const three = conf([1, 2, 3]);
 const four = conf([1, 2, 3, 4]);
 const joint = conf([1, 2, 4], { votersOutgoing: [1, 2, 3], autoLeave: true });
 
-/** A change of membership at 2 is committed on all. */
+/** A membership change at index 2 is committed on all nodes. */
 function cluster(): SyntheticCluster {
   const c = new SyntheticCluster(new OneConfigurationHistory()).opened().elects(1, 2);
   c.takes(1, change(2, 2)).replicates(1);
@@ -16,13 +16,13 @@ function cluster(): SyntheticCluster {
 }
 
 describe('one configuration history', () => {
-  test('all come from the same to the same', () => {
+  test('accepts replicas that make the same transition', () => {
     const c = cluster();
     for (const node of [1, 2, 3]) c.reconfigures(node, 2, three, four);
     expect(() => c.snapshots(1, 2, 2, four).sends(1, { type: MessageType.Snap, to: 4, term: 2 })).not.toThrow();
   });
 
-  test('a replica comes to another configuration, or from another', () => {
+  test('detects a replica with a different configuration before or after a change', () => {
     const other = conf([1, 2, 3, 5]);
     expect(() => cluster().reconfigures(1, 2, three, four).reconfigures(2, 2, three, other)).toThrow(
       /^one-configuration-history: .* came to voters 1 2 3 5; another came to voters 1 2 3 4/,
@@ -37,29 +37,29 @@ describe('one configuration history', () => {
     );
   });
 
-  test('a change that nobody committed', () => {
+  test('detects applying a change that was not committed', () => {
     expect(() => cluster().reconfigures(1, 3, three, four)).toThrow(
-      /^one-configuration-history: .* at 3, which nobody committed/,
+      /^one-configuration-history: .* at 3, which was not committed/,
     );
   });
 
   test.each([
-    ['two voters at once', three, conf([1, 4, 5])],
-    ['out of a joint configuration to another half', joint, three],
-    ['into a joint configuration from another half', conf([1, 2, 5]), joint],
-  ])('%s', (_, before, after) => {
+    ['a change of two voters at once', three, conf([1, 4, 5])],
+    ['leaving a joint configuration for its outgoing half', joint, three],
+    ['entering a joint configuration whose outgoing half is not the current voters', conf([1, 2, 5]), joint],
+  ])('detects %s', (_, before, after) => {
     expect(() => cluster().reconfigures(1, 2, before, after)).toThrow(/^one-configuration-history: .* in one step/);
   });
 
   test.each([
-    ['into a joint configuration', three, joint],
-    ['out of it', joint, conf([1, 2, 4])],
-    ['a learner more', three, conf([1, 2, 3], { learners: [4, 5] })],
-  ])('%s', (_, before, after) => {
+    ['entering a joint configuration', three, joint],
+    ['leaving a joint configuration', joint, conf([1, 2, 4])],
+    ['adding learners', three, conf([1, 2, 3], { learners: [4, 5] })],
+  ])('accepts %s', (_, before, after) => {
     expect(() => cluster().reconfigures(1, 2, before, after)).not.toThrow();
   });
 
-  test('a snapshot with another configuration than at its index', () => {
+  test('detects a snapshot whose configuration is not the one at its index', () => {
     const changed = (): SyntheticCluster => cluster().reconfigures(1, 2, three, four);
     expect(() => changed().snapshots(1, 1, 1, three).snapshots(2, 2, 2, four)).not.toThrow();
     expect(() => changed().snapshots(1, 2, 2, three)).toThrow(

@@ -41,7 +41,7 @@ export class OneConfigurationHistory implements Invariant {
   #checkChange(replica: ObservedReplica, { index, before, after }: AppliedConfChange): void {
     const { group } = replica;
     const change = `${replica.toString()} applied the change of membership at ${index}`;
-    if (index > group.committed.lastIndex) violated(this.name, `${change}, which nobody committed`);
+    if (index > group.committed.lastIndex) violated(this.name, `${change}, which was not committed`);
     // Founders apply the initial members at once. Replicas that replay the log add them one by one.
     if (index < group.foundingEntries) return;
     const known = group.configurations.madeAt(index);

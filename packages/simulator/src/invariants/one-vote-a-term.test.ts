@@ -7,24 +7,24 @@ const cluster = (): SyntheticCluster => new SyntheticCluster(new OneVoteATerm())
 const votes = (c: SyntheticCluster, node: number, to: number, term: number, reject = false): SyntheticCluster =>
   c.leaves(node, { type: MessageType.VoteResp, to, term, reject });
 
-describe('one vote a term, on the wire', () => {
-  test('the same vote again, refusals, pre-votes, and another vote in another term', () => {
+describe('one vote per term, as sent on the wire', () => {
+  test('accepts a repeated vote, rejections, pre-votes, and a new vote in a new term', () => {
     const c = votes(votes(cluster(), 2, 1, 2), 2, 1, 2);
     c.leaves(2, { type: MessageType.PreVoteResp, to: 3, term: 2 });
     expect(() => votes(votes(votes(c, 2, 3, 2, true), 2, 3, 3), 3, 1, 3)).not.toThrow();
   });
 
-  test('two candidates in one term', () => {
+  test('detects votes for two candidates in one term', () => {
     const c = votes(cluster(), 2, 1, 2);
     expect(() => votes(c, 2, 3, 2)).toThrow(/^one-vote-a-term: .* votes in term 2 for 3, and has voted for 1/);
   });
 
-  test('a vote that was forgotten with a life', () => {
+  test('detects a vote that is forgotten at a restart', () => {
     const c = votes(cluster(), 2, 1, 2).restarts(2);
     expect(() => votes(c, 2, 3, 2)).toThrow(/^one-vote-a-term: /);
   });
 
-  test('a candidate has voted for itself', () => {
+  test('counts a vote request as the candidate’s own vote', () => {
     const c = cluster().leaves(1, { type: MessageType.Vote, to: 2, term: 2 });
     expect(() => votes(c, 1, 3, 2)).toThrow(/^one-vote-a-term: .* for 3, and has voted for 1/);
   });

@@ -6,7 +6,7 @@ import { change, conf, SyntheticCluster } from '../../test/synthetic-cluster.js'
 const cluster = (): SyntheticCluster => new SyntheticCluster(new OnlyVotersLead()).opened();
 
 describe('only voters lead', () => {
-  test('a voter campaigns, leads, and may have a change of membership in its log that is not committed', () => {
+  test('accepts a voter that campaigns and leads, even with an uncommitted membership change', () => {
     const c = cluster().takes(1, change(1, 1));
     expect(() => c.elects(1, 2).sends(1, { type: MessageType.App, to: 2, term: 2 })).not.toThrow();
   });
@@ -14,13 +14,13 @@ describe('only voters lead', () => {
   test.each([
     ['pre-candidate', Role.PreCandidate],
     ['candidate', Role.Candidate],
-  ])('a %s without a vote', (_, role) => {
+  ])('detects a %s that is not a voter', (_, role) => {
     const learner = conf([2, 3], { learners: [1] });
     const c = cluster().traces(1, { kind: TraceKind.ConfigurationSwitched, configuration: learner });
     expect(() => c.role(1, role, 2)).toThrow(/^only-voters-lead: .* has no vote in its configuration/);
   });
 
-  test('a campaign with a committed change of membership that is not applied', () => {
+  test('detects a campaign before a committed membership change is applied', () => {
     const c = cluster().takes(1, change(1, 1)).commits(1, 1);
     expect(() => c.role(1, Role.PreCandidate, 1)).toThrow(/^only-voters-lead: .* has not applied .* at 1/);
     const applied = cluster()
@@ -30,7 +30,7 @@ describe('only voters lead', () => {
     expect(() => applied.role(1, Role.PreCandidate, 1)).not.toThrow();
   });
 
-  test('a leader that has applied its own removal sends on', () => {
+  test('detects a leader that keeps sending after it has applied its own removal', () => {
     const c = cluster()
       .elects(1, 2)
       .traces(1, { kind: TraceKind.ConfigurationSwitched, configuration: conf([2, 3]) });
@@ -39,7 +39,7 @@ describe('only voters lead', () => {
     );
   });
 
-  test('the outgoing half of a joint configuration leads on', () => {
+  test('accepts a leader in the outgoing half of a joint configuration', () => {
     const joint = conf([2, 3, 4], { votersOutgoing: [1, 2, 3] });
     const c = cluster().elects(1, 2).traces(1, { kind: TraceKind.ConfigurationSwitched, configuration: joint });
     expect(() => c.sends(1, { type: MessageType.App, to: 2, term: 2 })).not.toThrow();

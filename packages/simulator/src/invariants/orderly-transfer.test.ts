@@ -9,12 +9,12 @@ const begins = (c: SyntheticCluster): SyntheticCluster =>
 const calls = (c: SyntheticCluster, to: number) => () =>
   c.traces(1, { kind: TraceKind.TimeoutNowSent, to, immediately: true });
 
-describe('an orderly transfer', () => {
-  test('to a voter that has everything', () => {
+describe('leadership transfer', () => {
+  test('accepts a transfer to a voter that has the whole log', () => {
     expect(calls(begins(cluster().replicates(1)), 2)).not.toThrow();
   });
 
-  test('to one that lacks the last entry, or has not made it durable', () => {
+  test('detects a transfer to a voter that has not stored the last entry', () => {
     const c = begins(cluster().replicates(1, [3]));
     expect(calls(c, 2)).toThrow(/^orderly-transfer: .* calls on 2 to campaign, which lacks entries up to 1/);
     c.takes(2, ...c.replica(1).log.entries);
@@ -22,17 +22,17 @@ describe('an orderly transfer', () => {
     expect(calls(c, 2)).toThrow(/^orderly-transfer: /);
   });
 
-  test('to one that has no vote', () => {
+  test('detects a transfer to a node that is not a voter', () => {
     expect(calls(begins(cluster().replicates(1)), 4)).toThrow(/^orderly-transfer: .* which has no vote/);
   });
 
-  test('nothing is appended meanwhile', () => {
+  test('detects a leader that appends during a transfer', () => {
     expect(() => begins(cluster()).proposes(1)).toThrow(
       /^orderly-transfer: .* appended 2 while it hands over leadership/,
     );
   });
 
-  test('but after it was given up, and by whoever leads next', () => {
+  test('accepts appends after an aborted transfer, and by the next leader', () => {
     const over = begins(cluster()).traces(1, { kind: TraceKind.TransferEnded, transferee: 2, reason: 'timeout' });
     expect(() => over.proposes(1)).not.toThrow();
     const followed = begins(cluster().replicates(1)).elects(2, 3).role(1, Role.Follower, 3, { leader: 2 });

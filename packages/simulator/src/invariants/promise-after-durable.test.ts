@@ -13,13 +13,13 @@ const acknowledges =
   () =>
     c.leaves(2, { type: MessageType.AppResp, to: 1, term: 2, index });
 
-describe('a promise leaves after it is durable', () => {
-  test('a vote that is on the disk, and one that a later term there covers', () => {
+describe('a message is sent only after its promise is durable', () => {
+  test('accepts a vote if it or a later term is durable', () => {
     expect(votes(cluster().writes(2, { hardState: { term: 2, vote: 1, commit: 0 } }))).not.toThrow();
     expect(votes(cluster().writes(2, { hardState: { term: 3, vote: 0, commit: 0 } }))).not.toThrow();
   });
 
-  test('a vote that is on its way, or for somebody else', () => {
+  test('detects a vote that is not durable yet, or differs from the stored one', () => {
     const underWay = cluster();
     underWay.hands(2, { hardState: { term: 2, vote: 1, commit: 0 } });
     expect(votes(underWay)).toThrow(
@@ -30,12 +30,12 @@ describe('a promise leaves after it is durable', () => {
     );
   });
 
-  test('refusals and pre-votes promise nothing', () => {
+  test('accepts rejections and pre-votes without a write', () => {
     const c = cluster().leaves(2, { type: MessageType.VoteResp, to: 1, term: 2, reject: true });
     expect(() => c.leaves(2, { type: MessageType.PreVoteResp, to: 1, term: 2 })).not.toThrow();
   });
 
-  test('a candidate asks for votes before its own is durable', () => {
+  test('detects a candidate that requests votes before its own is durable', () => {
     const asks =
       (c: SyntheticCluster): (() => SyntheticCluster) =>
       () =>
@@ -44,7 +44,7 @@ describe('a promise leaves after it is durable', () => {
     expect(asks(cluster().writes(1, { hardState: { term: 2, vote: 1, commit: 0 } }))).not.toThrow();
   });
 
-  test('entries that are durable, in the log or under a snapshot', () => {
+  test('accepts acknowledging entries that are durable in the log or in a snapshot', () => {
     const written = cluster().takes(2, entry(2, 1), entry(2, 2));
     written.writes(2, { hardState: { term: 2, vote: 0, commit: 0 }, entries: [entry(2, 1), entry(2, 2)] });
     expect(acknowledges(written, 2)).not.toThrow();
@@ -53,7 +53,7 @@ describe('a promise leaves after it is durable', () => {
     expect(acknowledges(installed, 5)).not.toThrow();
   });
 
-  test('entries of which the last is not durable', () => {
+  test('detects acknowledging an entry that is not durable', () => {
     const c = cluster().takes(2, entry(2, 1), entry(2, 2));
     c.writes(2, { hardState: { term: 2, vote: 0, commit: 0 }, entries: [entry(2, 1)] });
     c.hands(2, { entries: [entry(2, 2)] });
@@ -63,7 +63,7 @@ describe('a promise leaves after it is durable', () => {
     );
   });
 
-  test('the disk still has what the log replaced', () => {
+  test('detects acknowledging an entry while the disk still has the one that it replaced', () => {
     const c = cluster()
       .takes(2, entry(1, 1))
       .writes(2, { hardState: { term: 2, vote: 0, commit: 0 }, entries: [entry(1, 1)] });
@@ -71,7 +71,7 @@ describe('a promise leaves after it is durable', () => {
     expect(acknowledges(c, 1)).toThrow(/^promise-after-durable: .* the log ends at 1 \(term 1\)/);
   });
 
-  test('a disk that was slow to write what a later term has replaced meanwhile', () => {
+  test('an acknowledged entry must be on disk even if a later term has replaced it in memory', () => {
     const c = cluster().role(2, Role.Follower, 2).takes(2, entry(2, 1));
     const batch = c.hands(2, { hardState: { term: 2, vote: 0, commit: 0 }, entries: [entry(2, 1)] });
     c.role(2, Role.Follower, 3).takes(2, entry(3, 1));

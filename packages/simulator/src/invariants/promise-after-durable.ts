@@ -7,14 +7,13 @@ import { type Invariant, violated } from './invariant.js';
 import { hardStateText } from './monotonic-term-and-vote.js';
 
 /**
- * What a message promises is on the disk before it leaves (Raft paper, figure 2, persistent state):
+ * Everything that a message promises is durable before it is sent (Raft paper, figure 2, persistent state):
  *
- * - a granted vote: term and vote;
- * - an acknowledgement of entries: all of them, or a snapshot that reaches them, as long as the node is in that term; what a later term made
- *   it overwrite need never have been written, for its vote in that later term is. While the disk is still in that term, what it holds there is
- *   what counts, whatever has replaced it in memory: nothing of the later term has been promised;
- * - a request for votes: the candidate's term and its vote for itself. Without that it could be elected by others, die, forget that it
- *   campaigned, and lead the same term again with other entries.
+ * - A granted vote: the term and the vote.
+ * - An acknowledgement: the entries, or a snapshot that covers them. This is waived once a later term is durable. Until
+ *   then the disk's contents count, even if a later term has replaced them in memory.
+ * - A vote request: the candidate's term and its own vote. Otherwise it could be elected, crash, forget its campaign,
+ *   and lead the same term again with other entries.
  */
 export class PromiseAfterDurable implements Invariant {
   readonly name = 'promise-after-durable';
@@ -57,7 +56,7 @@ export class PromiseAfterDurable implements Invariant {
   }
 }
 
-/** What the disk of a replica holds of its group. */
+/** The durable state of a replica. */
 function imageOf({ machine, group }: ObservedReplica): DiskImage {
   return machine.disk.get(group.id) ?? new DiskImage(group.id);
 }

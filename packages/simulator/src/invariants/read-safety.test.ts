@@ -17,21 +17,21 @@ const confirmed = (c: SyntheticCluster, node: number, context: number, index: nu
   c.traces(node, { kind: TraceKind.ReadConfirmed, index, context });
 
 describe('read safety', () => {
-  test('a read shows what was committed when it was asked for, not what was committed since', () => {
+  test('accepts a read index that covers all entries committed before the request', () => {
     const c = asks(cluster(), 3, 7);
     c.proposes(1);
     c.replicates(1).commits(1, 3);
     expect(confirmed(c, 3, 7, 2)).not.toThrow();
   });
 
-  test('a leader that was deposed answers with what it has', () => {
+  test('detects a stale read index from a deposed leader', () => {
     const c = cluster().elects(2, 3, [3]).replicates(2, [3]).commits(2, 3);
     expect(confirmed(asks(c, 1, 7), 1, 7, 2)).toThrow(
       /^read-safety: .* may serve read 7 at index 2, and 3 was committed when it was asked for/,
     );
   });
 
-  test('a confirmation of before does not confirm a read of after with the same number', () => {
+  test('detects an old confirmation for a newer read with the same id', () => {
     const c = asks(cluster(), 3, 7);
     confirmed(c, 3, 7, 2)();
     c.proposes(1);
@@ -39,7 +39,7 @@ describe('read safety', () => {
     expect(confirmed(asks(c, 3, 7), 3, 7, 2)).toThrow(/^read-safety: /);
   });
 
-  test('a read that was passed on to the leader is the asker’s', () => {
+  test('does not check a forwarded read on the leader', () => {
     const c = cluster();
     const message = createMessage({ type: MessageType.ReadIndex, to: 1, from: 3, context: 7 });
     c.traces(1, { kind: TraceKind.MessageReceived, message });

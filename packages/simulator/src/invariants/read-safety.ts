@@ -5,13 +5,13 @@ import type { ObservedReplica } from '../observation/observed-replica.js';
 import { type Invariant, violated } from './invariant.js';
 
 /**
- * The index at which a linearizable read may be served is not below what was committed anywhere when it was asked for
- * (thesis, section 6.4). It holds for reads under a leader's lease too as long as clocks keep their bounds.
+ * The read index of a linearizable read is at least the highest index committed anywhere when the read was requested
+ * (thesis, section 6.4). This includes lease reads, as long as clock drift is bounded.
  */
 export class ReadSafety implements Invariant {
   readonly name = 'read-safety';
   readonly hears: readonly TraceKind[] = [TraceKind.MessageReceived, TraceKind.ReadConfirmed];
-  /** By replica and the number of the read: what was committed when it was asked for. */
+  /** By replica and read: the highest committed index when the read was requested. */
   readonly #committedAtRequest = new WeakMap<ObservedReplica, Map<number, number>>();
 
   observe(observation: Observation, { subject }: ObservedCluster): void {

@@ -11,8 +11,8 @@ const found = { hardState, snapshotMark: undefined, entries };
 const cluster = (): SyntheticCluster =>
   new SyntheticCluster(new RestartFromDisk()).opened().writes(1, { hardState, entries });
 
-describe('a restart goes on from its disk', () => {
-  test('with what was durable', () => {
+describe('a restart resumes from the disk', () => {
+  test('accepts recovering exactly the durable data', () => {
     const c = cluster()
       .ends(1, 'power')
       .starts(1, [found])
@@ -20,7 +20,7 @@ describe('a restart goes on from its disk', () => {
     expect(() => c.leaves(1, { type: MessageType.AppResp, to: 2 })).not.toThrow();
   });
 
-  test('with a prefix of what was on its way', () => {
+  test('accepts a prefix of the in-flight batches, and no other subset', () => {
     const later = { hardState: { ...hardState, commit: 2 }, entries: [entry(2, 3)] };
     const last = { hardState: { term: 3, vote: 0, commit: 2 }, entries: [entry(3, 3)] };
     const crashed = (): SyntheticCluster => {
@@ -37,7 +37,7 @@ describe('a restart goes on from its disk', () => {
     );
   });
 
-  test('with compacted logs and installed snapshots', () => {
+  test('takes compactions and installed snapshots into account', () => {
     const snapshotMark = { index: 1, term: 2, confState: conf([1, 2, 3]) };
     const c = cluster().writes(1, { snapshotMark, compactTo: 1 }).ends(1);
     expect(() => c.starts(1, [{ hardState, snapshotMark, entries: [entry(2, 2)] }])).not.toThrow();
@@ -53,18 +53,18 @@ describe('a restart goes on from its disk', () => {
     ['another entry', [{ ...found, entries: [entry(2, 1), entry(1, 2)] }]],
     ['an earlier term', [{ ...found, hardState: { ...hardState, term: 1 } }]],
     ['another vote', [{ ...found, hardState: { ...hardState, vote: 0 } }]],
-  ])('with %s than was durable', (_, groups) => {
+  ])('detects recovering %s than was durable', (_, groups) => {
     expect(() => cluster().ends(1).starts(1, groups)).toThrow(
       /^restart-from-disk: life 2 of n1 finds another disk than was durable/,
     );
   });
 
-  test('a machine that was wiped finds nothing, and a group that was dropped is not there', () => {
+  test('accepts that a wiped machine or a dropped replica recovers nothing', () => {
     expect(() => cluster().ends(1, 'wiped').starts(1)).not.toThrow();
     expect(() => cluster().writes(1, { removed: true }).ends(1).starts(1)).not.toThrow();
   });
 
-  test('a replica that takes part with something else than its disk holds; one that is refused may begin so', () => {
+  test('detects a replica whose initial state differs from its disk, once it sends a message', () => {
     const c = cluster().ends(1).starts(1, [found]).opens(1);
     expect(() => c.leaves(1, { type: MessageType.VoteResp, to: 2, term: 2 })).toThrow(
       /^restart-from-disk: .* began with term 0, vote 0 and a log that ends at 0; its disk holds term 2, vote 1/,

@@ -77,7 +77,7 @@ function write(images: Map<number, DiskImage>, batch: LogBatch): void {
   }
 }
 
-/** Where what was found differs from the images; undefined: nowhere. */
+/** Describes the first difference between the images and the recovered groups, if there is one. */
 function firstDifference(images: ReadonlyMap<number, DiskImage>, found: readonly RecoveredGroup[]): string | undefined {
   const missing = new Set<number>();
   for (const { group, isWritten } of images.values()) if (isWritten) missing.add(group);

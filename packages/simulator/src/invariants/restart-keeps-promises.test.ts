@@ -13,18 +13,18 @@ const finds = (term: number, vote: number) => (c: SyntheticCluster) => () =>
   c.ends(2, 'power').starts(2, [{ hardState: { term, vote, commit: 0 }, snapshotMark: undefined, entries: [] }]);
 
 describe('a restart keeps what the node promised', () => {
-  test('in the same term or a later one', () => {
+  test('accepts recovering the same term or a later one', () => {
     expect(finds(4, 0)(cluster())).not.toThrow();
     expect(finds(5, 3)(cluster())).not.toThrow();
   });
 
-  test('a term that it took part in is forgotten', () => {
+  test('detects a forgotten term', () => {
     expect(finds(3, 1)(cluster())).toThrow(
       /^restart-keeps-promises: life 2 of n2 finds term 3, .* and the node took part in term 4/,
     );
   });
 
-  test('a vote is forgotten, or changed', () => {
+  test('detects a forgotten or changed vote', () => {
     const voted = (): SyntheticCluster =>
       new SyntheticCluster(new RestartKeepsPromises())
         .opened()
@@ -33,7 +33,7 @@ describe('a restart keeps what the node promised', () => {
     expect(finds(3, 0)(voted())).toThrow(/^restart-keeps-promises: .* and the node voted for 1 in that term/);
   });
 
-  test('a candidate has voted for itself', () => {
+  test('counts a vote request as the candidate’s own vote', () => {
     const c = new SyntheticCluster(new RestartKeepsPromises())
       .opened()
       .leaves(2, { type: MessageType.Vote, to: 1, term: 3 });
@@ -46,7 +46,7 @@ describe('a restart keeps what the node promised', () => {
     expect(finds(1, 0)(dropped)).toThrow(/took part in term 4/);
   });
 
-  test('a refused vote is not a promise, and a wiped machine starts afresh', () => {
+  test('a rejected vote is not a promise, and a wiped machine has no promises', () => {
     const refused = new SyntheticCluster(new RestartKeepsPromises()).opened();
     refused.leaves(2, { type: MessageType.VoteResp, to: 1, term: 3, reject: true });
     expect(finds(2, 0)(refused)).not.toThrow();

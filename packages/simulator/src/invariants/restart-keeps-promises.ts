@@ -5,7 +5,7 @@ import type { ObservedMachine } from '../observation/observed-machine.js';
 import { type Invariant, violated } from './invariant.js';
 import { hardStateText } from './monotonic-term-and-vote.js';
 
-/** What a node said of one group. */
+/** The promises that a node's messages made for one group. */
 interface Promised {
   /** The latest term in which it voted, and the candidate. */
   term: number;

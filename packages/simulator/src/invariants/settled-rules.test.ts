@@ -5,7 +5,7 @@ import { change, conf, SyntheticCluster } from '../../test/synthetic-cluster.js'
 import type { Invariant } from './invariant.js';
 import { GroupsKeepRunning, NoStuckGroup, NoZombie, ReplicationFactor } from './settled-rules.js';
 
-/** At rest: the first leads, and all have applied a change of membership that made the three voters. */
+/** A settled cluster: node 1 leads, and all nodes have applied a configuration of three voters. */
 function rested(invariant: Invariant, configuration = conf([1, 2, 3])): SyntheticCluster {
   const c = new SyntheticCluster(invariant).opened().elects(1, 2).takes(1, change(2, 2)).replicates(1);
   for (const node of [1, 2, 3])
@@ -16,17 +16,17 @@ function rested(invariant: Invariant, configuration = conf([1, 2, 3])): Syntheti
 }
 
 describe('no zombie', () => {
-  test('every member runs its replica, and nobody else', () => {
+  test('accepts replicas on exactly the members', () => {
     expect(() => rested(new NoZombie()).settled()).not.toThrow();
   });
 
-  test('a node that was removed runs on', () => {
+  test('detects a removed node that still runs its replica', () => {
     expect(() => rested(new NoZombie(), conf([1, 2])).settled()).toThrow(
       /^no-zombie: node 3 on n3 runs a replica of group 1, which has voters 1 2/,
     );
   });
 
-  test('a member that holds no replica; one that is outside of the core', () => {
+  test('detects a member without a replica, unless it is outside the core', () => {
     const c = rested(new NoZombie());
     c.observe({ kind: 'group-dropped', replica: c.id(3) });
     expect(() => c.settled(['n1', 'n2'])).not.toThrow();
@@ -35,26 +35,26 @@ describe('no zombie', () => {
 });
 
 describe('no stuck group', () => {
-  test('at rest', () => {
+  test('accepts a settled group', () => {
     expect(() => rested(new NoStuckGroup()).settled()).not.toThrow();
   });
 
-  test('without a leader', () => {
+  test('detects a group without a leader', () => {
     expect(() => rested(new NoStuckGroup()).role(1, Role.Follower, 3).settled()).toThrow(
       /^no-stuck-group: group 1 has no leader/,
     );
   });
 
-  test('with entries that are not committed, or not applied', () => {
+  test('detects entries that are not committed or not applied', () => {
     const c = rested(new NoStuckGroup());
     c.proposes(1);
     expect(() => c.settled()).toThrow(/^no-stuck-group: .* has committed 2 of a log that ends at 3/);
     c.replicates(1).commits(1, 3).applies(1, 3);
-    expect(() => c.settled()).toThrow(/^no-stuck-group: group 1 on n2 .* shows all up to 2, and 3 is committed/);
+    expect(() => c.settled()).toThrow(/^no-stuck-group: group 1 on n2 .* has applied up to 2, and 3 is committed/);
     expect(() => c.settled(['n1'])).not.toThrow();
   });
 
-  test('with a replica that follows nobody, or has stopped', () => {
+  test('detects a replica that is in another term or has stopped', () => {
     const c = rested(new NoStuckGroup());
     c.observe({ kind: 'group-stopped', replica: c.id(2), error: new Error('broken') });
     expect(() => c.settled()).toThrow(/^no-stuck-group: group 1 on n2 .* has stopped: broken/);
@@ -63,7 +63,7 @@ describe('no stuck group', () => {
     );
   });
 
-  test('in a joint configuration', () => {
+  test('detects a group that stays in a joint configuration', () => {
     const joint = conf([1, 2, 3], { votersOutgoing: [1, 2] });
     expect(() => rested(new NoStuckGroup(), joint).settled()).toThrow(
       /^no-stuck-group: group 1 stays in a joint configuration/,
@@ -77,29 +77,29 @@ describe('groups keep running', () => {
     c.observe({ kind: 'group-stopped', replica: c.id(2), error });
   };
 
-  test('a throw stops one', () => {
+  test('detects a group that an exception has stopped', () => {
     expect(stops(new Error('a bug'))).toThrow(/^groups-keep-running: group 1 on n2 .* stopped: Error: a bug/);
   });
 
-  test('a damaged disk may', () => {
+  test('accepts a group that a damaged disk has stopped', () => {
     const details = { path: 'log', offset: 0, reason: 'rot' };
     expect(stops(new FlotillaError('StorageCorrupt', { message: 'rot', details }))).not.toThrow();
   });
 });
 
 describe('replication factor', () => {
-  test('as many voters as it says', () => {
+  test('accepts as many voters as the replication factor', () => {
     expect(() => rested(new ReplicationFactor()).polls(1, { replicationFactor: 3 }).settled()).not.toThrow();
   });
 
-  test('more', () => {
+  test('detects more voters than the replication factor', () => {
     const c = rested(new ReplicationFactor(), conf([1, 2, 3, 4])).polls(1, { replicationFactor: 3 });
     expect(() => c.settled()).toThrow(
-      /^replication-factor: group 1 has settled at voters 1 2 3 4, and 3 voters are the most/,
+      /^replication-factor: group 1 has settled at voters 1 2 3 4, and the limit is 3 voters/,
     );
   });
 
-  test('more only on the way', () => {
+  test('accepts more voters until the cluster has settled', () => {
     const c = rested(new ReplicationFactor(), conf([1, 2, 3, 4])).polls(1, { replicationFactor: 3 });
     c.takes(1, change(2, 3))
       .replicates(1)

@@ -10,8 +10,8 @@ import { newestLeader } from './leader-completeness.js';
 import { configurationText } from './one-configuration-history.js';
 
 /**
- * Once a cluster has come to rest, every group has one leader, which has committed all of its log; all replicas follow
- * it in its term and show all of it; and no joint configuration is left half-way (thesis, section 4.3; etcd #12136).
+ * In a settled cluster, every group has one leader, which has committed its whole log. All replicas are in its term and
+ * have applied that log, and no joint configuration remains (thesis, section 4.3; etcd #12136).
  */
 export class NoStuckGroup implements Invariant {
   readonly name = 'no-stuck-group';
@@ -40,7 +40,7 @@ export class NoStuckGroup implements Invariant {
       if (replica.term !== term)
         violated(this.name, `${replica.toString()} does not follow the leader of term ${term}`);
       if (replica.watermark !== commit) {
-        violated(this.name, `${replica.toString()} shows all up to ${replica.watermark}, and ${commit} is committed`);
+        violated(this.name, `${replica.toString()} has applied up to ${replica.watermark}, and ${commit} is committed`);
       }
     }
   }
@@ -90,7 +90,7 @@ export class NoZombie implements Invariant {
   }
 }
 
-/** Voters that group 0 settles at, at most. */
+/** The maximum number of voters of a settled group 0. */
 const METADATA_VOTERS_MAX = 5;
 
 /** No data group settles above the replication factor, and group 0 not above five voters. */
@@ -107,7 +107,7 @@ export class ReplicationFactor implements Invariant {
       if (configuration.voters.length > most) {
         violated(
           this.name,
-          `group ${id} has settled at ${configurationText(configuration)}, and ${most} voters are the most`,
+          `group ${id} has settled at ${configurationText(configuration)}, and the limit is ${most} voters`,
         );
       }
     }

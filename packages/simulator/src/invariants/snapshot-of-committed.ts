@@ -6,9 +6,8 @@ import type { ObservedGroup } from '../observation/observed-group.js';
 import { type Invariant, violated } from './invariant.js';
 
 /**
- * A snapshot stands for a prefix of the committed log: its index is committed, its term is that of the entry there; one
- * that a replica took shows no more than it had applied; and a log is never compacted beyond the snapshot that replaces
- * what is dropped (Raft paper, section 7).
+ * A snapshot covers a prefix of the committed log: its index is committed and has its term. A replica only takes a
+ * snapshot of entries that it has applied, and never compacts its log beyond its snapshot (Raft paper, section 7).
  */
 export class SnapshotOfCommitted implements Invariant {
   readonly name = 'snapshot-of-committed';
@@ -23,7 +22,7 @@ export class SnapshotOfCommitted implements Invariant {
     } else if (observation.kind === 'trace' && subject !== undefined) {
       const { event } = observation;
       if (event.kind !== TraceKind.SnapshotRestoreStarted) return;
-      this.#checkPosition(subject.group, event.snapshotIndex, event.snapshotTerm, `${subject.toString()} takes in`);
+      this.#checkPosition(subject.group, event.snapshotIndex, event.snapshotTerm, `${subject.toString()} installs`);
     }
   }
 
@@ -35,7 +34,7 @@ export class SnapshotOfCommitted implements Invariant {
       if (resetLog !== true && replica?.isStarted === true && index > replica.watermark) {
         violated(
           this.name,
-          `${replica.toString()} took a snapshot at ${index}, and shows all up to ${replica.watermark}`,
+          `${replica.toString()} took a snapshot at ${index}, and has applied up to ${replica.watermark}`,
         );
       }
     }

@@ -3,7 +3,7 @@ import { describe, expect, test } from 'vitest';
 import { StateMachineSafety } from './state-machine-safety.js';
 import { entry, SyntheticCluster } from '../../test/synthetic-cluster.js';
 
-/** The first leads; entries 1 (empty), 2 and 3 are on all, and committed on the first. */
+/** Node 1 leads. Entries 1 (empty), 2 and 3 are on all nodes, and committed on node 1. */
 function cluster(): SyntheticCluster {
   const c = new SyntheticCluster(new StateMachineSafety()).opened().elects(1, 2);
   c.proposes(1);
@@ -14,25 +14,25 @@ const applied = (c: SyntheticCluster, node: number, ...commands: ReturnType<type
   c.observe({ kind: 'applied', replica: c.id(node), commands, results: commands.map(() => utf8Encode('')) });
 
 describe('state machine safety', () => {
-  test('all apply the same, at their own pace, and again after a restart', () => {
+  test('accepts replicas that apply the same commands at different times, and again after a restart', () => {
     const c = cluster().applies(1, 3).commits(2, 2).applies(2, 2).commits(3, 3).applies(3, 3);
     expect(() => c.restarts(3).commits(3, 3).applies(3, 3).check()).not.toThrow();
   });
 
-  test('two replicas hold different entries to be committed', () => {
+  test('detects two replicas that commit different entries at one index', () => {
     const c = cluster().takes(2, entry(3, 3, 'other'));
     expect(() => c.commits(2, 3)).toThrow(
-      /^state-machine-safety: .* holds entry 3 of term 3 to be committed, and that of term 2 was/,
+      /^state-machine-safety: .* has committed entry 3 of term 3, but one of term 2 was committed before/,
     );
   });
 
-  test('what a removed replica committed counts as well', () => {
+  test('also compares with the entries that a removed replica committed', () => {
     const c = cluster();
     c.observe({ kind: 'group-dropped', replica: c.id(1) }).takes(2, entry(3, 3));
     expect(() => c.commits(2, 3)).toThrow(/^state-machine-safety: /);
   });
 
-  test('a restart that begins with other committed entries', () => {
+  test('detects different committed entries after a restart', () => {
     const hardState = { term: 3, vote: 0, commit: 3 };
     const entries = [entry(2, 1, ''), entry(2, 2), entry(3, 3)];
     const c = cluster()
@@ -41,14 +41,14 @@ describe('state machine safety', () => {
     expect(() => c.opens(2, { ...hardState, lastIndex: 3 })).toThrow(/^state-machine-safety: /);
   });
 
-  test('a snapshot of another term than was committed at its index', () => {
+  test('detects a snapshot whose term differs from the committed entry’s', () => {
     const c = cluster()
       .commits(2, 3)
       .writes(2, { snapshotMark: { index: 3, term: 1, confState: c0 } });
     expect(() => c.installs(3, 2)).toThrow(/^state-machine-safety: .* entry 3 of term 1/);
   });
 
-  test('a command is applied twice, or left out, or with other content', () => {
+  test('detects a command that is applied twice, skipped or changed', () => {
     const [first, second] = cluster().replica(1).log.entries.slice(1);
     if (first === undefined || second === undefined) throw new Error('no entries');
     expect(() => applied(applied(cluster(), 1, first), 1, first)).toThrow(
@@ -63,7 +63,7 @@ describe('state machine safety', () => {
     );
   });
 
-  test('a command is applied before it is committed', () => {
+  test('detects a command that is applied before it is committed', () => {
     const c = cluster();
     const early = c.proposes(1);
     expect(() => applied(applied(c, 1, ...c.replica(1).log.entries.slice(1, 3)), 1, early)).toThrow(

@@ -51,7 +51,7 @@ export class StateMachineSafety implements Invariant {
       if (term >= 0 && known >= 0 && term !== known) {
         violated(
           this.name,
-          `${replica.toString()} holds entry ${index} of term ${term} to be committed, and that of term ${known} was`,
+          `${replica.toString()} has committed entry ${index} of term ${term}, but one of term ${known} was committed before`,
         );
       }
     }
@@ -73,7 +73,7 @@ export class StateMachineSafety implements Invariant {
       this.#fail(
         replica,
         command,
-        committed < 0 ? 'which nobody committed' : `where that of term ${committed} was committed`,
+        committed < 0 ? 'which was not committed' : `where that of term ${committed} was committed`,
       );
     }
     if (log.entryAt(index) === command) return;

@@ -20,12 +20,12 @@ describe('votes for complete logs', () => {
         candidateIndex,
       });
 
-  test('a later term, or the same and as far', () => {
+  test('accepts a vote for a log with a later last term, or the same term and length', () => {
     expect(votes(4, 1)).not.toThrow();
     expect(votes(3, 2)).not.toThrow();
   });
 
-  test('a longer log of an earlier term, or a shorter one', () => {
+  test('detects a vote for a log with an earlier last term, or a shorter log', () => {
     expect(votes(2, 9)).toThrow(
       /^votes-for-complete-logs: .* votes for 1, whose log ends at 9 in term 2; its own ends at 2 in term 3/,
     );
@@ -41,21 +41,24 @@ describe('yields to higher terms', () => {
       .traces(2, { kind: TraceKind.MessageReceived, message: createMessage({ to: 2, from: 1, term: 5, ...message }) });
   const goesOn = (c: SyntheticCluster) => () => c.sends(2, { type: MessageType.HeartbeatResp, to: 3 });
 
-  test('is in it from then on', () => {
+  test('accepts a replica that adopts a higher term', () => {
     expect(goesOn(hears({ type: MessageType.App }).role(2, Role.Follower, 5))).not.toThrow();
   });
 
-  test.each(['App', 'AppResp', 'HeartbeatResp', 'Vote', 'VoteResp'] as const)('stays in its term after %s', (type) => {
-    expect(goesOn(hears({ type: MessageType[type] }))).toThrow(/^yields-to-higher-terms: .* heard of term 5 from 1/);
-  });
+  test.each(['App', 'AppResp', 'HeartbeatResp', 'Vote', 'VoteResp'] as const)(
+    'detects a replica that ignores the higher term of %s',
+    (type) => {
+      expect(goesOn(hears({ type: MessageType[type] }))).toThrow(/^yields-to-higher-terms: .* heard of term 5 from 1/);
+    },
+  );
 
-  test('pre-votes speak of terms to come; a refusal tells of one that has begun', () => {
+  test('the term of a pre-vote may be ignored, but not that of its rejection', () => {
     expect(goesOn(hears({ type: MessageType.PreVote }))).not.toThrow();
     expect(goesOn(hears({ type: MessageType.PreVoteResp }))).not.toThrow();
     expect(goesOn(hears({ type: MessageType.PreVoteResp, reject: true }))).toThrow(/^yields-to-higher-terms: /);
   });
 
-  test('a request for a vote that was ignored for the lease', () => {
+  test('accepts ignoring a vote request while the leader is active', () => {
     const c = hears({ type: MessageType.Vote });
     const judged = { type: MessageType.Vote, from: 1, lastTerm: 0, lastIndex: 0, vote: 0, term: 1 };
     c.traces(2, {

@@ -5,8 +5,8 @@ import type { ObservedReplica } from '../observation/observed-replica.js';
 import { type Invariant, violated } from './invariant.js';
 
 /**
- * Votes and pre-votes go to candidates whose log is at least as complete as the voter's: the last entry of a later
- * term, or of the same term and no earlier index (Raft paper, section 5.4.1).
+ * Votes and pre-votes only go to candidates whose log is at least as up to date as the voter's (Raft paper, section
+ * 5.4.1).
  */
 export class VotesForCompleteLogs implements Invariant {
   readonly name = 'votes-for-complete-logs';
@@ -69,7 +69,7 @@ export class YieldsToHigherTerms implements Invariant {
   }
 }
 
-/** Whether the message's term has begun, and its sender is in it. */
+/** Whether the sender is in the message's term. A pre-vote names a term that has not begun. */
 function carriesSenderTerm({ type, reject }: Message): boolean {
   switch (type) {
     case MessageType.PreVote:

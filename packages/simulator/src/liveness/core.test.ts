@@ -26,7 +26,7 @@ function observed(
   return cluster;
 }
 
-describe('a part of a cluster that can do without the rest', () => {
+describe('the core of a liveness run', () => {
   test('has a majority of the voters', () => {
     const cluster = observed(5, [1, 2, 3, 4, 5]);
     expect(whyNoQuorum(cluster, ['n1', 'n3', 'n5'])).toBeUndefined();
@@ -42,20 +42,20 @@ describe('a part of a cluster that can do without the rest', () => {
     expect(whyNoQuorum(cluster, ['n1', 'n3', 'n4'])).toBeUndefined();
   });
 
-  test('has a majority of the configuration before the newest too, for one may not have applied that', () => {
+  test('also has a majority of the previous configuration, which some replicas may still use', () => {
     const cluster = observed(4, [1, 2], [1, 2, 3], [1, 2, 4]);
     expect(whyNoQuorum(cluster, ['n1', 'n4'])).toContain('1 2 3');
     expect(whyNoQuorum(cluster, ['n1', 'n2'])).toBeUndefined();
   });
 
-  test('counts a machine as the node that it is now, and a node whose disk is gone as nobody', () => {
+  test('counts a machine by its current node id, and does not count a wiped machine', () => {
     const cluster = observed(3, [1, 2, 3]);
     const wiped = cluster.machines.get('n2');
     if (wiped !== undefined) wiped.nodeId = 7;
     expect(whyNoQuorum(cluster, ['n1', 'n2'])).toContain('there are 1 7');
   });
 
-  test('is drawn by chance, is sufficient, and leaves others out; there is none where all together are too few', () => {
+  test('is a random subset with a quorum, or undefined if even all machines lack one', () => {
     const cluster = observed(5, [1, 2, 3, 4, 5]);
     const names = [...cluster.machines.keys()];
     const cores = Array.from({ length: 50 }, (_, seed) => drawCore(cluster, names, new Prng(seed)));

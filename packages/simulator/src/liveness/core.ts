@@ -14,8 +14,8 @@ export interface Core {
 const OUTSIDE_CHANCE = 0.85;
 
 /**
- * Draws a part of the machines with a majority of every group's voters, in both halves of a joint configuration;
- * undefined where all machines together have none, as while a lost disk is being replaced.
+ * Draws a subset of the machines that has a majority of every group's voters, in both halves of a joint configuration.
+ * Returns undefined if even all machines lack one, as while a lost disk is being replaced.
  */
 export function drawCore(observed: ObservedCluster, machines: readonly string[], prng: Prng): Core | undefined {
   if (whyNoQuorum(observed, machines) !== undefined) return undefined;

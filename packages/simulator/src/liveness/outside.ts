@@ -6,7 +6,7 @@ import type { SimulatedCluster } from '../world/simulated-cluster.js';
 import type { SimulatedNode } from '../world/simulated-node.js';
 import type { Core } from './core.js';
 
-/** Messages to and from a machine that is too slow to count take between these (virtual ms). */
+/** The range of latencies of a `slow` machine (virtual ms). */
 const SLOW_MS = [3_000, 9_000] as const;
 
 /** The permanent fault of a machine outside the core. */
@@ -85,7 +85,7 @@ function breakMachine(
   }
 }
 
-/** Makes the world as good as new: links as at the beginning, disks that answer, nobody paused, everybody up. */
+/** Restores all links and disks, resumes paused machines, and starts those that are down. */
 export function healAll(cluster: SimulatedCluster, latency: Delay): void {
   const { nodes, network } = cluster;
   network.restore();

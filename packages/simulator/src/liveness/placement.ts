@@ -6,13 +6,13 @@ import type { SimulatedCluster } from '../world/simulated-cluster.js';
 const DOMAINS_MIN = 3;
 
 /**
- * Why replicas are not where they should be, in words; undefined when they are: every node is an active member, and
- * every group has as many voters as its replication factor (of group 0: five) and the number of nodes allow. A node
- * that would make the number even learns.
+ * Explains why the placement is wrong, or returns undefined. Every node must be an active member, and every group must
+ * have as many voters as the replication factor (five for group 0) and the number of nodes allow. A node that would
+ * make that number even is a learner.
  *
- * From cluster level 2 on, no zone or rack can stop a group if that can be avoided, for which group 0 may have three
- * voters. A small machine holds no more than fits, and the others of one rack vote in equally many data groups, within
- * one.
+ * From cluster level 2, losing one zone or rack must not stop a group if that can be avoided; group 0 may have three
+ * voters for that. A small machine holds no more than fits. The other machines of a rack vote in equally many data
+ * groups, within one.
  */
 export function whyMisplaced(cluster: SimulatedCluster, replicationFactor: number): string | undefined {
   const machines = new Map<number, string>();
@@ -32,7 +32,7 @@ export function whyMisplaced(cluster: SimulatedCluster, replicationFactor: numbe
     const strange = members.find((id) => !machines.has(id));
     if (strange !== undefined) return `group ${group} has the voter ${strange}, which is not a node`;
     const mayHaveThree = group === METADATA_GROUP && cluster.layout.zones !== undefined && replicationFactor <= 3;
-    // Two voters that were left of three stay two.
+    // A group that shrank from three voters to two keeps both.
     const isRight = [wanted, machines.size === 2 ? 2 : wanted, mayHaveThree ? 3 : wanted].includes(members.length);
     if (!isRight) return `group ${group} has ${members.length} voters of ${wanted}`;
     if (learners.length > waiting) return `group ${group} has the learners ${learners.join(' ')}`;

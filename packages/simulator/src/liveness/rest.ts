@@ -2,7 +2,7 @@ import type { GroupStatus } from '@flotilla/cluster';
 import type { SimulatedCluster } from '../world/simulated-cluster.js';
 import type { SimulatedNode } from '../world/simulated-node.js';
 
-/** A replica as its node sees it. */
+/** A replica, as its node reports it. */
 interface Replica {
   readonly machine: string;
   readonly nodeId: number;
@@ -10,11 +10,11 @@ interface Replica {
 }
 
 /**
- * Why these machines are not at rest, in words; undefined when they are: each is ready, every group has one leader that
- * all follow, no joint configuration and no learner on its way, all replicas have applied the same, and none runs that
- * its group's configuration does not name.
+ * Explains why these machines have not settled, or returns undefined. They have settled if each is ready, every group
+ * has one leader that all replicas follow, no membership change is in progress, all replicas have applied the same
+ * entries, and no replica runs outside its group's configuration.
  *
- * @param machines Those that are asked: all, or a part that can do without the others.
+ * @param machines All machines, or a subset with a quorum of every group.
  */
 export function unrest(cluster: SimulatedCluster, machines: readonly SimulatedNode[]): string | undefined {
   const replicas = new Map<number, Replica[]>(cluster.groups.map((group) => [group, []]));

@@ -6,7 +6,7 @@ import type { SimulatedCluster } from '../world/simulated-cluster.js';
 import type { SimulatedNode } from '../world/simulated-node.js';
 import { stateDigest } from '../world/state-digest.js';
 
-/** Wait before a refused request is made again (virtual ms). */
+/** Pause before a refused request is retried (virtual ms). */
 const RETRY_MS = 200;
 
 /**
@@ -22,7 +22,7 @@ export async function serves(cluster: SimulatedCluster, machines: readonly Simul
   await proposeMetadata(cluster, machines);
 }
 
-/** Asks one of these machines for a command of group 0, as often as it takes. */
+/** Proposes a command to group 0 on one of these machines, and retries until it is applied. */
 export async function proposeMetadata(cluster: SimulatedCluster, machines: readonly SimulatedNode[]): Promise<void> {
   await untilDone(cluster, async () => machines[0]?.running?.metadata.propose(new Uint8Array(1)));
 }

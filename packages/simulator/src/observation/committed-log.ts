@@ -2,15 +2,15 @@
 export class CommittedLog {
   /** By one-based index. 0 if unknown. */
   readonly #terms: number[] = [0];
-  /** By index: term of the replica that said so first. */
+  /** By index: the term of the replica that first reported the entry as committed. */
   readonly #reportedInTerm: number[] = [0];
 
-  /** The highest index that anybody said to be committed. */
+  /** The highest index that any replica reported as committed. */
   get lastIndex(): number {
     return this.#terms.length - 1;
   }
 
-  /** Term of the entry at `index`; -1 where nothing is known of it. */
+  /** The term of the entry at `index`, or -1 if it is unknown. */
   termAt(index: number): number {
     const term = this.#terms[index];
     return term === undefined || (term === 0 && index > 0) ? -1 : term;
@@ -21,7 +21,7 @@ export class CommittedLog {
     return this.#reportedInTerm[index] ?? -1;
   }
 
-  /** The entry after the last one is committed. `term` is -1 where only a snapshot reaches it. */
+  /** Records the next entry as committed. `term` is -1 if the entry is only known through a snapshot. */
   extend(term: number, saidIn: number): void {
     this.#terms.push(Math.max(term, 0));
     this.#reportedInTerm.push(saidIn);

@@ -2,15 +2,12 @@ import type { ConfState } from '@flotilla/raft-core';
 
 /** A configuration that a group applied. */
 export interface ConfigurationRecord {
-  /** Of the change that made it. */
+  /** The index of the membership change that created it. */
   readonly index: number;
   readonly configuration: ConfState;
 }
 
-/**
- * The configurations of a group by the index of the change that made each, as the first replica that applied it had
- * them.
- */
+/** The configurations of a group by log index, as reported by the first replica that applied each. */
 export class ConfigurationHistory {
   /** Ascending by index. */
   readonly #records: ConfigurationRecord[] = [];
@@ -20,7 +17,7 @@ export class ConfigurationHistory {
     return this.#records;
   }
 
-  /** The newest one that any replica applied; undefined before the first. */
+  /** The newest configuration that any replica has applied, if any. */
   get latest(): ConfigurationRecord | undefined {
     return this.#records[this.#records.length - 1];
   }
@@ -31,7 +28,7 @@ export class ConfigurationHistory {
     return record?.index === index ? record : undefined;
   }
 
-  /** The one in effect once `index` is applied; undefined where no change at or before it was seen. */
+  /** The configuration in effect once `index` is applied. Undefined if no change up to `index` was observed. */
   inEffectAt(index: number): ConfigurationRecord | undefined {
     for (let at = this.#records.length - 1; at >= 0; at--) {
       const record = this.#records[at];
@@ -40,7 +37,7 @@ export class ConfigurationHistory {
     return undefined;
   }
 
-  /** Adds one, unless there is one of that index. */
+  /** Adds a configuration, unless one with that index is known. */
   add(record: ConfigurationRecord): void {
     let at = this.#records.length;
     while (at > 0 && (this.#records[at - 1]?.index ?? 0) >= record.index) at--;

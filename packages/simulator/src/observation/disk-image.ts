@@ -10,7 +10,7 @@ export class DiskImage {
   hardState: HardState = EMPTY_HARD_STATE;
   snapshotMark: SnapshotMark | undefined = undefined;
   readonly log: EntryLog = new EntryLog();
-  /** Something of the group was written; until then it holds what a group begins with. */
+  /** False until the first write, while the image has the initial state of a group. */
   isWritten = false;
   /** The machine was wiped or the replica dropped. The image keeps its last contents. */
   isGone = false;
@@ -21,15 +21,14 @@ export class DiskImage {
     this.group = group;
   }
 
-  /** Whether it holds, or held when it was lost, the entry of that term at `index`, or a snapshot that reaches it. */
+  /** Whether the disk has this entry or a snapshot that covers it, or had it when it was lost. */
   holds(index: number, term: number): boolean {
     if (index <= (this.snapshotMark?.index ?? 0) || index <= this.log.baseIndex) return true;
     return this.log.termAt(index) === term || (this.former?.holds(index, term) ?? false);
   }
 
   /**
-   * Whether a vote for `candidate` in `term` is, or was, on the disk; a later term leaves it open what was voted
-   * before.
+   * Whether a vote for `candidate` in `term` is or was on the disk. After a later term, any earlier vote is possible.
    */
   mayHaveVoted(term: number, candidate: number): boolean {
     const { hardState } = this;
@@ -37,7 +36,7 @@ export class DiskImage {
     return this.former?.mayHaveVoted(term, candidate) ?? false;
   }
 
-  /** A write became durable, which does not drop the group. Its fields act in the order that `GroupWrite` states. */
+  /** Applies a durable write that does not drop the group, in the order that `GroupWrite` specifies. */
   apply(write: GroupWrite): void {
     const { snapshotMark, hardState, entries, compactTo } = write;
     this.isWritten = true;

@@ -1,14 +1,14 @@
 import type { Entry } from '@flotilla/raft-core';
 
 /**
- * A log as it was seen to grow, to be cut and to be compacted: of a replica in memory, or on its disk.
+ * The observed log of a replica, in memory or on disk.
  *
  * Invariant: entries are contiguous from `firstIndex`, which is one past `baseIndex`.
  */
 export class EntryLog {
-  /** Index of what is before the first entry: a snapshot, or a compacted entry; 0 for a log that begins at 1. */
+  /** The index before the first entry: that of a snapshot or a compacted entry, or 0. */
   baseIndex = 0;
-  /** Its term; -1 where that is not known. */
+  /** The term at `baseIndex`, or -1 if it is unknown. */
   baseTerm = 0;
   #entries: Entry[] = [];
 
@@ -21,17 +21,17 @@ export class EntryLog {
     return this.baseIndex + this.#entries.length;
   }
 
-  /** Entries held, in order. Not to be changed. */
+  /** The entries, in order. Do not modify them. */
   get entries(): readonly Entry[] {
     return this.#entries;
   }
 
-  /** Undefined for what was compacted away, and beyond the end. */
+  /** Undefined for a compacted index, or one beyond the end. */
   entryAt(index: number): Entry | undefined {
     return this.#entries[index - this.baseIndex - 1];
   }
 
-  /** Term of the entry at `index`, or of the base; -1 where it is not known. */
+  /** The term at `index`, which may be `baseIndex`. -1 if it is unknown. */
   termAt(index: number): number {
     if (index === this.baseIndex) return this.baseTerm;
     return this.#entries[index - this.baseIndex - 1]?.term ?? -1;

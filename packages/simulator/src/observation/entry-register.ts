@@ -1,22 +1,21 @@
 import { crc32c } from '@flotilla/bytes';
 import { type Entry, EntryType } from '@flotilla/raft-core';
 
-/** What was first seen of an entry. */
+/** An entry as it was first observed. */
 export interface RegisteredEntry {
   readonly term: number;
-  /** Of kind and data. */
+  /** A digest of the entry's type and data. */
   readonly digest: number;
-  /** Term of the entry before it; -1: not known. */
+  /** The term of the previous entry, or -1 if it is unknown. */
   previousTerm: number;
 }
 
 /**
- * All entries ever seen in any log of a group, by index and term, with the term of the entry before each: by induction,
- * logs that agree with it agree with one another in all before an entry that they share (Raft paper, figure 3, Log
- * Matching).
+ * All entries ever observed in any log of a group, by index and term, each with the term of its predecessor. By
+ * induction, logs that agree with this register satisfy Log Matching (Raft paper, figure 3).
  */
 export class EntryRegister {
-  /** By index: nearly always one. */
+  /** The first entry observed at each index. Most indexes have no other. */
   readonly #first: (RegisteredEntry | undefined)[] = [];
   readonly #others = new Map<number, RegisteredEntry[]>();
 
@@ -35,7 +34,7 @@ export class EntryRegister {
     else others.push(registered);
   }
 
-  /** Undefined where no such entry was seen. */
+  /** Undefined if no such entry was observed. */
   find(index: number, term: number): RegisteredEntry | undefined {
     const first = this.#first[index];
     if (first === undefined || first.term === term) return first;
@@ -43,7 +42,7 @@ export class EntryRegister {
   }
 }
 
-/** Whether an entry is given to the state machine: it is neither empty nor a change of membership. */
+/** Whether an entry reaches the state machine: it is neither empty nor a membership change. */
 export function isCommand({ type, data }: Entry): boolean {
   return type === EntryType.Normal && data.length > 0;
 }

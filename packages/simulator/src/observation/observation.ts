@@ -2,7 +2,10 @@ import type { AppliedConfChange, ClusterEvent, ClusterNode, Command, GroupLoad, 
 import type { Message, TraceEvent } from '@flotilla/raft-core';
 import type { LogBatch, RecoveredGroup } from '@flotilla/storage';
 
-/** One replica of one group, in one life of the process that holds it. */
+/**
+ * One replica of one group, in one life of its machine. A life is one run of the process, from a start to the next stop
+ * or crash.
+ */
 export interface ReplicaId {
   /** Name of the machine, such as `n1`; it stays when the node on it is wiped and joins under a new id. */
   readonly node: string;
@@ -18,11 +21,11 @@ export type Observation =
   /** An event of the core, as it happened. */
   | { readonly kind: 'trace'; readonly replica: ReplicaId; readonly event: TraceEvent }
   /**
-   * A message goes onto the wire: whatever it promises must be durable by now. Snapshots, which go as streams, are not
-   * among them.
+   * A message is sent, so everything that it promises must be durable by now. Snapshots are streams and are not
+   * included.
    */
   | { readonly kind: 'message-leaves'; readonly replica: ReplicaId; readonly message: Message }
-  /** What a life found on its disk, before the first event of its replicas. */
+  /** The data that a new process recovered from its disk. It precedes all events of its replicas. */
   | {
       readonly kind: 'recovered';
       readonly node: string;
@@ -38,20 +41,20 @@ export type Observation =
       readonly commands: readonly Command[];
       readonly results: readonly Uint8Array[];
     }
-  /** The state machine was given a snapshot. */
+  /** The state machine restored a snapshot. */
   | { readonly kind: 'restored'; readonly replica: ReplicaId }
   /**
-   * A digest of the state of a state machine after all commands up to `index`, and none beyond: equal on all replicas
-   * of the group. Told a little later than the state was so; all replicas are digested at the same indexes.
+   * A digest of a state machine at exactly `index`, which must be equal on all replicas. It is reported with a short
+   * delay. All replicas are digested at the same indexes.
    */
   | { readonly kind: 'state'; readonly replica: ReplicaId; readonly index: number; readonly digest: number }
-  /** All up to `index` is visible. */
+  /** All entries up to `index` are applied and visible to reads. */
   | { readonly kind: 'watermark'; readonly replica: ReplicaId; readonly index: number }
   | { readonly kind: 'conf-change'; readonly replica: ReplicaId; readonly change: AppliedConfChange }
   | { readonly kind: 'group-opened' | 'group-dropped'; readonly replica: ReplicaId }
-  /** A throw stopped one group of a node; the others go on. */
+  /** An exception stopped one group of a node. The other groups continue. */
   | { readonly kind: 'group-stopped'; readonly replica: ReplicaId; readonly error: Error }
-  /** A client was told that its command is in the log of a group, and was applied. */
+  /** A client received the acknowledgement of a command. */
   | {
       readonly kind: 'acknowledged';
       readonly group: number;
@@ -60,7 +63,7 @@ export type Observation =
       readonly command: Uint8Array;
     }
   | { readonly kind: 'cluster-event'; readonly node: string; readonly life: number; readonly event: ClusterEvent }
-  /** What a node says of itself, asked now and then. */
+  /** The status of a node, which is polled periodically. */
   | { readonly kind: 'polled'; readonly node: string; readonly life: number; readonly figures: NodeFigures }
   | { readonly kind: 'node-started'; readonly node: string; readonly life: number }
   | { readonly kind: 'node-ended'; readonly node: string; readonly life: number; readonly how: NodeEnd };
@@ -78,14 +81,14 @@ export type ObservationOf<K extends ObservationKind> = Extract<Observation, { re
 /** How a process ended. `power`: unsynced data may be lost. `wiped`: the disk is now empty. */
 export type NodeEnd = 'stopped' | 'killed' | 'power' | 'wiped';
 
-/** What a node says of itself at one moment. */
+/** The status that a node reports at one moment. */
 export interface NodeFigures {
   readonly status: NodeStatus;
   /** The backlog of each of its groups. */
   readonly loads: readonly GroupLoad[];
 }
 
-/** Asks a running node. Changes nothing in it. */
+/** Polls a running node, without side effects. */
 export function figuresOf(node: ClusterNode): NodeFigures {
   return { status: node.status(), loads: node.groupLoads() };
 }

@@ -17,9 +17,9 @@ export class ObservedCluster {
   readonly groups: Map<number, ObservedGroup> = new Map();
   /** How many observations there were. */
   observations = 0;
-  /** The replica that the present observation concerns, if it concerns one. */
+  /** The replica of the current observation, if it has one. */
   subject: ObservedReplica | undefined = undefined;
-  /** The machine that it concerns. */
+  /** The machine of the current observation, if it has one. */
   machine: ObservedMachine | undefined = undefined;
 
   observe(observation: Observation): void {
@@ -242,7 +242,7 @@ export class ObservedCluster {
     return image;
   }
 
-  /** The image is that of the machine's node, in place of any that it had before. */
+  /** Registers the image as the disk of the machine's node, replacing any earlier one. */
   #registerDisk({ nodeId }: ObservedMachine, image: DiskImage): void {
     if (nodeId === 0) return;
     const { disks } = this.#group(image.group);

@@ -8,11 +8,11 @@ import type { ObservedReplica } from './observed-replica.js';
 /** Observations of all current and former replicas of a group. */
 export class ObservedGroup {
   readonly id: number;
-  /** All entries that ever stood in a log. */
+  /** All entries that were ever in a log. */
   readonly entries: EntryRegister = new EntryRegister();
   readonly committed: CommittedLog = new CommittedLog();
   readonly configurations: ConfigurationHistory = new ConfigurationHistory();
-  /** Disks by the node id of the replica on it; also those whose content is gone. */
+  /** Disk images by node id, including those of wiped disks and dropped replicas. */
   readonly disks: Map<number, DiskImage> = new Map();
   /** Replicas that are open, by name of their machine. */
   readonly replicas: Map<string, ObservedReplica> = new Map();

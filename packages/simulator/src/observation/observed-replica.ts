@@ -10,7 +10,7 @@ import type { ObservedMachine } from './observed-machine.js';
 export class ObservedReplica {
   readonly machine: ObservedMachine;
   readonly group: ObservedGroup;
-  /** Of the process that holds it. */
+  /** The life of the process that holds the replica. */
   readonly life: number;
   nodeId: number;
   /** Whether the core has reported its initial state. Most fields are unset until then. */
@@ -30,7 +30,7 @@ export class ObservedReplica {
   commit = 0;
   /** `commit` before the present observation. */
   previousCommit = 0;
-  /** As its core was told. */
+  /** The applied index, as the core knows it. */
   applied = 0;
   /** `applied` before the present observation. */
   previousApplied = 0;
@@ -38,13 +38,13 @@ export class ObservedReplica {
   watermark = 0;
   /** `watermark` before the present observation. */
   previousWatermark = 0;
-  /** Index of the newest snapshot that it took, was given, or began with; 0: none. */
+  /** The index of the newest snapshot that it took, received or started from, or 0. */
   snapshotIndex = 0;
   configuration: ConfState = EMPTY_CONFIGURATION;
   readonly log: EntryLog = new EntryLog();
   /** Last index before the present observation. */
   previousLastIndex = 0;
-  /** Index of the last command that its state machine applied, or the place of the snapshot that it restored. */
+  /** The index of the last command that its state machine applied, or of the snapshot that it restored. */
   machineIndex = 0;
   /** Its log was replaced by a snapshot that its state machine has not restored. */
   isRestoring = false;

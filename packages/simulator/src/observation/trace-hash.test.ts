@@ -28,7 +28,7 @@ describe('the trace hash', () => {
     `);
   });
 
-  test('differs for another order, another time, another byte, another machine', () => {
+  test('changes with the order, time, data or machine of an observation', () => {
     const other: Observation = { ...APPLIED, results: [Uint8Array.of(8)] };
     const hashes = [
       hashOf([STARTED, APPLIED]),
@@ -41,7 +41,7 @@ describe('the trace hash', () => {
     expect(new Set(hashes).size).toBe(hashes.length);
   });
 
-  test('counts what it was told', () => {
+  test('counts its observations', () => {
     const hash = new TraceHash(() => 0);
     hash.observe(STARTED);
     hash.observe(APPLIED);

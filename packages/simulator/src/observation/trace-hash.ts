@@ -8,9 +8,9 @@ const SHORT_TEXT_MAX = 24;
 const TEXTS_MAX = 4_096;
 
 /**
- * Folds all observations of a run, with their virtual times, into 64 bits: two runs that did the same have the same
- * hash, on every engine. Not for secrets. Numbers are folded by their bits, texts by code units, bytes one by one,
- * objects by the values of their fields in order.
+ * A 64-bit hash of all observations of a run and their virtual times. Identical runs have the same hash on every
+ * engine. It is not cryptographic. Numbers are hashed by their bits, strings by code units, and objects by their field
+ * values in order.
  */
 export class TraceHash implements Observer {
   readonly #now: () => number;
@@ -76,7 +76,7 @@ export class TraceHash implements Observer {
     for (const word of this.#words) this.#word(word);
   }
 
-  /** Kinds and names come again and again: short texts are folded once, into one word. */
+  /** Kinds and names repeat, so the hashes of short strings are cached. */
   #foldText(text: string): void {
     if (text.length > SHORT_TEXT_MAX) return this.#word(textWord(text));
     let word = this.#texts.get(text);

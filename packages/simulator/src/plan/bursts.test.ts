@@ -5,7 +5,7 @@ import { burstTime, timeInBursts } from './bursts.js';
 describe('bursts of faults', () => {
   const bursts = fc.record({ burstMs: fc.integer({ min: 1, max: 50 }), quietMs: fc.integer({ min: 0, max: 50 }) });
 
-  test('what happens in the time of bursts happens within the whole time, in order, and never in a quiet stretch', () => {
+  test('times are mapped into the bursts in order, and never into a quiet period', () => {
     fc.assert(
       fc.property(bursts, fc.integer({ min: 1, max: 500 }), (each, totalMs) => {
         const activeMs = burstTime(totalMs, each);
@@ -19,7 +19,7 @@ describe('bursts of faults', () => {
     );
   });
 
-  test('without quiet stretches nothing is moved', () => {
+  test('without quiet periods, times are unchanged', () => {
     expect(burstTime(1_234, { burstMs: 10, quietMs: 0 })).toBe(1_234);
     expect(timeInBursts(1_233, { burstMs: 10, quietMs: 0 })).toBe(1_233);
   });

@@ -1,13 +1,12 @@
 import type { Prng } from '@flotilla/runtime/virtual';
 
 /**
- * Faults come in bursts with quiet stretches between them, in which clients are served and histories are worth
- * checking.
+ * Faults come in bursts. Clients are served in the quiet periods between them, which gives histories worth checking.
  */
 export interface Bursts {
   /** Length of a burst, in virtual ms. */
   readonly burstMs: number;
-  /** Length of the quiet stretch after it, in virtual ms; 0: faults go on all the time. */
+  /** Length of the quiet period after a burst, in virtual ms. With 0, faults never pause. */
   readonly quietMs: number;
 }
 

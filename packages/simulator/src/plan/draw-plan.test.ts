@@ -15,13 +15,13 @@ describe('a plan', () => {
     expect(new Set(PLANS.map((plan) => JSON.stringify({ ...plan, seed: 0 }))).size).toBe(PLANS.length);
   });
 
-  test('is one that a node accepts, whatever the seed', () => {
+  test('has a valid node configuration for every seed', () => {
     for (const { config } of PLANS) {
       expect(() => checkClusterConfig({ listen: ['mem://n1:1'], ...config }, canonicalAddress)).not.toThrow();
     }
   });
 
-  test('has actions in order, numbered from 0, within the time of faults, in no run of all kinds', () => {
+  test('has ordered actions, numbered from 0, within the fault phase, and never uses all kinds', () => {
     for (const { actions, faultsMs, drawn } of PLANS) {
       expect(actions.map(({ number }) => number)).toEqual(actions.map((_, at) => at));
       expect(drawn).toBe(actions.length);
@@ -31,7 +31,7 @@ describe('a plan', () => {
     }
   });
 
-  test('of many seeds has every shape, every kind of fault, both modes', () => {
+  test('covers every cluster size, fault kind and mode over many seeds', () => {
     expect(new Set(PLANS.map(({ nodes }) => nodes))).toEqual(new Set([1, 3, 4, 5]));
     expect(new Set(PLANS.map(({ config }) => config.numGroups))).toEqual(new Set([1, 2, 3, 4]));
     expect(new Set(PLANS.map(({ config }) => config.compaction?.entries))).toEqual(new Set([1, 3, 10, 50, 1_000]));
@@ -40,7 +40,7 @@ describe('a plan', () => {
     expect([...kinds].toSorted()).toEqual(FAULTS.map(({ kind }) => kind).toSorted());
   });
 
-  test('of a liveness run has machines to do without, and elections that strangers do not disturb', () => {
+  test('for a liveness run has at least three machines, pre-vote and check-quorum', () => {
     for (const { mode, nodes, config } of PLANS) {
       if (mode !== 'liveness') continue;
       expect(nodes).toBeGreaterThanOrEqual(3);
@@ -48,7 +48,7 @@ describe('a plan', () => {
     }
   });
 
-  test('that is overridden in one part keeps the others', () => {
+  test('keeps its other parts when one is overridden', () => {
     const plan = drawPlan(7, FAULTS);
     expect(drawPlan(7, FAULTS, { workload: { clients: 9 } })).toEqual({
       ...plan,
@@ -60,7 +60,7 @@ describe('a plan', () => {
     );
   });
 
-  test('with some of its actions keeps their numbers', () => {
+  test('keeps the numbers of its actions when some are left out', () => {
     const plan = drawPlan(3, FAULTS);
     const some = onlyActions(plan, [1, 2, 10_000]);
     expect(some.actions.map(({ number }) => number)).toEqual([1, 2]);

@@ -12,7 +12,7 @@ import type {
   WorkloadPlan,
 } from './simulation-plan.js';
 
-/** What a caller decides instead of the seed. */
+/** Parts of a plan that the caller sets instead of the seed. */
 export interface PlanOverrides {
   readonly mode?: SimulationMode | undefined;
   readonly nodes?: number | undefined;
@@ -25,7 +25,7 @@ export interface PlanOverrides {
   readonly workload?: Partial<WorkloadPlan>;
 }
 
-/** One run in this many shows liveness. */
+/** One run in this many checks liveness. */
 const LIVENESS_ONE_IN = 4;
 
 /** Draws the plan of a seed. Each part has its own random stream, so overriding one does not change the others. */
@@ -74,15 +74,12 @@ export function drawPlan(seed: number, faults: readonly Fault[], overrides: Plan
   };
 }
 
-/** The plan with some of its actions only, by their numbers. */
+/** Keeps only the actions with these numbers. */
 export function onlyActions(plan: SimulationPlan, numbers: readonly number[]): SimulationPlan {
   return { ...plan, actions: plan.actions.filter(({ number }) => numbers.includes(number)) };
 }
 
-/**
- * Machines of a new cluster are started by hand, by scripts, or all at once; disks may be exchanged until there is a
- * cluster.
- */
+/** The machines of a new cluster start at different times, and may lose their disks before the cluster exists. */
 function drawStarts(prng: Prng, nodes: number): PlannedStart[] {
   const spreadMs = prng.pick([0, 0, 100, 2_000, 20_000]);
   return Array.from({ length: nodes }, () => {
@@ -117,12 +114,12 @@ function drawLayout(prng: Prng, nodes: number): MachineLayout {
   return nodes > 3 && prng.chance(0.3) ? { zones: prng.pick(['abc', 'aabc', 'aaabc', 'aabb']) } : {};
 }
 
-/** Leases need leaders that step down, and clocks that run about equally: no fault strikes those in such a run. */
+/** Lease reads need check-quorum and clocks with little drift, so such a run has no clock faults. */
 function drawLeaseReads(prng: Prng, { preVote, checkQuorum }: PlannedConfig): boolean {
   return preVote === true && checkQuorum === true && prng.chance(0.15);
 }
 
-/** In many runs much sooner than by default: a node that is down for a while then counts as dead, and is replaced. */
+/** Often much shorter than the defaults, so that a node that is down for a while counts as dead and is replaced. */
 function drawRebalancing(prng: Prng): PlannedConfig {
   return {
     rebalanceIntervalMs: prng.pick([1_000, 5_000, 30_000]),
@@ -166,7 +163,7 @@ function drawWorkload(prng: Prng): WorkloadPlan {
   };
 }
 
-/** Operations a second of all clients together: few in most runs, since time without operations costs little. */
+/** Operations per second of all clients together. Most runs have few, since idle virtual time is cheap. */
 function drawRate(prng: Prng): number {
   const draw = prng.float();
   if (draw < 0.7) return prng.pick([1, 2, 4]);

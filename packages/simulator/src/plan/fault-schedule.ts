@@ -18,7 +18,7 @@ export class FaultSchedule {
     for (const { kind } of actions) if (!this.#faults.has(kind)) throw new RangeError(`there is no fault ${kind}`);
   }
 
-  /** The faults begin now. */
+  /** Schedules all actions, counting from now. */
   begin(): void {
     for (const action of this.#actions) this.#at(action.atMs, () => this.#inject(action));
   }
@@ -80,7 +80,7 @@ function placeOf(target: FaultTarget): { readonly node?: string; readonly group?
   }
 }
 
-/** What an action does, in words. */
+/** Describes an action for the story. */
 function describe({ target, durationMs, amount }: FaultAction): string {
   const parts: string[] = [];
   if (target.kind === 'link') parts.push(`${target.from} > ${target.to}`);

@@ -5,27 +5,26 @@ import type { FaultAction } from '../faults/fault.js';
 import type { MachineLayout } from '../world/machine-layout.js';
 
 /**
- * What a run is meant to show. `safety`: faults strike all machines until all is healed at the end. `liveness`: at the
- * end only a part of the cluster, with a majority of every group, is healed and left alone; all else stays broken, and
- * that part must serve.
+ * What a run checks. `safety`: faults affect all machines, and all are healed at the end. `liveness`: at first only a
+ * majority of every group is healed, and must serve while the rest stays broken.
  */
 export type SimulationMode = 'safety' | 'liveness';
 
-/** How long something takes, in ms, as plain data. */
+/** A distribution of delays in ms, as plain data. */
 export type PlannedDelay =
   | { readonly kind: 'none' }
   | { readonly kind: 'constant'; readonly ms: number }
   | { readonly kind: 'uniform'; readonly minMs: number; readonly maxMs: number }
   | { readonly kind: 'exponential'; readonly minMs: number; readonly meanMs: number; readonly maxMs: number };
 
-/** What clients do. */
+/** The number and pace of the clients. */
 export interface WorkloadPlan {
   readonly clients: number;
   /** Mean pause of a client between two operations, in virtual ms. */
   readonly pauseMs: number;
-  /** Keys, or whatever stands for them, that clients contend for. */
+  /** The number of keys that clients contend for. */
   readonly keys: number;
-  /** Bytes of a value at most. */
+  /** Maximum size of a value, in bytes. */
   readonly valueBytes: number;
 }
 
@@ -34,8 +33,7 @@ export interface PlannedStart {
   /** Virtual ms after the beginning of the run. */
   readonly atMs: number;
   /**
-   * So much later (virtual ms) its disk is lost, if it still waits for a cluster to be founded. It starts again over an
-   * empty one.
+   * The machine loses its disk after this many virtual ms and restarts, unless the cluster has been founded by then.
    */
   readonly diskLostAfterMs?: number;
 }
@@ -68,29 +66,29 @@ export interface SimulationPlan {
   readonly mode: SimulationMode;
   /** Machines at the start. */
   readonly nodes: number;
-  /** One for each machine; left out: all start at once. */
+  /** One for each machine. By default, all start at once. */
   readonly starts?: readonly PlannedStart[];
   readonly config: PlannedConfig;
-  /** Left out: the machines have no labels, and unlimited memory. */
+  /** By default, the machines have no labels and unlimited memory. */
   readonly layout?: MachineLayout;
   /** Size at which a log begins a new segment, in bytes. */
   readonly segmentBytes: number;
-  /** Of messages between machines. */
+  /** The latency of messages between machines. */
   readonly latency: PlannedDelay;
-  /** Of writes and syncs of a disk. */
+  /** The latency of disk writes and syncs. */
   readonly diskLatency: PlannedDelay;
   /** Maximum clock drift, in parts per million. */
   readonly driftPpmMax: number;
   readonly workload: WorkloadPlan;
   /** Duration of the faults, in virtual ms. */
   readonly faultsMs: number;
-  /** How many actions the seed drew: `actions` may be a part of them. */
+  /** The number of actions that the seed drew. `actions` may be a subset. */
   readonly drawn: number;
   /** Ascending by time. */
   readonly actions: readonly FaultAction[];
 }
 
-/** The delay that a plan means, as networks take it. */
+/** Converts a planned delay to the form that the network takes. */
 export function delayOf(planned: PlannedDelay): Delay {
   switch (planned.kind) {
     case 'none':

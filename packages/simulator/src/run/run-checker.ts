@@ -7,7 +7,7 @@ import { TraceHash } from '../observation/trace-hash.js';
 import { StoryRecorder } from '../story/story-recorder.js';
 import type { Story } from '../story/story.js';
 
-/** A rule that did not hold in a run. */
+/** A violation found in a run. */
 export interface Violation {
   /**
    * The name of an invariant, or one of these. `crash`: code threw. `stuck`: the virtual world stalled or looped, or
@@ -18,7 +18,7 @@ export interface Violation {
   readonly message: string;
   /** Virtual ms since the run began. */
   readonly atMs: number;
-  /** Machine and group that it concerns, where that is known. */
+  /** The affected machine and group, if known. */
   readonly node?: string;
   readonly group?: number;
 }
@@ -36,7 +36,7 @@ export interface RunCheckerOptions {
   readonly listener?: (observation: Observation) => void;
 }
 
-/** Sees all that is observed of a run, and keeps the first violation. It never throws into a node. */
+/** Passes all observations of a run to the invariants, and records the first violation. It never throws into a node. */
 export class RunChecker implements Observer {
   readonly hash: TraceHash;
   readonly observed: ObservedCluster = new ObservedCluster();
@@ -56,7 +56,7 @@ export class RunChecker implements Observer {
     this.#invariants = new InvariantSet(invariants, this.observed);
   }
 
-  /** The first rule that did not hold. */
+  /** The first violation. */
   get violation(): Violation | undefined {
     return this.#violation;
   }
@@ -73,7 +73,7 @@ export class RunChecker implements Observer {
     }
   }
 
-  /** All full checks. @throws {RunEnded} when a rule does not hold, or did not before */
+  /** Runs all full checks. @throws {RunEnded} after any violation */
   check(): void {
     this.#checked(() => this.#invariants.check());
   }
@@ -101,14 +101,14 @@ export class RunChecker implements Observer {
     else this.violated({ invariant: 'crash', message: textOf(error) });
   }
 
-  /** A rule did not hold. Only the first counts. */
+  /** Records a violation, unless there already is one. */
   violated(violation: Omit<Violation, 'atMs'>): void {
     if (this.#violation !== undefined) return;
     this.#violation = { ...violation, atMs: this.#now() };
     this.#story.note(`VIOLATION ${violation.invariant}: ${violation.message}`, violation);
   }
 
-  /** @throws {RunEnded} when a rule did not hold */
+  /** @throws {RunEnded} after a violation */
   endIfViolated(): void {
     if (this.#violation !== undefined) throw new RunEnded();
   }

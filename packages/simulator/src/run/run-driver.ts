@@ -2,27 +2,27 @@ import { isFlotillaError } from '@flotilla/errors';
 import type { VirtualWorld } from '@flotilla/runtime/virtual';
 import type { RunChecker } from './run-checker.js';
 
-/** How often full checks are made, and the cluster is asked for its figures (virtual ms). */
+/** Interval between full checks, which also poll the status of all nodes (virtual ms). */
 const CHECK_MS = 2_000;
 /** Polling interval while waiting for the cluster, in virtual ms. */
 const POLL_MS = 500;
 
-/** What a wait is for, and how long it may take. */
+/** The time limit of a wait, and what exceeding it means. */
 export interface Wait {
   /** In virtual ms. */
   readonly withinMs: number;
-  /** Name of the violation when it takes longer. */
+  /** The violation that a timeout causes. */
   readonly otherwise: 'stuck' | 'liveness';
   /** Returns a reason why the timeout is acceptable, if there is one. */
   readonly excuse?: () => string | undefined;
 }
 
-/** A wait took too long, and had an excuse. */
+/** A wait timed out for an acceptable reason. */
 export class ExcusedTimeout extends Error {
   override readonly name = 'ExcusedTimeout';
 }
 
-/** Moves virtual time on, in small steps with full checks between them. */
+/** Advances virtual time in small steps, with full checks between them. */
 export class RunDriver {
   readonly #world: VirtualWorld;
   readonly #checker: RunChecker;
@@ -36,7 +36,7 @@ export class RunDriver {
     this.#beforeCheck = beforeCheck;
   }
 
-  /** @throws {RunEnded} as soon as a rule does not hold */
+  /** @throws {RunEnded} at the first violation */
   async advance(ms: number): Promise<void> {
     for (let left = ms; left > 0; left -= POLL_MS) {
       await this.#world.advance(Math.min(left, POLL_MS));
@@ -45,7 +45,7 @@ export class RunDriver {
     }
   }
 
-  /** All full checks now. @throws {RunEnded} when a rule does not hold */
+  /** Runs all full checks now. @throws {RunEnded} after a violation */
   check(): void {
     this.#checkAtMs = this.#world.now() + CHECK_MS;
     this.#beforeCheck();

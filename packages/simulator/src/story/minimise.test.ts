@@ -21,7 +21,7 @@ function result(plan: SimulationPlan, invariant: string | undefined, story: bool
   };
 }
 
-/** A world in which a rule breaks when all of some actions are done. */
+/** A fake run that has a violation if its plan contains all of the given actions. */
 function breaksWith(culprits: readonly number[], runs: SimulationPlan[] = []): PlanRunner {
   return (plan, story) => {
     runs.push(plan);
@@ -31,16 +31,19 @@ function breaksWith(culprits: readonly number[], runs: SimulationPlan[] = []): P
   };
 }
 
-describe('the search for a shorter story', () => {
-  test.each([[[3]], [[0, 7]], [[2, 5, 9]], [[]]])('leaves exactly the actions that it takes: %j', async (culprits) => {
-    expect(PLAN.actions.length).toBeGreaterThan(10);
-    const found = await minimised(result(PLAN, 'rule', false), breaksWith(culprits), 1_000);
-    expect(found.plan.actions.map(({ number }) => number)).toEqual(culprits);
-    expect(found.violation?.invariant).toBe('rule');
-    expect(found.story).toHaveLength(1);
-  });
+describe('minimising a failed run', () => {
+  test.each([[[3]], [[0, 7]], [[2, 5, 9]], [[]]])(
+    'keeps exactly the actions that cause the violation: %j',
+    async (culprits) => {
+      expect(PLAN.actions.length).toBeGreaterThan(10);
+      const found = await minimised(result(PLAN, 'rule', false), breaksWith(culprits), 1_000);
+      expect(found.plan.actions.map(({ number }) => number)).toEqual(culprits);
+      expect(found.violation?.invariant).toBe('rule');
+      expect(found.story).toHaveLength(1);
+    },
+  );
 
-  test('keeps to its number of runs, and tells the story of what is left then', async () => {
+  test('stops at the limit of runs, and records the story of the remaining actions', async () => {
     const runs: SimulationPlan[] = [];
     const found = await minimised(result(PLAN, 'rule', false), breaksWith([2, 5, 9], runs), 4);
     expect(runs.length).toBe(5);
@@ -48,7 +51,7 @@ describe('the search for a shorter story', () => {
     expect(found.plan.actions.length).toBeGreaterThanOrEqual(3);
   });
 
-  test('keeps the first result where another rule breaks instead, and its sums in any case', async () => {
+  test('keeps the first result if another invariant fails instead, and always keeps its totals', async () => {
     const other: PlanRunner = (plan, story) => Promise.resolve(result(plan, 'another', story));
     const first = result(PLAN, 'rule', false);
     expect(await minimised(first, other, 10)).toBe(first);

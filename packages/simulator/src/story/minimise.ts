@@ -2,7 +2,7 @@ import { onlyActions } from '../plan/draw-plan.js';
 import type { SimulationPlan } from '../plan/simulation-plan.js';
 import type { SimulationResult } from '../simulation.js';
 
-/** Runs a plan; with its story, if that is asked for. */
+/** Runs a plan, and records its story if `story` is set. */
 export type PlanRunner = (plan: SimulationPlan, story: boolean) => Promise<SimulationResult>;
 
 /**

@@ -2,7 +2,7 @@
 export interface StoryLine {
   /** Virtual ms since the run began. */
   readonly atMs: number;
-  /** Name of the machine; empty where it concerns no single one. */
+  /** The name of the machine. Empty if the event affects several. */
   readonly node: string;
   readonly group: number | undefined;
   readonly what: string;
@@ -16,7 +16,7 @@ export interface StoryPlace {
   readonly isFault?: boolean;
 }
 
-/** What happened in a run, in order. One that is not kept costs nothing. */
+/** The notable events of a run, in order. Recording costs nothing unless `kept` is set. */
 export class Story {
   readonly #now: () => number;
   readonly #kept: boolean;

@@ -61,8 +61,8 @@ function drawOperation(prng: Prng, depth = 0): Operation {
   }
 }
 
-describe('what replicas apply is computed a second time', () => {
-  test('any operations answer what the reference store computes', () => {
+describe('replaying applied commands on the reference store', () => {
+  test('random operations get the same answers from the real store and the reference store', () => {
     for (let seed = 1; seed <= 60; seed++) {
       const prng = new Prng(seed);
       const applied = new AppliedCommands(() => 0);
@@ -72,7 +72,7 @@ describe('what replicas apply is computed a second time', () => {
     }
   });
 
-  test('each command counts as the first replica that applies it', () => {
+  test('each command is replayed once, when the first replica applies it', () => {
     const applied = new AppliedCommands(() => 0);
     const [one, other] = [new Replica(), new Replica()];
     for (const replica of [one, other]) {
@@ -83,7 +83,7 @@ describe('what replicas apply is computed a second time', () => {
     expect(applied.store(1).events.map(({ revision }) => revision)).toEqual([2, 3, 4]);
   });
 
-  test('another answer is a violation', () => {
+  test('a different answer is a violation', () => {
     const applied = new AppliedCommands(() => 0);
     const replica = new Replica();
     const { commands, ...rest } = replica.apply(bare(put('a', '1')));
@@ -94,7 +94,7 @@ describe('what replicas apply is computed a second time', () => {
   });
 });
 
-describe('operations of clients are known again by their marks', () => {
+describe('client operations are identified by their marks', () => {
   const clientId = new Uint8Array(16).fill(7);
   const command = (sequence: number, operation: Operation) =>
     encodeSessionEnvelope({
@@ -107,7 +107,7 @@ describe('operations of clients are known again by their marks', () => {
     });
   const register = encodeSessionEnvelope({ kind: 'register', clientId, vshard: 3, ttlMs: 1_000 });
 
-  test('a repetition in a session counts once', () => {
+  test('a retried command of a session counts once', () => {
     let instant = 0;
     const applied = new AppliedCommands(() => ++instant);
     const replica = new Replica();
@@ -118,7 +118,7 @@ describe('operations of clients are known again by their marks', () => {
     expect(applied.find(42)).toBeUndefined();
   });
 
-  test('a command of a session that is gone was not applied', () => {
+  test('a command of an expired session does not count as applied', () => {
     const applied = new AppliedCommands(() => 0);
     applied.observe(new Replica().apply(command(1, put('a', markedValue(41, 0)))));
     expect(applied.find(41)).toBeUndefined();

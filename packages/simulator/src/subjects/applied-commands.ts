@@ -14,7 +14,7 @@ import { envelopeOf, sessionCommandKey, splitOf } from '../observation/session-e
 import { operationOf } from '../workload/operation-mark.js';
 import { isSamePair, ReferenceStore } from './reference-store.js';
 
-/** An operation of a client as the log has it. */
+/** A client's operation as it was applied from the log. */
 export interface AppliedOperation {
   readonly group: number;
   readonly index: number;
@@ -22,9 +22,9 @@ export interface AppliedOperation {
   readonly command: Uint8Array;
   /** The group's revision after it. */
   readonly revision: number;
-  /** What it answered. */
+  /** The answer of the state machine. */
   readonly answer: OperationAnswer;
-  /** Instant of the history at which a replica was first seen to apply it: it took effect before. */
+  /** The instant of the history at which a replica first applied it. It took effect no later than that. */
   readonly at: number;
 }
 
@@ -44,19 +44,19 @@ export class AppliedCommands {
   /** Commands of sessions that were applied: group, client, vShard, sequence. */
   readonly #sessionCommands = new Set<string>();
 
-  /** `now`: the present instant of the history. */
+  /** @param now Returns the current instant of the history. */
   constructor(now: () => number) {
     this.#now = now;
   }
 
-  /** The group's keys as they must be. */
+  /** The reference store of a group. */
   store(group: number): ReferenceStore {
     let store = this.#stores.get(group);
     if (store === undefined) this.#stores.set(group, (store = new ReferenceStore(group)));
     return store;
   }
 
-  /** Every group that applied anything, ascending. */
+  /** The stores of all groups that have applied a command, by ascending id. */
   get stores(): readonly ReferenceStore[] {
     return [...this.#stores.values()].sort((left, right) => left.group - right.group);
   }
@@ -66,7 +66,7 @@ export class AppliedCommands {
     return this.#operations.get(operation);
   }
 
-  /** Takes in what replicas apply. @throws {InvariantViolation} */
+  /** Replays the commands that replicas apply. @throws {InvariantViolation} */
   observe(observation: Observation): void {
     if (observation.kind !== 'applied' || observation.replica.group === METADATA_GROUP) return;
     this.#applied(observation);
@@ -127,7 +127,7 @@ export class AppliedCommands {
 
 type Answer = CommandAnswer['answer'];
 
-/** What a command must answer; undefined for those that change no key and answer nothing. */
+/** The expected answer of a command. Undefined for commands that change no key and have no answer. */
 function computed(store: ReferenceStore, operation: Command['operation']): Answer | undefined {
   switch (operation.kind) {
     case 'compact':

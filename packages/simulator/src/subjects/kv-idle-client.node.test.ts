@@ -10,7 +10,7 @@ test.each([
   ['an idle client', false],
   ['an idle client with a watch', true],
 ])(
-  '%s finds the cluster though all members that it met were replaced and turned off',
+  '%s finds the cluster after all members that it knew were replaced and turned off',
   async (_, watches) => {
     const world = new VirtualWorld({ seed: 1 });
     const cluster = new SimulatedCluster({
@@ -49,7 +49,7 @@ test.each([
       const joined = cluster.addMachine(fresh);
       await world.settle(joined.start());
       await world.settle(joined.running?.whenReady() ?? Promise.resolve());
-      // Whoever is asked may be the one that goes, and then never answers.
+      // The node that is asked may be the one being removed, and may never answer.
       cluster.background(`replacement of ${old}`, cluster.admin.members.replace(before, joined.nodeId ?? 0));
       await world.runUntil(() => cluster.readyNode()?.topology().nodes.get(before)?.state === 'decommissioned');
       await world.advance(10_000);

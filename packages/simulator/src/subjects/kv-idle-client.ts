@@ -7,7 +7,7 @@ import type { VirtualRuntime } from '@flotilla/runtime/virtual';
 import { violated } from '../invariants/invariant.js';
 import type { SimulatedCluster } from '../world/simulated-cluster.js';
 
-/** A machine whose node was removed is turned off after this long, as far as this client can see (virtual ms). */
+/** For this client, a machine is turned off this long after its node was removed (virtual ms). */
 const TURNED_OFF_AFTER_MS = 30_000;
 const POLL_MS = 1_000;
 /** A cluster at rest answers within this long (virtual ms). */
@@ -17,17 +17,16 @@ const KEY = 'idle';
 /** Options for an idle client. */
 export interface KvIdleClientOptions {
   readonly client: FlotillaClient;
-  /** Where the client runs on the cluster's network. */
+  /** The client's name on the cluster's network. */
   readonly host: string;
   readonly runtime: VirtualRuntime;
-  /** Whether it follows a key meanwhile. */
+  /** Whether the client watches a key while it is idle. */
   readonly watches: boolean;
 }
 
 /**
- * A client that connects, and calls nothing until the cluster is at rest. Meanwhile members may be replaced one by one,
- * and for this client the machines that they ran on are turned off: it must have learned of the others without being
- * used.
+ * A client that connects and then stays idle until the cluster has settled. Meanwhile all members may be replaced, and
+ * their machines become unreachable for it. It must have learned of the new members on its own.
  */
 export class KvIdleClient {
   readonly #cluster: SimulatedCluster;
@@ -37,9 +36,9 @@ export class KvIdleClient {
   readonly #watch: ConnectedWatch | undefined;
   /** The node that ran on each machine when the client connected. */
   readonly #initialNodes = new Map<string, number>();
-  /** When its node was first seen to be removed. */
+  /** When each machine's node was first seen to be removed. */
   readonly #removedAt = new Map<string, number>();
-  /** Machines that are turned off as far as this client can see. Others may run there again, and lead groups. */
+  /** Machines that this client cannot reach. New nodes may run on them, and lead groups. */
   readonly #turnedOff = new Set<string>();
   #isOver = false;
 
@@ -70,7 +69,8 @@ export class KvIdleClient {
       if ((members.get(id)?.state ?? 'decommissioned') !== 'decommissioned') continue;
       const removedAt = this.#removedAt.get(name) ?? now;
       this.#removedAt.set(name, removedAt);
-      // Removed machines rejoin at their addresses, so there must be one that the client has not met.
+      // Removed machines rejoin at their old addresses, so some member must run on a machine that the client did not
+      // know.
       const isServed = [...nodes.values()].some((node) => !this.#initialNodes.has(node.name) && isMember(node));
       if (now - removedAt < TURNED_OFF_AFTER_MS || !isServed) continue;
       this.#turnedOff.add(name);
@@ -92,8 +92,8 @@ export class KvIdleClient {
   }
 
   /**
-   * The cluster is at rest: the client is used again.
-   * @throws {InvariantViolation} where it does not find the cluster
+   * Uses the client again, once the cluster has settled.
+   * @throws {InvariantViolation} if it does not find the cluster
    */
   async finish(): Promise<void> {
     this.#turnOff();
@@ -111,7 +111,7 @@ export class KvIdleClient {
         async () => await this.#watch?.[Symbol.asyncIterator]().next(),
       );
     } catch (error) {
-      // Of history that is gone a watch may say so.
+      // The watch may fail if its events were compacted.
       if (isFlotillaError(error, 'Compacted')) return;
       violated('idle-client', `${what} does not find the cluster: ${String(error)}`);
     }

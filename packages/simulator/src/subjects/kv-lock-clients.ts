@@ -10,18 +10,18 @@ import type { Observation } from '../observation/observation.js';
 import { envelopeOf, splitOf } from '../observation/session-entry.js';
 import type { SimulatedCluster } from '../world/simulated-cluster.js';
 
-/** The lock that all of them want. */
+/** The lock that all clients compete for. */
 const NAME = 'job';
-/** An abandoned lease ends this long after its time to live at the latest, once the cluster is at rest, in ms. */
+/** In a settled cluster, an abandoned lease ends at most this long after its time to live, in ms. */
 const ABANDONED_MS = 5_000;
 /** Changes of leader while an abandoned lease runs out. */
 const LEADER_CHANGES = 4;
-/** What requests end with during an outage. */
+/** The error codes of requests during an outage. */
 const OUTAGE_CODES = new Set(['Timeout', 'SessionExpired', 'ConnectionClosed', 'ProposalOutcomeUnknown']);
-/** Clocks that are off by more than a tenth, so that nobody can rely on them. */
+/** The fault that makes clocks too inaccurate for leases. */
 const BROKEN_CLOCK = 'clock-drift';
 
-/** A client with the clock of its process, which can stand still. */
+/** A client, and the runtime of its process, which can be paused. */
 export interface LockClient {
   readonly client: FlotillaClient;
   readonly runtime: VirtualRuntime;
@@ -33,9 +33,9 @@ interface Holder {
 }
 
 /**
- * Clients that take one lock in turn, are paused or killed while they hold it, and lose it to an operator. At most one
- * of them thinks it holds it; tokens rise; no lease ends while its owner relies on it; and what a dead owner leaves
- * behind ends in time.
+ * Clients that take one lock in turn. They are paused or killed while they hold it, or an operator revokes it. Checks
+ * that at most one client believes it holds the lock, that fencing tokens increase, that no lease expires while its
+ * owner relies on it, and that the lease of a dead owner expires in time.
  */
 export class KvLockClients {
   readonly #cluster: SimulatedCluster;
@@ -60,7 +60,7 @@ export class KvLockClients {
     this.#ttlMs = prng.pick([4_000, 6_000]);
   }
 
-  /** Takes a client in; it begins at once. */
+  /** Adds a client and starts its loop. */
   add(client: LockClient): void {
     const process = this.#loops.length + 1;
     this.#loops.push(this.#run(client, process, this.#prng.fork(`lock client ${process}`)));
@@ -86,7 +86,7 @@ export class KvLockClients {
     }
   }
 
-  /** Works for a while, and may be paused, or lose the lock by an operator's hand, meanwhile. */
+  /** Holds the lock for a while. Meanwhile the client may be paused, or an operator may revoke the lock. */
   async #hold({ lock }: Holder, client: FlotillaClient, runtime: VirtualRuntime, prng: Prng): Promise<void> {
     const { director } = this.#cluster;
     const { signal } = this.#end;
@@ -147,7 +147,7 @@ export class KvLockClients {
     return this.#revoked.has(lease) || (this.#cluster.counts.get(BROKEN_CLOCK) ?? 0) > 0;
   }
 
-  /** Hears of leases that end because their time is over: nobody may rely on them. */
+  /** Detects expired leases, on which no client may still rely. */
   observe(observation: Observation): void {
     if (observation.kind === 'message-leaves' && observation.message.type === MessageType.TimeoutNow) this.#moved();
     if (observation.kind !== 'applied') return;
@@ -162,7 +162,7 @@ export class KvLockClients {
       const { operation } = decodeCommand(envelope.command);
       if (operation.kind !== 'leaseExpire') continue;
       const leases = operation.leases.map(({ lease }) => lease);
-      // A parent passes over the leases that it has given away.
+      // A parent ignores the leases that a split has moved away.
       this.#expired(new Set(leases.filter((lease) => (this.#owners.get(vshardOfLease(lease)) ?? group) === group)));
     }
   }
@@ -173,7 +173,7 @@ export class KvLockClients {
 
   #expired(leases: ReadonlySet<number>): void {
     const holders = [...this.#holders].filter(({ lock }) => leases.has(lock.lease) && !this.#isExempt(lock.lease));
-    // A look at a signal may end a lease, and must wait until the command is applied.
+    // Reading a signal may end a lease, so it must wait until the command is applied.
     if (holders.length > 0) this.#cluster.director.nextTurn(() => this.#checkLossNoticed(holders));
   }
 
@@ -194,7 +194,7 @@ export class KvLockClients {
     await Promise.all(this.#loops);
   }
 
-  /** With the cluster at rest, what a dead process leaves behind ends in time, so that another client gets the lock. */
+  /** Kills the holder of the lock in a settled cluster. Another client must get the lock in time. */
   async probe(doomed: LockClient, client: FlotillaClient): Promise<void> {
     const { lease } = await doomed.client.lock(NAME, { ttlMs: this.#ttlMs });
     doomed.runtime.halt();
@@ -206,7 +206,7 @@ export class KvLockClients {
     await lock.release();
   }
 
-  /** Moves the leadership of a lease's group for so long that a time that starts again would end too late. */
+  /** Keeps transferring the leadership of a lease's group, so that a time to live that restarted would end too late. */
   async #changeLeaders(lease: number): Promise<void> {
     const cluster = this.#cluster;
     for (let change = 0; change < LEADER_CHANGES; change++) {

@@ -11,22 +11,22 @@ import {
 } from '@flotilla/kv/protocol';
 import { type Split, vshardOfKey } from '@flotilla/routing';
 
-/** What a key was from one revision on. */
+/** One version of a key. */
 export interface KeyVersion {
   readonly group: number;
   readonly key: string;
   readonly revision: number;
-  /** As it was written; undefined where the key was deleted. */
+  /** Undefined for a deletion. */
   readonly pair: KeyValue | undefined;
 }
 
-/** A vShard left for a child when its group was at this revision. */
+/** A split moved a vShard to `child` at this revision. */
 export interface Departure {
   readonly child: number;
   readonly revision: number;
 }
 
-/** A change that is not committed yet: the pair, undefined for a delete. */
+/** The uncommitted changes of one command. Undefined stands for a deletion. */
 type Changes = Map<string, KeyValue | undefined>;
 
 /**
@@ -53,7 +53,7 @@ export class ReferenceStore {
     return this.#events;
   }
 
-  /** Gives vShards to a new store, with all their versions. */
+  /** Moves vShards to a new store, with all their versions. */
   fork({ child, vshards }: Split): ReferenceStore {
     const store = new ReferenceStore(child);
     store.#revision = this.#revision;
@@ -72,7 +72,7 @@ export class ReferenceStore {
     return this.#versions.get(key) ?? [];
   }
 
-  /** Does an operation as one step, and gives what it must answer. */
+  /** Executes an operation atomically, and returns the expected answer. */
   execute(operation: Operation): OperationAnswer {
     const changes: Changes = new Map();
     const answer = this.#operation(operation, changes);
@@ -80,7 +80,7 @@ export class ReferenceStore {
     return answer;
   }
 
-  /** Ends leases: deletes their keys, lease by lease, as one step, and gives how many there were. */
+  /** Deletes the keys of these leases atomically, and returns their number. */
   endLeases(leases: readonly number[]): number {
     const changes: Changes = new Map();
     for (const lease of leases) {
@@ -92,7 +92,7 @@ export class ReferenceStore {
     return changes.size;
   }
 
-  /** The pair as of a revision; undefined where the key was not there. */
+  /** The pair at a revision, or undefined if the key did not exist. */
   at(key: string, revision: number): KeyValue | undefined {
     return this.#versions.get(key)?.findLast((version) => version.revision <= revision)?.pair;
   }
@@ -102,7 +102,7 @@ export class ReferenceStore {
     return this.#select(range, (key) => this.at(key, revision));
   }
 
-  /** Whether a pair is, in all its parts, one that was written here. */
+  /** Whether exactly this pair was written here. */
   wrote(pair: KeyValue): boolean {
     const versions = this.#versions.get(utf8Decode(pair.key));
     const written = versions?.findLast(({ revision }) => revision === pair.modRevision)?.pair;
@@ -198,7 +198,7 @@ export class ReferenceStore {
   }
 }
 
-/** A pair as an answer has it. */
+/** A pair as a range returns it. */
 function asAnswered(pair: KeyValue, { keysOnly }: RangeOperation): KeyValue {
   return keysOnly ? { ...pair, value: new Uint8Array(0) } : pair;
 }
@@ -209,7 +209,7 @@ function relates({ relation }: Compare, difference: number): boolean {
   return relation === 'greater' ? difference > 0 : difference < 0;
 }
 
-/** Whether two pairs are equal in all their parts. */
+/** Whether all fields of two pairs are equal. */
 export function isSamePair(left: KeyValue, right: KeyValue): boolean {
   return (
     equals(left.key, right.key) &&

@@ -9,7 +9,7 @@ export interface Patch {
   readonly replace: string;
 }
 
-/** A bug that some system had, or that the literature warns of, as a change to our sources. */
+/** A bug from another system or from the literature, as a patch to our sources. */
 export interface PlantedBug {
   /** Kebab-case, unique. */
   readonly name: string;

@@ -16,7 +16,7 @@ export interface SearchLimits {
   readonly seconds?: number;
 }
 
-/** What all searches share. */
+/** The state that all searches share. */
 export interface SearchContext {
   /** Absolute path of the repository. */
   readonly root: string;

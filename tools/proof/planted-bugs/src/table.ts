@@ -5,7 +5,7 @@ import type { PlantedBug } from './planted-bug.js';
 export interface BugResult {
   readonly bug: PlantedBug;
   readonly result: HuntResult;
-  /** What the bug names but did not find it, such as `scenario figure-8`. */
+  /** The searches that the bug names but that did not find it, such as `scenario figure-8`. */
   readonly stale: readonly string[];
 }
 
@@ -43,7 +43,7 @@ export function tableEnd(results: readonly BugResult[]): string {
   ].join(', ');
 }
 
-/** Whether the bug was found, and by what it names. */
+/** Whether the bug was found, by the search that it names. */
 export function passes({ result, stale }: BugResult): boolean {
   return result.kind === 'found' && stale.length === 0;
 }

@@ -44,7 +44,7 @@ describe('simulate', () => {
     expect(run('simulate', ...args).lines).toEqual(first.lines);
   });
 
-  test('a story is told in columns when it is asked for', () => {
+  test('--story prints the story in columns', () => {
     const { code, lines } = run('--seed', '3', '--faults-ms', '2000', '--nodes', '1', '--mode', 'safety', '--story');
     expect(code).toBe(0);
     expect(lines[1]).toMatch(/^ +ms {2}node {3}group {2}what$/);
@@ -71,7 +71,7 @@ describe('simulate', () => {
     [['torture', '--workers', '0'], 'at least 1'],
     [['torture', '--new-seeds', '0'], 'at least 1'],
     [['torture', '--new-seeds', '1', '--seeds', '1..2'], 'cannot be used with'],
-  ])('wrong usage is refused in words: %j', (args, words) => {
+  ])('invalid arguments are refused with a message: %j', (args, words) => {
     const { code, errors } = run(...args);
     expect(code).toBe(2);
     expect(errors).toContain(words);
@@ -79,14 +79,14 @@ describe('simulate', () => {
 });
 
 describe('torture', () => {
-  test('shares seeds among processes, and sums them up in a table and the same row', () => {
+  test('distributes seeds over processes, and prints a table of faults and the summary row', () => {
     const { code, lines } = run('torture', '--seeds', '1..4', '--workers', '2', '--faults-ms', '2000');
     expect(code).toBe(0);
     expect(lines[0]).toBe('| Fault | Times |');
     expect(lines.at(-1)).toMatch(/^seeds 4 \| .+ \| violations 0$/);
   });
 
-  test('new seeds begin with the command that repeats them', () => {
+  test('--new-seeds first prints the command that repeats the run', () => {
     // The seeds are random, so the runs have no faults, and the test does not depend on their verdict.
     const flags = ['--nodes', '1', '--faults', 'none', '--faults-ms', '0'];
     const { lines } = run('torture', '--new-seeds', '2', '--workers', '1', ...flags);

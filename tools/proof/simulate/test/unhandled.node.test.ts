@@ -23,7 +23,7 @@ beforeAll(async () => {
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
 test.each(['rejection', 'exception'])(
-  'an error (%s) that nobody handles inside a node is a violation of its seed; the tool goes on with the next',
+  'an unhandled error (%s) in a node fails its seed, and the next seed still runs',
   (how) => {
     const lines = execFileSync(process.execPath, [program, how], { encoding: 'utf8' }).trim().split('\n');
     expect(lines).toEqual(['2 seeds', `crash: Error: nobody caught this: ${how}`]);

@@ -7,7 +7,7 @@ import { LinkFaults } from './link-faults.js';
 class Holds {
   readonly #held = new Map<number, Set<string>>();
 
-  /** An action holds a machine. */
+  /** Records that an action holds a machine. */
   hold(action: number, machine: string): void {
     const machines = this.#held.get(action) ?? new Set();
     machines.add(machine);
@@ -68,7 +68,7 @@ export class ActiveFaults {
   readonly downs: Holds = new Holds();
   /** Machines whose process is kept paused. */
   readonly pauses: Holds = new Holds();
-  /** Machines whose disk holds what it should not. */
+  /** Machines with a damaged disk. */
   readonly damage: DamagedDisks;
   /** Clocks that run too fast or too slow. */
   readonly drifts: Drifts;
@@ -97,7 +97,7 @@ export class ActiveFaults {
     this.#undo.set(action.number, undo);
   }
 
-  /** Undoes it; a second time does nothing. */
+  /** Undoes an action. Idempotent. */
   undo(action: Pick<FaultAction, 'number'>): void {
     const undo = this.#undo.get(action.number);
     this.#undo.delete(action.number);
@@ -107,7 +107,7 @@ export class ActiveFaults {
 
 const ACTIVE = new WeakMap<SimulatedCluster, ActiveFaults>();
 
-/** The faults in force in a cluster: one set for each. */
+/** Returns the active faults of a cluster. */
 export function activeFaults(cluster: SimulatedCluster): ActiveFaults {
   let active = ACTIVE.get(cluster);
   if (active === undefined) ACTIVE.set(cluster, (active = new ActiveFaults(cluster)));

@@ -4,7 +4,7 @@ import type { SimulatedCluster } from '../../world/simulated-cluster.js';
 const POLL_MS = 250;
 const SNAPSHOTS = 'snapshots/';
 
-/** Bytes of a file as a fault left them. */
+/** The damaged bytes of a file. */
 export interface DamagedBytes {
   readonly path: string;
   readonly position: number;
@@ -14,7 +14,7 @@ export interface DamagedBytes {
 interface Damage {
   /** The first life of the process that could detect the damage. */
   readonly life: number;
-  /** In files that a start does not read to the end. */
+  /** Damage in files that recovery does not read completely. */
   readonly unread: readonly DamagedBytes[];
 }
 

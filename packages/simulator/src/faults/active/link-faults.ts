@@ -1,13 +1,13 @@
 import type { Delay, LinkLoss, MemoryNetwork, NetworkEffect } from '@flotilla/transport/memory';
 import type { FaultAction } from '../fault.js';
 
-/** What an action does to one direction between two machines. */
+/** The effect of an action on one direction of a link. */
 export interface LinkFault {
   readonly from: string;
   readonly to: string;
-  /** What is sent is lost. */
+  /** Messages are dropped. */
   readonly cut?: true;
-  /** What arrives waits. */
+  /** Messages are held back. */
   readonly clogged?: true;
   readonly latency?: Delay;
   readonly loss?: LinkLoss;
@@ -23,7 +23,7 @@ interface Isolation {
   lost(): void;
 }
 
-/** Which part of a fault has which effect. */
+/** For each effect on the network, the faults that cause it. */
 const EFFECTS: Readonly<Record<'lost' | 'held' | 'stalled' | 'broken' | 'throttled', (fault: LinkFault) => boolean>> = {
   lost: (fault) => fault.cut === true,
   held: (fault) => fault.clogged === true,
@@ -97,7 +97,7 @@ export class LinkFaults {
     this.#apply(from, to, left);
   }
 
-  /** Whether any message can get from one machine to another. */
+  /** Whether messages from one machine to another are dropped. */
   isCut(from: string, to: string): boolean {
     if (this.#isolations.has(from) || this.#isolations.has(to)) return true;
     return (this.#faults.get(keyOf(from, to)) ?? []).some((fault) => fault.cut === true);
@@ -126,7 +126,7 @@ export class LinkFaults {
     network.setBandwidth(bandwidths.length === 0 ? undefined : Math.min(...bandwidths), from, to);
   }
 
-  /** The latency that holds, which counts its fault when it is drawn. */
+  /** The latency of the latest fault. Using it counts as an effect of that fault. */
   #latency(held: readonly HeldLinkFault[]): Delay | undefined {
     const fault = held.findLast(({ latency }) => latency !== undefined);
     const latency = fault?.latency;

@@ -27,8 +27,8 @@ export const bitFlip: Fault = silentDamage('bit-flip', 'flip', flipBit);
 export const staleSector: Fault = silentDamage('stale-sector', 'stale', revertSector);
 
 /**
- * A batch of the log is written in the wrong place: over others before it in the same segment, and not where it
- * belongs. The process knows nothing of it until it starts again.
+ * A batch of the log is written over earlier batches of its segment instead of at its own position. The process only
+ * notices at its next start.
  */
 export const misdirectedWrite: Fault = {
   kind: 'misdirected-write',
@@ -104,7 +104,7 @@ function silentDamage(
   };
 }
 
-/** The machine that is struck, if its disk may be damaged now. */
+/** The target machine, if its disk may be damaged now. */
 function damageable(cluster: SimulatedCluster, action: FaultAction): SimulatedNode | undefined {
   const node = targetMachine(cluster, action.target);
   if (node === undefined || node.life === 0) return undefined;
@@ -118,7 +118,7 @@ function damaged(cluster: SimulatedCluster, action: FaultAction, node: Simulated
   cluster.story.note(`disk damaged: ${action.kind}`, { node: node.name });
 }
 
-/** The process starts again, and so reads all that its disk holds. */
+/** Restarts the process, so that it reads its whole disk. */
 function restartToDetect(cluster: SimulatedCluster, node: SimulatedNode): void {
   if (!activeFaults(cluster).damage.machines.has(node.name) || cluster.operator.lost.has(node.name)) return;
   node.kill();
@@ -132,7 +132,7 @@ function flipBit(disk: SimulatedDisk, prng: Prng): DamagedBytes | undefined {
   if (paths.length === 0) return undefined;
   const path = prng.pick(paths);
   const content = files.peek(path) ?? new Uint8Array(0);
-  // Segments are mostly zeros that wait to be written: half of the flips strike what holds something.
+  // Segments are mostly preallocated zeros, so half of the flips target written sectors.
   const written = prng.chance(0.5) ? writtenSectors(content) : [];
   const position =
     written.length === 0
@@ -156,7 +156,7 @@ function writtenSectors(content: Uint8Array): number[] {
   return sectors;
 }
 
-/** Gives a sector back what it held before one of the last writes. */
+/** Reverts a sector to its contents before a recent write. */
 function revertSector(disk: SimulatedDisk, prng: Prng): DamagedBytes | undefined {
   const { files, writes } = disk;
   const inFlight = new Set(files.choices().map(({ path, sector }) => `${path}/${sector}`));
@@ -186,13 +186,13 @@ function revertSector(disk: SimulatedDisk, prng: Prng): DamagedBytes | undefined
   return { path, position: position + offset, bytes: old };
 }
 
-/** Whether a call appends to a log, and there is a batch before it that it could be put over. */
+/** Whether a call appends to a log that has an earlier batch to overwrite. */
 function isBatch({ operation, path, position, length, bytes }: FilesCall): boolean {
   if (operation !== 'writeAt' || !path.includes('log-')) return false;
   return position >= length + 2 * SECTOR_BYTES && length >= SECTOR_BYTES && !isZero(bytes);
 }
 
-/** All survives but for one sector in flight, which holds anything. */
+/** One in-flight sector gets random contents. The rest of the unsynced data survives at random. */
 function garbling(action: FaultAction): Survival {
   const prng = new Prng(`garbled/${action.number}/${action.choice}`);
   let garbled = false;

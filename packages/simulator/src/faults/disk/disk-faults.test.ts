@@ -40,7 +40,7 @@ function differences(
   return found;
 }
 
-describe('a call that fails ends the process, which starts again and serves', () => {
+describe('a failed disk call ends the process, which restarts and serves', () => {
   test.each(['failing-write', 'short-write'])('%s', async (kind) => {
     const { life } = tormented.node('n2');
     const action = tormented.action(kind, { ...on('n2'), amount: 2 });
@@ -50,7 +50,7 @@ describe('a call that fails ends the process, which starts again and serves', ()
     tormented.heal(action);
   });
 
-  test('failing-sync, once; those after it succeed', async () => {
+  test('failing-sync fails one sync, and later ones succeed', async () => {
     const action = tormented.action('failing-sync', { ...on('n2'), amount: 1 });
     const { life } = tormented.node('n2');
     tormented.inject(action);
@@ -61,7 +61,7 @@ describe('a call that fails ends the process, which starts again and serves', ()
     tormented.heal(action);
   });
 
-  test.each(['failing-open', 'failing-read'])('%s, while it starts', async (kind) => {
+  test.each(['failing-open', 'failing-read'])('%s during startup', async (kind) => {
     const action = tormented.action(kind, { ...on('n2'), amount: 1 });
     const { life } = tormented.node('n2');
     tormented.inject(action);
@@ -72,7 +72,7 @@ describe('a call that fails ends the process, which starts again and serves', ()
     tormented.heal(action);
   });
 
-  test('one that is undone before it came is not counted', async () => {
+  test('a fault that is healed before any call fails is not counted', async () => {
     const action = tormented.action('failing-write', { ...on('n3'), amount: 1_000 });
     const before = tormented.count('failing-write');
     tormented.inject(action);
@@ -83,8 +83,8 @@ describe('a call that fails ends the process, which starts again and serves', ()
   });
 });
 
-describe('disks that take their time', () => {
-  test('slow-disk, at a majority: puts take as long', async () => {
+describe('slow disks', () => {
+  test('slow-disk on a majority delays puts by the disk latency', async () => {
     const before = await tormented.putMs();
     const actions = ['n1', 'n2', 'n3'].map((name) => tormented.action('slow-disk', { ...on(name), amount: 400 }));
     for (const action of actions) tormented.inject(action);
@@ -95,7 +95,7 @@ describe('disks that take their time', () => {
     expect(await tormented.putMs()).toBeLessThan(before + 10);
   });
 
-  test('hanging-sync, at a majority: nothing is acknowledged until the disks come back', async () => {
+  test('hanging-sync on a majority blocks all acknowledgements until it is healed', async () => {
     const actions = ['n1', 'n2', 'n3'].map((name) => tormented.action('hanging-sync', on(name)));
     for (const action of actions) tormented.inject(action);
     await tormented.run(100);
@@ -110,7 +110,7 @@ describe('disks that take their time', () => {
   test.each([
     ['which reserves space', 0.9],
     ['which copies on write', 0.1],
-  ])('full-disk %s, at all: writes are refused until there is room again', async (_, choice) => {
+  ])('full-disk %s on all machines: writes are refused until there is space again', async (_, choice) => {
     const actions = ['n1', 'n2', 'n3'].map((name) => tormented.action('full-disk', { ...on(name), choice }));
     const before = tormented.count('full-disk');
     for (const action of actions) tormented.inject(action);
@@ -123,8 +123,8 @@ describe('disks that take their time', () => {
   });
 });
 
-describe('damage is found or harmless, and repaired', () => {
-  test('bit-flip turns one bit of one file', async () => {
+describe('disk damage is either harmless, or detected and repaired', () => {
+  test('bit-flip flips one bit of one file', async () => {
     const before = contents('n3');
     const action = tormented.action('bit-flip', { ...on('n3'), choice: 0.3 });
     tormented.inject(action);
@@ -135,7 +135,7 @@ describe('damage is found or harmless, and repaired', () => {
     expect(tormented.node('n3').life).toBe(life + 1);
   });
 
-  test('stale-sector gives one sector back what it was', async () => {
+  test('stale-sector reverts one sector to its earlier contents', async () => {
     await tormented.run(2_000);
     const before = contents('n3');
     const action = tormented.action('stale-sector', on('n3'));
@@ -149,7 +149,7 @@ describe('damage is found or harmless, and repaired', () => {
     expect(tormented.cluster.story.lines.some(({ what }) => what.includes('StorageCorrupt'))).toBe(true);
   });
 
-  test('misdirected-write puts a batch over another one, and not where it belongs', async () => {
+  test('misdirected-write writes a batch over an earlier one', async () => {
     const { disk, nodeId } = tormented.node('n2');
     const writes: FilesCall[] = [];
     disk.onCall = (call) => {
@@ -169,7 +169,7 @@ describe('damage is found or harmless, and repaired', () => {
     await tormented.until(() => tormented.node('n2').nodeId !== nodeId && tormented.isWhole());
   });
 
-  test('garbled-write leaves something else in a sector in flight', async () => {
+  test('garbled-write leaves garbage in a sector that was being written', async () => {
     const action = tormented.action('garbled-write', on('n1'));
     tormented.inject(action);
     await tormented.until(() => tormented.node('n1').state === 'down');
@@ -178,7 +178,7 @@ describe('damage is found or harmless, and repaired', () => {
     await tormented.until(() => tormented.isWhole());
   });
 
-  test('torn-write loses the power in the middle of a write of several sectors', async () => {
+  test('torn-write cuts the power during a write of several sectors', async () => {
     const action = tormented.action('torn-write', on('n1'));
     tormented.inject(action);
     await tormented.until(() => tormented.node('n1').state === 'down');
@@ -198,12 +198,12 @@ describe('damage is found or harmless, and repaired', () => {
     tormented.heal(first);
   });
 
-  test('a machine is damaged for as long as the damaged bytes of a snapshot are there, also when it serves again', async () => {
+  test('a machine counts as damaged while a damaged snapshot exists, even if it serves again', async () => {
     const { damage } = activeFaults(tormented.cluster);
     const node = tormented.node('n3');
     await tormented.until(() => node.disk.files.paths().some((each) => each.endsWith('.snapshot')));
     const path = node.disk.files.paths().find((each) => each.endsWith('.snapshot')) ?? '';
-    // The bytes are what they were: whoever reads them finds nothing, as one who does not read them would not.
+    // The original bytes are restored, so the restart finds no damage.
     damage.note('n3', { path, position: 100, bytes: node.disk.files.peek(path, 100, 101) ?? new Uint8Array(0) });
     node.kill();
     await tormented.world.settle(node.start());
@@ -215,7 +215,7 @@ describe('damage is found or harmless, and repaired', () => {
     expect(damage.machines.has('n3')).toBe(false);
   });
 
-  test('where a group has too few voters no disk is damaged', async () => {
+  test('no disk is damaged if a group has too few voters to survive it', async () => {
     const pair = await TormentedCluster.started(2);
     for (const kind of ['bit-flip', 'stale-sector', 'misdirected-write', 'garbled-write', 'wipe']) {
       const action = pair.action(kind, on('n1'));

@@ -5,7 +5,7 @@ import { drawAction, drawLogUniform, drawMachine, targetMachine } from '../targe
 
 const SECTOR_BYTES = 512;
 
-/** A write fails, and nothing of it is on the disk. */
+/** A write fails without changing the disk. */
 export const failingWrite: Fault = failing('failing-write', ({ operation }) => operation === 'writeAt');
 
 /** A write fails after some whole sectors were written, as the file contract allows. */

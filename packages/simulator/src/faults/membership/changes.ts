@@ -20,7 +20,7 @@ const MEMBERS_LEFT_MIN = 3;
 const POLL_MS = 250;
 const POLLS_MAX = 160;
 
-/** A new machine joins: learner first, then voter wherever there are fewer voters than there should be. */
+/** A new machine joins as a learner, and becomes a voter in groups that lack one. */
 export const join: Fault = {
   kind: 'join',
   family: 'membership',
@@ -42,7 +42,7 @@ export const shortVisit: Fault = {
   draw: drawAction({ target: wholeCluster, lastsMs: [10, 5_000] }),
   inject: (cluster, action) => {
     const active = activeFaults(cluster);
-    // Two dead ones among five voters are too many for whatever else happens.
+    // A second dead voter would leave no room for other faults.
     if (!cluster.groups.every((group) => cluster.leaderOf(group) !== undefined) || !cluster.operator.isIdle) return;
     if (active.damage.machines.size + cluster.withoutDisk.size + cluster.visitors.size > 0) return;
     const { name } = cluster.addMachine(`visitor-${action.number}`);
@@ -65,7 +65,7 @@ export const remove: Fault = {
   inject: removeTarget,
 };
 
-/** The same, of the member that leads a group. */
+/** Like `remove`, for the leader of a group. */
 export const removeLeader: Fault = {
   kind: 'remove-leader',
   family: 'membership',
@@ -74,7 +74,7 @@ export const removeLeader: Fault = {
   inject: removeTarget,
 };
 
-/** A new machine joins and takes the place of a member, in every group by one joint change. */
+/** A new machine joins and replaces a member, with one joint change per group. */
 export const replace: Fault = {
   kind: 'replace',
   family: 'membership',
@@ -103,7 +103,7 @@ export const calledOffRemoval: Fault = {
   draw: drawAction({ target: drawNamedMachine, lastsMs: [10, 2_000] }),
   inject: (cluster, action) => {
     const id = targetMachine(cluster, action.target)?.nodeId;
-    // Below four members nobody could take its place, and it would not begin to leave.
+    // With fewer than four members there is no replacement, so the removal would not start.
     if (id === undefined || !cluster.operator.isIdle || activeMembers(cluster) <= MEMBERS_LEFT_MIN) return;
     cluster.background(`removal of node ${id}`, cluster.admin.members.remove(id));
     const kept = (async () => {
@@ -127,7 +127,7 @@ export const rebalance: Fault = {
   },
 };
 
-/** The leader of a group is told to hand its leadership to another voter. */
+/** Transfers the leadership of a group to another voter. */
 export const transfer: Fault = {
   kind: 'transfer',
   family: 'membership',
@@ -189,13 +189,13 @@ function activeMembers(cluster: SimulatedCluster): number {
   return [...members].filter(({ state }) => state === 'active').length;
 }
 
-/** One more machine, unless there are many. */
+/** Adds a machine, unless the limit is reached. */
 function newMachine(cluster: SimulatedCluster): SimulatedNode | undefined {
   if (cluster.names.length >= cluster.endpoints.length + MORE_MACHINES_MAX) return undefined;
   return cluster.addMachine();
 }
 
-/** A machine that runs a member without any replica, or else one more. */
+/** A member without replicas, or else a new machine. */
 function spareMachine(cluster: SimulatedCluster): SimulatedNode | undefined {
   for (const node of cluster.nodes.values()) {
     const { running } = node;
@@ -204,7 +204,7 @@ function spareMachine(cluster: SimulatedCluster): SimulatedNode | undefined {
   return newMachine(cluster);
 }
 
-/** Starts a machine, and resolves when its node is a member that serves. */
+/** Starts a machine, and resolves when its node is ready. */
 async function startNew(node: SimulatedNode): Promise<void> {
   await node.start();
   await node.running?.whenReady();

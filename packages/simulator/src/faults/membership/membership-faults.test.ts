@@ -12,8 +12,8 @@ const activeIds = (): number[] => {
   return [...nodes].filter(({ state }) => state === 'active').map(({ id }) => id);
 };
 
-describe('changes of members', () => {
-  test('join: a new machine becomes a member; there is a bound', async () => {
+describe('membership changes', () => {
+  test('join: a new machine becomes a member, up to a limit of machines', async () => {
     for (let joined = 1; joined <= 4; joined++) {
       tormented.inject(tormented.action('join'));
       await tormented.until(() => tormented.count('join') === Math.min(joined, 2));
@@ -23,7 +23,7 @@ describe('changes of members', () => {
     await tormented.serves();
   });
 
-  test('short-visit: a new machine joins and is gone for good; its node is taken out', async () => {
+  test('short-visit: a new machine joins and dies permanently, and its node is removed', async () => {
     for (const [number, aliveMs] of [20, 300, 3_000].entries()) {
       const action = tormented.action('short-visit', { number });
       tormented.inject(action);
@@ -36,21 +36,24 @@ describe('changes of members', () => {
     expect(tormented.cluster.names).toEqual(['n1', 'n2', 'n3']);
   });
 
-  test.each(['remove', 'remove-leader'])('%s: a member is taken out, and its machine joins anew', async (kind) => {
-    const struck = kind === 'remove' ? 'n2' : (tormented.cluster.leaderOf(1) ?? '');
-    const { nodeId } = tormented.node(struck);
-    const target =
-      kind === 'remove' ? ({ kind: 'node', node: 'n2' } as const) : ({ kind: 'leader', group: 1 } as const);
-    tormented.inject(tormented.action(kind, { target }));
-    await tormented.until(() => tormented.count(kind) === 1);
-    await tormented.until(() => !activeIds().includes(nodeId ?? 0));
-    await tormented.until(() => {
-      const id = tormented.node(struck).nodeId;
-      return id !== undefined && id !== nodeId && activeIds().includes(id);
-    });
-    await tormented.serves();
-    expect(tormented.crashes).toEqual([]);
-  });
+  test.each(['remove', 'remove-leader'])(
+    '%s: a member is removed, and its machine joins as a new node',
+    async (kind) => {
+      const struck = kind === 'remove' ? 'n2' : (tormented.cluster.leaderOf(1) ?? '');
+      const { nodeId } = tormented.node(struck);
+      const target =
+        kind === 'remove' ? ({ kind: 'node', node: 'n2' } as const) : ({ kind: 'leader', group: 1 } as const);
+      tormented.inject(tormented.action(kind, { target }));
+      await tormented.until(() => tormented.count(kind) === 1);
+      await tormented.until(() => !activeIds().includes(nodeId ?? 0));
+      await tormented.until(() => {
+        const id = tormented.node(struck).nodeId;
+        return id !== undefined && id !== nodeId && activeIds().includes(id);
+      });
+      await tormented.serves();
+      expect(tormented.crashes).toEqual([]);
+    },
+  );
 
   test('replace: a new machine takes the place of a member in every group', async () => {
     tormented.inject(tormented.action('replace', { target: { kind: 'node', node: 'n3' } }));
@@ -61,7 +64,7 @@ describe('changes of members', () => {
     await tormented.serves();
   });
 
-  test('called-off-removal: a member that was told to go stays', async () => {
+  test('called-off-removal: a member stays if its removal is cancelled', async () => {
     tormented.inject(tormented.action('join'));
     await tormented.until(() => activeIds().length === 4 && tormented.cluster.readyNode()?.mayUse(2) === true);
     const { nodeId } = tormented.node('n2');
@@ -73,7 +76,7 @@ describe('changes of members', () => {
     expect(tormented.crashes).toEqual([]);
   });
 
-  test('rebalance: what is uneven moves now', async () => {
+  test('rebalance: triggers a sweep of the rebalancer', async () => {
     tormented.inject(tormented.action('join'));
     await tormented.until(() => activeIds().length === 4 && tormented.cluster.readyNode()?.mayUse(2) === true);
     tormented.inject(tormented.action('rebalance'));
@@ -82,7 +85,7 @@ describe('changes of members', () => {
     await tormented.serves();
   });
 
-  test('transfer: another node leads', async () => {
+  test('transfer: another node becomes leader', async () => {
     const before = tormented.cluster.leaderOf(1);
     tormented.inject(tormented.action('transfer', { target: { kind: 'leader', group: 1 } }));
     await tormented.until(() => tormented.count('transfer') === 1);
@@ -91,7 +94,7 @@ describe('changes of members', () => {
 });
 
 describe('snapshots', () => {
-  test('held-back-follower: cut off until the leader has compacted beyond it, then brought up by a snapshot', async () => {
+  test('held-back-follower: a follower is isolated until the leader has compacted, then catches up by snapshot', async () => {
     const machine = tormented.cluster.leaderOf(1) === 'n3' ? 'n2' : 'n3';
     const node = tormented.node(machine);
     const action = tormented.action('held-back-follower', { target: { kind: 'node', node: machine } });
@@ -103,13 +106,13 @@ describe('snapshots', () => {
       return first > (node.running?.groupStatus(group).lastIndex ?? 0) + 1;
     });
     expect(isBehind).toContain(true);
-    // It is let go although nobody undid the action.
+    // The follower is reconnected although the action was not healed.
     await tormented.until(() => (node.running?.snapshotMetadata(1)?.index ?? 0) > last);
     tormented.heal(action);
     await tormented.until(() => tormented.isWhole());
   });
 
-  test('held-back-follower that is undone early is let go', async () => {
+  test('held-back-follower: healing it early reconnects the follower', async () => {
     const action = tormented.action('held-back-follower', { target: { kind: 'node', node: 'n2' } });
     tormented.inject(action);
     await tormented.run(200);
@@ -129,8 +132,8 @@ describe('snapshots', () => {
   });
 });
 
-describe('strangers', () => {
-  test.each(['garbage-frames', 'connection-flood'])('%s: the node serves on', async (kind) => {
+describe('connections from outside the cluster', () => {
+  test.each(['garbage-frames', 'connection-flood'])('%s: the node keeps serving', async (kind) => {
     const action = tormented.action(kind, { target: { kind: 'node', node: 'n1' }, amount: 20 });
     tormented.inject(action);
     await tormented.run(500);
@@ -142,11 +145,14 @@ describe('strangers', () => {
     expect(tormented.crashes).toEqual([]);
   });
 
-  test.each([0, 1])('foreign-peer is refused, from another cluster and under a member’s name (%i)', async (amount) => {
-    tormented.inject(tormented.action('foreign-peer', { target: { kind: 'node', node: 'n1' }, amount }));
-    await tormented.run(2_000);
-    expect(tormented.count('foreign-peer')).toBe(1);
-    expect(tormented.crashes).toEqual([]);
-    expect(tormented.isWhole()).toBe(true);
-  });
+  test.each([0, 1])(
+    'foreign-peer: a node of another cluster, or with a member’s id, is refused (%i)',
+    async (amount) => {
+      tormented.inject(tormented.action('foreign-peer', { target: { kind: 'node', node: 'n1' }, amount }));
+      await tormented.run(2_000);
+      expect(tormented.count('foreign-peer')).toBe(1);
+      expect(tormented.crashes).toEqual([]);
+      expect(tormented.isWhole()).toBe(true);
+    },
+  );
 });

@@ -10,14 +10,14 @@ import { chosen, drawAction, drawLogUniform, wholeCluster } from '../targets.js'
 
 /** Splits stop at this many groups, since each one slows the run down. */
 const GROUPS_MAX = 10;
-/** Begin, fork, the child's first entry, route, release. */
+/** The steps of a split: begin, fork, the child's first entry, route, release. */
 const STEPS = 5;
 /** Keys and hash tags of the key-value workload. */
 const BUSY_KEYS = ['key 0', 'key 1', 'key 2', 'key 7', '{pair}', '{lock/job}'];
 
 const drawAny: Fault['draw'] = drawAction({ target: wholeCluster, amount: (prng) => prng.integer(0, 1_000) });
 
-/** A group is halved. */
+/** Splits a group in half. */
 export const split: Fault = {
   kind: 'split',
   family: 'membership',

@@ -8,10 +8,10 @@ import { linkFault } from './link-fault.js';
 
 const LASTS_MS = [500, 30_000] as const;
 
-/** Links that all take the same, long time. */
+/** Links with a long, constant delay. */
 export const constantDelay: Fault = delayFault('constant-delay', [5, 400], (ms) => ms);
 
-/** Links whose delays are spread evenly: connections between the same machines overtake each other. */
+/** Links with uniformly distributed delays, so that connections between the same machines overtake each other. */
 export const uniformDelays: Fault = delayFault('uniform-delay', [10, 600], (ms) => uniformDelay(0, ms));
 
 /** Links whose delays have an exponential distribution. */
@@ -19,7 +19,7 @@ export const exponentialDelays: Fault = delayFault('exponential-delay', [5, 200]
   exponentialDelay(ms, { maxMs: 20 * ms }),
 );
 
-/** Links that are fast, but for the few messages that take a thousand times as long. */
+/** Links that are fast, except that a few messages take up to a thousand times as long. */
 export const heavyTailedDelays: Fault = delayFault('heavy-tailed-delay', [1, 10], (ms) =>
   heavyTailedDelay(ms, 1_000 * ms),
 );
@@ -45,14 +45,14 @@ function delayFault(kind: string, ms: readonly [number, number], delay: (ms: num
   });
 }
 
-/** One direction, all links of one machine, or all links there are. */
+/** Draws one direction, all links of one machine, or all links. */
 export function drawSlowLinks(scope: FaultScope, prng: Prng): FaultTarget {
   const which = prng.integer(0, 3);
   if (which === 0) return drawLink(scope, prng);
   return which === 1 ? { kind: 'node', node: prng.pick(scope.nodes) } : { kind: 'cluster' };
 }
 
-/** The links that such a target names, each with what is wrong with it. */
+/** Applies a fault to each link of a target from `drawSlowLinks`. */
 export function slowLinks(
   cluster: SimulatedCluster,
   { target }: FaultAction,

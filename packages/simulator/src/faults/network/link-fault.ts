@@ -11,7 +11,7 @@ export interface LinkFaultKind extends ActionShape {
   links(cluster: SimulatedCluster, action: FaultAction): readonly LinkFault[];
 }
 
-/** A kind of fault of the links between machines, which is over when it is lifted. */
+/** Creates a kind of fault that affects links between machines until it is healed. */
 export function linkFault({ kind, everyMs, links, ...shape }: LinkFaultKind): Fault {
   return {
     kind,

@@ -18,7 +18,7 @@ export const loss: Fault = linkFault({
     slowLinks(cluster, action, { loss: { stallProbability: action.amount, stall: uniformDelay(50, 1_500) } }),
 });
 
-/** Links whose connections break now and then, in the middle of what they carry. */
+/** Connections on these links break at random, in the middle of a message. */
 export const breakingConnections: Fault = linkFault({
   kind: 'breaking-connections',
   everyMs: 10_000,
@@ -28,7 +28,7 @@ export const breakingConnections: Fault = linkFault({
   links: (cluster, action) => slowLinks(cluster, action, { loss: { breakProbability: action.amount } }),
 });
 
-/** All connections between two machines break at once, and what was on its way is lost. */
+/** Resets all connections between two machines, and drops their in-flight frames. */
 export const connectionReset: Fault = breaking('connection-reset', 'dropped');
 
 /**

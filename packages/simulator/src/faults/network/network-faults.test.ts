@@ -8,7 +8,7 @@ beforeEach(async () => {
   tormented = await TormentedCluster.started(3);
 }, 60_000);
 
-/** Does a fault for some seconds, undoes it, and says which effects it had, and that it has none any more. */
+/** Injects a fault for some seconds and heals it. Returns its effects, and checks that they have ended. */
 async function effectsOf(action: FaultAction, ms: number): Promise<Set<string>> {
   const effects = tormented.networkEffects();
   const before = tormented.count(action.kind);
@@ -38,7 +38,7 @@ const split = (...sides: string[][]): FaultTarget => ({ kind: 'split', sides });
 const node = (name: string): FaultTarget => ({ kind: 'node', node: name });
 const link = (from: string, to: string): FaultTarget => ({ kind: 'link', from, to });
 
-describe('partitions cut exactly the directions that they name, until they are undone', () => {
+describe('a partition cuts exactly its own links until it is healed', () => {
   const shapes: readonly (readonly [string, FaultTarget, number, readonly string[]])[] = [
     ['symmetric-partition', split(['n1'], ['n2', 'n3']), 0, ['n1>n2', 'n1>n3', 'n2>n1', 'n3>n1']],
     ['one-way-cut', link('n2', 'n3'), 0, ['n2>n3']],
@@ -52,13 +52,13 @@ describe('partitions cut exactly the directions that they name, until they are u
   test.each(shapes)('%s', async (kind, target, amount, cut) => {
     const effects = await effectsOf(tormented.action(kind, { target, amount }), 2_500);
     const lost = directionsOf(effects, 'lost');
-    // Where a connection cannot be made anew, dials and refusals are lost on the way back as well: never anything on an
-    // open link.
+    // When a new connection fails, dials and refusals are lost in the reverse direction too, but nothing on an open
+    // link is.
     for (const direction of cut) expect(lost).toContain(direction);
     expect(lost.filter((direction) => !cut.includes(direction))).toEqual([]);
   });
 
-  test('links that two actions cut stay cut until both are undone', async () => {
+  test('a link that two faults cut stays cut until both are healed', async () => {
     const effects = tormented.networkEffects();
     const isolation = tormented.action('isolation', { target: node('n3') });
     const cut = tormented.action('one-way-cut', { target: link('n3', 'n1') });
@@ -76,7 +76,7 @@ describe('partitions cut exactly the directions that they name, until they are u
   });
 });
 
-describe('delays make everything slower, and are gone when they are undone', () => {
+describe('a delay slows down puts until it is healed', () => {
   const kinds = [
     ['constant-delay', 100, 200],
     ['uniform-delay', 400, 60],
@@ -98,7 +98,7 @@ describe('delays make everything slower, and are gone when they are undone', () 
   });
 });
 
-describe('bad links', () => {
+describe('a degraded link affects messages until it is healed', () => {
   const cluster: FaultTarget = { kind: 'cluster' };
   test.each([
     ['loss', cluster, 0.3, 'stalled'],
@@ -111,14 +111,14 @@ describe('bad links', () => {
     expect(directionsOf(effects, 'lost')).toEqual([]);
   });
 
-  test('swizzle-clog holds up each link of its machines for a time of its own, and loses nothing', async () => {
+  test('swizzle-clog holds back each link for a different period, and loses no message', async () => {
     const action = tormented.action('swizzle-clog', { target: split(['n1', 'n2']), durationMs: 4_000 });
     const effects = await effectsOf(action, 4_000);
     expect(directionsOf(effects, 'held')).toEqual(['n1>n2', 'n1>n3', 'n2>n1', 'n2>n3']);
     expect(directionsOf(effects, 'lost')).toEqual([]);
   });
 
-  test('swizzle-clog that is undone early releases everything', async () => {
+  test('healing swizzle-clog early releases all links', async () => {
     const action = tormented.action('swizzle-clog', { target: split(['n1']), durationMs: 60_000 });
     tormented.inject(action);
     await tormented.run(25_000);

@@ -8,7 +8,7 @@ import { linkFault } from './link-fault.js';
 /** From shorter than a heartbeat to many election timeouts. */
 const LASTS_MS = [40, 20_000] as const;
 
-/** Two sides that do not hear each other. */
+/** Partitions the machines into two sides. */
 export const symmetricPartition: Fault = linkFault({
   kind: 'symmetric-partition',
   everyMs: 8_000,
@@ -50,7 +50,7 @@ export const muteNode: Fault = linkFault({
   },
 });
 
-/** Two sides, and one machine that hears both: neither side can do without it. */
+/** Two sides that are only connected through one machine. */
 export const bridge: Fault = linkFault({
   kind: 'bridge',
   everyMs: 10_000,
@@ -63,8 +63,8 @@ export const bridge: Fault = linkFault({
 });
 
 /**
- * Every machine hears itself and its neighbours on a ring, enough for a majority, and no two of them the same one
- * (Jepsen's majorities-ring). Of three machines each loses one of its two links in one direction.
+ * Each machine receives from a different majority: itself and its predecessors on a ring (Jepsen's majorities-ring).
+ * With three machines, each loses one incoming link.
  */
 export const majorityRing: Fault = linkFault({
   kind: 'majority-ring',
@@ -74,7 +74,7 @@ export const majorityRing: Fault = linkFault({
   links: (_cluster, { target }) => (target.kind === 'split' ? ringCuts(target.sides.flat()) : []),
 });
 
-/** A few links cut both ways, without any order: most machines still hear most others (a partial partition). */
+/** A partial partition: a few random links are cut in both directions. */
 export const partialPartition: Fault = linkFault({
   kind: 'partial-partition',
   everyMs: 8_000,
@@ -123,12 +123,12 @@ function bothWays(a: string, b: string): LinkFault[] {
   ];
 }
 
-/** Pairs of another machine and the one. */
+/** Pairs each other machine with `machine`. */
 function others(names: readonly string[], machine: string | undefined): [string, string][] {
   return machine === undefined ? [] : names.filter((name) => name !== machine).map((name) => [name, machine]);
 }
 
-/** What arrives from machines that are too far behind on the ring is lost. */
+/** Cuts the links from machines that are too far back on the ring. */
 function ringCuts(ring: readonly string[]): LinkFault[] {
   const heard = Math.floor(ring.length / 2) + 1;
   return ring.flatMap((to, at) =>

@@ -10,10 +10,7 @@ import { startAgain, takeDown, undoAndRestart } from './machines-down.js';
 const DOWN_MS = [200, 10_000] as const;
 const SECTOR_BYTES = 512;
 
-/**
- * The process is killed, starts again at once, and loses its power at one of the first calls of its disk: while it
- * recovers.
- */
+/** The process is killed and restarted, and the power fails during recovery. */
 export const crashDuringStart: Fault = {
   kind: 'crash-during-start',
   family: 'process',
@@ -30,7 +27,7 @@ export const crashDuringStart: Fault = {
   heal: undoAndRestart,
 };
 
-/** The power goes in the middle of a call that changes the disk. */
+/** The power fails during a call that changes the disk. */
 export const crashAtDiskCall: Fault = {
   kind: 'crash-at-disk-call',
   family: 'process',
@@ -45,10 +42,7 @@ export const crashAtDiskCall: Fault = {
   heal: undoAndRestart,
 };
 
-/**
- * The power goes in the middle of a write of several sectors, of which some get to the disk and some do not: the batch
- * is torn.
- */
+/** The power fails during a write, so that only some of its sectors reach the disk. */
 export const tornWrite: Fault = {
   kind: 'torn-write',
   family: 'disk',
@@ -58,7 +52,7 @@ export const tornWrite: Fault = {
     const node = targetMachine(cluster, action.target);
     if (node === undefined || !node.isUp || node.isPaused) return;
     const prng = new Prng(`torn/${action.number}/${action.choice}`);
-    // The first sector that is asked about survives, the second does not; the rest as it comes.
+    // The first sector survives, the second does not, and the rest survive at random.
     let asked = 0;
     const torn: Survival = ({ what, count }) => {
       if (what !== 'sector') return count - 1;

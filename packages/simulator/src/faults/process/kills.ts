@@ -4,7 +4,7 @@ import type { Fault, FaultAction } from '../fault.js';
 import { drawAction, drawMachine, targetMachine, wholeCluster } from '../targets.js';
 import { bringUp, takeAllDown, takeDown } from './machines-down.js';
 
-/** From a quick restart to an absence in which logs are compacted. */
+/** From a quick restart to an outage long enough for logs to be compacted. */
 const DOWN_MS = [100, 30_000] as const;
 
 /** Kills the process and restarts it later. Peers see the connections close, and all writes survive. */
@@ -49,7 +49,7 @@ export const powerCutAll: Fault = {
   heal: bringUp,
 };
 
-/** All processes die at once, and start again together. */
+/** Kills all processes at once, and restarts them together. */
 export const killAll: Fault = {
   kind: 'kill-all',
   family: 'process',

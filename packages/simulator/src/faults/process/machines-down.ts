@@ -17,7 +17,7 @@ export function takeDown(
   active.tookEffect(action);
 }
 
-/** The same for all machines at once, each in a way of its own. */
+/** Like `takeDown`, for all machines at once. */
 export function takeAllDown(
   cluster: SimulatedCluster,
   action: FaultAction,
@@ -32,7 +32,7 @@ export function takeAllDown(
   }
 }
 
-/** Starts what the action keeps down, unless another one does so too. */
+/** Starts the machines that the action kept down, unless another action does too. */
 export function bringUp(cluster: SimulatedCluster, action: Pick<FaultAction, 'number'>): void {
   for (const machine of activeFaults(cluster).downs.release(action.number)) startAgain(cluster, machine);
 }

@@ -5,7 +5,7 @@ import { drawAction, drawMachine, targetMachine, wholeCluster } from '../targets
 import { survivalOf } from './kills.js';
 import { bringUp, takeAllDown, takeDown, undoAndRestart } from './machines-down.js';
 
-/** The others follow the machine that starts first after this long (virtual ms). */
+/** The other machines start this much later than the first (virtual ms). */
 const LATE_MS = [500, 30_000] as const;
 
 /** Often the smallest seed, which founds clusters. */
@@ -33,10 +33,7 @@ export const wipe: Fault = {
   },
 };
 
-/**
- * All machines lose their power. One starts before the others, and its disk is gone for good: it must not found a
- * second cluster.
- */
+/** All machines lose power. One loses its disk too and starts before the others. It must not found a second cluster. */
 export const lostDiskStartsFirst: Fault = {
   kind: 'lost-disk-starts-first',
   family: 'process',
@@ -56,7 +53,7 @@ export const lostDiskStartsFirst: Fault = {
 };
 
 /**
- * A machine starts without its disk, as when a mount is late, and later with it again: the node that it was comes back.
+ * A machine starts without its disk, as when a mount is late. Later it restarts with the disk, as its original node.
  */
 export const diskMissing: Fault = {
   kind: 'disk-missing',
@@ -76,8 +73,8 @@ export const diskMissing: Fault = {
 };
 
 /**
- * All machines start without their disks, told that their cluster exists: none of them founds another one. Then the
- * disks are back.
+ * All machines start without their disks and with `existingCluster`, so none may found a cluster. Then the disks
+ * return.
  */
 export const allDisksMissing: Fault = {
   kind: 'all-disks-missing',
@@ -90,7 +87,7 @@ export const allDisksMissing: Fault = {
     const names = [...cluster.nodes.values()].filter(({ life }) => life > 0).map(({ name }) => name);
     takeAllDown(cluster, action, (node, at) => node.powerCut(survivalOf(action, at)));
     for (const name of names) {
-      // Others may be down already, and must not start beside what runs here now.
+      // A machine may be down already, and its other fault must not restart it now.
       active.downs.hold(action.number, name);
       cluster.startWithoutDisk(name, { existingCluster: true });
     }

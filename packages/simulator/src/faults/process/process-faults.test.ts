@@ -18,7 +18,7 @@ const on = (node: string): Pick<FaultAction, 'target'> => ({ target: { kind: 'no
 const states = (): string[] => [...tormented.cluster.nodes.values()].map(({ state }) => state);
 const lives = (): number[] => [...tormented.cluster.nodes.values()].map(({ life }) => life);
 
-/** Whether any peer of a machine still believes in a connection with it. */
+/** Whether any peer still has an open connection to a machine. */
 function isBelievedIn(machine: string): boolean {
   const others = [...tormented.cluster.nodes.values()].filter(({ name }) => name !== machine);
   return others.some(({ running }) =>
@@ -26,14 +26,14 @@ function isBelievedIn(machine: string): boolean {
   );
 }
 
-describe('a machine goes down, and comes up again when the fault is undone', () => {
+describe('a machine goes down, and restarts when the fault is healed', () => {
   test.each(['kill', 'power-cut', 'half-open'])('%s', async (kind) => {
     const action = tormented.action(kind, { ...on('n2'), amount: 2 });
     tormented.inject(action);
     expect(states()).toEqual(['running', 'down', 'running']);
     expect(tormented.count(kind)).toBe(1);
     await tormented.run(50);
-    // A process that dies is missed at once; a machine that is gone tells nobody.
+    // Peers notice a killed process at once, but not a machine that has lost power.
     expect(isBelievedIn('n2')).toBe(kind !== 'kill');
     await tormented.run(5_000);
     expect(states()).toEqual(['running', 'down', 'running']);
@@ -53,7 +53,7 @@ describe('a machine goes down, and comes up again when the fault is undone', () 
     expect(lives()).toEqual([2, 2, 2]);
   });
 
-  test('one that two faults hold down starts when the last of them is undone', async () => {
+  test('a machine that two faults keep down restarts when both are healed', async () => {
     const first = tormented.action('kill', on('n1'));
     const all = tormented.action('kill-all');
     tormented.inject(all);
@@ -71,7 +71,7 @@ describe('a machine goes down, and comes up again when the fault is undone', () 
     tormented.heal(cut);
   });
 
-  test('the leader is struck by its role, and the same machine comes up again', async () => {
+  test('a fault that targets the leader restarts the same machine afterwards', async () => {
     const leader = tormented.cluster.leaderOf(1);
     const action = tormented.action('kill', { target: { kind: 'leader', group: 1 } });
     tormented.inject(action);
@@ -83,13 +83,13 @@ describe('a machine goes down, and comes up again when the fault is undone', () 
 });
 
 describe('restarts', () => {
-  test('restart stops a node in good order and starts it again', async () => {
+  test('restart stops a node gracefully and starts it again', async () => {
     tormented.inject(tormented.action('restart', on('n3')));
     await tormented.until(() => lives()[2] === 2);
     expect(tormented.count('restart')).toBe(1);
   });
 
-  test('rolling-restart does so with all, one after the other', async () => {
+  test('rolling-restart restarts all nodes, one at a time', async () => {
     const action = tormented.action('rolling-restart', { durationMs: 9_000 });
     tormented.inject(action);
     const seen = new Set<string>();
@@ -103,7 +103,7 @@ describe('restarts', () => {
     expect(tormented.count('rolling-restart')).toBe(1);
   });
 
-  test('crash-during-start ends a second life while it recovers', async () => {
+  test('crash-during-start crashes the restarted process during recovery', async () => {
     const action = tormented.action('crash-during-start', { ...on('n1'), amount: 4 });
     tormented.inject(action);
     await tormented.until(() => tormented.node('n1').state === 'down');
@@ -112,7 +112,7 @@ describe('restarts', () => {
     tormented.heal(action);
   });
 
-  test('crash-at-disk-call ends a life in the middle of a write', async () => {
+  test('crash-at-disk-call crashes a process in the middle of a write', async () => {
     const action = tormented.action('crash-at-disk-call', { ...on('n1'), amount: 3 });
     tormented.inject(action);
     expect(tormented.count('crash-at-disk-call')).toBe(0);
@@ -123,7 +123,7 @@ describe('restarts', () => {
 });
 
 describe('pauses', () => {
-  test('pause: the process stands still and its clock goes on', async () => {
+  test('pause stops the process while its clock keeps running', async () => {
     const action = tormented.action('pause', on('n2'));
     const before = tormented.node('n2').runtime?.now() ?? 0;
     tormented.inject(action);
@@ -137,7 +137,7 @@ describe('pauses', () => {
     expect(tormented.node('n2').isPaused).toBe(false);
   });
 
-  test('suspend: so does its clock', async () => {
+  test('suspend stops both the process and its clock', async () => {
     const action = tormented.action('suspend', on('n2'));
     const before = tormented.node('n2').runtime?.now() ?? 0;
     tormented.inject(action);
@@ -174,7 +174,7 @@ describe('missing disks', () => {
   const clusterIds = (): (string | undefined)[] =>
     [...tormented.cluster.nodes.values()].map(({ running }) => running?.clusterId);
 
-  test('lost-disk-starts-first: the machine waits for the others, and joins the cluster that they remember', async () => {
+  test('lost-disk-starts-first: the empty machine waits for the others, and joins their cluster', async () => {
     const [before] = clusterIds();
     const action = tormented.action('lost-disk-starts-first', on('n1'));
     tormented.inject(action);
@@ -187,7 +187,7 @@ describe('missing disks', () => {
     expect(tormented.count('lost-disk-starts-first')).toBe(1);
   });
 
-  test('disk-missing: another node runs on the machine until the disk is back, and is then taken out', async () => {
+  test('disk-missing: a temporary node runs until the disk is back, and is then removed', async () => {
     const { nodeId } = tormented.node('n2');
     const action = tormented.action('disk-missing', on('n2'));
     tormented.inject(action);
@@ -203,7 +203,7 @@ describe('missing disks', () => {
     expect(tormented.count('disk-missing')).toBe(1);
   });
 
-  test('all-disks-missing: nobody founds a cluster that exists', async () => {
+  test('all-disks-missing: no node founds a second cluster', async () => {
     const [before] = clusterIds();
     const action = tormented.action('all-disks-missing');
     tormented.inject(action);
@@ -220,7 +220,7 @@ describe('missing disks', () => {
   });
 });
 
-test('wipe: the node that was there is gone for good, and another one takes its place', async () => {
+test('wipe: the old node is replaced by one with a new id', async () => {
   const { nodeId } = tormented.node('n2');
   tormented.inject(tormented.action('wipe', on('n2')));
   expect(tormented.count('wipe')).toBe(1);

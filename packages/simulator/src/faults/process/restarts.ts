@@ -17,10 +17,7 @@ export const restart: Fault = {
   },
 };
 
-/**
- * A node goes back to the first release for a while, as when an upgrade goes wrong; not once the cluster uses what that
- * cannot read.
- */
+/** Downgrades a node to the first release for a while, unless the cluster level has been raised. */
 export const earlierRelease: Fault = {
   kind: 'earlier-release',
   family: 'process',
@@ -57,7 +54,7 @@ export const rollingRestart: Fault = {
   heal: undoFault,
 };
 
-/** A node that is ready stops, and starts as soon as it is down. */
+/** Stops a running node gracefully, and starts it again at once. */
 function restartOne(cluster: SimulatedCluster, action: FaultAction, node: SimulatedNode): void {
   if (node.state !== 'running' || node.isPaused) return;
   activeFaults(cluster).tookEffect(action);

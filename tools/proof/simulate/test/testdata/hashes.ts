@@ -1,6 +1,6 @@
 import { simulate } from '@flotilla/simulator';
 
-/** Hashes of some short runs, which must be the same wherever this is executed. */
+/** The hashes of some short runs, which must be the same on every engine. */
 export async function hashes(): Promise<string> {
   const lines: string[] = [];
   await simulate({

@@ -1,7 +1,7 @@
 import { simulate, stateMachineSubject } from '@flotilla/simulator';
 import { onUnhandledRejection } from '../../src/process-guards.js';
 
-/** A register whose tenth command leaves a rejection behind that nobody handles; or throws in a turn of its own. */
+/** A register whose tenth command causes an unhandled rejection or an uncaught exception. */
 function careless(how: string): void {
   const error = new Error(`nobody caught this: ${how}`);
   if (how === 'rejection') void Promise.reject(error);

@@ -6,69 +6,68 @@ import { decideFounding, type FoundingDecision } from './founding-decision.js';
 import type { SeedFindings } from './seed-survey.js';
 
 /**
- * Wait before the seeds are asked again: doubled each time, up to the maximum (ms). The smallest seed, for which the
- * others wait, is quicker; they find the cluster there when they ask again, in the order in which they started.
+ * Backoff between two surveys of the seeds, doubled up to the maximum (ms). The smallest seed retries sooner, because
+ * the others wait for it.
  */
-const SMALLEST_ASKS_AGAIN_MS = 50;
-const OTHERS_ASK_AGAIN_MS = 250;
-const ASK_AGAIN_MAX_MS = 1_000;
-/** A seed lets smaller ones join first for no longer than this (ms). */
-const LETS_OTHERS_JOIN_MS = 1_000;
+const SMALLEST_RETRY_MS = 50;
+const OTHERS_RETRY_MS = 250;
+const RETRY_MAX_MS = 1_000;
+/** The longest time that a seed waits for smaller seeds to join first (ms). */
+const JOIN_ORDER_TIMEOUT_MS = 1_000;
 /**
- * After its start, a founder gives silent seeds this long to answer (ms). One that was started at the same time may hold
- * a restored or recovered cluster, which the empty majority knows nothing of.
+ * After its start, a founder gives silent seeds this long to answer (ms). A seed that started at the same time may hold
+ * a restored or recovered cluster, of which the empty majority knows nothing.
  */
-const WAITS_FOR_ALL_SEEDS_MS = 3_000;
+const ALL_SEEDS_TIMEOUT_MS = 3_000;
 
-/** What agreeing on a founder needs of its node. */
+/** Options for `agreeOnFounding`. */
 export interface FoundingAgreementOptions {
   readonly runtime: Runtime;
   /** Found without a majority of the seeds. */
   readonly forced: boolean;
-  /** Asks all seeds what they are. */
+  /** Asks all seeds whether they belong to a cluster. */
   readonly survey: () => Promise<SeedFindings>;
-  /** Shows the id to nodes that dial this one; undefined: no longer. */
+  /** Announces the cluster id in hellos. Undefined withdraws it. */
   readonly claim: (clusterId: string | undefined) => void;
   /** Called whenever the reason for waiting changes. */
   readonly waiting: (reason: string) => void;
   readonly signal: AbortSignal;
 }
 
-/** What the seeds agreed on: to join a cluster, or to found one with this id. */
+/** The outcome: join a cluster, or found one with this id. */
 export type FoundingAgreement = { readonly kind: 'join' } | { readonly kind: 'found'; readonly clusterId: string };
 
 /**
  * Asks the seeds until one of them belongs to a cluster, or this node may found one.
  *
- * Two nodes may both think that it is up to them, when their lists of seeds differ or both are forced. So a founder
- * first shows the id of its cluster, and then asks all seeds once more: of two that do so at the same time at least one
- * sees the other, and withdraws.
+ * Two nodes may both decide to found, if their seed lists differ or both are forced. So a founder first announces its
+ * cluster id, and then asks all seeds again. If two do so at the same time, at least one sees the other and withdraws.
  *
- * @throws JoinRejected where a seed refuses to say whether it belongs to a cluster; Aborted
+ * @throws JoinRejected if a seed refuses to say whether it belongs to a cluster; Aborted
  */
 export async function agreeOnFounding(options: FoundingAgreementOptions): Promise<FoundingAgreement> {
   const { runtime, waiting, signal } = options;
-  let told: string | undefined;
+  let lastReason: string | undefined;
   let joinsAtMs = Infinity;
-  const needsAllUntilMs = runtime.now() + WAITS_FOR_ALL_SEEDS_MS;
+  const needsAllUntilMs = runtime.now() + ALL_SEEDS_TIMEOUT_MS;
   for (let factor = 1; ; factor *= 2) {
     const decision = await decide(options, runtime.now() < needsAllUntilMs);
     if (decision.kind === 'found') return decision;
     if (decision.kind === 'join') {
-      joinsAtMs = Math.min(joinsAtMs, runtime.now() + LETS_OTHERS_JOIN_MS);
+      joinsAtMs = Math.min(joinsAtMs, runtime.now() + JOIN_ORDER_TIMEOUT_MS);
       if (decision.isNext || runtime.now() >= joinsAtMs) return { kind: 'join' };
-      await delay(runtime, SMALLEST_ASKS_AGAIN_MS, signal);
+      await delay(runtime, SMALLEST_RETRY_MS, signal);
       continue;
     }
-    if (decision.reason !== told) waiting(decision.reason);
-    told = decision.reason;
-    const firstMs = decision.isSmallest ? SMALLEST_ASKS_AGAIN_MS : OTHERS_ASK_AGAIN_MS;
-    const pauseMs = Math.min(firstMs * factor, ASK_AGAIN_MAX_MS);
+    if (decision.reason !== lastReason) waiting(decision.reason);
+    lastReason = decision.reason;
+    const firstMs = decision.isSmallest ? SMALLEST_RETRY_MS : OTHERS_RETRY_MS;
+    const pauseMs = Math.min(firstMs * factor, RETRY_MAX_MS);
     await delay(runtime, decision.withdrew === true ? pauseMs * (1 + runtime.random()) : pauseMs, signal);
   }
 }
 
-/** `withdrew`: another founder was met. The two must not ask again at the same time. */
+/** `withdrew`: this node met another founder. The two must not retry at the same time. */
 type Decision =
   | Extract<FoundingDecision, { kind: 'join' }>
   | (Extract<FoundingDecision, { kind: 'wait' }> & { readonly withdrew?: boolean })

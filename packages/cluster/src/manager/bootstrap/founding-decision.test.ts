@@ -16,11 +16,11 @@ const decide = (findings: readonly SeedFinding[], forced = false) =>
 
 describe('the smallest seed founds the cluster', () => {
   test.each([
-    ['alone, as its own majority', [self]],
-    ['with one of two others', [self, free('b'), silent]],
-    ['with both others', [self, free('b'), free('c')]],
-    ['with two of four others', [self, free('b'), silent, silent, free('c')]],
-    ['also when two seeds lead to it', [self, self]],
+    ['if it is the only seed', [self]],
+    ['if one of two other seeds answers', [self, free('b'), silent]],
+    ['if both other seeds answer', [self, free('b'), free('c')]],
+    ['if two of four other seeds answer', [self, free('b'), silent, silent, free('c')]],
+    ['if both seeds are its own addresses', [self, self]],
   ])('%s', (_, findings) => {
     expect(decide(findings)).toEqual({ kind: 'found' });
   });
@@ -30,18 +30,18 @@ describe('the smallest seed founds the cluster', () => {
     ['with one of three', [self, silent, silent], '2 of 3 seeds', 'mem://1, mem://2'],
     ['with two of four', [self, free('b'), silent, silent], '3 of 4 seeds', 'mem://2, mem://3'],
     [
-      'when another one was counted twice',
+      'by counting another node twice',
       [self, free('b'), free('b'), silent, silent],
       '3 of 4 seeds',
       'mem://3, mem://4',
     ],
-    ['when it was counted twice itself', [self, self, silent], '2 of 2 seeds', 'mem://2'],
-  ])('never %s: it says who is missing', (_, findings, needed, missing) => {
+    ['by counting itself twice', [self, self, silent], '2 of 2 seeds', 'mem://2'],
+  ])('but not %s, and names the silent seeds', (_, findings, needed, missing) => {
     expect(decide(findings)).toMatchObject({ kind: 'wait', reason: expect.stringContaining(needed) });
     expect(decide(findings)).toMatchObject({ reason: expect.stringMatching(new RegExp(`No answer from ${missing}$`)) });
   });
 
-  test('and no other one, whether the smallest answers or not', () => {
+  test('while the other seeds wait, whether it answers or not', () => {
     expect(decide([free('a'), self, free('c')])).toMatchObject({
       kind: 'wait',
       reason: expect.stringContaining('mem://0'),
@@ -53,13 +53,13 @@ describe('the smallest seed founds the cluster', () => {
   });
 });
 
-describe('nothing is founded', () => {
-  test.each([false, true])('beside a member, whatever the others say (forced: %s)', (forced) => {
+describe('no cluster is founded', () => {
+  test.each([false, true])('if a seed is a member of one (forced: %s)', (forced) => {
     expect(decide([self, free('b'), member], forced)).toMatchObject({ kind: 'join' });
     expect(decide([self, { kind: 'refusing', error }, member], forced)).toMatchObject({ kind: 'join' });
   });
 
-  test.each([false, true])('beside a node that refuses to say what it is (forced: %s)', (forced) => {
+  test.each([false, true])('if a seed refuses the connection (forced: %s)', (forced) => {
     expect(decide([self, free('b'), { kind: 'refusing', error }], forced)).toEqual({
       kind: 'refused',
       by: 'mem://2',
@@ -87,6 +87,6 @@ test('seeds that start together join in the order of their addresses', () => {
   expect(decide([free('a'), member])).toEqual({ kind: 'join', isNext: true });
 });
 
-test('a forced seed waits for nobody', () => {
+test('a forced seed founds a cluster without waiting for the others', () => {
   expect(decide([silent, self, silent], true)).toEqual({ kind: 'found' });
 });

@@ -1,7 +1,7 @@
 import type { FlotillaError } from '@flotilla/errors';
 import type { SeedFinding, SeedFindings } from './seed-survey.js';
 
-/** What a node that belongs to no cluster does after it asked the seeds. */
+/** The next action of a node without a cluster, after a survey of the seeds. */
 export type FoundingDecision =
   | { readonly kind: 'found' }
   /**
@@ -12,15 +12,15 @@ export type FoundingDecision =
   | { readonly kind: 'join'; readonly isNext: boolean }
   /** Retry later. `reason` tells the operator what is missing. */
   | { readonly kind: 'wait'; readonly reason: string; readonly isSmallest: boolean }
-  /** A seed may belong to a cluster and does not tell this node. */
+  /** A seed refused the connection, and may belong to a cluster. */
   | { readonly kind: 'refused'; readonly by: string; readonly error: FlotillaError };
 
 /**
- * Decides whether a cluster may be founded: by the smallest seed, once a majority of the seeds, itself included, says
- * that it belongs to none. The disk of the founder may be lost or not mounted; its neighbours remember the cluster.
+ * Decides whether this node founds a cluster. Only the smallest seed does, once a majority of the seeds, itself
+ * included, reports no cluster. The majority is needed because the founder's disk may be lost or not mounted.
  *
- * No other seed takes the place of the smallest one when that is silent. It may have founded the cluster before the
- * others were started, and be cut off. Only a person can know that it is gone, and says so by `forced`.
+ * If the smallest seed is silent, no other takes its place: it may have founded the cluster earlier, and be
+ * partitioned. Only an operator can know that it is gone, and then sets `forced`.
  *
  * @param findings In ascending order of the addresses, the same on all seeds
  */
@@ -54,7 +54,7 @@ function isBehindFree(found: readonly (readonly [string, SeedFinding])[]): boole
   return kinds.slice(0, kinds.indexOf('self')).includes('free');
 }
 
-/** Other nodes that belong to no cluster. One that two seeds lead to counts once. */
+/** Counts the other nodes without a cluster. A node behind two seed addresses counts once. */
 function freeNodes(found: readonly (readonly [string, SeedFinding])[]): number {
   return new Set(found.flatMap(([, finding]) => (finding.kind === 'free' ? finding.incarnation : []))).size;
 }

@@ -34,7 +34,7 @@ export function foundCluster(options: FoundingOptions): MetadataState {
   };
 }
 
-/** The replicas of a founder: all groups, alone in each. */
+/** The replicas of a founder: it is the only voter of every group. */
 export function foundingGroups(state: MetadataState, node: number): HeldGroup[] {
   return [...state.routing.groups.values()].map(({ group, incarnation }) => ({
     group,

@@ -17,7 +17,7 @@ const redirect = (address: string | undefined) =>
 
 interface Run {
   readonly asked: string[];
-  /** Who was asked to forward. */
+  /** The members that were asked to forward. */
   readonly forwarders: string[];
   readonly events: ClusterEvent[];
   readonly attempts: [number, number][];
@@ -62,7 +62,7 @@ async function run(
 }
 
 describe('join client', () => {
-  test('asks the seeds in canonical order until one lets it in', async () => {
+  test('asks the seeds in canonical order until one admits the node', async () => {
     const { asked, outcome } = await run(['mem://c', 'mem://a', 'mem://b'], (address) => {
       if (address === 'mem://a') throw unreachable(address);
       return answer;
@@ -71,13 +71,13 @@ describe('join client', () => {
     expect(outcome).toBe(answer);
   });
 
-  test('no seeds at all: failed at once', async () => {
+  test('fails at once without seeds', async () => {
     const { asked, outcome } = await run([], () => answer);
     expect(asked).toEqual([]);
     expect(outcome).toMatchObject({ code: 'JoinNoSeeds' });
   });
 
-  test('a redirect is asked next, before the other seeds, and never twice', async () => {
+  test('follows a redirect before asking other seeds, and asks no address twice', async () => {
     const { asked, events } = await run(['mem://a', 'mem://b'], (address, nth) => {
       if (address === 'mem://a') throw redirect('MEM://Z');
       if (address === 'mem://z') throw redirect('mem://a');
@@ -88,7 +88,7 @@ describe('join client', () => {
     expect(events).toContainEqual({ name: 'join.redirect', from: 'mem://a', to: 'mem://z' });
   });
 
-  test('a redirect to where no transport leads is not followed, and is no refusal for good', async () => {
+  test('ignores a redirect to an address that it has no transport for, and retries', async () => {
     const { asked, outcome } = await run(['mem://a', 'mem://b'], (address) => {
       if (address === 'mem://a') throw redirect('quic://z:1');
       return answer;
@@ -97,15 +97,15 @@ describe('join client', () => {
     expect(outcome).toBe(answer);
   });
 
-  describe('a member forwards, once all seeds were asked,', () => {
+  describe('forwarding by a member', () => {
     const seeds = ['mem://a', 'mem://b'];
     const once = { maxAttempts: 0, maxBackoffMs: 1 };
 
     test.each([
-      ['no transport leads', 'quic://z:1'],
-      ['nobody can be reached', 'mem://z'],
-      ['nothing can be dialled', undefined],
-    ])('where a redirect names a leader to whom %s', async (_, to) => {
+      ['has an unsupported scheme', 'quic://z:1'],
+      ['is unreachable', 'mem://z'],
+      ['has no address', undefined],
+    ])('is requested after all seeds were asked, if the leader %s', async (_, to) => {
       const { asked, forwarders, events, outcome } = await run(
         seeds,
         (address) => {
@@ -121,7 +121,7 @@ describe('join client', () => {
       expect(events).toContainEqual({ name: 'join.forward_asked', by: 'mem://a' });
     });
 
-    test('the next one where the first cannot; and the last word is what the last of them said', async () => {
+    test('tries the next member if the first fails, and reports the last error', async () => {
       const { forwarders, outcome } = await run(
         seeds,
         () => {
@@ -136,7 +136,7 @@ describe('join client', () => {
       expect(outcome).toMatchObject({ code: 'JoinExhausted', cause: { code: 'NotReady' } });
     });
 
-    test('and what a leader refuses for good by way of a member is refused for good', async () => {
+    test('ends the join if the leader refuses permanently', async () => {
       const { forwarders, outcome } = await run(
         seeds,
         () => {
@@ -151,7 +151,7 @@ describe('join client', () => {
       expect(outcome).toMatchObject({ code: 'JoinRejected', cause: { code: 'NodeIdCollision' } });
     });
 
-    test('but not where the leader answered by itself', async () => {
+    test('is not requested if the leader itself answered', async () => {
       const { forwarders } = await run(
         seeds,
         (address) => {
@@ -188,7 +188,7 @@ describe('join client', () => {
     ]);
   });
 
-  test('attempts wait 0, 250 ms, 500 ms, 1, 2, 4, 8, 16, 32 s, announced before each wait; then it is exhausted, with the last error', async () => {
+  test('backs off from 250 ms to 32 s, emits each delay, and fails with JoinExhausted and the last error', async () => {
     const { attempts, events, outcome } = await run(['mem://a'], (address) => {
       throw unreachable(address);
     });
@@ -210,7 +210,7 @@ describe('join client', () => {
     },
   );
 
-  test('another disk under a known id ends the join at once, by its own name', async () => {
+  test('a different disk under a known id fails the join at once with UnknownIncarnation', async () => {
     const { asked, outcome } = await run(['mem://a', 'mem://b'], () => {
       throw new FlotillaError('UnknownIncarnation', { message: 'wiped', details: { node: 2 } });
     });
@@ -246,13 +246,13 @@ describe('a redirect', () => {
 describe('the retry schedule of a join', () => {
   const byDefault = { maxAttempts: 8, maxBackoffMs: 32_000 };
 
-  test('by default 250 ms, 500 ms, 1, 2, 4, 8, 16, 32 s', () => {
+  test('the default delays are 250 ms, 500 ms, 1, 2, 4, 8, 16 and 32 s', () => {
     expect([1, 2, 3, 4, 5, 6, 7, 8].map((attempt) => joinDelayMs(attempt, byDefault))).toEqual([
       250, 500, 1000, 2000, 4000, 8000, 16_000, 32_000,
     ]);
   });
 
-  test('attempt 0 and any above the maximum wait 0', () => {
+  test('the first attempt, and any beyond the maximum, has no delay', () => {
     expect(joinDelayMs(0, byDefault)).toBe(0);
     expect(joinDelayMs(9, byDefault)).toBe(0);
     expect(joinDelayMs(100, byDefault)).toBe(0);

@@ -11,11 +11,11 @@ import type { JoinAnswer } from './join-request.js';
 export interface JoinClientOptions {
   readonly runtime: Runtime;
   readonly schedule: JoinRetryConfig;
-  /** Canonical, without the own address. */
+  /** Canonical addresses, without this node's. */
   readonly seeds: readonly string[];
   /** Whether there is a transport for an address. Pages support only some schemes. */
   readonly canDial: (address: string) => boolean;
-  /** Asks one address. Rejects with what the other side said, or with why it could not be asked. */
+  /** Sends the join request to one address. Rejects with the refusal or the connection error. */
   readonly ask: (address: string, signal: AbortSignal) => Promise<JoinAnswer>;
   /** Asks a member to forward the request to the leader of group 0. Rejects as `ask` does. */
   readonly askToForward: (address: string, signal: AbortSignal) => Promise<JoinAnswer>;
@@ -41,7 +41,7 @@ const PERMANENT: ReadonlySet<ErrorCode> = new Set([
   'LimitExceeded',
 ]);
 
-/** Failures of an address that may be this node's alone: a member may still be linked with who is there. */
+/** Errors that may affect only this node's connections: a member may still reach the address. */
 const NOT_REACHED: ReadonlySet<ErrorCode> = new Set(['Unreachable', 'Timeout', 'ConnectionClosed']);
 
 /**
@@ -64,7 +64,7 @@ export async function join(options: JoinClientOptions): Promise<JoinAnswer> {
       await delay(runtime, delayMs, signal);
     }
     signal.throwIfAborted();
-    const outcome = await walk(seeds, options);
+    const outcome = await attemptJoin(seeds, options);
     if (!(outcome instanceof FlotillaError)) return outcome;
     last = outcome;
     onEvent({ name: 'join.attempt_failed', attempt, error: outcome.message });
@@ -77,11 +77,12 @@ export async function join(options: JoinClientOptions): Promise<JoinAnswer> {
 }
 
 /**
- * One attempt: all seeds in order, redirects first, no address twice; then those that named a leader which this node
- * could not reach, to have them forward. Returns the answer, or the last error.
- * @throws what is permanent
+ * One attempt. It asks each seed once, and follows redirects first. Then it asks the members that named an unreachable
+ * leader to forward the request. Returns the answer, or the last error.
+ *
+ * @throws a permanent refusal
  */
-async function walk(seeds: readonly string[], options: JoinClientOptions): Promise<JoinAnswer | FlotillaError> {
+async function attemptJoin(seeds: readonly string[], options: JoinClientOptions): Promise<JoinAnswer | FlotillaError> {
   const { onEvent, signal } = options;
   const queue = [...seeds];
   const visited = new Set<string>();
@@ -154,9 +155,8 @@ export function noSeeds(): FlotillaError {
 }
 
 /**
- * Wait before an attempt (ms): the ceiling halved once for each attempt that is still to come, at least 1 ms. Attempt 0
- * is made at once; so would be any above the maximum, which is never made. With 8 attempts and a ceiling of 32 s: 250
- * ms, 500 ms, 1, 2, 4, 8, 16, 32 s.
+ * The delay before an attempt (ms). The first attempt has none, the last has the maximum, and each earlier one has half
+ * of the next, at least 1 ms. With 8 retries and 32 s: 250 ms, 500 ms, 1, 2, 4, 8, 16, 32 s.
  */
 export function joinDelayMs(attempt: number, schedule: JoinRetryConfig): number {
   if (attempt <= 0 || attempt > schedule.maxAttempts) return 0;

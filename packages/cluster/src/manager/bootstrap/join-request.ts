@@ -11,7 +11,7 @@ export interface JoinRequest {
   readonly learnerOf: readonly number[];
 }
 
-/** What a node that was let in must know before it opens any group. */
+/** The answer to a join. The node needs it before it opens any group. */
 export interface JoinAnswer {
   /** The node's id. */
   readonly node: number;
@@ -21,7 +21,7 @@ export interface JoinAnswer {
 
 const JOIN_REQUEST = struct<JoinRequest>({ node: ADMISSION_REQUEST, learnerOf: IDS });
 
-/** Asks to be let in. Only group 0's leader answers; others redirect. */
+/** Asks to join. Only group 0's leader answers; others redirect. */
 export const JOIN: RequestKind<JoinRequest, JoinAnswer> = {
   id: RequestId.Join,
   name: 'join',
@@ -31,7 +31,7 @@ export const JOIN: RequestKind<JoinRequest, JoinAnswer> = {
   answer: struct({ node: varint, metadata: METADATA_STATE }),
 };
 
-/** Asks a member to pass a join on to group 0's leader, which the joiner cannot dial: one hop and no further. */
+/** Asks a member to forward a join to group 0's leader, which the joiner cannot dial. It is forwarded only once. */
 export const FORWARD_JOIN: RequestKind<JoinRequest, JoinAnswer> = {
   ...JOIN,
   id: RequestId.ForwardJoin,
@@ -45,7 +45,7 @@ export interface ForwardedJoin {
   readonly spkiPins: readonly string[];
 }
 
-/** A join that a member passes on; only group 0's leader answers. */
+/** A join that a member forwards. Only group 0's leader answers. */
 export const FORWARDED_JOIN: RequestKind<ForwardedJoin, JoinAnswer> = {
   id: RequestId.ForwardedJoin,
   name: 'forwarded join',

@@ -44,7 +44,7 @@ function follower(addresses: readonly string[]): JoinServer {
     acting: () => false,
     leader: () => ({ node: 2, addresses }),
     propose: () => Promise.reject(new Error('a follower proposes nothing')),
-    passOn: () => Promise.reject(new Error('nothing is to be passed on')),
+    forward: () => Promise.reject(new Error('nothing is to be passed on')),
     place: () => undefined,
   });
 }
@@ -55,12 +55,12 @@ test.each([
   ['ws://10.0.0.9:50000', 'ws://b:2'],
   ['quic://10.0.0.9:50000', 'quic://b:1'],
   ['wt://10.0.0.9:50000', 'quic://b:1'],
-])('a joiner that came by %s is sent to %s: of the scheme by which it came, if there is one', async (joiner, to) => {
+])('a joiner that connected by %s is redirected to %s, preferring its scheme', async (joiner, to) => {
   const joining = follower(['quic://b:1', 'ws://b:2']).join(request, from(joiner), signal);
   await expect(joining).rejects.toMatchObject({ code: 'NotLeader', details: { leader: 2, address: to } });
 });
 
-test('a leader that only dials is named without an address: a member is to forward', async () => {
+test('a redirect to a leader without an address tells the joiner to use forwarding', async () => {
   const joining = follower([]).join(request, from('ws://10.0.0.9:50000'), signal);
   await expect(joining).rejects.toMatchObject({
     code: 'NotLeader',
@@ -89,7 +89,7 @@ function leaderOf(count: number, kind: Partial<NodeInfo>): (id: number, kind: Pa
     acting: () => true,
     leader: () => undefined,
     propose: () => Promise.reject(new Error('proposed')),
-    passOn: () => Promise.reject(new Error('nothing is to be passed on')),
+    forward: () => Promise.reject(new Error('nothing is to be passed on')),
     place: () => undefined,
   });
   return (id, of) =>
@@ -99,14 +99,14 @@ function leaderOf(count: number, kind: Partial<NodeInfo>): (id: number, kind: Pa
     );
 }
 
-test('a cluster full of servers refuses another before the log, and still takes pages and servers that it knows', async () => {
+test('at the server limit, new servers are refused, while pages and known servers are admitted', async () => {
   const join = leaderOf(SERVERS_MAX, SERVER);
   expect(await join(5000, SERVER)).toContain('the cluster has 64 servers');
   expect(await join(5000, PAGE)).toBe('proposed');
   expect(await join(7, SERVER)).toBe('proposed');
 });
 
-test('of two joiners that ask for the last place at once, one is proposed; if that fails, the place is free', async () => {
+test('only one of two concurrent joiners gets the last place, which is freed if its proposal fails', async () => {
   const join = leaderOf(SERVERS_MAX - 1, SERVER);
   expect(await Promise.all([join(5000, SERVER), join(5001, SERVER)])).toEqual([
     'proposed',

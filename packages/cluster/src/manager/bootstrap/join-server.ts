@@ -22,30 +22,30 @@ import { checkNodeLimits, type CountedNode } from './node-limits.js';
 export interface JoinServerOptions {
   readonly runtime: Runtime;
   readonly view: MetadataView;
-  /** Undefined: this node serves; else why it does not yet. */
+  /** The reason why this node does not serve yet, if any. */
   readonly notReady: () => string | undefined;
   /** Whether this node leads group 0 and may act. */
   readonly acting: () => boolean;
-  /** The leader of group 0 where it is known. */
+  /** The leader of group 0, if known. */
   readonly leader: () => { readonly node: number; readonly addresses: readonly string[] } | undefined;
   readonly propose: (entry: MetadataEntry, options: WaitOptions) => Promise<MetadataOutcome>;
-  /** Passes a join on to the node that leads group 0. */
-  readonly passOn: (join: ForwardedJoin, signal: AbortSignal) => Promise<JoinAnswer>;
+  /** Forwards a join to the leader of group 0. */
+  readonly forward: (join: ForwardedJoin, signal: AbortSignal) => Promise<JoinAnswer>;
   /** Whether a new server must get its replicas from the rebalancer (default false: it takes all free places). */
   readonly needsPlanning?: () => boolean;
   /** The targets have changed, so groups must add the node. */
   readonly place: () => void;
 }
 
-/** How long a joiner's groups may take to let it in, all together (ms). */
+/** The time in which all groups of a joiner must add it (ms). */
 const JOIN_APPLIED_TIMEOUT_MS = 5_000;
 /** Timeout of a forwarded join (ms): longer than the leader's wait, and shorter than the joiner's. */
 export const FORWARDED_JOIN_TIMEOUT_MS = 6_500;
 
 /**
- * Lets nodes in: group 0 decides on the node, its id and its groups in one command; each group's own leader, wherever
- * that is, takes it as a learner; and only when all of them have reported so is the joiner answered. A retry finds the
- * node known and waits for what is missing.
+ * Admits new nodes. Group 0 decides on the node, its id and its groups in one command. Then the leader of each group
+ * adds it as a learner. The joiner gets its answer when all of them have reported that. A retry finds the node
+ * admitted, and waits for the remaining groups.
  */
 export class JoinServer {
   readonly #options: JoinServerOptions;
@@ -62,7 +62,7 @@ export class JoinServer {
   async join(request: JoinRequest, from: RequestSender, signal: AbortSignal): Promise<JoinAnswer> {
     this.#checkReady();
     if (!this.#options.acting()) throw this.#redirect(from.remote.address);
-    return this.#admit(judge(request, from, this.#options.view.state), signal);
+    return this.#admit(validateJoin(request, from, this.#options.view.state), signal);
   }
 
   /**
@@ -72,8 +72,8 @@ export class JoinServer {
    */
   async forward(request: JoinRequest, from: RequestSender, signal: AbortSignal): Promise<JoinAnswer> {
     this.#checkReady();
-    const join = judge(request, from, this.#options.view.state);
-    return this.#options.acting() ? this.#admit(join, signal) : this.#options.passOn(join, signal);
+    const join = validateJoin(request, from, this.#options.view.state);
+    return this.#options.acting() ? this.#admit(join, signal) : this.#options.forward(join, signal);
   }
 
   /** Admits a node whose request another member checked and forwarded. @throws any error of `join` */
@@ -137,7 +137,7 @@ export class JoinServer {
 }
 
 /** Identifies the joiner by its connection. @throws IncompatibleVersion, Unauthorized */
-function judge(request: JoinRequest, from: RequestSender, state: MetadataState): ForwardedJoin {
+function validateJoin(request: JoinRequest, from: RequestSender, state: MetadataState): ForwardedJoin {
   negotiateVersion(WIRE_VERSIONS, request.node.versions);
   validateLevel(understoodLevel(from.hello), 0, { clusterLevel: state.level });
   validateRequestedId(request.node.id, from.remote);

@@ -32,7 +32,7 @@ const held = [
 ];
 
 describe("a node's catalog", () => {
-  test('a fresh one says nothing', async () => {
+  test('is empty at first', async () => {
     const record = await new NodeCatalog(new MemoryCatalog()).load();
     expect(record).toEqual({
       incarnation: undefined,
@@ -72,7 +72,7 @@ describe("a node's catalog", () => {
     });
   });
 
-  test('staged snapshots come with the membership, and are forgotten once they are published', async () => {
+  test('staged snapshots are saved with the membership, and cleared once they are published', async () => {
     const catalog = new NodeCatalog(new MemoryCatalog());
     const membership = { clusterId: 'cd'.repeat(16), nodeId: 5, clusterEpoch: 2, groups: held };
     const staged = [{ group: 3, index: 1_000, term: 7, size: 2 ** 40 }];
@@ -90,7 +90,7 @@ describe("a node's catalog", () => {
     expect((await catalog.load()).clusterEpoch).toBe(4);
   });
 
-  test('a save that failed is told to its caller, and the next one works', async () => {
+  test('a failed save rejects, and the next one works', async () => {
     const disk = new MemoryCatalog();
     const catalog = new NodeCatalog(disk);
     disk.failNext = true;

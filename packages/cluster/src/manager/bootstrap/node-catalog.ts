@@ -20,13 +20,13 @@ import {
   type MetadataState,
 } from '../metadata/metadata-state.js';
 
-/** How a restore or a recovery made a node's cluster. */
+/** Marks a cluster that was made by a restore or a recovery. */
 interface Recovery {
   /** The id of the cluster that it continues; undefined for a copy with an id of its own. */
   readonly replaces: string | undefined;
 }
 
-/** All that a node must know before it opens any group. */
+/** The stored state that a node reads before it opens any group. */
 export interface NodeRecord extends HostRecord {
   /** 16 hexadecimal digits, minted when the data folder was formatted; undefined for a fresh folder. */
   readonly incarnation: string | undefined;

@@ -6,12 +6,12 @@ export const SERVERS_MAX = 64;
 /** Includes learners without an address, such as pages, which cannot connect to each other. */
 export const NODES_MAX = 1024;
 
-/** What the limits read of a node. */
+/** The fields of a node that the limits depend on. */
 export type CountedNode = Pick<NodeInfo, 'incarnation' | 'voter' | 'addresses'>;
 
 /**
- * Refuses a new node of a full cluster. The leader asks this before it proposes: `apply` must decide alike in all
- * releases. A node that is known always passes, also in a cluster that grew beyond the limits before they existed.
+ * Refuses a new node if the cluster is full. The leader checks this before it proposes, because `apply` must decide
+ * alike in all releases. A known node always passes, even if the cluster grew beyond the limits before they existed.
  *
  * @param proposed Joiners whose admission is proposed and not applied yet
  * @throws {FlotillaError} LimitExceeded

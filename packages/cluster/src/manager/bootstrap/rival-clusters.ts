@@ -12,11 +12,11 @@ export interface RivalClustersOptions {
   readonly replaces: string | undefined;
   /** Dials an address and resolves to the hello of the node there. */
   readonly hello: (address: string) => Promise<Hello>;
-  /** The node stops. */
+  /** Aborts when this node stops. */
   readonly signal: AbortSignal;
 }
 
-/** What a survey found at a seed. */
+/** The result of asking one seed. */
 interface Finding {
   readonly seed: string;
   /** `waiting`: it was restored too, and does not serve yet. `harmless`: it is empty, a former member, or this node. */
@@ -40,8 +40,8 @@ export class RivalClusters {
   }
 
   /**
-   * Resolves once no seed belongs to another cluster. A rival that falls silent still counts: it may only be restarting,
-   * with writes that this node lacks.
+   * Resolves once no seed belongs to another cluster. A rival that falls silent still counts: it may only be
+   * restarting, with writes that this node lacks.
    *
    * @param waiting Called whenever the reason for waiting changes
    * @throws Aborted
@@ -86,7 +86,7 @@ export class RivalClusters {
     const { seeds, hello, signal } = this.#options;
     const asked = seeds.map(async (seed): Promise<Finding> => {
       const answer = await hello(seed).catch(() => undefined);
-      return { seed, kind: answer === undefined ? 'silent' : this.#judge(answer), clusterId: answer?.clusterId };
+      return { seed, kind: answer === undefined ? 'silent' : this.#classify(answer), clusterId: answer?.clusterId };
     });
     const findings = await Promise.all(asked);
     // An aborted dial proves nothing.
@@ -94,7 +94,7 @@ export class RivalClusters {
     return findings;
   }
 
-  #judge({ clusterId, nodeId, incarnation, addresses }: Hello): Finding['kind'] {
+  #classify({ clusterId, nodeId, incarnation, addresses }: Hello): Finding['kind'] {
     const { self, replaces } = this.#options;
     // A copy of this node's folder has its incarnation, at other addresses.
     if (incarnation === self.incarnation) {

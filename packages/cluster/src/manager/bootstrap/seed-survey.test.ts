@@ -22,7 +22,7 @@ const newer = new FlotillaError('IncompatibleVersion', { message: 'newer', detai
 const absent = new FlotillaError('Unreachable', { message: 'nobody', details: { address: 'mem://x' } });
 const starting = new FlotillaError('NotReady', { message: 'starting', details: { reason: 'starting' } });
 
-test('each seed is what its hello says, or why there was none', async () => {
+test('each seed is classified by its hello, or by the connection error', async () => {
   const answers = new Map<string, Hello | FlotillaError>([
     ['self', hello(0, undefined, OWN)],
     ['free', hello(0, undefined)],
@@ -58,6 +58,6 @@ test.each([
   ['ws://[::1]:7102', false],
   ['wss://[::1]:7101', false],
   ['ws://10.0.0.1:7101', false],
-])('%s means a node that listens on ws://127.0.0.1:7101: %s', (seed, expected) => {
+])('the seed %s refers to a node that listens on ws://127.0.0.1:7101: %s', (seed, expected) => {
   expect(isOtherLoopbackName(seed, ['ws://127.0.0.1:7101'])).toBe(expected);
 });

@@ -5,7 +5,7 @@ import { type Runtime, withDeadline } from '@flotilla/runtime';
 import type { Hello } from '@flotilla/wire';
 import type { PeerLinks } from '../../host/peers/peer-links.js';
 
-/** What one look at the address of a seed found there. */
+/** The result of asking one seed. */
 export type SeedFinding =
   /** This node itself, however the seed is spelled. */
   | { readonly kind: 'self' }
@@ -17,18 +17,18 @@ export type SeedFinding =
   | { readonly kind: 'member' }
   /** No answer. The seed may still be a member. */
   | { readonly kind: 'silent' }
-  /** A node that does not talk to this one: it may be a member, and does not say so. */
+  /** A node that refused the connection. It may be a member. */
   | { readonly kind: 'refusing'; readonly error: FlotillaError };
 
-/** What was found at each seed, in the order of the seeds. */
+/** The result for each seed, in the order of the seeds. */
 export type SeedFindings = ReadonlyMap<string, SeedFinding>;
 
-/** A seed that says nothing for this long is silent (ms). */
+/** A seed that does not answer within this time counts as silent (ms). */
 const SURVEY_TIMEOUT_MS = 1_000;
 const REFUSALS: ReadonlySet<ErrorCode> = new Set(['Unauthorized', 'IncompatibleVersion', 'WrongCluster']);
 
 /**
- * Asks all seeds at once what they are.
+ * Asks all seeds, in parallel, whether they belong to a cluster.
  *
  * @param own Incarnation of this node: a seed that reports it is this node itself
  * @param hello Dials an address and resolves with the hello of the node there
@@ -71,10 +71,7 @@ function findingOf({ clusterId, nodeId, incarnation }: Hello, own: string): Seed
   return { kind: nodeId === 0 ? 'founding' : 'member' };
 }
 
-/**
- * Names of the one loopback address that servers usually listen on. Others of 127.0.0.0/8 may each have a server of
- * their own.
- */
+/** Names of the usual loopback address. Other addresses of 127.0.0.0/8 may belong to other servers. */
 const LOOPBACK: ReadonlySet<string> = new Set(['localhost', '127.0.0.1', '::1']);
 
 /**

@@ -17,7 +17,7 @@ function refusal(config: Partial<ClusterNodeConfig>): unknown {
 }
 
 describe('configuration', () => {
-  test('what is not said has its default', () => {
+  test('omitted options get their defaults', () => {
     const checked = check({});
     expect(checked).toMatchObject(DEFAULT_CLUSTER_CONFIG);
     expect(checked).toMatchObject({
@@ -30,11 +30,11 @@ describe('configuration', () => {
     expect(checked.joinRetry).toEqual({ maxAttempts: 8, maxBackoffMs: 32_000 });
   });
 
-  test('a part of a nested value keeps the defaults of the others', () => {
+  test('a partial nested option keeps the defaults of its other fields', () => {
     expect(check({ joinRetry: { maxBackoffMs: 2000 } }).joinRetry).toEqual({ maxAttempts: 8, maxBackoffMs: 2000 });
   });
 
-  test('addresses come out canonical, seeds once each', () => {
+  test('addresses are made canonical, and seeds are deduplicated', () => {
     expect(check({ seeds: ['mem://A', 'mem://a', 'mem://b'] }).seeds).toEqual(['mem://a', 'mem://b']);
   });
 

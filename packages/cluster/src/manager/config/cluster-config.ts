@@ -14,7 +14,7 @@ import {
 import { refuseOption } from '../../host/options/option-checks.js';
 import { CLUSTER_LEVEL } from '../metadata/cluster-level.js';
 
-/** How a node that could not join tries again. */
+/** Retries of a failed join. */
 export interface JoinRetryConfig {
   /** Attempts before the join fails. */
   readonly maxAttempts: number;
@@ -22,7 +22,7 @@ export interface JoinRetryConfig {
   readonly maxBackoffMs: number;
 }
 
-/** When a group takes a snapshot and cuts its log: as soon as one of the bounds is met. */
+/** A group takes a snapshot and compacts its log as soon as it reaches one of these limits. */
 export interface CompactionConfig {
   /** Entries applied since the last snapshot. */
   readonly entries: number;
@@ -39,7 +39,7 @@ export interface ClusterNodeConfig {
    * id that the node has.
    */
   readonly nodeId?: number;
-  /** A name for people. */
+  /** A human-readable name. */
   readonly nodeName?: string;
   /**
    * URLs to listen on; port 0 takes a free one. A node may listen nowhere: it is then reachable over connections that
@@ -70,19 +70,16 @@ export interface ClusterNodeConfig {
    */
   readonly forceBootstrap?: boolean;
   /**
-   * Where this node stands, such as `zone=a` (default none). Replicas of a group spread over the failure domains that
-   * the labels name, widest first: region, zone, rack, host, and names of your own.
+   * The location of this node, such as `zone=a` (default none). Replicas of a group spread over the failure domains
+   * that the labels name, widest first: region, zone, rack, host, and names of your own.
    */
   readonly label?: readonly string[];
   /**
-   * A node that nobody hears for this long loses its replicas to others (default 600,000 ms); 0: never. The value of
-   * group 0's leader counts.
+   * The replicas of a node are replaced after no member has heard from it for this long (default 600,000 ms); 0: never.
+   * The value on group 0's leader applies.
    */
   readonly replaceDeadAfterMs?: number;
-  /**
-   * Between two looks at where replicas are and how busy the nodes are (default 30,000 ms); 0: replicas move only if
-   * `rebalance` is called.
-   */
+  /** Time between two sweeps of the rebalancer (default 30,000 ms); 0: replicas move only if `rebalance` is called. */
   readonly rebalanceIntervalMs?: number;
   /** The rebalancer splits a group that takes more memory than this (default 256 MiB); 0: never. */
   readonly splitBytes?: number;
@@ -106,7 +103,7 @@ export interface ClusterNodeConfig {
   readonly heartbeatMs?: number;
   /** Time without a leader after which a follower campaigns: T, randomised over [T, 2T) (default 500 ms). */
   readonly electionTimeoutMs?: number;
-  /** Ask before an election whether it could be won (default true). */
+  /** Use pre-vote: a follower campaigns only if it could win (default true). */
   readonly preVote?: boolean;
   /** A leader steps down when it does not hear from a quorum (default true). */
   readonly checkQuorum?: boolean;
@@ -121,16 +118,16 @@ export interface ClusterNodeConfig {
   /** Partial snapshots that were not touched for this long are removed (default 300,000 ms). */
   readonly orphanPartialMaxAgeMs?: number;
   readonly compaction?: Partial<CompactionConfig>;
-  /** Bounds of each group. */
+  /** Limits of each group. */
   readonly limits?: Partial<GroupLimits>;
 }
 
-/** Groups of a cluster: group ids and counts stay small integers. */
+/** The maximum number of groups in a cluster. */
 export const GROUPS_MAX = 1024;
 
 /**
- * Default, range and help of every setting in `ClusterNodeConfig`; the type insists that none is missing. The flags,
- * variables and help of `flotilla serve` are derived from this table.
+ * Default, range and help of every setting in `ClusterNodeConfig`. The flags, variables and help of `flotilla serve`
+ * are derived from this table.
  */
 export const CLUSTER_SETTINGS: SettingsFor<ClusterNodeConfig> = {
   nodeId: integer('id of this node; given by the cluster when absent', { min: 1 }),
@@ -198,7 +195,7 @@ export const CLUSTER_SETTINGS: SettingsFor<ClusterNodeConfig> = {
   limits: withoutDefaults(GROUP_LIMITS),
 };
 
-/** A configuration with every default filled in and every rule checked. Of the limits it has those that were given. */
+/** A validated configuration with all defaults filled in, except those of `limits`. */
 export interface CheckedClusterConfig extends Required<
   Omit<ClusterNodeConfig, 'nodeId' | 'nodeName' | 'advertise' | 'joinRetry' | 'compaction'>
 > {
@@ -228,7 +225,7 @@ function clusterDefaults(): ClusterDefaults {
   return rest as ClusterDefaults;
 }
 
-/** A heartbeat is well below the election timeout when at least this many fit into it. */
+/** The election timeout must be at least this many heartbeat intervals. */
 export const HEARTBEATS_PER_ELECTION_MIN = 3;
 
 /**

@@ -4,16 +4,16 @@ import type { ClusterEventListener } from '../events/cluster-event.js';
 
 /** Options for `ClusterEpoch`. */
 export interface ClusterEpochOptions {
-  /** The mark that the catalog held. */
+  /** The epoch from the catalog. */
   readonly initial: number;
-  /** Makes a mark durable. Marks may be skipped where a later one follows at once. */
+  /** Makes an epoch durable. Epochs that follow each other quickly may share a save. */
   readonly save: (epoch: number) => Promise<void>;
   readonly onEvent: ClusterEventListener;
 }
 
 /**
- * The highest cluster epoch that this node has seen. It only grows, travels in hellos and batches, and is saved in the
- * catalog. A mark counts even if its save failed: it is a fence, not a promise.
+ * The highest cluster epoch that this node has seen. It only grows, is sent in hellos and batches, and is saved in the
+ * catalog. An epoch counts even if its save failed: it fences stale leaders, and promises nothing.
  */
 export class ClusterEpoch implements EpochMark {
   #current: number;

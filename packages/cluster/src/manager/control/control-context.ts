@@ -7,7 +7,7 @@ import type { MetadataAuthority } from './metadata-group.js';
 import type { Peers } from './peers.js';
 import type { LeaderFinder } from './through-leader.js';
 
-/** What the steps of the reconcile loop work with. */
+/** The dependencies that the steps of the reconcile loop share. */
 export interface ControlContext {
   readonly runtime: Runtime;
   readonly config: CheckedClusterConfig;

@@ -18,10 +18,10 @@ export interface MetadataGroupOptions {
   readonly peers: Peers;
 }
 
-/** What the parts that act for group 0's leader need of group 0. */
+/** The part of `MetadataGroup` that reconcile steps use. */
 export type MetadataAuthority = Pick<MetadataGroup, 'state' | 'acting' | 'propose'>;
 
-/** Group 0 as a node uses it: what it has decided, whether this node leads it, and proposals to it. */
+/** Access to group 0: its state, whether this node leads it, and proposals to it. */
 export class MetadataGroup {
   readonly #options: MetadataGroupOptions;
   readonly #proposeOnLeader: LeaderCall<Uint8Array, MetadataProposed>;
@@ -33,7 +33,7 @@ export class MetadataGroup {
     );
   }
 
-  /** What this node knows of the cluster. */
+  /** The latest metadata that this node knows. */
   get state(): MetadataState {
     return this.#options.view.state;
   }

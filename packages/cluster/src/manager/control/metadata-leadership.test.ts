@@ -7,7 +7,7 @@ import { ReconcileLoop } from '../control/reconcile-loop.js';
 import { EMPTY_METADATA } from '../metadata/metadata-state.js';
 import { MetadataLeadership } from './metadata-leadership.js';
 
-/** A leader of group 0 whose proposals are refused by `refusal` for one virtual second; how many it made. */
+/** Counts the proposals of a new leader of group 0 in one second, if each fails with `refusal`. */
 async function proposalsRefusedWith(refusal: FlotillaError<ErrorCode>): Promise<number> {
   const world = new VirtualWorld();
   const loop = new ReconcileLoop(world.createRuntime());
@@ -38,10 +38,10 @@ const refusal = (code: 'Shutdown' | 'ProposalDropped'): FlotillaError<ErrorCode>
     ? new FlotillaError('Shutdown', { message: 'the node stops', details: {} })
     : new FlotillaError('ProposalDropped', { message: 'busy', details: { group: 0, reason: 'busy' } });
 
-test('an epoch bump that was refused for now is proposed again until it is taken', async () => {
+test('a dropped epoch bump is retried', async () => {
   expect(await proposalsRefusedWith(refusal('ProposalDropped'))).toBeGreaterThan(10);
 });
 
-test('a node that stops before its epoch bump was taken proposes it no more, and sets no further timer', async () => {
+test('an epoch bump is not retried after a shutdown', async () => {
   expect(await proposalsRefusedWith(refusal('Shutdown'))).toBe(1);
 });

@@ -13,9 +13,9 @@ import type { MetadataState } from '../metadata/metadata-state.js';
 export interface MetadataLeadershipOptions {
   readonly nodeId: number;
   readonly groups: Pick<HostedGroups, 'submit'>;
-  /** What group 0 has applied on this node. */
+  /** The state that group 0 has applied on this node. */
   readonly applied: { readonly state: MetadataState };
-  /** What this node founds the cluster with, where it does; proposed until the state has it. */
+  /** The founding command, if this node is the founder. It is proposed until the state has it. */
   readonly founding: (MetadataEntry & { readonly kind: 'found' }) | undefined;
   readonly stopping: AbortSignal;
   /** Wakes the reconcile loop. */
@@ -23,7 +23,7 @@ export interface MetadataLeadershipOptions {
   readonly onEvent: ClusterEventListener;
 }
 
-/** Wait before a first command that was refused is proposed again (ms). */
+/** Delay before a failed bump or founding is proposed again (ms). */
 const RETRY_MS = 50;
 /** Errors that are permanent until a restart. Retrying would keep a stopped process alive. */
 const FINAL: ReadonlySet<ErrorCode> = new Set<ErrorCode>([
@@ -35,16 +35,15 @@ const FINAL: ReadonlySet<ErrorCode> = new Set<ErrorCode>([
 ]);
 
 /**
- * The first acts of group 0's leader. It proposes an epoch bump in the turn of its election, so that the bump precedes
- * all other commands of its term. A founder then commits the initial state.
+ * Prepares a new leader of group 0 to act. It proposes an epoch bump in the turn of its election, so that the bump
+ * precedes all other commands of its term. A founder then commits the initial state.
  */
 export class MetadataLeadership {
   readonly #options: MetadataLeadershipOptions;
   readonly #bumped: ProposalSink;
   readonly #founded: ProposalSink;
   /**
-   * The term in which this node leads; 0: it does not. Slots of proposals are terms, so that late outcomes are told
-   * apart.
+   * The term in which this node leads; 0: it does not lead. Proposals carry it as their slot, to detect stale results.
    */
   #term = 0;
   #acting = false;

@@ -3,7 +3,7 @@ import { expect, test, vi } from 'vitest';
 import { MetadataView } from '../metadata/metadata-view.js';
 import { MetadataPulls, type MetadataPullsOptions } from './metadata-pulls.js';
 
-test('a replica of group 0 that stays behind pulls, even while it hears a node that is just as far behind', async () => {
+test('a lagging replica of group 0 pulls the metadata, even if another peer lags too', async () => {
   const world = new VirtualWorld();
   const view = new MetadataView();
   const call = vi.fn<() => Promise<unknown>>(async () => view.state);
@@ -11,8 +11,8 @@ test('a replica of group 0 that stays behind pulls, even while it hears a node t
   const pulls = new MetadataPulls({ ...parts, runtime: world.createRuntime(), view, replicaPatienceMs: 500 });
   for (let beat = 0; beat <= 5; beat++) {
     expect(call).not.toHaveBeenCalled();
-    pulls.heard(2, 0, 0);
-    pulls.heard(3, 0, 1);
+    pulls.onHeartbeat(2, 0, 0);
+    pulls.onHeartbeat(3, 0, 1);
     await world.advance(100);
   }
   expect(call).toHaveBeenCalledOnce();

@@ -26,7 +26,7 @@ export interface MetadataPullsOptions {
  */
 export class MetadataPulls {
   readonly #options: MetadataPullsOptions;
-  /** Versions that another node has and this one lacks, and since when that is known. */
+  /** Versions that a peer has and this node lacks, and when it first saw them. */
   #behind: (Versions & { readonly sinceMs: number }) | undefined;
   #pulling = false;
 
@@ -34,8 +34,8 @@ export class MetadataPulls {
     this.#options = options;
   }
 
-  /** A heartbeat said which versions another node holds. */
-  heard(node: number, topologyVersion: number, routingVersion: number): void {
+  /** Handles the versions in a peer's heartbeat. */
+  onHeartbeat(node: number, topologyVersion: number, routingVersion: number): void {
     const { runtime, groups, replicaPatienceMs } = this.#options;
     const heard = { topologyVersion, routingVersion };
     if (this.#has(heard)) return;

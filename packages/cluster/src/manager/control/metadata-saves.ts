@@ -4,10 +4,10 @@ import type { MetadataState } from '../metadata/metadata-state.js';
 /** The longest time that a change of placement waits for its save, in ms. */
 export const SAVE_DELAY_MS = 1_000;
 
-/** Where the state goes. */
+/** The storage for the metadata. */
 export interface MetadataStore {
   save(state: MetadataState): void;
-  /** Saves the state only if something else is saved. */
+  /** Includes the state in the next save of the catalog, if one comes. */
   offer(state: MetadataState): void;
 }
 

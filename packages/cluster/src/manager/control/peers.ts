@@ -27,7 +27,7 @@ export interface PeerCallOptions {
   readonly signal?: AbortSignal | undefined;
 }
 
-/** The other members of the cluster: which there are, which of them are connected and alive, and requests to them. */
+/** The other members of the cluster: their connections, their liveness, and requests to them. */
 export class Peers {
   /** This node. */
   readonly nodeId: number;

@@ -2,7 +2,7 @@ import type { MoveReason } from '@flotilla/routing';
 import type { PeerEvent } from '../../host/peers/peer-network.js';
 import type { LifecyclePhase } from './lifecycle.js';
 
-/** What happens to the groups of this node. */
+/** Events of the local groups. */
 type GroupEvent =
   | { readonly name: 'group.added'; readonly group: number }
   | { readonly name: 'group.removed'; readonly group: number }
@@ -21,7 +21,7 @@ type GroupEvent =
   | { readonly name: 'snapshot.sent'; readonly group: number; readonly peer: number }
   | { readonly name: 'snapshot.failed'; readonly group: number; readonly peer: number; readonly error: string };
 
-/** What happens to the node as a whole. */
+/** Events of the node as a whole. */
 type NodeEvent =
   | { readonly name: 'lifecycle.changed'; readonly phase: LifecyclePhase; readonly detail: string }
   | { readonly name: 'catalog.save_failed'; readonly error: string }
@@ -36,10 +36,10 @@ type NodeEvent =
 type EpochEvent =
   /** This node acquired group 0's leadership, and its bump was applied. */
   | { readonly name: 'epoch.bumped'; readonly epoch: number }
-  /** The catalog could not be written. The mark in memory has still advanced. */
+  /** The catalog could not be written. The epoch in memory has still advanced. */
   | { readonly name: 'epoch.persist_failed'; readonly epoch: number; readonly error: string };
 
-/** What happens on the way to a new cluster. */
+/** The progress of founding a cluster. */
 type FoundingEvent =
   /** A seed waits for the cluster to be founded. Emitted whenever the reason changes. */
   | { readonly name: 'founding.waiting'; readonly reason: string }
@@ -57,7 +57,7 @@ type JoinEvent =
   | { readonly name: 'join.forward_asked'; readonly by: string }
   | { readonly name: 'join.joined'; readonly nodes: number; readonly groups: number };
 
-/** What happens to members, and to learners of groups that this node leads. */
+/** Events of members, and of the learners of groups that this node leads. */
 type MembershipEvent =
   | {
       readonly name: 'learner.promotion_proposed';
@@ -74,7 +74,7 @@ type MembershipEvent =
   /** The leader of group 0 removed an unreachable node that had lost its address to the node `owner`. */
   | { readonly name: 'member.stray_removed'; readonly node: number; readonly owner: number };
 
-/** What the rebalancer did. */
+/** Events of the rebalancer. */
 type RebalancerEvent =
   /**
    * A sweep moved replicas, or had another outcome than the previous one. `remark` explains missing or delayed moves.
@@ -125,7 +125,7 @@ export type ClusterEvent =
 /** Names of all events. */
 export type ClusterEventName = ClusterEvent['name'];
 
-/** Takes events. Called in the turn in which they happen; must not throw and must not block. */
+/** Receives events in the turn in which they happen. Must not throw or block. */
 export type ClusterEventListener = (event: ClusterEvent) => void;
 
 /** Counts events by name; the names are a closed set. */

@@ -3,7 +3,7 @@ import { describe, expect, test } from 'vitest';
 import { Lifecycle, LIFECYCLE_PHASES, type LifecycleState, oneHot } from './lifecycle.js';
 
 describe('lifecycle', () => {
-  test('starts at starting, and tells listeners of each transition once, with the state before', () => {
+  test('begins in "starting", and reports each transition once, with the previous state', () => {
     const lifecycle = new Lifecycle();
     const seen: [LifecycleState, LifecycleState][] = [];
     const unwatch = lifecycle.watch((state, previous) => seen.push([state, previous]));
@@ -21,7 +21,7 @@ describe('lifecycle', () => {
     ]);
   });
 
-  test('whenReady resolves at ready, also later', async () => {
+  test('whenReady resolves when the node becomes ready, and at once afterwards', async () => {
     const lifecycle = new Lifecycle();
     const early = lifecycle.whenReady();
     lifecycle.to({ phase: 'ready', nodes: 1 });
@@ -39,7 +39,7 @@ describe('lifecycle', () => {
     expect(lifecycle.state).toEqual({ phase: 'failed', reason: error.message });
   });
 
-  test('what made a node fail is what failed first', async () => {
+  test('the first error is kept as the failure', async () => {
     const lifecycle = new Lifecycle();
     const first = new FlotillaError('StorageFailed', { message: 'disk', details: { operation: 'save', path: 'x' } });
     lifecycle.fail(first);
@@ -48,7 +48,7 @@ describe('lifecycle', () => {
     expect(lifecycle.state).toEqual({ phase: 'failed', reason: first.message });
   });
 
-  test('whenReady is given up on abort, and leaves no listener', async () => {
+  test('whenReady rejects on abort, and removes its listener', async () => {
     const lifecycle = new Lifecycle();
     const controller = new AbortController();
     const waiting = lifecycle.whenReady(controller.signal);

@@ -3,7 +3,7 @@ import { internalError } from '@flotilla/errors/internal';
 import { waitUntil } from '../../host/async/waits.js';
 import { abortedByCaller, nodeStops } from '../../host/errors.js';
 
-/** The phase of a node's life. */
+/** The lifecycle state of a node. */
 export type LifecycleState =
   /** Reading the catalog, opening storage and listeners. */
   | { readonly phase: 'starting' }
@@ -15,15 +15,15 @@ export type LifecycleState =
   | { readonly phase: 'joining'; readonly attempt: number; readonly waitingFor?: string | undefined }
   /** Serving. `nodes` is the cluster's size at the last update. */
   | { readonly phase: 'ready'; readonly nodes: number }
-  /** The node gave up, or its disk failed, or it was removed; it serves nothing. */
+  /** The node could not join, its disk failed, or it was removed. It serves nothing. */
   | { readonly phase: 'failed'; readonly reason: string }
   /** `stop` was called. */
   | { readonly phase: 'stopping' };
 
-/** The word for a state, stable: it is a label of the one-hot gauge. */
+/** The name of a state. It is stable, because it is a label of a metric. */
 export type LifecyclePhase = LifecycleState['phase'];
 
-/** All phases, in the order in which a node meets them. */
+/** All phases, in their usual order. */
 export const LIFECYCLE_PHASES: readonly LifecyclePhase[] = [
   'starting',
   'restarting',
@@ -54,8 +54,8 @@ export function lifecycleDetail(state: LifecycleState): string {
 export type LifecycleListener = (state: LifecycleState, previous: LifecycleState) => void;
 
 /**
- * The lifecycle of one node. Any state may follow any other, but for `stopping`, which is the last.
- * A `failed` node keeps the error that made it fail, so that waiters get it and not a text.
+ * The lifecycle state of a node, with its listeners. Any state may follow any other, except that `stopping` is final. A
+ * `failed` node keeps its error, so that waiters get the error itself.
  */
 export class Lifecycle {
   #state: LifecycleState = { phase: 'starting' };
@@ -66,12 +66,12 @@ export class Lifecycle {
     return this.#state;
   }
 
-  /** What made the node fail; undefined unless the state is `failed`. */
+  /** The error that made the node fail; undefined unless the state is `failed`. */
   get failure(): FlotillaError | undefined {
     return this.#state.phase === 'failed' ? this.#failure : undefined;
   }
 
-  /** Tells `listener` of every later transition, until the returned function is called. */
+  /** Calls `listener` for every later transition, until the returned function is called. */
   watch(listener: LifecycleListener): () => void {
     this.#listeners.add(listener);
     return () => {

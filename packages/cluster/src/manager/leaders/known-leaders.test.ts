@@ -11,7 +11,7 @@ function following() {
   return leaders;
 }
 
-test('the leader of a later term counts, although a removed replica still follows the old one', () => {
+test('an announced leader of a later term overrides a stale local replica', () => {
   const leaders = following();
   leaders.hints.learn(1, 2, 6);
   expect(leaders.leaderOf(1)).toBe(2);

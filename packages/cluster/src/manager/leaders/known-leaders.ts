@@ -9,7 +9,7 @@ export class KnownLeaders implements LeaderFinder {
   readonly hints: LeaderHints = new LeaderHints();
   readonly #peers: Peers;
   readonly #view: MetadataView;
-  /** Leaders of the groups held here; 0: unknown. */
+  /** The leaders as the local replicas see them; 0: unknown. */
   readonly #live = new Map<number, LeaderHint>();
 
   constructor(peers: Peers, view: MetadataView) {
@@ -47,7 +47,7 @@ export class KnownLeaders implements LeaderFinder {
     return [...connected.filter(votes), ...connected.filter((node) => !votes(node))];
   }
 
-  /** A replica held here sees another leader, or term. Returns whether the leader is another one. */
+  /** Records a local replica's new leader or term. Returns whether the leader changed. */
   changed({ group, leader, term }: LeaderChange): boolean {
     const before = this.#live.get(group)?.leader ?? 0;
     this.#live.set(group, { leader, term });
@@ -56,7 +56,7 @@ export class KnownLeaders implements LeaderFinder {
     return leader !== before;
   }
 
-  /** The replica is gone. */
+  /** Forgets a replica that was removed. */
   dropped(group: number): void {
     this.#live.delete(group);
   }

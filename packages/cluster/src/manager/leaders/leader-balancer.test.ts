@@ -43,7 +43,7 @@ function startBalancer(world: VirtualWorld, state: MetadataState, leaders: Map<n
   return balancer;
 }
 
-/** Leads all groups from node 1, but one that has no leader, and gives who leads them in the end. */
+/** Returns the leaders after balancing. At first node 1 leads all groups except the leaderless one. */
 async function balanced(state: MetadataState, leaderless: number): Promise<Map<number, number>> {
   const world = new VirtualWorld({ seed: 1 });
   const leaders = new Map([...state.routing.groups.keys()].map((group) => [group, group === leaderless ? 0 : 1]));
@@ -52,18 +52,18 @@ async function balanced(state: MetadataState, leaderless: number): Promise<Map<n
   return leaders;
 }
 
-test('a group without a leader does not keep the others from being spread', async () => {
+test('a group without a leader does not block the balancing of the others', async () => {
   const leaders = await balanced(stateOf(7, ['active', 'active', 'active']), 4);
   const led = [1, 2, 3].map((node) => [...leaders].filter(([group, leader]) => group !== 0 && leader === node).length);
   expect(led).toEqual([2, 2, 2]);
 });
 
-test('nor from leaving a node that is being drained', async () => {
+test('a group without a leader does not keep other leaders on a draining node', async () => {
   const leaders = await balanced(stateOf(5, ['draining', 'active', 'active']), 2);
   expect([...leaders].filter(([, leader]) => leader === 1)).toEqual([]);
 });
 
-test('a busy leader changes places with a quiet one where the numbers are even, once for each weighing', async () => {
+test('with even counts, a busy and a quiet group swap leaders, once for each load report', async () => {
   const world = new VirtualWorld({ seed: 1 });
   const leaders = new Map([1, 2, 3, 4].map((group) => [group, group <= 2 ? 1 : 2]));
   const balancer = startBalancer(world, stateOf(4, ['active', 'active']), leaders);
@@ -78,7 +78,7 @@ test('a busy leader changes places with a quiet one where the numbers are even, 
   balancer.weigh(loads);
   await world.advance(5_000);
   expect([...leaders.values()]).toEqual([2, 1, 2, 1]);
-  // The groups that moved stay where they are for a while, whatever is asked of them.
+  // The groups that moved stay where they are for a while, whatever their load.
   balancer.weigh(new Map([...loads].map(([group, load]) => [group, 1_000 - load])));
   await world.advance(5_000);
   expect([...leaders.values()]).toEqual([2, 1, 2, 1]);

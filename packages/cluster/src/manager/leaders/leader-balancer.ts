@@ -21,7 +21,7 @@ export interface LeaderBalancerOptions {
   readonly electionTimeoutMs: number;
   readonly metadata: MetadataAuthority;
   readonly leaders: Pick<KnownLeaders, 'leaderOf'>;
-  /** Whether a node, this one included, is alive and about to stay. */
+  /** Whether a node, this one included, is alive and not about to stop. */
   readonly mayLead: (node: number) => boolean;
   readonly commands: Pick<ReplicaCommands, 'transferLeadership'>;
 }

@@ -23,7 +23,7 @@ export class LeadershipHandover {
   readonly #groups: HostedGroups;
   readonly #peers: Peers;
   readonly #asked = new Map<number, Set<number>>();
-  /** Groups given to each node, to spread them. */
+  /** The number of groups handed to each node, to spread them. */
   readonly #given = new Map<number, number>();
 
   constructor(runtime: Runtime, groups: HostedGroups, peers: Peers) {
@@ -88,7 +88,7 @@ export class LeadershipHandover {
   #successor(group: number): number | undefined {
     const voters = this.#groups.status(group).members;
     const alive = voters.filter((node) => node !== this.#peers.nodeId && this.#peers.isAlive(node));
-    // This node still votes. Without a quorum nobody can be elected, and waiting would only delay the stop.
+    // This node still votes. Without a quorum no election can succeed, and waiting would only delay the stop.
     if (2 * (alive.length + 1) <= voters.length) return undefined;
     const progress = this.#groups.progress(group);
     const cost = (node: number): number =>

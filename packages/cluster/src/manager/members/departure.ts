@@ -7,18 +7,18 @@ import { isStalePlan } from '../metadata/metadata-changes.js';
 import type { MetadataState } from '../metadata/metadata-state.js';
 import { isMajority, placementInput } from '../placement/placement-plan.js';
 import { beforeDrain, type DecidingLeader, reachableNodes } from './drain-changes.js';
-import { raiseLevelWithout } from './level-raiser.js';
+import { raiseLevelWithout } from './level-raising.js';
 
-/** The cluster level that targets decided by group 0's leader need. */
+/** From this cluster level, group 0's leader plans a removal and logs its targets. */
 const DEPARTURE_LEVEL = 2;
 
 type Departure = MemberCommand & { readonly kind: 'remove' | 'replace' };
 
 /**
- * Decides on group 0's leader that a node leaves; resolves once the decision is applied there. One that has left
- * already has its wish. The leader plans by the placement rule, and writes the decision with its targets.
+ * Removes or replaces a node, as the leader of group 0, and resolves once the decision is applied. Removing a removed
+ * node succeeds. The leader plans by the placement rule, and logs the decision with its targets.
  *
- * @throws {FlotillaError} InvalidArgument, UnsafeMembershipChange, QuotaExceeded, QuorumLost, or what the proposal says
+ * @throws {FlotillaError} InvalidArgument, UnsafeMembershipChange, QuotaExceeded, QuorumLost, or the proposal's error
  */
 export async function decideDeparture(
   command: Departure,
@@ -57,8 +57,8 @@ export async function decideDeparture(
 }
 
 /**
- * At cluster level 1 every replica plans for itself, by the rule of release 0.1. Where they refuse, this leader looks
- * at the voters that the groups really have: a node may go that never came to vote, and one of two servers.
+ * At cluster level 1 every replica plans by itself, with the rule of release 0.1. If that rule refuses, the leader
+ * checks the actual voters: it may still remove a node that never became a voter, or one of two servers.
  */
 async function departAtFirstLevel(
   node: number,
@@ -76,9 +76,10 @@ async function departAtFirstLevel(
   const outcome = await decidedOrTooFew(() => drain(reachable));
   if (!(outcome instanceof Error)) return outcome;
   if (replacement !== 0) {
-    const excused = outcome.code === 'QuorumLost' ? excusedNodes(metadata.state, node, replacement, reachable) : [];
-    if (excused.length === 0) throw refusedReplacement(outcome, replacement, leader);
-    return decisionOf(await drain([...reachable, ...excused].toSorted((a, b) => a - b)));
+    const ignored =
+      outcome.code === 'QuorumLost' ? ignorableDeadNodes(metadata.state, node, replacement, reachable) : [];
+    if (ignored.length === 0) throw refusedReplacement(outcome, replacement, leader);
+    return decisionOf(await drain([...reachable, ...ignored].toSorted((a, b) => a - b)));
   }
   planWithout(node, leader);
   const heldBackBy = await raiseLevelWithout(leader, node, DEPARTURE_LEVEL);
@@ -89,7 +90,7 @@ async function departAtFirstLevel(
   return decisionOf(await metadata.proposeAsLeader(entry, wait));
 }
 
-/** A group without a majority cannot let a voter go. Only a repair helps it. */
+/** A group without a majority cannot remove a voter. It needs a repair. */
 function checkMajorities(node: number, leader: DecidingLeader): void {
   const alive = reachableNodes(leader);
   for (const { group, voters } of leader.metadata.state.routing.groups.values()) {
@@ -105,7 +106,7 @@ function checkMajorities(node: number, leader: DecidingLeader): void {
 
 type TooFewVoters = FlotillaError<'UnsafeMembershipChange'> | FlotillaError<'QuorumLost'>;
 
-/** What was decided, or that a group would be left with too few voters. @throws any other refusal */
+/** Returns the decision, or the refusal that a group would have too few voters. @throws any other refusal */
 async function decidedOrTooFew(decide: () => Promise<MemberDecision>): Promise<MemberDecision | TooFewVoters> {
   try {
     return decisionOf(await decide());
@@ -117,10 +118,15 @@ async function decidedOrTooFew(decide: () => Promise<MemberDecision>): Promise<M
 
 /**
  * The dead nodes that need not block a replacement. Replicas check the quorums of the targets, which include nodes that
- * died before they ever voted. None is excused unless the real voters have their quorums, and the replacement can take
+ * died before they ever voted. None is ignorable unless the real voters have their quorums, and the replacement can take
  * every place: otherwise the replicas might choose a dead node for one.
  */
-function excusedNodes(state: MetadataState, node: number, replacement: number, reachable: readonly number[]): number[] {
+function ignorableDeadNodes(
+  state: MetadataState,
+  node: number,
+  replacement: number,
+  reachable: readonly number[],
+): number[] {
   const isReachable = (id: number): boolean => reachable.includes(id);
   const actual = [...state.routing.groups.values()].map(({ voters }) => voters);
   const intended = [...state.targets.values()].flatMap(({ voters }) => (voters.includes(node) ? voters : []));

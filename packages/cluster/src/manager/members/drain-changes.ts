@@ -8,14 +8,14 @@ import { levelMismatch } from '../metadata/cluster-errors.js';
 import type { MetadataState } from '../metadata/metadata-state.js';
 import type { NodeFacts } from '../placement/placement-plan.js';
 
-/** The cluster level that calling off or redirecting a drain needs. */
+/** The cluster level that is needed to cancel a drain, or to change its replacement. */
 export const DRAIN_CHANGES_LEVEL = 2;
 
-/** What group 0's leader decides with. */
+/** The dependencies of group 0's leader for decisions about members. */
 export interface DecidingLeader {
   readonly metadata: MetadataGroup;
   readonly peers: Peers;
-  /** Asks the nodes. */
+  /** Asks the nodes for their labels and memory. */
   readonly facts: () => Promise<NodeFacts>;
 }
 
@@ -25,13 +25,13 @@ export function reachableNodes({ metadata, peers }: DecidingLeader): number[] {
 }
 
 /**
- * Calls off the removal of a node. It keeps the replicas that it still has; what has left it already comes back only if
- * the rebalancer finds that even. A node that is not being removed has its wish.
+ * Cancels the removal of a node. It keeps its remaining replicas; those that have moved return only if the rebalancer
+ * decides so. Does nothing for a node that is not being removed.
  *
- * @throws {FlotillaError} InvalidArgument for a node that is unknown or out, IncompatibleVersion below cluster level 2,
- * or what the proposal says
+ * @throws {FlotillaError} InvalidArgument for an unknown or removed node, IncompatibleVersion below cluster level 2, or
+ * the proposal's error
  */
-export async function keepNode(node: number, leader: DecidingLeader, wait: WaitOptions): Promise<MemberDecision> {
+export async function cancelRemoval(node: number, leader: DecidingLeader, wait: WaitOptions): Promise<MemberDecision> {
   const state = leader.metadata.state;
   const info = state.topology.nodes.get(node);
   if (info === undefined || info.state === 'decommissioned') {

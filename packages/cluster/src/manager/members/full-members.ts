@@ -6,9 +6,9 @@ import type { Peers } from '../control/peers.js';
 /** The cluster level that the report needs. */
 const QUOTA_REPORT_LEVEL = 2;
 
-/** A quota on memory that is used up. */
+/** A memory quota that is exceeded. */
 export interface QuotaReport {
-  /** Its name, for people. */
+  /** The name of the quota, for messages. */
   readonly quota: string;
   readonly used: number;
   readonly limit: number;
@@ -26,7 +26,7 @@ export const QUOTA_REPORT: RequestKind<QuotaReport | undefined, undefined> = {
   answer: nothing,
 };
 
-/** A member whose data takes as much memory as it may. */
+/** A member that has exceeded a memory quota. */
 export interface FullMember extends QuotaReport {
   readonly node: number;
 }
@@ -48,32 +48,32 @@ export class FullMembers {
 
   /** This node is out of memory, or has room again (undefined). Only changes are sent. */
   report(own: QuotaReport | undefined): void {
-    const isTold = (own === undefined) === (this.#own === undefined);
+    const isUnchanged = (own === undefined) === (this.#own === undefined);
     this.#own = own;
-    if (!isTold) for (const node of this.#informed()) this.#tell(node);
+    if (!isUnchanged) for (const node of this.#recipients()) this.#sendReport(node);
   }
 
   /** A member connected. Its earlier report is void, and it may have missed this node's. */
   connected(node: number): void {
     this.#full.delete(node);
-    if (this.#own !== undefined && this.#informed().includes(node)) this.#tell(node);
+    if (this.#own !== undefined && this.#recipients().includes(node)) this.#sendReport(node);
   }
 
-  /** Another member says that it has no room, or has room again. */
-  heard(node: number, report: QuotaReport | undefined): void {
+  /** Records the report of another member. */
+  received(node: number, report: QuotaReport | undefined): void {
     if (report === undefined) this.#full.delete(node);
     else this.#full.set(node, report);
   }
 
-  /** Whether a member has said that it has no room. */
+  /** Whether a member has reported that it is out of memory. */
   has(node: number): boolean {
     return this.#full.has(node);
   }
 
-  /** A connected voter of the group that has no room. */
+  /** A connected voter of the group that is out of memory. */
   voterOf(group: number): FullMember | undefined {
     if (this.#full.size === 0 || !this.#groups.hasGroup(group)) return undefined;
-    const connected = this.#informed();
+    const connected = this.#recipients();
     for (const node of this.#groups.status(group).members) {
       const report = this.#full.get(node);
       if (report !== undefined && connected.includes(node)) return { node, ...report };
@@ -82,12 +82,12 @@ export class FullMembers {
   }
 
   /** Connected members that understand the report. */
-  #informed(): readonly number[] {
-    const isInformed = (node: number): boolean => (this.#peers.understoodLevelOf(node) ?? 0) >= QUOTA_REPORT_LEVEL;
-    return this.#peers.connected().filter(isInformed);
+  #recipients(): readonly number[] {
+    const understands = (node: number): boolean => (this.#peers.understoodLevelOf(node) ?? 0) >= QUOTA_REPORT_LEVEL;
+    return this.#peers.connected().filter(understands);
   }
 
-  #tell(node: number): void {
+  #sendReport(node: number): void {
     // A lost report is sent again at the next connection.
     this.#peers.call(node, QUOTA_REPORT, this.#own).catch(() => undefined);
   }

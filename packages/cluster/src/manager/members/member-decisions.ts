@@ -3,11 +3,11 @@ import { MEMBER_COMMAND, type MemberCommand, type MemberDecision } from '../cont
 import { type LeaderCall, type LeaderFinder, serveOnLeader } from '../control/through-leader.js';
 import type { TopologyChange } from '../metadata/cluster-change.js';
 import { decideDeparture } from './departure.js';
-import { type DecidingLeader, keepNode } from './drain-changes.js';
+import { type DecidingLeader, cancelRemoval } from './drain-changes.js';
 
 /** Decisions about the nodes of the cluster. Group 0's leader makes them; any node can ask for them. */
 export class MemberDecisions {
-  /** Has group 0's leader decide. Rejects as `throughLeader` does. */
+  /** Asks group 0's leader to decide. Rejects as `throughLeader` does. */
   readonly decide: LeaderCall<MemberCommand, MemberDecision>;
   readonly #leader: DecidingLeader;
 
@@ -24,7 +24,7 @@ export class MemberDecisions {
   async decideHere(command: MemberCommand, wait: WaitOptions = {}): Promise<MemberDecision> {
     const leader = this.#leader;
     if (command.kind === 'remove' || command.kind === 'replace') return decideDeparture(command, leader, wait);
-    if (command.kind === 'keep') return keepNode(command.node, leader, wait);
+    if (command.kind === 'keep') return cancelRemoval(command.node, leader, wait);
     const change: TopologyChange = command.kind === 'add' ? { kind: 'reserve', node: command.node } : command;
     const { node, index } = await leader.metadata.proposeAsLeader({ kind: 'topology', change }, wait);
     return { node, index };

@@ -12,19 +12,16 @@ export interface Member {
   readonly leaderOf: readonly number[];
 }
 
-/** What a new node needs to join. */
+/** The settings with which a new node joins. */
 export interface AddedMember {
-  /** To be given to the node as its `nodeId`. */
+  /** Pass it to the node as its `nodeId`. */
   readonly nodeId: number;
   readonly clusterId: string;
   /** Addresses of nodes that it can join through. */
   readonly seeds: readonly string[];
 }
 
-/**
- * Keys to be put on a node's record and to be taken off it: SHA-256 of the SubjectPublicKeyInfo, 64 lower-case
- * hexadecimal digits each.
- */
+/** Public keys to pin and to unpin: SHA-256 of the SubjectPublicKeyInfo, 64 lower-case hexadecimal digits each. */
 export interface PinChange {
   readonly add?: readonly string[];
   readonly remove?: readonly string[];
@@ -40,21 +37,20 @@ export interface Members {
   /** Reserves an id for a new node. Rejects with NodeIdCollision if the id was ever used. */
   add(request?: { readonly nodeId?: number }, options?: WaitOptions): Promise<AddedMember>;
   /**
-   * Moves a node's replicas to others and takes it out of the cluster; resolves when it is out. Leadership leaves
-   * first. Rejects with UnsafeMembershipChange where a group would be left with too few voters, QuorumLost where too
-   * few of them are alive.
+   * Moves a node's leaderships and replicas to other nodes, removes it, and then resolves. Rejects with
+   * UnsafeMembershipChange if a group would have too few voters, and with QuorumLost if too few of them are alive.
    */
   remove(node: number, options?: WaitOptions): Promise<void>;
   /**
-   * Puts one node in the place of another: it learns, catches up, and one joint change a group puts it in and the old
-   * one out, group 0 last. Resolves when the old node is out. A node that is being removed already gives what it still
-   * has to the new one.
+   * Replaces one node by another, and resolves when the old node is removed. In each group the new node catches up as a
+   * learner, and one joint change swaps the two; group 0 comes last. If the old node is being removed already, the new
+   * one gets its remaining replicas.
    */
   replace(oldNode: number, newNode: number, options?: WaitOptions): Promise<void>;
   /**
-   * Calls off the removal of a node that is not out yet: it keeps the replicas that it still has. Does nothing for a
-   * node that is not being removed. Rejects with InvalidArgument for one that is out, and with IncompatibleVersion
-   * below cluster level 2.
+   * Cancels the removal of a node, which keeps its remaining replicas. Does nothing for a node that is not being
+   * removed. Rejects with InvalidArgument if the removal has finished, and with IncompatibleVersion below cluster level
+   * 2.
    */
   keep(node: number, options?: WaitOptions): Promise<void>;
   /**

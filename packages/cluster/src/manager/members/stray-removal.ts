@@ -47,8 +47,8 @@ export class StrayRemoval {
   }
 
   /**
-   * Nodes that run in the place of a stray that votes. The server's own disk may only be mounted late: when it is back,
-   * whatever was moved to such a node is lost.
+   * Nodes that took the address of a voting stray. The server's own disk may only be mounted late, and data that was
+   * moved to such a node would then be lost.
    */
   get provisional(): number[] {
     const { topology } = this.#context.metadata.state;
@@ -138,8 +138,8 @@ function ownerOf(topology: ClusterTopology, stray: NodeInfo, addresses: readonly
   const members = nodesInState(topology, 'joining', 'active', 'learner', 'draining').filter(
     (node) => node.addresses.length > 0,
   );
-  const isNamesake = ({ id, name }: NodeInfo): boolean =>
+  const hasSameName = ({ id, name }: NodeInfo): boolean =>
     stray.voter && name !== undefined && name === stray.name && id > stray.id;
   const holder = members.find((node) => node.addresses.some((address) => addresses.includes(address)));
-  return (holder ?? members.findLast(isNamesake))?.id;
+  return (holder ?? members.findLast(hasSameName))?.id;
 }

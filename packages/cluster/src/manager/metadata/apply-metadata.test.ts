@@ -27,7 +27,7 @@ const found: MetadataEntry = {
   routing: initialRoutingTable({ nodes: [1], dataGroups: 2, replicationFactor: 3 }),
 };
 
-/** A log of group 0 and what it made. */
+/** A log of group 0 and the state that it produced. */
 class Log {
   state: MetadataState = EMPTY_METADATA;
   term = 1;
@@ -99,7 +99,7 @@ describe('the cluster epoch', () => {
 });
 
 describe('founding', () => {
-  test('makes the cluster; the same again changes nothing; another one is refused', () => {
+  test('creates the cluster, is idempotent, and refuses a second cluster id', () => {
     const log = founded();
     expect(log.state.clusterId).toBe('00'.repeat(16));
     expect(log.targets()).toEqual([[1], [1], [1]]);
@@ -112,7 +112,7 @@ describe('founding', () => {
     });
   });
 
-  test('before it nothing else is accepted, and nothing is half-applied', () => {
+  test('must precede all other changes', () => {
     const log = new Log();
     expect(log.admit(2)).toMatchObject({ code: 'NotReady' });
     expect(log.state).toEqual({ ...EMPTY_METADATA, index: 1 });
@@ -120,7 +120,7 @@ describe('founding', () => {
 });
 
 describe('placement at join', () => {
-  test('five nodes at once: group 0 takes all five, data groups only three', () => {
+  test('when five nodes join at once, group 0 targets all five and each data group three', () => {
     const log = founded();
     for (const node of [2, 3, 4, 5]) expect(log.admit(node)).toMatchObject({ node });
     expect(log.targets()).toEqual([
@@ -136,7 +136,7 @@ describe('placement at join', () => {
     ]);
   });
 
-  test('a retry of the same incarnation is the same node; ids are never used again', () => {
+  test('a retried join gets the same node id, and ids are never reused', () => {
     const log = founded();
     expect(log.admit(2)).toMatchObject({ node: 2 });
     expect(log.admit(2)).toMatchObject({ node: 2 });
@@ -146,7 +146,7 @@ describe('placement at join', () => {
     expect(log.admit(3)).toMatchObject({ node: 3 });
   });
 
-  test('a node that never votes learns group 0 and the groups that it names, and counts for no factor', () => {
+  test('a non-voting node becomes a learner of group 0 and of the groups that it names', () => {
     const log = founded();
     log.admit(2, { voter: false }, [2, 99]);
     log.admit(3);
@@ -161,7 +161,7 @@ describe('placement at join', () => {
     expect(log.state.topology.nodes.get(2)?.state).toBe('learner');
   });
 
-  test('an address belongs to the node that came last', () => {
+  test('an address belongs to the node that claimed it last', () => {
     const log = founded();
     log.admit(2);
     log.admit(3, { addresses: ['mem://n2:1'] });
@@ -170,7 +170,7 @@ describe('placement at join', () => {
     expect(log.state.topology.nodes.get(2)?.addresses).toEqual(['mem://n2:2']);
   });
 
-  test('a reserved id is given to nobody else', () => {
+  test('a reserved id is not assigned to another node', () => {
     const log = founded();
     expect(log.change({ kind: 'topology', change: { kind: 'reserve', node: 0 } })).toMatchObject({ node: 2 });
     expect(log.change({ kind: 'topology', change: { kind: 'reserve', node: 9 } })).toMatchObject({ node: 9 });
@@ -183,7 +183,7 @@ describe('placement at join', () => {
 });
 
 describe('the cluster level', () => {
-  test('rises and never falls, and the state says so in a format that the first release refuses by its version', () => {
+  test('only rises, and is stored in a format version that release 0.1 refuses', () => {
     const log = founded();
     expect(encodeMetadataState(log.state)[0]).toBe(1);
     const { version } = log.state.topology;
@@ -197,7 +197,7 @@ describe('the cluster level', () => {
     expect(decodeMetadataState(encodeMetadataState(log.state))).toEqual(log.state);
   });
 
-  test('does not rise where a node was let in since the members were asked', () => {
+  test('does not rise if a node was admitted since the members were checked', () => {
     const log = founded();
     log.admit(2);
     expect(log.apply({ kind: 'level', level: 2, nodes: 1 })).toMatchObject({ code: 'InvalidArgument' });
@@ -205,8 +205,8 @@ describe('the cluster level', () => {
   });
 });
 
-describe('reports of memberships', () => {
-  test('a lower confIndex is ignored, and so is a group that is not there', () => {
+describe('membership reports', () => {
+  test('a report with a lower confIndex, or of an unknown group, is ignored', () => {
     const log = founded();
     log.report(1, 10, [1, 2]);
     log.report(1, 5, [1]);
@@ -216,7 +216,7 @@ describe('reports of memberships', () => {
   });
 });
 
-test('a repair takes the lost nodes out, ignores their late reports, and is in the state until it ends', () => {
+test('a repair removes the lost nodes, ignores their late reports, and is pending until it ends', () => {
   const log = founded();
   log.admit(2);
   const repair = { group: 1, node: 1, learners: [], source: 'replica' as const, index: 100, term: 9 };
@@ -249,7 +249,7 @@ describe('draining', () => {
     change: { kind: 'drain', node, replacement, reachable },
   });
 
-  test('another node takes each replica over, and the node is out only once nothing is left', () => {
+  test('a node is removed only after all its replicas have moved to other nodes', () => {
     const log = five();
     expect(log.change(drain(2))).toMatchObject({ node: 0 });
     expect(log.targets()).toEqual([
@@ -268,7 +268,7 @@ describe('draining', () => {
     expect(log.admit(2)).toMatchObject({ code: 'NodeIdCollision' });
   });
 
-  test('a replacement takes the place in every group', () => {
+  test('a replacement takes over in every group', () => {
     const log = five();
     log.admit(5);
     log.activate(5);
@@ -280,7 +280,7 @@ describe('draining', () => {
     ]);
   });
 
-  test('a node that was joining meanwhile takes the place that was left empty once it is active', () => {
+  test('a node that was joining during a drain fills the vacancies once it is active', () => {
     const log = founded();
     for (const node of [2, 3, 4, 5]) {
       log.admit(node);
@@ -302,10 +302,10 @@ describe('draining', () => {
   });
 });
 
-describe('a departure that the leader decided', () => {
+describe('a departure entry', () => {
   const targets = [0, 1, 2].map((group) => ({ group, voters: [1], learners: [] }));
 
-  test('empties the node and sets the targets as they are written', () => {
+  test('marks the node as draining and sets the logged targets', () => {
     const log = founded();
     log.admit(2);
     const { version } = log.state.topology;
@@ -315,7 +315,7 @@ describe('a departure that the leader decided', () => {
     expect(log.state.topology.nodes.get(2)?.state).toBe('draining');
   });
 
-  test('changes nothing where the members changed since, or a target makes no sense', () => {
+  test('is refused if the topology has changed or a target is invalid', () => {
     const log = founded();
     log.admit(2);
     const before = log.state;
@@ -329,14 +329,14 @@ describe('a departure that the leader decided', () => {
   });
 });
 
-describe('a placement that the leader decided', () => {
+describe('a placement entry', () => {
   const seenIn = ({ topology, routing }: MetadataState) => ({
     topologyVersion: topology.version,
     routingVersion: routing.version,
   });
   const targets = [{ group: 1, voters: [2], learners: [] }];
 
-  test('sets the targets as they are written, and tells nodes outside of group 0 by the next routing version', () => {
+  test('sets the logged targets and raises the routing version', () => {
     const log = founded();
     log.admit(2);
     const { version } = log.state.routing;
@@ -345,7 +345,7 @@ describe('a placement that the leader decided', () => {
     expect(log.state.routing.version).toBe(version + 1);
   });
 
-  test('is refused where the nodes or the groups changed since', () => {
+  test('is refused if the topology or the routing has changed', () => {
     const log = founded();
     log.admit(2);
     const seen = seenIn(log.state);
@@ -358,7 +358,7 @@ describe('a placement that the leader decided', () => {
     expect(log.targets()[1]).toContain(before[1]?.[0]);
   });
 
-  test('keeps a node that is being removed, and no other', () => {
+  test('can cancel the removal of a draining node only', () => {
     const log = founded();
     log.admit(2);
     log.activate(2);
@@ -372,7 +372,7 @@ describe('a placement that the leader decided', () => {
 });
 
 describe('a batch', () => {
-  test('does all of its changes, or none', () => {
+  test('applies all of its changes, or none', () => {
     const log = founded();
     const report = (group: number, voters: readonly number[]): ClusterChange => ({
       kind: 'membership',
@@ -390,7 +390,7 @@ describe('a batch', () => {
 });
 
 describe('versions', () => {
-  test('of topology and routing only grow, and the byte form keeps all', () => {
+  test('of topology and routing only grow, and every state round-trips', () => {
     const log = founded();
     let last = log.state;
     for (const step of [
@@ -407,13 +407,13 @@ describe('versions', () => {
     }
   });
 
-  describe('keys on record', () => {
+  describe('pinned keys', () => {
     const [one, two] = ['11'.repeat(32), '22'.repeat(32)];
     const pin = (log: Log, node: number, add: readonly string[], remove: readonly string[] = []) =>
       log.change({ kind: 'topology', change: { kind: 'pin', node, add, remove } });
     const pinsOf = (log: Log, node: number) => log.state.topology.nodes.get(node)?.spkiPins;
 
-    test('a key is added, then the former one removed; the same again changes nothing', () => {
+    test('a key can be rotated, and repeating the change has no effect', () => {
       const log = founded();
       pin(log, 1, [one]);
       pin(log, 1, [two]);
@@ -427,7 +427,7 @@ describe('versions', () => {
       expect(pinsOf(log, 1)).toEqual([one]);
     });
 
-    test('the last key stays, at most eight are kept, and an unknown node has none', () => {
+    test('unpinning the last key, pinning a ninth, and pinning for an unknown node are refused', () => {
       const log = founded();
       pin(log, 1, [one]);
       expect(pin(log, 1, [], [one])).toMatchObject({ code: 'InvalidArgument' });

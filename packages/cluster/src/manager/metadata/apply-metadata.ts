@@ -1,7 +1,7 @@
 import { FlotillaError, isFlotillaError } from '@flotilla/errors';
 import { invalidArgument, notReady } from '@flotilla/errors/internal';
 import type { GroupPlacement, RoutingTable } from '@flotilla/routing';
-import { admitEmpty, applyChange, departing, placed } from './metadata-changes.js';
+import { admitEmpty, applyChange, applyDeparture, applyPlacement } from './metadata-changes.js';
 import type { MetadataEntry } from './metadata-entry.js';
 import { APPLIED, type MetadataResult } from './metadata-result.js';
 import type { MetadataState } from './metadata-state.js';
@@ -9,7 +9,7 @@ import { applyRepairEntry } from './repair-changes.js';
 import { applySplitEntry } from './split-changes.js';
 
 /** A command's position in group 0's log. */
-export interface EntryPlace {
+export interface LogPosition {
   readonly index: number;
   readonly term: number;
 }
@@ -21,21 +21,21 @@ export interface AppliedEntry {
 }
 
 /**
- * Applies one command of group 0. Pure and deterministic. User commands are the business of their own applier and
- * change only the index.
+ * Applies one command of group 0. Pure and deterministic. A user command changes only the index here; the user's state
+ * machine applies it.
  */
-export function applyMetadata(before: MetadataState, entry: MetadataEntry, place: EntryPlace): AppliedEntry {
-  const state: MetadataState = { ...before, index: place.index };
+export function applyMetadata(before: MetadataState, entry: MetadataEntry, position: LogPosition): AppliedEntry {
+  const state: MetadataState = { ...before, index: position.index };
   try {
-    return applied(state, entry, place);
+    return applied(state, entry, position);
   } catch (error) {
     if (isFlotillaError(error)) return { state, result: error };
     throw error;
   }
 }
 
-function applied(state: MetadataState, entry: MetadataEntry, place: EntryPlace): AppliedEntry {
-  if (entry.kind === 'epoch-bump') return { state: bumped(state, place.term), result: APPLIED };
+function applied(state: MetadataState, entry: MetadataEntry, position: LogPosition): AppliedEntry {
+  if (entry.kind === 'epoch-bump') return { state: bumped(state, position.term), result: APPLIED };
   if (entry.kind === 'found') return { state: founded(state, entry), result: APPLIED };
   if (entry.kind === 'user') return { state, result: APPLIED };
   if (state.clusterId === undefined) throw notReady('the cluster is not founded yet');
@@ -45,11 +45,11 @@ function applied(state: MetadataState, entry: MetadataEntry, place: EntryPlace):
     case 'admit-empty':
       return admitEmpty(state, entry.request);
     case 'departure':
-      return { state: departing(state, entry), result: APPLIED };
+      return { state: applyDeparture(state, entry), result: APPLIED };
     case 'placement':
-      return { state: placed(state, entry), result: APPLIED };
+      return { state: applyPlacement(state, entry), result: APPLIED };
     case 'replication-factor': {
-      const next = placed(state, { ...entry, kind: 'placement', kept: 0 });
+      const next = applyPlacement(state, { ...entry, kind: 'placement', kept: 0 });
       return { state: { ...next, replicationFactor: entry.replicationFactor }, result: APPLIED };
     }
     case 'repair-begin':
@@ -69,16 +69,13 @@ function applied(state: MetadataState, entry: MetadataEntry, place: EntryPlace):
   }
 }
 
-/**
- * One bump for each acquisition of group 0's leadership, and each has a term of its own: a second one in a term is a
- * retry.
- */
+/** The epoch rises once for each term. A second bump in a term is a retry. */
 function bumped(state: MetadataState, term: number): MetadataState {
   if (term <= state.epochTerm) return state;
   return { ...state, epoch: state.epoch + 1, epochTerm: term };
 }
 
-/** The topology gets a new version too: that is what tells nodes without a replica of group 0 that there is news. */
+/** Also raises the topology version, so that nodes without a replica of group 0 pull the change. */
 function raised(state: MetadataState, { level, nodes }: MetadataEntry & { readonly kind: 'level' }): MetadataState {
   const { topology } = state;
   if (level <= state.level) return state;

@@ -8,8 +8,8 @@ import { levelMismatch } from './cluster-errors.js';
  */
 export const CLUSTER_LEVEL = 3;
 
-/** What the members of a cluster understand. */
-export interface LevelOutlook {
+/** The cluster level that the members support. */
+export interface LevelSupport {
   /** The highest level that all of them understand. */
   readonly level: number;
   /** Members that do not understand the level that was asked about, or are not connected; ascending. */
@@ -17,16 +17,16 @@ export interface LevelOutlook {
 }
 
 /**
- * The highest level up to `wanted` that every member understands. A member that is not connected might run any release,
- * so it holds the level back. A node that never votes comes and goes as it likes: it counts only while it is connected.
+ * The highest level up to `wanted` that every member understands. A voter that is not connected might run any release,
+ * so it holds the level back. A node that never votes counts only while it is connected.
  *
  * @param understoodBy The level that a connected node named in its hello; undefined: it is not connected
  */
-export function levelOutlook(
+export function levelSupport(
   topology: ClusterTopology,
   wanted: number,
   understoodBy: (node: number) => number | undefined,
-): LevelOutlook {
+): LevelSupport {
   let level = wanted;
   const heldBackBy: number[] = [];
   for (const { id, state, voter } of topology.nodes.values()) {

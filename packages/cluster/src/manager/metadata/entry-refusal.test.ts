@@ -11,17 +11,29 @@ import fc from 'fast-check';
 const moved: ClusterChange = { kind: 'routing', change: { kind: 'move-vshard', vshard: 5, group: 2 } };
 const reserved = (node: number): ClusterChange => ({ kind: 'topology', change: { kind: 'reserve', node } });
 
-describe('what does not enter the log of group 0', () => {
+describe('validation before the log of group 0', () => {
   test.each<[string, MetadataEntry, RegExp]>([
-    ['a vShard that would leave its keys behind', moved, /vShard 5 cannot move alone/],
-    ['the same in a batch', { kind: 'batch', changes: [reserved(3), moved] }, /vShard 5 cannot move alone/],
-    ['an id above which none is left', reserved(Number.MAX_SAFE_INTEGER), /leaves no ids for later nodes/],
-    ['a level that this release does not know', { kind: 'level', level: 99, nodes: 1 }, /Upgrade this node/],
+    ['refuses to move a vShard without its keys', moved, /vShard 5 cannot move alone/],
+    [
+      'refuses to move a vShard without its keys, in a batch',
+      { kind: 'batch', changes: [reserved(3), moved] },
+      /vShard 5 cannot move alone/,
+    ],
+    [
+      'refuses a node id that leaves no room for later ids',
+      reserved(Number.MAX_SAFE_INTEGER),
+      /leaves no ids for later nodes/,
+    ],
+    [
+      'refuses a cluster level that this release does not know',
+      { kind: 'level', level: 99, nodes: 1 },
+      /Upgrade this node/,
+    ],
   ])('%s', (_, entry, reason) => {
     expect(entryRefusal(entry)?.message).toMatch(reason);
   });
 
-  test('the rest does', () => {
+  test('accepts all other entries', () => {
     expect(entryRefusal(reserved(NODE_ID_MAX))).toBeUndefined();
     expect(entryRefusal({ kind: 'epoch-bump', node: 1 })).toBeUndefined();
     expect(entryRefusal({ kind: 'batch', changes: [reserved(3)] })).toBeUndefined();
@@ -98,7 +110,7 @@ const entry: fc.Arbitrary<MetadataEntry> = fc.oneof(
   fc.record({ kind: kind('batch'), changes: fc.array(change, { maxLength: 4 }) }),
 );
 
-test('whatever enters the log, group 0 applies it, and its state can be stored and read again', () => {
+test('every accepted entry can be applied, and the resulting state round-trips', () => {
   fc.assert(
     fc.property(fc.array(entry, { maxLength: 20 }), (entries) => {
       let state = EMPTY_METADATA;

@@ -11,8 +11,8 @@ export const NODE_ID_MAX: number = 2 ** 52;
 const REPLICATION_FACTOR_MAX = 9;
 
 /**
- * Why a command must not enter the log of group 0; undefined: it may. Old logs may hold what is refused here, and
- * `applyMetadata` applies it.
+ * The error for a command that must not enter the log of group 0, if any. Old logs may hold such commands, and
+ * `applyMetadata` applies them.
  */
 export function entryRefusal(entry: MetadataEntry): FlotillaError | undefined {
   switch (entry.kind) {
@@ -40,7 +40,7 @@ export function entryRefusal(entry: MetadataEntry): FlotillaError | undefined {
   }
 }
 
-/** Why a number is not a replication factor; undefined: it is one. */
+/** The error for an invalid replication factor, if any. */
 export function factorRefusal(factor: number): FlotillaError | undefined {
   if (Number.isInteger(factor) && factor >= 1 && factor <= REPLICATION_FACTOR_MAX) return undefined;
   const reason = `the replication factor must be an integer from 1 to ${REPLICATION_FACTOR_MAX}, got ${String(factor)}`;

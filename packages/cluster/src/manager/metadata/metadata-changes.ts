@@ -70,7 +70,7 @@ function admit(state: MetadataState, change: TopologyChange & { readonly kind: '
   if (admission.kind === 'known') return { state, result };
   const topology = withNode(withoutAddressesOf(state.topology, node), node);
   if (admission.kind === 'moved') return { state: { ...state, topology }, result };
-  return { state: withPlacesTaken({ ...state, topology }, node.id, change.learnerOf), result };
+  return { state: withVacanciesFilled({ ...state, topology }, node.id, change.learnerOf), result };
 }
 
 /** A new node is active at once and in no group: the rebalancer gives it replicas by its memory and labels. */
@@ -81,8 +81,8 @@ export function admitEmpty(state: MetadataState, request: AdmissionRequest): Cha
   return { state: { ...state, topology }, result };
 }
 
-/** The node takes the places that are free: targets with room get it. */
-function withPlacesTaken(state: MetadataState, node: number, learnerOf: readonly number[]): MetadataState {
+/** Adds the node to the targets that have room for it. */
+function withVacanciesFilled(state: MetadataState, node: number, learnerOf: readonly number[]): MetadataState {
   const { topology, replicationFactor } = state;
   const targets = new Map(state.targets);
   for (const { group, role } of planJoin({ topology, table: targetTable(state), node, replicationFactor, learnerOf })) {
@@ -111,7 +111,7 @@ function activate(state: MetadataState, id: number, incarnation: string): Metada
   if (node.state !== 'joining') return state;
   const topology = withNodeState(state.topology, id, node.voter ? 'active' : 'learner');
   // Others may have left since its admission, and a joining node does not replace them.
-  return node.voter ? withPlacesTaken({ ...state, topology }, id, []) : { ...state, topology };
+  return node.voter ? withVacanciesFilled({ ...state, topology }, id, []) : { ...state, topology };
 }
 
 function reserve(state: MetadataState, id: number): Changed {
@@ -152,26 +152,32 @@ function drain(state: MetadataState, change: TopologyChange & { readonly kind: '
  *
  * @throws {FlotillaError} InvalidArgument if the targets are stale or invalid
  */
-export function departing(state: MetadataState, entry: MetadataEntry & { readonly kind: 'departure' }): MetadataState {
+export function applyDeparture(
+  state: MetadataState,
+  entry: MetadataEntry & { readonly kind: 'departure' },
+): MetadataState {
   const node = memberOf(state.topology, entry.node);
-  checkSeen('topologyVersion', state.topology, entry.topologyVersion);
+  checkVersion('topologyVersion', state.topology, entry.topologyVersion);
   const targets = withTargets(state, entry.targets);
   const topology = drained(state, node);
-  // The next version also for a node that was leaving already: that is what tells others of the new targets.
+  // The version also rises if the node was draining already, so that other nodes pull the new targets.
   return { ...state, topology: { ...topology, version: state.topology.version + 1 }, targets };
 }
 
 /**
- * Groups have these targets from here on, and a node that was being emptied may stay.
+ * Sets new targets for groups, and may cancel the drain of a node.
  *
- * @throws {FlotillaError} InvalidArgument if the cluster changed since the targets were decided, or they make no sense
+ * @throws {FlotillaError} InvalidArgument if the targets are stale or invalid
  */
-export function placed(state: MetadataState, entry: MetadataEntry & { readonly kind: 'placement' }): MetadataState {
+export function applyPlacement(
+  state: MetadataState,
+  entry: MetadataEntry & { readonly kind: 'placement' },
+): MetadataState {
   const { topology, routing } = state;
-  checkSeen('topologyVersion', topology, entry.topologyVersion);
-  checkSeen('routingVersion', routing, entry.routingVersion);
+  checkVersion('topologyVersion', topology, entry.topologyVersion);
+  checkVersion('routingVersion', routing, entry.routingVersion);
   const targets = withTargets(state, entry.targets);
-  // The next version is what tells others of the new targets.
+  // The version rises, so that other nodes pull the new targets.
   const next = { ...state, routing: { ...routing, version: routing.version + 1 }, targets };
   return entry.kept === 0 ? next : { ...next, topology: kept(topology, memberOf(topology, entry.kept)) };
 }
@@ -182,7 +188,7 @@ function kept(topology: ClusterTopology, { id, state, voter }: NodeInfo): Cluste
   return withNodeState(topology, id, voter ? 'active' : 'learner');
 }
 
-function checkSeen(argument: string, { version }: { readonly version: number }, seen: number): void {
+function checkVersion(argument: string, { version }: { readonly version: number }, seen: number): void {
   if (version !== seen) throw invalidArgument(argument, 'the cluster changed since this was decided');
 }
 
@@ -195,9 +201,9 @@ function withTargets(state: MetadataState, changed: readonly GroupTarget[]): Map
   const targets = new Map(state.targets);
   for (const { group, voters, learners } of changed) {
     const target = targets.get(group);
-    const isSound = voters.length > 0 && ascends(voters) && ascends(learners);
-    if (target === undefined || !isSound || learners.some((id) => voters.includes(id))) {
-      throw invalidArgument('targets', `the target of group ${group} makes no sense`);
+    const isValid = voters.length > 0 && ascends(voters) && ascends(learners);
+    if (target === undefined || !isValid || learners.some((id) => voters.includes(id))) {
+      throw invalidArgument('targets', `the target of group ${group} is invalid`);
     }
     for (const id of [...voters, ...learners]) memberOf(state.topology, id);
     targets.set(group, { ...target, voters, learners });
@@ -205,7 +211,7 @@ function withTargets(state: MetadataState, changed: readonly GroupTarget[]): Map
   return targets;
 }
 
-/** A node that is joining counts as having joined. */
+/** Marks a node as draining. A joining node is activated first. */
 function drained(state: MetadataState, node: NodeInfo): ClusterTopology {
   const { topology } = node.state === 'joining' ? activate(state, node.id, node.incarnation) : state;
   return withNodeState(topology, node.id, 'draining');

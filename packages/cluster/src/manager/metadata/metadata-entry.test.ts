@@ -120,7 +120,7 @@ const entry: fc.Arbitrary<MetadataEntry> = fc.oneof(
 );
 
 describe('commands of group 0', () => {
-  test('decoding what was encoded gives it back', () => {
+  test('every entry round-trips', () => {
     fc.assert(
       fc.property(entry, (each) => {
         expect(decodeMetadataEntry(encodeMetadataEntry(each))).toEqual(each);
@@ -128,7 +128,7 @@ describe('commands of group 0', () => {
     );
   });
 
-  test('any other bytes are refused with a typed error', () => {
+  test('arbitrary bytes fail with a typed error', () => {
     fc.assert(
       fc.property(fc.uint8Array({ maxLength: 60 }), (bytes) => {
         try {
@@ -143,7 +143,7 @@ describe('commands of group 0', () => {
     );
   });
 
-  test('a command cut short or with bytes left over is refused', () => {
+  test('a truncated command, or one with trailing bytes, is refused', () => {
     fc.assert(
       fc.property(entry, fc.nat(), (each, cut) => {
         const bytes = encodeMetadataEntry(each);
@@ -153,20 +153,20 @@ describe('commands of group 0', () => {
     );
   });
 
-  test('a command of a later version is not taken for an old one', () => {
+  test('a command of a later format version is refused', () => {
     const bytes = encodeMetadataEntry({ kind: 'epoch-bump', node: 1 });
     bytes[0] = 4;
     expect(() => decodeMetadataEntry(bytes)).toThrow(/IncompatibleVersion/);
   });
 
-  test('a level looks to the first release like a report of a group that is not there, which changes nothing', () => {
+  test('release 0.1 reads a level entry as a harmless report of an unknown group', () => {
     const [version, kind, ...rest] = encodeMetadataEntry({ kind: 'level', level: 2, nodes: 3 });
     const group = [0x80, 0x80, 0x80, 0x80, 0x80, 0x80, 0x80, 0x08];
     expect([version, kind]).toEqual([1, 3]);
     expect(rest).toEqual([...group, 2, 3, 0, 0]);
   });
 
-  test('what needs cluster level 2 says by its version that an earlier release is too old', () => {
+  test('entries that need cluster level 2 have format version 2', () => {
     expect(encodeMetadataEntry({ kind: 'departure', node: 1, topologyVersion: 1, targets: [] })[0]).toBe(2);
     const seen = { topologyVersion: 1, routingVersion: 1 };
     expect(encodeMetadataEntry({ kind: 'placement', ...seen, targets: [], kept: 0 })[0]).toBe(2);
@@ -202,7 +202,7 @@ describe('commands of group 0', () => {
     expect([...encodeMetadataEntry({ kind: 'repair-end', group: 1, index: 8 })]).toEqual([3, 15, 1, 8]);
   });
 
-  test('a batch holds changes only: neither batches nor commands for the applier', () => {
+  test('a batch may contain neither batches nor user commands', () => {
     const user = encodeMetadataEntry({ kind: 'user', command: new Uint8Array([1]) });
     const batch = encodeMetadataEntry({ kind: 'batch', changes: [] });
     const nested = new Uint8Array([batch[0] ?? 0, batch[1] ?? 0, 1, ...user.subarray(1)]);

@@ -76,7 +76,9 @@ export type MetadataEntry =
       /** A draining node that stays after all; 0: none. */
       readonly kept: number;
     }
-  /** Sets the replication factor, with the targets that were planned for it as for `placement`. Needs cluster level 3. */
+  /**
+   * Sets the replication factor, with the targets that were planned for it as for `placement`. Needs cluster level 3.
+   */
   | {
       readonly kind: 'replication-factor';
       readonly replicationFactor: number;

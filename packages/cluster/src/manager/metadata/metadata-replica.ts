@@ -3,16 +3,13 @@ import type { MetadataState } from './metadata-state.js';
 import { MetadataStateMachine } from './metadata-state-machine.js';
 import type { MetadataView } from './metadata-view.js';
 
-/**
- * Group 0's state machine on this node, which is made again each time the group is opened. What it applies, the view
- * learns.
- */
+/** Group 0's state machine on this node, which is created anew each time the group opens. It updates the view. */
 export class MetadataReplica {
   readonly #view: MetadataView;
   readonly #user: (() => StateMachine) | undefined;
   #machine: MetadataStateMachine | undefined;
 
-  /** `user` makes the applier of user commands. */
+  /** `user` creates the state machine for user commands. */
   constructor(view: MetadataView, user: (() => StateMachine) | undefined) {
     this.#view = view;
     this.#user = user;

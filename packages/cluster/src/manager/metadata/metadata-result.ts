@@ -6,7 +6,7 @@ import { malformed } from '@flotilla/errors/internal';
 export interface MetadataResult {
   /** The id that an admission, a reservation or a split gave; else 0. */
   readonly node: number;
-  /** What the applier of user commands returned; else empty. */
+  /** The result of a user command; else empty. */
   readonly value: Uint8Array;
 }
 
@@ -15,7 +15,7 @@ export interface MetadataProposed {
   /** Group 0's index of the command. */
   readonly index: number;
   readonly term: number;
-  /** What its state machine returned. */
+  /** The result from the state machine. */
   readonly result: Uint8Array;
 }
 

@@ -8,7 +8,7 @@ import { decodeMetadataResult } from './metadata-result.js';
 import type { MetadataState } from './metadata-state.js';
 import { MetadataStateMachine } from './metadata-state-machine.js';
 
-/** An applier that keeps texts. */
+/** A user state machine that keeps texts. */
 class Texts implements StateMachine {
   texts: string[] = [];
   apply: StateMachine['apply'] = (commands) =>
@@ -60,7 +60,7 @@ function machineWith(texts: Texts): { machine: MetadataStateMachine; seen: Metad
 }
 
 describe('the state machine of group 0', () => {
-  test('user commands go to their own applier and its results come back; the index moves for all', () => {
+  test('user commands reach the user state machine, return its results, and advance the index', () => {
     const texts = new Texts();
     const { machine, seen } = machineWith(texts);
     const results = machine.apply(commands(1, found, user('one'), user('two')));
@@ -79,7 +79,7 @@ describe('the state machine of group 0', () => {
     expect(machine.state).toBe(before);
   });
 
-  test('a command that cannot be decoded is refused before it enters the log, and so is what the applier refuses', () => {
+  test('undecodable commands, and those that the user state machine refuses, do not enter the log', () => {
     const texts: StateMachine = Object.assign(new Texts(), {
       refusal: (command: Uint8Array) =>
         command.length === 0 ? new FlotillaError('InvalidArgument', { message: 'empty', details: NO_TEXT }) : undefined,
@@ -91,7 +91,7 @@ describe('the state machine of group 0', () => {
     expect(machine.refusal(encodeMetadataEntry(user('one')))).toBeUndefined();
   });
 
-  test('a refusal is a result, the same on all replicas', () => {
+  test('a refused command returns its error as the result', () => {
     const { machine } = machineWith(new Texts());
     const [, result] = machine.apply(
       commands(1, found, { kind: 'topology', change: { kind: 'decommission', node: 9 } }),
@@ -99,7 +99,7 @@ describe('the state machine of group 0', () => {
     expect(() => decodeMetadataResult(result ?? new Uint8Array(0))).toThrow(/InvalidArgument/);
   });
 
-  test('a snapshot carries the state and the applier behind it, however it is cut into pieces', async () => {
+  test('a snapshot restores the metadata and the user state, with any chunk size', async () => {
     const texts = new Texts();
     const { machine } = machineWith(texts);
     machine.apply(commands(1, { kind: 'epoch-bump', node: 1 }, found, user('kept'), user('as well')));

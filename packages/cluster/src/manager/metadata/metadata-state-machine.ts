@@ -19,8 +19,8 @@ const STATE_BYTES_MAX = 64 * 1024 * 1024;
 const STATE_LENGTH = versioned(SNAPSHOT_VERSION, u32, unsupportedVersion('a snapshot of group 0', SNAPSHOT_VERSION));
 
 /**
- * The state machine of group 0. A command that cannot be decoded throws, which stops group 0 on this node, loudly:
- * skipping it would let replicas drift apart. A command that is refused changes nothing, on all replicas alike.
+ * The state machine of group 0. A command that cannot be decoded throws, which stops group 0 on this node: skipping it
+ * would let replicas diverge. A refused command changes nothing, on all replicas alike.
  */
 export class MetadataStateMachine implements StateMachine {
   #state: MetadataState = EMPTY_METADATA;
@@ -76,10 +76,10 @@ export class MetadataStateMachine implements StateMachine {
   }
 }
 
-/** A snapshot of group 0: a state, and behind it that of the applier of user commands. */
-export function metadataSnapshot(state: MetadataState, applier: StateMachine | undefined): PinnedSnapshot {
+/** A snapshot of group 0: the metadata, followed by the snapshot of the user's state machine. */
+export function metadataSnapshot(state: MetadataState, userMachine: StateMachine | undefined): PinnedSnapshot {
   const encoded = encodeMetadataState(state);
-  const user = applier?.snapshot();
+  const user = userMachine?.snapshot();
   return {
     async *read() {
       yield concat([encode(STATE_LENGTH, encoded.length), encoded]);

@@ -61,15 +61,15 @@ export const GROUP_REPAIRS: Codec<readonly GroupRepair[]> = list(
   }),
 );
 
-/** What group 0 knows of the cluster. Immutable: every command makes the next one. */
+/** The replicated state of group 0. Immutable: every command produces a new one. */
 export interface MetadataState {
-  /** Group 0's index of the last command that is in it; 0: nothing yet. */
+  /** The index of the last applied command; 0: none. */
   readonly index: number;
   /** 32 hexadecimal digits; undefined until the founding command was applied. */
   readonly clusterId: string | undefined;
   /** Voters that each data group settles at; 0 until the founding command was applied. */
   readonly replicationFactor: number;
-  /** Acquisitions of group 0's leadership. */
+  /** The cluster epoch: it rises with each new leader of group 0. */
   readonly epoch: number;
   /** The term of group 0 in which the epoch was last bumped. */
   readonly epochTerm: number;
@@ -79,7 +79,8 @@ export interface MetadataState {
   /** The intended members of each group. The placement driver moves groups towards them. `confIndex` is 0. */
   readonly targets: ReadonlyMap<number, GroupPlacement>;
   /**
-   * The cluster level: what needs a higher one must not be written yet. It never falls. `apply` must not depend on it.
+   * The cluster level. Formats that need a higher one must not be written yet. It never falls. `apply` must not depend
+   * on it.
    */
   readonly level: number;
   /** Oldest first. A group takes part in at most one. */

@@ -1,6 +1,6 @@
 import { EMPTY_METADATA, type MetadataState } from './metadata-state.js';
 
-/** Whether two states describe the same cluster. User commands only change the index. */
+/** Whether two states describe the same cluster. User commands change only the index. */
 export function sameVersions(a: MetadataState, b: MetadataState): boolean {
   return (
     a.clusterId === b.clusterId &&
@@ -14,8 +14,8 @@ export function sameVersions(a: MetadataState, b: MetadataState): boolean {
 export type ViewListener = (state: MetadataState, previous: MetadataState) => void;
 
 /**
- * What this node knows of the cluster: one view, whether it comes from group 0's state machine on this node, from a
- * push of group 0's leader, from a join answer or from the catalog. It only moves forward, by group 0's index.
+ * The latest metadata that this node knows. It comes from the local replica of group 0, from a peer, from a join answer
+ * or from the catalog. Its index only grows.
  */
 export class MetadataView {
   #state: MetadataState;
@@ -43,7 +43,7 @@ export class MetadataView {
     this.#state = state;
   }
 
-  /** Tells of every later change, until the returned function is called. */
+  /** Calls `listener` for every later change, until the returned function is called. */
   watch(listener: ViewListener): () => void {
     this.#listeners.add(listener);
     return () => {

@@ -1,6 +1,6 @@
 import { invalidArgument } from '@flotilla/errors/internal';
 import { METADATA_GROUP, withGroupMembership, withNodeState, withSplitRouted } from '@flotilla/routing';
-import { placed } from './metadata-changes.js';
+import { applyPlacement } from './metadata-changes.js';
 import type { RepairEntry } from './metadata-entry.js';
 import type { GroupRepair, MetadataState } from './metadata-state.js';
 
@@ -12,19 +12,19 @@ export function applyRepairEntry(state: MetadataState, entry: RepairEntry): Meta
   if (entry.kind === 'repair-begin') return begin(state, entry);
   const repairs = state.repairs.filter(({ group, index }) => group !== entry.group || index !== entry.index);
   if (repairs.length === state.repairs.length) return state;
-  // The next routing version tells other nodes that there is news.
+  // The version rises, so that other nodes pull the change.
   return { ...state, repairs, routing: { ...state.routing, version: state.routing.version + 1 } };
 }
 
 function begin(before: MetadataState, entry: RepairEntry & { readonly kind: 'repair-begin' }): MetadataState {
-  const state = placed(before, { ...entry, kind: 'placement', kept: 0 });
+  const state = applyPlacement(before, { ...entry, kind: 'placement', kept: 0 });
   const isRepaired = (group: number): boolean => entry.repairs.some((repair) => repair.group === group);
   // The voters finish pending splits from what they have.
   let routing = state.splits.filter(({ parent }) => isRepaired(parent)).reduce(withSplitRouted, state.routing);
   for (const { group, node, learners, index } of entry.repairs) {
     const known = routing.groups.get(group);
     if (known === undefined || group === METADATA_GROUP || index <= known.confIndex) {
-      throw invalidArgument('repairs', `the repair of group ${group} makes no sense`);
+      throw invalidArgument('repairs', `the repair of group ${group} is invalid`);
     }
     routing = withGroupMembership(routing, { ...known, confIndex: index, voters: [node], learners });
   }

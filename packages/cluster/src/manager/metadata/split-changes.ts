@@ -39,7 +39,7 @@ function route(state: MetadataState, split: PendingSplit): MetadataState {
   return isRouted(state, split) ? state : { ...state, routing: withSplitRouted(state.routing, split) };
 }
 
-/** The next routing version tells other nodes that there is news. */
+/** Raises the routing version, so that other nodes pull the change. */
 function end(state: MetadataState, split: PendingSplit): MetadataState {
   if (!isRouted(state, split)) return state;
   const routing = { ...state.routing, version: state.routing.version + 1 };

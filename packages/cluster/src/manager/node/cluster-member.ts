@@ -25,7 +25,7 @@ import { MetadataSaves } from '../control/metadata-saves.js';
 import { Peers } from '../control/peers.js';
 import type { Pass } from '../control/reconcile-loop.js';
 import type { ClusterEvent } from '../events/cluster-event.js';
-import { CLUSTER_LEVEL, levelOutlook } from '../metadata/cluster-level.js';
+import { CLUSTER_LEVEL, levelSupport } from '../metadata/cluster-level.js';
 import { MetadataReplica } from '../metadata/metadata-replica.js';
 import { PromotionPolicy } from '../placement/promotion-policy.js';
 import { mayVote, ReplicaKeeper } from '../placement/replica-keeper.js';
@@ -59,8 +59,8 @@ export interface ClusterMemberOptions
 }
 
 /**
- * A node as a member of its cluster. The data plane replicates groups, and the control plane decides where they live and
- * who leads them. Both use the list of local replicas and the liveness of the other nodes.
+ * A node as a member of its cluster. The data plane replicates groups, and the control plane decides where they live
+ * and who leads them. Both use the list of local replicas and the liveness of the other nodes.
  */
 export class ClusterMember {
   readonly data: RaftLoop;
@@ -86,7 +86,7 @@ export class ClusterMember {
     const stopping = this.#abort.signal;
     this.#options = options;
     this.#metadataSaves = new MetadataSaves({
-      // `#saving` reports a failure. What a full disk refused is saved with the next change.
+      // `#saving` reports a failure. If the disk was full, the next change saves the state.
       save: (state) => void this.#saving(options.catalog.saveMetadata(state)).catch(() => undefined),
       offer: (state) => options.catalog.offerMetadata(state),
     });
@@ -157,7 +157,7 @@ export class ClusterMember {
       },
       beat: (node, { clusterEpoch, topologyVersion, routingVersion }) => {
         epoch.observe(clusterEpoch);
-        this.#pulls.heard(node, topologyVersion, routingVersion);
+        this.#pulls.onHeartbeat(node, topologyVersion, routingVersion);
         if (this.control.isUpToDate(node, topologyVersion, routingVersion)) this.replicas.viewConfirmed();
       },
     });
@@ -194,7 +194,7 @@ export class ClusterMember {
     if (foundingEntry(view.state) !== undefined) groups.campaignAll();
     links.setPeers(this.peers.all());
     links.setSeeds(config.seeds);
-    // Connections that were accepted before there were groups to tell.
+    // Catch up on connections that were accepted before the groups were open.
     for (const { id } of this.peers.all()) {
       const hostEpoch = links.hostEpochOf(id);
       if (hostEpoch !== undefined) this.peerConnected(id, hostEpoch);
@@ -207,7 +207,7 @@ export class ClusterMember {
     if (this.#hasMetadata || !mustWait) this.#metadataArrived();
   }
 
-  /** Stops taking part; what waits fails with Shutdown. Idempotent. */
+  /** Stops the member. Pending calls fail with Shutdown. Idempotent. */
   stop(): Promise<void> {
     this.#stopping ??= this.#stop();
     return this.#stopping;
@@ -237,9 +237,9 @@ export class ClusterMember {
   /** Brings links, promotions and local replicas in line with new metadata. */
   #followMetadata(pass: Pass): void {
     if (!pass.changes.some(({ kind }) => kind === 'metadata')) return;
-    const expulsion = this.#expulsion();
-    if (expulsion !== undefined) {
-      this.#options.failed(expulsion);
+    const eviction = this.#eviction();
+    if (eviction !== undefined) {
+      this.#options.failed(eviction);
       return;
     }
     this.#options.links.setPeers(this.peers.all());
@@ -248,8 +248,8 @@ export class ClusterMember {
     if (this.#ready) this.#options.ready();
   }
 
-  /** Why this node is not a member any more; undefined: it is one. */
-  #expulsion(): FlotillaError | undefined {
+  /** The error if the cluster no longer accepts this node. */
+  #eviction(): FlotillaError | undefined {
     const { nodeId, view, config } = this.#options;
     const { topology, level } = view.state;
     if (topology.nodes.get(nodeId)?.state === 'decommissioned') return removedFromCluster(nodeId);
@@ -289,7 +289,9 @@ export class ClusterMember {
 
   // Status
 
-  /** How many voters a group has, and how many of them this node can reach, itself included; undefined: it knows no such group. */
+  /**
+   * The number of a group's voters, and of those that are alive, this node included; undefined for an unknown group.
+   */
   reachableVoters(group: number): ReachableVoters | undefined {
     const { groups } = this.data;
     const placement = this.#options.view.state.routing.groups.get(group);
@@ -317,7 +319,7 @@ export class ClusterMember {
   levelHeldBackBy(): readonly number[] {
     const { topology, level } = this.#options.view.state;
     if (level >= CLUSTER_LEVEL) return [];
-    return levelOutlook(topology, CLUSTER_LEVEL, (node) => this.peers.understoodLevelOf(node)).heldBackBy;
+    return levelSupport(topology, CLUSTER_LEVEL, (node) => this.peers.understoodLevelOf(node)).heldBackBy;
   }
 }
 

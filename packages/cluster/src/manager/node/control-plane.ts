@@ -14,7 +14,7 @@ import { announceLeaders } from '../leaders/leader-announcements.js';
 import { LeaderBalancer } from '../leaders/leader-balancer.js';
 import { type Handover, LeadershipHandover } from '../leaders/leadership-handover.js';
 import { FullMembers } from '../members/full-members.js';
-import { raiseClusterLevel } from '../members/level-raiser.js';
+import { raiseClusterLevel } from '../members/level-raising.js';
 import { MemberDecisions } from '../members/member-decisions.js';
 import { registerNode, type Registration } from '../members/registration.js';
 import { StrayRemoval } from '../members/stray-removal.js';

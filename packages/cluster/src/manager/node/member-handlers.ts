@@ -34,7 +34,7 @@ export function answerRequests(context: HandlerContext, control: ControlPlane): 
     return undefined;
   });
   requests.handle(QUOTA_REPORT, async (report, from) => {
-    control.fullMembers.heard(from.node, report);
+    control.fullMembers.received(from.node, report);
     return undefined;
   });
   requests.handle(CHANGE_MEMBERSHIP, (command, _from, signal) =>
@@ -69,7 +69,7 @@ function joinServer({ runtime, requests, view, isReady }: HandlerContext, contro
     },
     propose: (entry, wait) => metadata.proposeAsLeader(entry, wait),
     needsPlanning: () => rebalancer.plansJoins(),
-    passOn: (join, signal) =>
+    forward: (join, signal) =>
       throughLeader(leaders, METADATA_GROUP, (leader) =>
         leader === leaders.nodeId
           ? Promise.reject(redirect(leaders))

@@ -11,7 +11,7 @@ import { Observers } from '../../host/group-set/observers.js';
 import { removedFromCluster, validateLevel } from '../../host/peers/hello-validation.js';
 import { PeerLinks } from '../../host/peers/peer-links.js';
 import { PeerRequests, type RequestCarrier } from '../../host/peers/peer-requests.js';
-import { ClusterEntry, memberCount, type Membership } from '../bootstrap/cluster-entry.js';
+import { ClusterBootstrap, memberCount, type Membership } from '../bootstrap/cluster-bootstrap.js';
 import { FORWARD_JOIN, JOIN } from '../bootstrap/join-request.js';
 import type { NodeCatalog, NodeRecord } from '../bootstrap/node-catalog.js';
 import { RivalClusters } from '../bootstrap/rival-clusters.js';
@@ -26,7 +26,7 @@ import { ClientTraffic } from '../rebalancer/own-load.js';
 import { ClusterMember } from './cluster-member.js';
 import type { ResolvedNodeOptions } from './node-options.js';
 
-/** A member that is not known here is asked for no longer than this (ms). */
+/** Timeout for fetching the metadata from an unknown peer (ms). */
 const PULL_TIMEOUT_MS = 1_000;
 
 /** Runs a node from startup through membership to shutdown. */
@@ -48,7 +48,7 @@ export class NodeLifecycle extends Lifecycle {
   readonly #abort = new AbortController();
   #nodeId: number;
   #clusterId: string | undefined;
-  /** Of a cluster that this node is about to found. */
+  /** The id of the cluster that this node is about to found. */
   #foundingId: string | undefined;
   #listening: readonly string[] = [];
   #addresses: readonly string[] = [];
@@ -99,12 +99,12 @@ export class NodeLifecycle extends Lifecycle {
     return this.#clusterId;
   }
 
-  /** What it listens on, canonical, ports resolved. */
+  /** The addresses that this node listens on, canonical and with resolved ports. */
   get listening(): readonly string[] {
     return this.#listening;
   }
 
-  /** What it advertises. */
+  /** The advertised addresses. */
   get addresses(): readonly string[] {
     return this.#addresses;
   }
@@ -114,7 +114,7 @@ export class NodeLifecycle extends Lifecycle {
     return this.#member;
   }
 
-  /** Hands client connections over from now on; without it they are refused. */
+  /** Sets the handler for client connections. Without one they are refused. */
   serveClients(accept: (connection: Connection) => void): void {
     this.#acceptClient = accept;
   }
@@ -129,18 +129,15 @@ export class NodeLifecycle extends Lifecycle {
     this.#addresses = this.config.advertise ?? listening;
   }
 
-  // The way into a cluster
+  // Becoming a member
 
-  /**
-   * A restart from the catalog, the founding of a cluster, or a join. Never rejects: what goes wrong is the node's
-   * failure.
-   */
+  /** Restarts from the catalog, founds a cluster or joins one. Never rejects: an error becomes the node's failure. */
   async run(): Promise<void> {
     try {
-      // What the disk says wins over flags and seeds.
+      // The catalog takes precedence over flags and seeds.
       const { clusterId } = this.#record;
-      if (clusterId === undefined) await this.#saveMembership(await this.#entry().enter());
-      else if (this.#mayHaveRivals) await this.#restartUnrivalled(clusterId);
+      if (clusterId === undefined) await this.#saveMembership(await this.#newBootstrap().enter());
+      else if (this.#mayHaveRivals) await this.#restartWithoutRivals(clusterId);
       else await this.#restart();
     } catch (error) {
       if (this.#stopping === undefined) this.fail(toFlotillaError(error));
@@ -169,7 +166,7 @@ export class NodeLifecycle extends Lifecycle {
     return lifecycleDetail(this.state) || 'this node is asking its seeds for other clusters';
   }
 
-  async #restartUnrivalled(clusterId: string): Promise<void> {
+  async #restartWithoutRivals(clusterId: string): Promise<void> {
     const { runtime } = this.#options;
     const { signal } = this.#abort;
     const own = [...this.#listening, ...this.#addresses];
@@ -194,9 +191,9 @@ export class NodeLifecycle extends Lifecycle {
       });
   }
 
-  #entry(): ClusterEntry {
+  #newBootstrap(): ClusterBootstrap {
     const { runtime, spkiPin } = this.#options;
-    return new ClusterEntry({
+    return new ClusterBootstrap({
       runtime,
       config: this.config,
       incarnation: this.incarnation,
@@ -294,9 +291,9 @@ export class NodeLifecycle extends Lifecycle {
         clusterLevel: this.view.state.level,
       }),
       serve: (from, body, signal) => this.#requests.serve(from, body, signal),
-      control: (node, frame) => this.#control(node, frame),
-      fetchTopology: (request) => this.#learnFrom(request),
-      client: (connection) => this.#client(connection),
+      control: (node, frame) => this.#onControlFrame(node, frame),
+      fetchTopology: (request) => this.#pullMetadata(request),
+      client: (connection) => this.#onClient(connection),
       epochSeen: (epoch) => this.epoch.observe(epoch),
       connected: (node, hostEpoch) => this.#member?.peerConnected(node, hostEpoch),
       reconnected: (node) => this.#member?.control.peerConnected(node),
@@ -308,7 +305,7 @@ export class NodeLifecycle extends Lifecycle {
     });
   }
 
-  #control(node: number, frame: Uint8Array): void {
+  #onControlFrame(node: number, frame: Uint8Array): void {
     try {
       if (frameKind(frame) === FrameKind.HostHeartbeat) this.#member?.liveness.frame(node, frame);
     } catch (error) {
@@ -316,8 +313,8 @@ export class NodeLifecycle extends Lifecycle {
     }
   }
 
-  /** A member that is not known here knows more of the cluster. */
-  async #learnFrom(request: RequestCarrier['request']): Promise<void> {
+  /** Fetches the metadata from an unknown peer, which must have joined after this node's last update. */
+  async #pullMetadata(request: RequestCarrier['request']): Promise<void> {
     const wait = { timeoutMs: PULL_TIMEOUT_MS, signal: this.#abort.signal };
     const state = await this.#requests.ask(
       { request },
@@ -329,7 +326,7 @@ export class NodeLifecycle extends Lifecycle {
     if (state.clusterId === this.#clusterId) this.view.offer(state);
   }
 
-  #client(connection: Connection): void {
+  #onClient(connection: Connection): void {
     this.traffic.connected(decodeHello(connection.remoteHello));
     if (this.#acceptClient !== undefined) this.#acceptClient(connection);
     else connection.destroy(this.#notMember());
@@ -340,10 +337,10 @@ export class NodeLifecycle extends Lifecycle {
     this.#options.onEvent?.(event);
   }
 
-  // The end
+  // Shutdown
 
   /**
-   * Stops loops, links and listeners, then closes engines, catalog and transports. What waits fails with Shutdown.
+   * Stops loops, links and listeners, then closes engines, catalog and transports. Pending calls fail with Shutdown.
    * Idempotent.
    */
   stop(): Promise<void> {
@@ -354,7 +351,7 @@ export class NodeLifecycle extends Lifecycle {
   async #stop(): Promise<void> {
     this.to({ phase: 'stopping' });
     this.#abort.abort(nodeStops());
-    await inTurn([
+    await runAll([
       async () => this.#member?.stop(),
       () => this.links.close(),
       () => this.#catalog.settled(),
@@ -369,7 +366,7 @@ export class NodeLifecycle extends Lifecycle {
     return this.#member;
   }
 
-  /** Why nothing can be asked of the node's groups; undefined while it is a member. */
+  /** The error for calls that need the node's groups; undefined while the node is a running member. */
   refusal(): FlotillaError | undefined {
     if (this.#stopping !== undefined) return nodeStops();
     return this.#member === undefined ? this.#notMember() : undefined;
@@ -381,8 +378,8 @@ export class NodeLifecycle extends Lifecycle {
   }
 }
 
-/** Does one after the other, whatever of it fails; the first failure is reported. */
-async function inTurn(steps: readonly (() => Promise<void>)[]): Promise<void> {
+/** Runs all steps in order, then throws the first error. */
+async function runAll(steps: readonly (() => Promise<void>)[]): Promise<void> {
   let failed: { readonly reason: unknown } | undefined;
   for (const step of steps) {
     try {

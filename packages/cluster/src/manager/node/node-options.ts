@@ -13,7 +13,7 @@ import type { ReplaceRebalancerParts } from '../rebalancer/rebalancer.js';
 /** Options for a ClusterNode. `stop` closes the storage and the transports given here. */
 export interface ClusterNodeOptions {
   readonly config: ClusterNodeConfig;
-  /** Carriers for the schemes of the addresses. */
+  /** Transports for the schemes of the addresses. */
   readonly transports: readonly Transport[];
   /** Log, snapshots and catalog of this node alone. */
   readonly storage?: NodeStorage;
@@ -46,7 +46,7 @@ export interface ClusterNodeOptions {
   readonly trace?: GroupTraceSink;
 }
 
-/** The options of a node with its storage in parts, however it was given. */
+/** The options of a node with defaults, and with its storage as log, snapshots and catalog. */
 export interface ResolvedNodeOptions extends Omit<ClusterNodeOptions, 'storage'> {
   readonly log: (worker: number) => LogEngine | Promise<LogEngine>;
   readonly snapshots: SnapshotStore;

@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest';
 import { MetricsRegistry, SERIES_MAX } from './metrics-registry.js';
 
 describe('metrics registry', () => {
-  test('families come in order of name, with values of the moment', () => {
+  test('families are sorted by name and read at scrape time', () => {
     const registry = new MetricsRegistry();
     let turns = 1;
     registry.single('counter', 'flotilla_loop_iterations_total', 'Turns taken.', () => turns);
@@ -24,14 +24,14 @@ describe('metrics registry', () => {
     ]);
   });
 
-  test('a name registered again keeps its family and reads from the new part', () => {
+  test('registering a name again replaces its reader', () => {
     const registry = new MetricsRegistry();
     registry.single('gauge', 'flotilla_up', 'Up.', () => 0);
     registry.single('gauge', 'flotilla_up', 'Up.', () => 1);
     expect([...registry].map((family) => family.samples[0]?.value)).toEqual([1]);
   });
 
-  test('names that a scrape could not read are refused', () => {
+  test('invalid Prometheus names are refused', () => {
     const registry = new MetricsRegistry();
     for (const name of ['Up', 'a-b', '', '1a']) {
       expect(() => registry.single('gauge', name, '', () => 0)).toThrow(/InvalidArgument/);
@@ -41,7 +41,7 @@ describe('metrics registry', () => {
     expect(() => registry.single('gauge', 'flotilla_turns_total', '', () => 0)).toThrow(/InvalidArgument/);
   });
 
-  test('no family grows without bound', () => {
+  test('the number of series in a family is limited', () => {
     const registry = new MetricsRegistry();
     const many = Array.from({ length: SERIES_MAX + 5 }, (_, i) => ({ labels: { group: String(i) }, value: i }));
     registry.register('gauge', 'flotilla_terms', 'Terms.', () => many);

@@ -1,7 +1,7 @@
 import { invalidArgument } from '@flotilla/errors/internal';
 import type { DurationHistogram } from '../../host/raft-loop/duration-histogram.js';
 
-/** What a metric is. */
+/** The Prometheus type of a metric. */
 export type MetricType = 'counter' | 'gauge' | 'histogram';
 
 /** A metric as a scrape shows it. */
@@ -17,14 +17,14 @@ export interface MetricFamily {
 export interface MetricSample {
   readonly labels: Readonly<Record<string, string>>;
   readonly value: number;
-  /** Of a histogram: which of its series this is, as the end of the name. */
+  /** For a histogram: the suffix of this series' name. */
   readonly part?: 'bucket' | 'sum' | 'count';
 }
 
 /** Reads the samples of a family at the moment of a scrape, so that the hot path only adds to plain numbers. */
 export type MetricReader = () => readonly MetricSample[];
 
-/** Series of one family; more are cut, so that no label can grow without bound. */
+/** The maximum number of series in a family. Further ones are dropped, so that no label grows without bound. */
 export const SERIES_MAX = 10_000;
 
 interface Registration {
@@ -35,8 +35,8 @@ interface Registration {
 }
 
 /**
- * The numbers of one node by name. Registering a name again replaces its reader: a part that was restarted keeps its
- * series. Iteration is in order of name.
+ * The metrics of one node, iterated by name. Registering a name again replaces its reader, so a restarted component
+ * keeps its series.
  */
 export class MetricsRegistry implements Iterable<MetricFamily> {
   readonly #families = new Map<string, Registration>();

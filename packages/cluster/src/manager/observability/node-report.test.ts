@@ -12,13 +12,13 @@ function movesOf(voters: number[], learners: number[], wanted: number[]): unknow
   });
 }
 
-test('a move is reported in each of its phases, and not once it has arrived', () => {
+test('a move is reported in each of its phases, and not after it has finished', () => {
   expect(movesOf([1, 2, 3], [], [2, 3, 4])).toEqual([{ group: 1, from: [1], to: [4], phase: 'starting' }]);
   expect(movesOf([1, 2, 3], [4], [2, 3, 4])).toEqual([{ group: 1, from: [1], to: [4], phase: 'copying' }]);
   expect(movesOf([1, 2, 3, 4], [], [2, 3, 4])).toEqual([{ group: 1, from: [1], to: [], phase: 'leaving' }]);
   expect(movesOf([2, 3, 4], [], [2, 3, 4])).toEqual([]);
 });
 
-test('the second of two servers, which waits for a third before it votes, is not a move', () => {
+test('a second server that stays a learner until a third joins is not reported as a move', () => {
   expect(movesOf([1], [2], [1, 2])).toEqual([]);
 });

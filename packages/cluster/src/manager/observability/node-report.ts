@@ -119,7 +119,7 @@ function peerReports({ nodeId, view, links, member }: NodeLifecycle): PeerReport
     });
 }
 
-/** The groups that are away from their targets. */
+/** The groups that have not reached their targets. */
 export function moveReports({ routing, targets, replicationFactor }: MetadataState): MoveReport[] {
   return [...targets.values()].flatMap((target): MoveReport[] => {
     const { group } = target;

@@ -7,7 +7,7 @@ import { storageProblemOf } from './node-report.js';
 export interface ReadinessCheck {
   readonly name: 'lifecycle' | 'storage' | 'metadata' | 'leaders' | 'groups' | 'memory' | 'folder' | 'cluster';
   readonly ok: boolean;
-  /** It is well enough to serve, and needs a person's attention. */
+  /** The node can serve, but needs an operator's attention. */
   readonly warning?: boolean;
   /** The finding, whether or not the check passed. */
   readonly detail: string;

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import type { HostedGroups } from '../../host/group-set/hosted-groups.js';
 import { changeMembership } from './membership-changes.js';
 
-/** The leader of a group of five voters, node 1, that hears of some of them; what it proposes is applied. */
+/** Node 1 as the leader of five voters, some of them active. Its proposals are applied at once. */
 function leaderThatHearsOf(...active: readonly number[]): { readonly host: HostedGroups; readonly removed: number[] } {
   const removed: number[] = [];
   const confState = { ...EMPTY_CONFIGURATION, voters: [1, 2, 3, 4, 5] };
@@ -25,14 +25,14 @@ function remove(host: HostedGroups, node: number, voters = [1, 2, 3, 4, 5].filte
   return changeMembership(host, { targets }, { group: 1, incarnation: 0, change: 'remove', node });
 }
 
-test('a voter stays until the leader knows a target without it, and all voters of that target vote', async () => {
+test('a voter is removed only if the target excludes it and all target voters vote', async () => {
   const { host, removed } = leaderThatHearsOf(2, 3, 4, 5);
   await expect(remove(host, 5, [1, 2, 3, 4, 5])).rejects.toThrow('still needs node 5');
   await expect(remove(host, 5, [1, 2, 3, 4, 6])).rejects.toThrow('node 6 must vote in group 1 before node 5 leaves');
   expect(removed).toEqual([]);
 });
 
-test('a voter that is heard of does not go while too few of the others are', async () => {
+test('an active voter is not removed if the others would lack a quorum', async () => {
   const { host, removed } = leaderThatHearsOf(2, 3);
   await expect(remove(host, 2)).rejects.toMatchObject({
     code: 'QuorumLost',
@@ -42,7 +42,7 @@ test('a voter that is heard of does not go while too few of the others are', asy
   expect(removed).toEqual([]);
 });
 
-test('one that is gone may go, and so may any while a majority of the others is there', async () => {
+test('a voter may be removed if a majority of the others is active', async () => {
   const few = leaderThatHearsOf(2, 3);
   await remove(few.host, 5);
   const many = leaderThatHearsOf(2, 3, 4);

@@ -18,7 +18,7 @@ test('a thousand moves start within ten seconds', () => {
   expect([dueAt(0), dueAt(10_000)]).toEqual([1, 1_000]);
 });
 
-test('moves keep more distance while the cluster is busy', () => {
+test('moves start further apart while the cluster is busy', () => {
   const pace = new MovePace();
   const startsWithin = (ms: number, nowMs: number, requests: readonly number[]) => {
     const groups = [1, 2, 3, 4];

@@ -65,7 +65,7 @@ test('a wake while two groups are busy repeats the actions of each only once', a
 test.each([
   ['has no leader', (group: number) => (group === 1 ? undefined : 1), () => Promise.resolve()],
   ['has a leader that never answers', () => 1, () => new Promise<never>(() => undefined)],
-])('a group that %s holds up no other', async (_, leaderOf, answerOfFirst) => {
+])('a group that %s does not delay other groups', async (_, leaderOf, answerOfFirst) => {
   const world = new VirtualWorld({ seed: 1 });
   const changed: number[] = [];
   const driver = new PlacementDriver({

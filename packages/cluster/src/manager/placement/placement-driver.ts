@@ -21,12 +21,13 @@ const RETRY_MS = 300;
 
 /**
  * Moves groups towards their targets while this node leads group 0. Each action goes to the group's leader. Groups
- * advance independently, one action at a time. Actions are idempotent, so a new leader of group 0 can resume from the log.
+ * advance independently, one action at a time. Actions are idempotent, so a new leader of group 0 can resume from the
+ * log.
  */
 export class PlacementDriver {
   readonly pace: MovePace = new MovePace();
   readonly #options: PlacementDriverOptions;
-  /** Replicas that this node has had opened, as `group/incarnation/node`. */
+  /** The replicas that this driver has opened, as `group/incarnation/node`. */
   readonly #opened = new Set<string>();
 
   constructor(options: PlacementDriverOptions) {

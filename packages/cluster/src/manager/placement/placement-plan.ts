@@ -4,7 +4,7 @@ import type { MetadataState } from '../metadata/metadata-state.js';
 import { repairOf } from '../metadata/repair-changes.js';
 import { isSplitting } from '../metadata/split-changes.js';
 
-/** One thing to be done so that a group comes nearer to its target. */
+/** An action that brings a group closer to its target. */
 export type PlacementAction =
   /** The node opens a replica, then the group adds it as a learner. */
   | { readonly kind: 'add-learner'; readonly group: number; readonly node: number; readonly open: boolean }
@@ -14,8 +14,8 @@ export type PlacementAction =
   | { readonly kind: 'remove'; readonly group: number; readonly node: number };
 
 /**
- * The next actions from a group's reported members towards its target. Pure. The group's leader promotes learners itself,
- * and a joining node opens its own replicas.
+ * The next actions from a group's reported members towards its target. Pure. The group's leader promotes learners
+ * itself, and a joining node opens its own replicas.
  */
 export function placementActions(state: MetadataState, group: number): readonly PlacementAction[] {
   const actual = state.routing.groups.get(group);
@@ -60,7 +60,7 @@ export function groupsMissing(state: MetadataState, node: number): readonly numb
   });
 }
 
-/** Whether a drained node has left everything. */
+/** Whether a draining node has left all groups. */
 export function isDrained(state: MetadataState, node: number): boolean {
   if (state.topology.nodes.get(node)?.state !== 'draining') return false;
   for (const table of [state.routing.groups, state.targets]) {
@@ -83,18 +83,15 @@ export function dataGroups(state: MetadataState): readonly number[] {
   return [...state.routing.groups.keys()].filter((group) => group !== METADATA_GROUP);
 }
 
-/**
- * Whether a majority of the voters is active. After a change to voters without one, the group could commit nothing
- * more.
- */
+/** Whether the predicate holds for a majority of the voters. */
 export function isMajority(voters: readonly number[], isActive: (node: number) => boolean): boolean {
   return voters.filter(isActive).length * 2 > voters.length;
 }
 
-/** What the nodes say about themselves, for the placement rule. */
+/** The labels and memory that the nodes report, for the placement rule. */
 export type NodeFacts = Required<Pick<PlacementInput, 'labels' | 'memory'>>;
 
-/** The input of the placement rule, from what group 0 has decided and what the nodes report. */
+/** The input of the placement rule: the metadata, and the reports of the nodes. */
 export function placementInput(state: MetadataState, reachable: Iterable<number>, facts?: NodeFacts): PlacementInput {
   const { topology, targets, routing: table, replicationFactor } = state;
   return { topology, targets, table, replicationFactor, reachable: new Set(reachable), ...facts };

@@ -11,7 +11,7 @@ interface Place {
   readonly learners?: readonly number[];
 }
 
-/** A state with these actual and wanted places, by group. */
+/** A state with these actual and target members, by group. */
 function stateOf(
   actual: Record<number, Place>,
   targets: Record<number, Place>,
@@ -60,8 +60,8 @@ const conf = (
   autoLeave: false,
 });
 
-describe('steps towards a target', () => {
-  test('a wanted node becomes a learner first; a running one opens its replica before', () => {
+describe('actions towards a target', () => {
+  test('a target node is added as a learner, after opening its replica unless it is joining', () => {
     const state = stateOf({ 1: { voters: [1] } }, { 1: { voters: [1, 2, 3] } }, { 3: 'joining' });
     expect(placementActions(state, 1)).toEqual([
       { kind: 'add-learner', group: 1, node: 2, open: true },
@@ -69,12 +69,12 @@ describe('steps towards a target', () => {
     ]);
   });
 
-  test('a learner that has joined meanwhile is told to open its replica: its answer may have been older than the target', () => {
+  test('a learner that has finished joining is asked to open its replica', () => {
     const places = [{ 1: { voters: [1, 2, 3], learners: [4] } }, { 1: { voters: [1, 2, 4] } }] as const;
     expect(placementActions(stateOf(...places, { 4: 'joining' }), 1)).toEqual([]);
     expect(placementActions(stateOf(...places), 1)).toEqual([{ kind: 'open', group: 1, node: 4 }]);
   });
-  test('learners that nobody wants go; wanted ones wait for their promotion', () => {
+  test('learners outside the target are removed, and the others wait for promotion', () => {
     const state = stateOf({ 1: { voters: [1, 2], learners: [3, 4] } }, { 1: { voters: [1, 2, 3] } });
     expect(placementActions(state, 1)).toEqual([
       { kind: 'open', group: 1, node: 3 },
@@ -82,14 +82,14 @@ describe('steps towards a target', () => {
     ]);
   });
 
-  test('a voter goes only once all that are wanted vote', () => {
+  test('a voter is removed only after all target voters vote', () => {
     const waiting = stateOf({ 1: { voters: [1, 2, 3], learners: [4] } }, { 1: { voters: [1, 2, 4] } });
     expect(placementActions(waiting, 1)).toEqual([{ kind: 'open', group: 1, node: 4 }]);
     const there = stateOf({ 1: { voters: [1, 2, 3, 4] } }, { 1: { voters: [1, 2, 4] } });
     expect(placementActions(there, 1)).toEqual([{ kind: 'remove', group: 1, node: 3 }]);
   });
 
-  test('group 0 last: a node that leaves the cluster leaves it when it is out of every data group', () => {
+  test('a draining node leaves group 0 only after all data groups', () => {
     const target = { 0: { voters: [1, 2, 4] }, 1: { voters: [1, 2, 4] } };
     const actual = { 0: { voters: [1, 2, 3, 4] }, 1: { voters: [1, 2, 3] } };
     expect(placementActions(stateOf(actual, target, { 3: 'draining' }), 0)).toEqual([]);
@@ -98,7 +98,7 @@ describe('steps towards a target', () => {
     expect(placementActions(late, 0)).toEqual([{ kind: 'remove', group: 0, node: 3 }]);
   });
 
-  test('a group at its target, and one of another incarnation, need nothing', () => {
+  test('a group at its target, or of another incarnation, needs no action', () => {
     const there = stateOf({ 1: { voters: [1, 2, 3] } }, { 1: { voters: [1, 2, 3] } });
     expect(placementActions(there, 1)).toEqual([]);
     const target = there.targets.get(1) as GroupPlacement;
@@ -106,7 +106,7 @@ describe('steps towards a target', () => {
     expect(placementActions(later, 1)).toEqual([]);
   });
 
-  test('what a joiner still waits for, and when a drained node is empty', () => {
+  test('finds the groups that a joiner still waits for, and detects a fully drained node', () => {
     const state = stateOf(
       { 0: { voters: [1], learners: [2] }, 1: { voters: [1] } },
       { 0: { voters: [1, 2] }, 1: { voters: [1, 2] } },
@@ -126,13 +126,13 @@ describe('an even number of voters', () => {
     demotionOf(state, { group: 0, leader: 1, conf: members, isActive: (node) => !silent.includes(node) });
   const four = stateOf({}, { 0: { voters: [1, 2, 3, 4] } });
 
-  test('becomes odd again: a voter that is silent learns, or else the last one, and never the leader', () => {
+  test('is made odd by demoting an inactive voter, or else the last one, but never the leader', () => {
     expect(demoted(four, conf([1, 2, 3, 4]))).toBe(4);
     expect(demoted(four, conf([1, 2, 3, 4]), [2])).toBe(2);
     expect(demoted(four, conf([1, 2, 3]))).toBeUndefined();
   });
 
-  test('stays while those that would be left could not commit, and while it is about to change', () => {
+  test('is kept if the remaining voters would lack a quorum, or if a change is pending', () => {
     expect(demoted(four, conf([1, 2, 3, 4]), [2, 3, 4])).toBeUndefined();
     expect(demoted(four, conf([1, 2, 3, 4], [], [1, 2, 3]))).toBeUndefined();
     expect(demoted(stateOf({}, { 0: { voters: [1, 2, 3] } }), conf([1, 2, 3, 4]))).toBeUndefined();
@@ -141,7 +141,7 @@ describe('an even number of voters', () => {
     expect(demoted(five, conf([1, 2, 3, 4], [5]), [5])).toBe(4);
   });
 
-  test('stays where it was asked for, and two voters stay two', () => {
+  test('is kept if the replication factor is even, or if there are only two voters', () => {
     expect(demoted({ ...four, replicationFactor: 4 }, conf([1, 2, 3, 4]))).toBeUndefined();
     expect(demoted(stateOf({}, { 0: { voters: [1, 2] } }), conf([1, 2]))).toBeUndefined();
   });
@@ -178,7 +178,7 @@ describe('promotion of a learner that has caught up', () => {
     return promotionOf(state, { group, leader, conf: members, isActive, caughtUp, mayReplace: () => true }, learner);
   };
 
-  test('a second voter comes only with a third: alone it would be one more node whose death stops the group', () => {
+  test('a single voter grows to three at once, never to two', () => {
     const state = stateOf({}, { 1: { voters: [1, 2, 3] }, 2: { voters: [1, 2] } });
     expect(promotion(state, 1, 2, 2, conf([1], [2]))).toBeUndefined();
     expect(promotion(state, 1, 1, 2, conf([1], [2, 3]))).toMatchObject(both(2, 3));
@@ -187,7 +187,7 @@ describe('promotion of a learner that has caught up', () => {
     expect(promotion(state, 1, 1, 2, conf([1], [2, 3]), [2])).toBeUndefined();
   });
 
-  test('a third voter beside two comes alone', () => {
+  test('two voters grow to three by a simple change', () => {
     const state = stateOf({}, { 1: { voters: [1, 2, 3] } });
     expect(promotion(state, 1, 1, 3, conf([1, 2], [3]))).toMatchObject(simple(3));
   });
@@ -198,12 +198,12 @@ describe('promotion of a learner that has caught up', () => {
     expect(promotion(state, 1, 0, 4, conf([1, 2, 3], [4, 5]))).toMatchObject(both(4, 5));
   });
 
-  test('an even replication factor is what was asked for', () => {
+  test('an even replication factor is reached', () => {
     const state = { ...stateOf({}, { 0: { voters: [1, 2] }, 1: { voters: [1, 2] } }), replicationFactor: 2 };
     for (const group of [0, 1]) expect(promotion(state, 1, group, 2, conf([1], [2]))).toMatchObject(simple(2));
   });
 
-  test('never above the replication factor, nor five in group 0, and nobody that the target does not want', () => {
+  test('never exceeds the replication factor or five voters in group 0, and never promotes a node outside the target', () => {
     const state = stateOf({}, { 0: { voters: [1, 2, 3, 4, 5] }, 1: { voters: [1, 2, 3, 4] } });
     expect(promotion(state, 1, 1, 4, conf([1, 2, 3], [4]))).toBeUndefined();
     expect(promotion(state, 1, 0, 5, conf([1, 2, 3, 4], [5]))).toMatchObject(simple(5));
@@ -217,18 +217,18 @@ describe('promotion of a learner that has caught up', () => {
     expect(promotion(state, 1, 1, 6, conf([1], [6]))).toBeUndefined();
   });
 
-  test('a replacement is one joint change: in and out at once', () => {
+  test('a replacement adds and removes in one joint change', () => {
     const state = stateOf({}, { 1: { voters: [1, 2, 4] } });
     expect(promotion(state, 1, 1, 4, conf([1, 2, 3], [4]))).toMatchObject(swap(4, 3));
   });
 
-  test('a leader does not put itself out, unless it is the only voter: then the learner votes beside it first', () => {
+  test('a leader does not remove itself; if it is the only voter, it first promotes the learner', () => {
     const state = stateOf({}, { 1: { voters: [1, 2, 4] }, 2: { voters: [4] } });
     expect(promotion(state, 3, 1, 4, conf([1, 2, 3], [4]))).toBeUndefined();
     expect(promotion(state, 3, 2, 4, conf([3], [4]))).toMatchObject(simple(4));
   });
 
-  test('in group 0 no node that leaves the cluster is put out before it has left the data groups', () => {
+  test('a draining node is not replaced in group 0 before it has left the data groups', () => {
     const targets = { 0: { voters: [1, 2, 4] }, 1: { voters: [1, 2, 4] } };
     const early = stateOf({ 1: { voters: [1, 2, 3] } }, targets, { 3: 'draining' });
     expect(promotion(early, 1, 0, 4, conf([1, 2, 3], [4]))).toBeUndefined();
@@ -236,25 +236,25 @@ describe('promotion of a learner that has caught up', () => {
     expect(promotion(late, 1, 0, 4, conf([1, 2, 3], [4]))).toMatchObject(swap(4, 3));
   });
 
-  test('nothing while a joint configuration is in force', () => {
+  test('no learner is promoted in a joint configuration', () => {
     const state = stateOf({}, { 1: { voters: [1, 2, 3] } });
     expect(promotion(state, 1, 1, 3, conf([1, 2], [3], [1]))).toBeUndefined();
   });
 
-  test('no voter is put out while too few of those who vote then are heard of', () => {
+  test('a voter is not replaced unless a quorum of the new voters is active', () => {
     const state = stateOf({}, { 1: { voters: [1, 3, 4] } });
-    // Node 4 caught up and fell silent: without node 2, node 1 would be alone with two that say nothing.
+    // Node 4 caught up and fell silent: without node 2, node 1 would be the only active voter of three.
     expect(promotion(state, 1, 1, 4, conf([1, 2, 3], [4]), [3, 4])).toBe('later');
     expect(promotion(state, 1, 1, 4, conf([1, 2, 3], [4]), [4])).toMatchObject(swap(4, 2));
     expect(promotion(state, 1, 1, 4, conf([1, 2, 3], [4]), [3])).toMatchObject(swap(4, 2));
   });
 
-  test('of the voters that are to leave, one goes without which the others can commit', () => {
+  test('among the leaving voters, one is chosen whose removal keeps a quorum', () => {
     const state = stateOf({}, { 1: { voters: [1, 4, 5] } });
     expect(promotion(state, 1, 1, 4, conf([1, 2, 3], [4]), [3, 4])).toMatchObject(swap(4, 3));
   });
 
-  test('nobody is made a voter beside others of whom too few are heard of', () => {
+  test('a learner is not promoted unless a quorum of the new voters is active', () => {
     const state = stateOf({}, { 1: { voters: [1, 2, 3] }, 2: { voters: [2] } });
     expect(promotion(state, 1, 1, 3, conf([1, 2], [3]), [2, 3])).toBe('later');
     expect(promotion(state, 1, 1, 3, conf([1, 2], [3]), [3])).toMatchObject(simple(3));

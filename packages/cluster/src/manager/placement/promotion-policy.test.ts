@@ -12,7 +12,7 @@ function asking() {
   return { learners: new ReadyLearners({ call }), questions };
 }
 
-test('a learner gets one question at a time, and its answer counts once', async () => {
+test('a learner gets one catch-up request at a time, and each answer is used once', async () => {
   const { learners, questions } = asking();
   expect([learners.isReady(1, 4), learners.isReady(1, 4)]).toEqual([false, false]);
   expect(questions).toHaveLength(1);
@@ -21,7 +21,7 @@ test('a learner gets one question at a time, and its answer counts once', async 
   expect([learners.isReady(2, 4), learners.isReady(1, 4), learners.isReady(1, 4)]).toEqual([false, true, false]);
 });
 
-test('a timeout repeats the question, and another failure does not block the move', async () => {
+test('a catch-up request is retried after a timeout, and other failures do not block the move', async () => {
   const { learners, questions } = asking();
   learners.isReady(1, 4);
   questions[0]?.reject(new FlotillaError('Timeout', { message: 'slow', details: { operation: 'catch up', ms: 1 } }));

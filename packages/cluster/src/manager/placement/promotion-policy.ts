@@ -73,9 +73,9 @@ export interface LeaderView {
   readonly group: number;
   readonly leader: number;
   readonly conf: ConfState;
-  /** Whether the leader has heard of a member lately. */
+  /** Whether the leader has recently heard from a member. */
   readonly isActive: (node: number) => boolean;
-  /** Learners that have caught up and are heard of. */
+  /** Active learners that have caught up. */
   readonly caughtUp: readonly number[];
   /** Whether the learner may take this voter's place now. */
   readonly mayReplace: (voter: number) => boolean;
@@ -157,7 +157,7 @@ export class ReadyLearners {
     this.#peers = peers;
   }
 
-  /** Poll it. An answer is used once, since the same node may become a learner again. */
+  /** Call it repeatedly until it returns true. An answer is used once, since the node may become a learner again. */
   isReady(group: number, learner: number): boolean {
     const answers = this.#answers;
     const key = `${group}/${learner}`;

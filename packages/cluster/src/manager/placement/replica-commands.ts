@@ -62,19 +62,19 @@ export class ReplicaCommands {
     this.#view = view;
   }
 
-  /** Has a node open an empty replica, for the group's leader to fill. */
+  /** Asks a node to open an empty replica, which the group's leader fills. */
   async openReplica(node: number, replica: OpenReplica): Promise<void> {
     if (node === this.#peers.nodeId) await this.#replicas.open(replica);
     else await this.#peers.call(node, OPEN_REPLICA, replica, { group: replica.group });
   }
 
-  /** Has a group's leader add or remove a member. */
+  /** Asks a group's leader to add or remove a member. */
   changeMembership(leader: number, command: MembershipCommand): Promise<MembershipAnswer> {
     if (leader === this.#peers.nodeId) return changeMembership(this.#groups, this.#view.state, command);
     return this.#peers.call(leader, CHANGE_MEMBERSHIP, command, { group: command.group });
   }
 
-  /** Has a group's leader hand its leadership to `to`, once that has caught up. */
+  /** Asks a group's leader to transfer its leadership to `to`, once that node has caught up. */
   async transferLeadership(leader: number, group: number, to: number, wait: WaitOptions = {}): Promise<void> {
     if (to !== leader) await this.catchUp(to, group, wait);
     if (leader === this.#peers.nodeId) await transferTo(this.#groups, group, to, wait);
@@ -82,8 +82,9 @@ export class ReplicaCommands {
   }
 
   /**
-   * Waits until a live node has applied what the group has committed. A replica can have the whole log and still restore
-   * a snapshot. As the leader it would stall its group, and Raft's transfer only checks the log (thesis, section 3.10).
+   * Waits until a live node has applied what the group has committed. A replica can have the whole log and still
+   * restore a snapshot. As the leader it would stall its group, and Raft's transfer only checks the log (thesis,
+   * section 3.10).
    *
    * @throws Timeout
    */

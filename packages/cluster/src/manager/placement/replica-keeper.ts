@@ -12,7 +12,7 @@ import { belongsTo } from './placement-plan.js';
 export interface ReplicaKeeperOptions {
   readonly host: HostedGroups;
   readonly view: MetadataView;
-  /** What the catalog lists at start. */
+  /** The replicas in the catalog at the start. */
   readonly held: readonly HeldGroup[];
   /** Makes the list durable, in one transaction. */
   readonly save: (held: readonly HeldGroup[]) => Promise<void>;
@@ -20,13 +20,13 @@ export interface ReplicaKeeperOptions {
 }
 
 /**
- * Which replicas this node holds: a replica is in the catalog before its first record is in the log, and out of it
- * before its log is dropped, so that a crash between the two leaves nothing that a restart does not finish.
+ * Keeps the list of local replicas. A replica enters the catalog before its first log record, and leaves it before its
+ * log is dropped. So a restart can finish whatever a crash interrupted.
  */
 export class ReplicaKeeper {
   readonly #options: ReplicaKeeperOptions;
   readonly #held: Map<number, HeldGroup>;
-  /** Group 0's index that spoke for a replica when it was opened. */
+  /** For each replica, the index of group 0 at which it was assigned to this node. */
   readonly #openedAt = new Map<number, number>();
   #tail: Promise<void> = Promise.resolve();
   #isStarted = false;
@@ -34,7 +34,7 @@ export class ReplicaKeeper {
   /** After a restart, the view may be older than the list of replicas. */
   #isViewConfirmed = false;
   /** A restart or a full disk may have prevented a drop, and the view need not change again. */
-  #mayOweDrop = true;
+  #mayHavePendingDrop = true;
 
   constructor(options: ReplicaKeeperOptions) {
     this.#options = options;
@@ -42,7 +42,9 @@ export class ReplicaKeeper {
     for (const { group, openedAt = 0 } of options.held) this.#openedAt.set(group, openedAt);
   }
 
-  /** The listed replicas are open. One that was dropped before that would still be opened, and run unlisted. */
+  /**
+   * Call it when the listed replicas are open. A replica that was dropped earlier would still open, and run unlisted.
+   */
   start(): void {
     this.#isStarted = true;
     this.reconcile();
@@ -98,11 +100,11 @@ export class ReplicaKeeper {
     });
   }
 
-  /** A replica's log holds something. */
+  /** Records that a replica's log is not empty. */
   established(group: number): void {
     const known = this.#held.get(group);
     if (known === undefined || known.established) return;
-    this.#later(async () => {
+    this.#inBackground(async () => {
       const held = this.#held.get(group);
       if (held !== undefined && !held.established) await this.#change(group, { ...held, established: true });
     });
@@ -110,18 +112,19 @@ export class ReplicaKeeper {
 
   /** Drops the replicas that the current metadata no longer assigns to this node. */
   reconcile(): void {
-    // A replica that lost its log to an old view could break the promises that it made.
+    // Dropping a log because of stale metadata could break the promises that the replica made.
     if (!this.#isStarted || !this.#isViewConfirmed) return;
     for (const group of this.#held.keys()) {
-      if (this.#isOver(group)) this.#later(() => (this.#isOver(group) ? this.#drop(group) : Promise.resolve()));
+      if (this.#isUnassigned(group))
+        this.#inBackground(() => (this.#isUnassigned(group) ? this.#drop(group) : Promise.resolve()));
     }
   }
 
-  /** The view is known to be up to date. Cheap to call often. */
+  /** Call it when the view is known to be up to date. Cheap. */
   viewConfirmed(): void {
     this.#isViewConfirmed = true;
-    if (!this.#mayOweDrop || this.#stopped) return;
-    this.#mayOweDrop = false;
+    if (!this.#mayHavePendingDrop || this.#stopped) return;
+    this.#mayHavePendingDrop = false;
     this.reconcile();
   }
 
@@ -130,7 +133,7 @@ export class ReplicaKeeper {
     return this.#tail;
   }
 
-  #isOver(group: number): boolean {
+  #isUnassigned(group: number): boolean {
     const { state } = this.#options.view;
     if (!this.#held.has(group) || state.index <= (this.#openedAt.get(group) ?? 0)) return false;
     return !belongsTo(state, group, this.#options.host.nodeId);
@@ -155,9 +158,9 @@ export class ReplicaKeeper {
     }
   }
 
-  #later(work: () => Promise<void>): void {
+  #inBackground(work: () => Promise<void>): void {
     this.#serially(work).catch((error: unknown) => {
-      this.#mayOweDrop = true;
+      this.#mayHavePendingDrop = true;
       if (!this.#stopped) this.#options.failed(error);
     });
   }

@@ -11,8 +11,8 @@ import type { LeaderView } from './promotion-policy.js';
 const VOTERS_MIN = 4;
 
 /**
- * The voter that becomes a learner, where a removal left an even number of voters (`isSteadyVoterCount`): one that is
- * not heard of, or else the one with the highest id. Undefined: none; the number is right, or is about to change.
+ * The voter to demote if a removal left an even number of voters (`isSteadyVoterCount`): an inactive one, or else the
+ * one with the highest id. Undefined if the number is right, or is about to change.
  */
 export function demotionOf(state: MetadataState, led: Omit<LeaderView, 'caughtUp' | 'mayReplace'>): number | undefined {
   const { group, leader, conf, isActive } = led;
@@ -29,7 +29,9 @@ export function demotionOf(state: MetadataState, led: Omit<LeaderView, 'caughtUp
   return isMajority(kept, isActive) ? demoted : undefined;
 }
 
-/** Demotes the surplus voters of the groups that this node leads. A failure is retried when the cluster next changes. */
+/**
+ * Demotes the surplus voters of the groups that this node leads. A failure is retried when the cluster next changes.
+ */
 export function demoteVoters({ metadata, groups, peers }: ControlContext): Step {
   const leader = peers.nodeId;
   const isActive = (node: number): boolean => node === leader || peers.isAlive(node);

@@ -3,7 +3,7 @@ import type { MetadataAuthority } from '../control/metadata-group.js';
 import type { Peers } from '../control/peers.js';
 import type { LeaderFinder } from '../control/through-leader.js';
 
-/** Keeps the rebalancer still while groups elect their leaders. */
+/** Pauses the rebalancer while groups elect their leaders. */
 export interface ElectionGate {
   /** The groups that are electing a leader. Sweeps wait until there are none. */
   electing(): readonly number[];

@@ -2,15 +2,13 @@ import type { Peers } from '../control/peers.js';
 import { MEMORY_REPORT_LEVEL, NODE_LOAD, NODE_LOAD_WITH_MEMORY, type NodeLoad } from './node-load.js';
 import type { OwnLoad } from './own-load.js';
 
-/** Where the rebalancer learns how busy the nodes are. */
+/** Supplies the rebalancer with the load of the nodes. */
 export interface LoadProvider {
   /** One report for each node that answers, this one included; asked once a sweep. */
   read(): Promise<readonly NodeLoad[]>;
 }
 
-/**
- * Asks all members that are alive, at once. One that does not answer is left out: it keeps its replicas and gets none.
- */
+/** Asks all live members in parallel. A node that does not answer is left out: it keeps its replicas and gets none. */
 export class AskedLoads implements LoadProvider {
   readonly #own: OwnLoad;
   readonly #peers: Peers;

@@ -10,7 +10,7 @@ const load = (node: number, writes: number, reads: number): NodeLoad => ({
   groups: [{ group: 1, writes, reads, bytes: 0 }],
 });
 
-test('rates are the differences of totals, over all nodes that serve reads; half of what was known before counts', () => {
+test('rates are moving averages of counter differences, with reads summed over all nodes', () => {
   const rates = new LoadRates();
   rates.add([load(1, 100, 50), load(2, 90, 10)], 1_000);
   expect(rates.rates.size).toBe(0);
@@ -20,7 +20,7 @@ test('rates are the differences of totals, over all nodes that serve reads; half
   expect(rates.rates.get(1)).toEqual({ writes: 50, reads: 30 });
 });
 
-test('a node that was started again counts its reads from 0, and one that comes anew adds none of its past', () => {
+test('a restarted node counts its reads from 0, and the earlier reads of a new node are ignored', () => {
   const rates = new LoadRates();
   rates.add([load(1, 0, 1_000)], 0);
   rates.add([load(1, 0, 10), load(2, 0, 5_000)], 1_000);

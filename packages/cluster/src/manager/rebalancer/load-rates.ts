@@ -1,6 +1,6 @@
 import type { NodeLoad } from './node-load.js';
 
-/** What a group is asked for, a second. */
+/** The requests per second of a group. */
 export interface GroupRates {
   readonly writes: number;
   /** On all nodes together. */
@@ -10,11 +10,11 @@ export interface GroupRates {
 interface Totals {
   readonly atMs: number;
   readonly writes: number;
-  /** By node: one that was started again counts from 0. */
+  /** By node. A restarted node counts from 0. */
   readonly reads: ReadonlyMap<number, number>;
 }
 
-/** A new rate counts for so much, and what was known before for the rest: one burst moves nothing. */
+/** The weight of a new sample in the moving average, so that one burst moves nothing. */
 const WEIGHT = 0.5;
 
 /** Turns totals that are read now and then into rates. */
@@ -41,7 +41,7 @@ export class LoadRates {
     }
   }
 
-  /** Forgets everything: another node was in charge meanwhile. */
+  /** Discards all samples. */
   clear(): void {
     this.#totals.clear();
     this.#rates.clear();

@@ -4,21 +4,18 @@ import type { MetadataEntry } from '../metadata/metadata-entry.js';
 import type { MetadataState } from '../metadata/metadata-state.js';
 import type { PlannedSplit } from './split-plan.js';
 
-/** Brings the moves of a sweep on their way. */
+/** Starts the moves that a sweep has planned. */
 export interface MoveDispatcher {
   /**
-   * `state` is what the moves were planned from: where it changed since, nothing may move. Resolves once the moves are
-   * decided, not once they are done.
+   * Resolves once the moves are decided, before they are done. `state` is the basis of the plan: if the cluster has
+   * changed since, nothing may move.
    */
   dispatch(moves: readonly PlannedMove[], state: MetadataState): Promise<void>;
   /** Begins a split. Without this method, the rebalancer splits no group. */
   split?(split: PlannedSplit): Promise<void>;
 }
 
-/**
- * Commits the moves in group 0, all at once; there the targets are checked against what changed since. The placement
- * driver does the rest.
- */
+/** Commits the moves in one entry of group 0, which refuses a stale plan. The placement driver carries them out. */
 export class TargetDispatcher implements MoveDispatcher {
   readonly #metadata: Pick<MetadataAuthority, 'propose'>;
 

@@ -15,12 +15,12 @@ import {
 import type { NodeMemory } from '@flotilla/routing';
 import { RequestId, type RequestKind } from '../../host/peers/peer-requests.js';
 
-/** What a group asked of one node since the node holds it. Totals only grow; rates are their differences. */
+/** The counters of one replica. They only grow; rates are their differences. */
 export interface GroupTotals {
   readonly group: number;
   /** Commands applied since the group exists. */
   readonly writes: number;
-  /** Linearizable reads asked for on this node since it was started. */
+  /** Linearizable reads on this node since its start. */
   readonly reads: number;
   /** Bytes of the group's data in memory; 0: unknown. */
   readonly bytes: number;
@@ -30,16 +30,16 @@ export interface GroupTotals {
   readonly isShortOfMemory?: boolean | undefined;
 }
 
-/** How busy a node is, by its own word. */
+/** The load that a node reports. */
 export interface NodeLoad {
   readonly node: number;
-  /** Where the node stands, such as `zone=a`, in order. */
+  /** The location of the node, such as `zone=a`, in order. */
   readonly labels: readonly string[];
-  /** Other nodes that this one hears. */
+  /** The other nodes that this one considers alive. */
   readonly hears: readonly number[];
   /** CPU use of the node's thread, from 0 to 1; 0 if unknown. */
   readonly cpu: number;
-  /** Of the groups that the node holds, ascending. */
+  /** The node's replicas, by ascending group. */
   readonly groups: readonly GroupTotals[];
   /** Requests by vShard since the node was started (default: none). */
   readonly requests?: readonly number[] | undefined;
@@ -49,14 +49,14 @@ export interface NodeLoad {
   readonly memory?: NodeMemory | undefined;
 }
 
-/** What a node reported about its replica of a group; undefined if it has none, or did not answer. */
+/** The counters of a node's replica of a group; undefined if it has none, or did not answer. */
 export function totalsOn(loads: readonly NodeLoad[], node: number, group: number): GroupTotals | undefined {
   return loads.find((load) => load.node === node)?.groups.find((totals) => totals.group === group);
 }
 
 const LABEL_BYTES_MAX = 256;
 const QUOTA_NAME = utf8(64);
-/** CPU travels in thousandths. */
+/** CPU use is sent in thousandths. */
 const CPU_UNIT = 1000;
 
 const GROUP_TOTALS = struct<GroupTotals>({
@@ -88,7 +88,7 @@ const MEMORY = struct<NodeMemory>({
   replicas: mapOf(varint, mapOf(QUOTA_NAME, ROUNDED_UP)),
 });
 
-/** How busy the asked node is. Needs cluster level 2. */
+/** Asks a node for its load. Needs cluster level 2. */
 export const NODE_LOAD: RequestKind<undefined, NodeLoad> = {
   id: RequestId.NodeLoad,
   name: 'load of a node',

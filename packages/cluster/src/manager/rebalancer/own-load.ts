@@ -6,10 +6,10 @@ import { canFork } from '../../host/split/group-splits.js';
 import type { Peers } from '../control/peers.js';
 import type { GroupTotals, NodeLoad } from './node-load.js';
 
-/** The part of a processor is measured over at least this long (ms). */
+/** CPU use is measured over at least this long (ms). */
 const WINDOW_MS = 10_000;
 
-/** What the rebalancer must know about the clients of this node, since the node started. */
+/** The client traffic of this node since its start, for the rebalancer. */
 export class ClientTraffic {
   /** Requests by vShard. A counter wraps at 2^32. */
   readonly requests: Uint32Array = new Uint32Array(VSHARD_COUNT);
@@ -36,7 +36,7 @@ export interface OwnLoadOptions {
   readonly groups: Pick<HostedGroups, 'loads' | 'status' | 'stateMachine'>;
 }
 
-/** Tells how busy this node is. */
+/** Measures the load of this node. */
 export class OwnLoad {
   readonly #options: OwnLoadOptions;
   #measured: { readonly atMs: number; readonly busyMs: number };

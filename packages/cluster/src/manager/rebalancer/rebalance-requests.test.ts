@@ -36,8 +36,8 @@ const load: fc.Arbitrary<NodeLoad> = fc.record({
   ),
 });
 
-describe('what nodes say to the rebalancer and to each other about it', () => {
-  test('the load of a node comes back as it was', () => {
+describe('the codecs of the rebalancer', () => {
+  test('the load of a node round-trips', () => {
     fc.assert(
       fc.property(load, (each) => {
         expect(roundTrip(NODE_LOAD.answer, each)).toEqual(each);
@@ -46,7 +46,7 @@ describe('what nodes say to the rebalancer and to each other about it', () => {
     );
   });
 
-  test('so does its memory, whose bytes are stable', () => {
+  test('the memory of a node round-trips, with stable bytes', () => {
     const memory = { quotas: [{ quota: 'q', used: 5, limit: 9 }], replicas: new Map([[2, new Map([['q', 4]])]]) };
     fc.assert(
       fc.property(load, fc.boolean(), (each, isKnown) => {
@@ -59,7 +59,7 @@ describe('what nodes say to the rebalancer and to each other about it', () => {
     expect([...writer.take()]).toEqual([7, 0, 0, 0, 0, 0, 0, 0, 1, 1, 1, 113, 5, 9, 1, 2, 1, 1, 113, 4]);
   });
 
-  test('questions and reports do', () => {
+  test('questions and reports round-trip', () => {
     for (const question of ['sweep', 'dry-run', 'log'] as const) {
       expect(roundTrip(REBALANCE.question, question)).toBe(question);
     }

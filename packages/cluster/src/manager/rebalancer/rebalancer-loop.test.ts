@@ -9,7 +9,7 @@ import {
 import { type VirtualRuntime, VirtualWorld } from '@flotilla/runtime/virtual';
 import { describe, expect, test } from 'vitest';
 import { targetsOf } from '../metadata/apply-metadata.js';
-import { placed } from '../metadata/metadata-changes.js';
+import { applyPlacement } from '../metadata/metadata-changes.js';
 import { EMPTY_METADATA, type MetadataState } from '../metadata/metadata-state.js';
 import type { NodeLoad } from './node-load.js';
 import { RebalancerLoop } from './rebalancer-loop.js';
@@ -50,7 +50,7 @@ function grownCluster(): MetadataState {
   };
 }
 
-/** A loop over a cluster that the test makes up. */
+/** A loop over a fake cluster. */
 class Sweeps {
   readonly world = new VirtualWorld({ seed: 1 });
   readonly runtime: VirtualRuntime = this.world.createRuntime();
@@ -60,7 +60,7 @@ class Sweeps {
   state = grownCluster();
   acting = true;
   electing: number[] = [];
-  /** Nodes that answer, each with its part of a processor. */
+  /** Nodes that answer, each with its CPU use. */
   nodes = new Map([1, 2, 3, 4].map((node) => [node, 0.1]));
   readMs = 0;
   readonly loop: RebalancerLoop;
@@ -102,8 +102,8 @@ class Sweeps {
   }
 }
 
-describe('when it sweeps', () => {
-  test('first a full interval after the start, then one interval after the end of each sweep', async () => {
+describe('the rebalancer sweeps', () => {
+  test('one interval after the start, then one interval after the end of each sweep', async () => {
     const sweeps = new Sweeps();
     sweeps.readMs = 10_000;
     sweeps.run();
@@ -117,7 +117,7 @@ describe('when it sweeps', () => {
     expect(sweeps.reports.length).toBe(2);
   });
 
-  test('soon after a kick; kicks of one moment, and those during a sweep, are one further sweep', async () => {
+  test('soon after a kick, and only once for several kicks', async () => {
     const sweeps = new Sweeps();
     sweeps.readMs = 500;
     sweeps.run();
@@ -128,7 +128,7 @@ describe('when it sweeps', () => {
     expect(sweeps.reports.length).toBe(2);
   });
 
-  test('after a join, when no further node has joined for a while; on request at once', async () => {
+  test('after a pause in the joins, or at once on request', async () => {
     const sweeps = new Sweeps({ joinDelayMs: 3_000 });
     sweeps.run();
     for (let node = 0; node < 3; node++) {
@@ -143,7 +143,7 @@ describe('when it sweeps', () => {
     expect(sweeps.reports.length).toBe(2);
   });
 
-  test('also while nodes keep joining', async () => {
+  test('eventually, even if nodes keep joining', async () => {
     const sweeps = new Sweeps({ joinDelayMs: 3_000 });
     sweeps.run();
     for (let second = 0; second < 32; second++) {
@@ -154,7 +154,7 @@ describe('when it sweeps', () => {
     expect(sweeps.reports.length).toBe(1);
   });
 
-  test('never after it was stopped, though it was kicked', async () => {
+  test('never after a stop, even with a pending kick', async () => {
     const sweeps = new Sweeps();
     sweeps.run();
     expect(sweeps.loop.metrics.up).toBe(1);
@@ -175,8 +175,8 @@ describe('when it sweeps', () => {
   });
 });
 
-describe('what a sweep does', () => {
-  test('moves a few groups towards the node that came, and the same findings give the same moves', async () => {
+describe('a sweep', () => {
+  test('moves a few groups to a new node, deterministically', async () => {
     const sweeps = new Sweeps();
     const first = await sweeps.sweep();
     expect(first).toMatchObject({ outcome: 'moved', moves: { length: 4 } });
@@ -186,14 +186,14 @@ describe('what a sweep does', () => {
     expect(sweeps.loop.metrics).toMatchObject({ sweeps: 2, moves: 8, failures: 0 });
   });
 
-  test('a dry run says what would move, and moves nothing', async () => {
+  test('only reports its moves in a dry run', async () => {
     const sweeps = new Sweeps();
     expect(await sweeps.sweep({ dryRun: true })).toMatchObject({ outcome: 'planned', moves: { length: 4 } });
     expect(sweeps.dispatched).toEqual([]);
     expect(sweeps.reports).toEqual([]);
   });
 
-  test('nothing while a group is electing, also if it begins to while the nodes are asked', async () => {
+  test('is skipped during an election, even one that begins while loads are collected', async () => {
     const sweeps = new Sweeps();
     sweeps.electing = [3];
     expect(await sweeps.sweep()).toMatchObject({ outcome: 'skipped', remark: 'group 3 is electing a leader' });
@@ -206,13 +206,13 @@ describe('what a sweep does', () => {
     expect(sweeps.dispatched).toEqual([]);
   });
 
-  test('nothing below cluster level 2', async () => {
+  test('is skipped below cluster level 2', async () => {
     const sweeps = new Sweeps();
     sweeps.state = { ...sweeps.state, level: 1 };
     expect(await sweeps.sweep()).toMatchObject({ outcome: 'skipped', remark: expect.stringContaining('upgrade') });
   });
 
-  test('one group at a time while a node is busy, which may be what relieves it', async () => {
+  test('moves one group at a time while a node is busy', async () => {
     const sweeps = new Sweeps();
     sweeps.nodes.set(2, 0.95);
     expect(await sweeps.sweep()).toMatchObject({
@@ -222,7 +222,7 @@ describe('what a sweep does', () => {
     });
   });
 
-  test('a node that nobody hears for ten minutes loses its replicas to others, and not before', async () => {
+  test('replaces the replicas of a node that has been unreachable for ten minutes, and not before', async () => {
     const sweeps = new Sweeps();
     sweeps.nodes.delete(3);
     const repairs = async () =>
@@ -237,7 +237,7 @@ describe('what a sweep does', () => {
     expect(await repairs()).toEqual([]);
   });
 
-  test('0 ms: a dead node is waited for', async () => {
+  test('never replaces a dead node if replaceDeadAfterMs is 0', async () => {
     const sweeps = new Sweeps({ replaceDeadAfterMs: 0 });
     sweeps.nodes.delete(3);
     await sweeps.sweep({ dryRun: true });
@@ -246,7 +246,7 @@ describe('what a sweep does', () => {
     expect(moves.filter(({ from }) => from === 3)).toEqual([]);
   });
 
-  test('what fails is said and counted, and the loop goes on', async () => {
+  test('that fails is reported and counted, and the loop continues', async () => {
     const sweeps = new Sweeps({ dispatcher: { dispatch: () => Promise.reject(new Error('group 0 is full')) } });
     sweeps.run();
     await sweeps.world.advance(2 * INTERVAL_MS);
@@ -260,7 +260,9 @@ describe('what a sweep does', () => {
 
 test('a sweep whose plan is stale when it reaches the log is skipped, and does not count as a failure', async () => {
   const stale = { kind: 'placement', topologyVersion: 0, routingVersion: 0, targets: [], kept: 0 } as const;
-  const { loop, world } = new Sweeps({ dispatcher: { dispatch: async (_, state) => void placed(state, stale) } });
+  const { loop, world } = new Sweeps({
+    dispatcher: { dispatch: async (_, state) => void applyPlacement(state, stale) },
+  });
   const sweep = loop.sweepOnce();
   await world.advance(1);
   expect(await sweep).toMatchObject({ outcome: 'skipped', remark: 'the cluster changed during the sweep' });
@@ -282,7 +284,7 @@ describe('a group that is too large', () => {
     expect(sweeps.loop.metrics.splits).toBe(1);
   });
 
-  test('is not halved again if its replicas report no sizes by vShard, and the last half was empty', async () => {
+  test('is not split again if sizes by vShard are unknown and its last split moved no data', async () => {
     const sweeps = withLargeGroup({});
     const split = { child: 9, vshards: [4, 12] };
     const routing = withSplitRouted(withChild(sweeps.state.routing, 5, split.child), split);

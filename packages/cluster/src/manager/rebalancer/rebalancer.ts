@@ -17,7 +17,7 @@ import { REBALANCE, type RebalanceQuestion, SweepLog, type SweepReport } from '.
 import { checkRebalanceLevel, type RebalancerLoopOptions, type RebalancerMetrics, Sweeper } from './sweeper.js';
 import { VshardSizes } from './vshard-sizes.js';
 
-/** So little data fits any server, so a joining one need not be asked for its memory first (bytes). */
+/** This much data fits any server, so a joining one need not be asked for its memory first (bytes). */
 const NEGLIGIBLE_BYTES = 65_536;
 /** A node that is short of memory asks for another sweep when it has filled this much more of a quota. */
 const FILL_STEP = 0.02;
@@ -29,7 +29,7 @@ export interface RebalancerParts {
   readonly dispatcher: MoveDispatcher;
 }
 
-/** Puts other parts in the place of some of those that a node has: `(parts) => ({ ...parts, loads })`. */
+/** Replaces some of the default parts: `(parts) => ({ ...parts, loads })`. */
 export type ReplaceRebalancerParts = (parts: RebalancerParts) => RebalancerParts;
 
 /** Options for a `Rebalancer`. */
@@ -41,9 +41,9 @@ export interface RebalancerOptions extends ControlContext {
   readonly rebalancerParts?: ReplaceRebalancerParts | undefined;
 }
 
-/** Moves replicas while this node leads group 0, and tells other leaders how busy this node is. */
+/** Moves replicas while this node leads group 0, and reports this node's load to other leaders. */
 export class Rebalancer {
-  /** What the nodes report themselves, even if the loop's provider was replaced. */
+  /** The loads that the nodes report, even if the sweeps use another provider. */
   readonly loads: LoadProvider;
   readonly sizes: VshardSizes;
   readonly #options: RebalancerOptions;
@@ -152,8 +152,8 @@ export class Rebalancer {
   }
 
   /**
-   * Has group 0's leader sweep, or tell of its sweeps. Rejects with IncompatibleVersion below cluster level 2, or as
-   * `throughLeader` does.
+   * Asks group 0's leader for a sweep, or for its log of sweeps. Rejects with IncompatibleVersion below cluster level
+   * 2, or as `throughLeader` does.
    */
   async ask(question: RebalanceQuestion, wait: WaitOptions = {}): Promise<readonly SweepReport[]> {
     // A leader of an earlier release would not know the question.

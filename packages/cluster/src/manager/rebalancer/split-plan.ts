@@ -27,7 +27,7 @@ export interface PlannedSplit {
   readonly reason: 'size' | 'load';
 }
 
-/** What a plan of splits reads. */
+/** The input of `planSplit`. */
 export interface SplitFindings extends SplitThresholds {
   readonly state: MetadataState;
   readonly loads: readonly NodeLoad[];

@@ -15,14 +15,14 @@ import { inputOfLoads } from './node-facts.js';
 import type { NodeLoad } from './node-load.js';
 import type { SweepReport } from './sweep-report.js';
 
-/** What a sweep found. */
+/** The input of `planSweep`. */
 export interface SweepFindings {
   readonly state: MetadataState;
-  /** Of the nodes that answered. A node that did not keeps its replicas and gets none. */
+  /** The loads of the nodes that answered. The others keep their replicas and get none. */
   readonly loads: readonly NodeLoad[];
   readonly rates: ReadonlyMap<number, GroupRates>;
   readonly leaders: ReadonlyMap<number, number>;
-  /** Nodes whose replicas get other homes. */
+  /** Nodes whose replicas must be replaced. */
   readonly dead: ReadonlySet<number>;
   /** Nodes that will soon be replaced if they stay away. */
   readonly leaving: ReadonlySet<number>;
@@ -32,25 +32,24 @@ export interface SweepFindings {
   readonly cooling: ReadonlySet<number>;
 }
 
-/** What a sweep comes to. */
+/** The moves that a sweep wants. */
 export interface SweepPlan {
   readonly moves: readonly PlannedMove[];
-  /** Why nothing moves, or what holds moves back; empty: nothing does. */
+  /** Why nothing moves, or why fewer replicas move; otherwise empty. */
   readonly remark: string;
   readonly placement: NonNullable<SweepReport['placement']>;
 }
 
-/** Groups that are on their way to their targets at one time: what moves competes with what is served. */
+/** The maximum number of groups that move at a time, since moves compete with client requests. */
 const MOVING_GROUPS_MAX = 4;
 /**
- * Above this part of a processor a node is busy. Then one group moves at a time: copies cost something, and may be what
- * relieves the node.
+ * A node is busy above this CPU use. Then one group moves at a time: a move adds load, but may also relieve the node.
  */
 const CPU_MAX = 0.8;
 
 /**
- * Which replicas move now: those of `planReplicaMoves` or, if all groups are at rest, busy ones off the node that
- * writes the most. Equal findings give equal plans.
+ * Plans the next moves: those of `planReplicaMoves` or, if all groups are at rest, moves of busy groups off the node
+ * that writes the most. Deterministic.
  */
 export function planSweep(findings: SweepFindings): SweepPlan {
   const { loads, rates, cooling } = findings;
@@ -67,14 +66,14 @@ export function planSweep(findings: SweepFindings): SweepPlan {
   return { moves, remark, placement: 'moving' };
 }
 
-/** Only the replicas that groups lack. */
+/** Plans only the replicas that groups lack. */
 export function planVacancies(findings: SweepFindings): SweepPlan {
   const input = replicaPlanInput({ ...findings, dead: new Set() }, Infinity);
   const moves = planReplicaMoves(input).filter(({ from }) => from === undefined);
   return { moves, remark: moves.length > 0 ? '' : 'no group can get a further replica', placement: 'moving' };
 }
 
-/** Why nothing moves. */
+/** Explains why nothing moves. */
 function withoutMoves({ state, leaving }: SweepFindings, input: ReplicaPlanInput): SweepPlan {
   const { topology, targets, splits } = state;
   const plan = (placement: SweepPlan['placement'], remark: string): SweepPlan => ({ moves: [], placement, remark });
@@ -114,7 +113,7 @@ function sizesOf(loads: readonly NodeLoad[]): Map<number, number> {
   return sizes;
 }
 
-/** What each data group asks of its leader: requests a second. */
+/** The requests per second that each data group's leader serves. */
 export function leaderLoads(rates: ReadonlyMap<number, GroupRates>): Map<number, number> {
   return new Map(
     [...rates]

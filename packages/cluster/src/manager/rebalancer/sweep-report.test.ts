@@ -10,7 +10,7 @@ const report = (at: number, remark: string, moves: SweepReport['moves'] = []): S
 });
 const move = { group: 1, from: 1, to: 2, reason: 'even' } as const;
 
-test('sweeps in a row that did nothing for the same reason are one report; each move has its own', () => {
+test('consecutive idle sweeps with the same remark share a report; sweeps with moves do not', () => {
   const log = new SweepLog();
   const isNew = [
     report(1, 'even'),
@@ -28,7 +28,7 @@ test('sweeps in a row that did nothing for the same reason are one report; each 
   ]);
 });
 
-test('the oldest reports are forgotten', () => {
+test('the oldest reports are evicted', () => {
   const log = new SweepLog();
   for (let at = 0; at < 1_000; at++) log.add(report(at, String(at)));
   expect(log.reports.length).toBe(200);

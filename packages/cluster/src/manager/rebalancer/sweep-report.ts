@@ -4,7 +4,7 @@ import { RequestId } from '../../host/peers/peer-requests.js';
 import type { LeaderRequest } from '../control/through-leader.js';
 import type { PlannedSplit } from './split-plan.js';
 
-/** What a sweep did, or why it did nothing. Survives JSON. */
+/** The result of a sweep, as plain JSON data. */
 export interface SweepReport {
   /** When it ended, in ms since 1970. */
   readonly at: number;
@@ -13,8 +13,8 @@ export interface SweepReport {
   /** One sentence, or empty if the moves need no explanation. */
   readonly remark: string;
   /**
-   * `settled`: no move could improve it. `moving`: it will improve by itself. `blocked`: it needs an operator, for the
-   * reasons in `remark`. Missing if the sweep did not look, or an earlier release made it.
+   * `settled`: no move could improve the placement. `moving`: it will improve by itself. `blocked`: it needs an
+   * operator, for the reasons in `remark`. Missing if the sweep was skipped or failed, or ran on an earlier release.
    */
   readonly placement?: 'settled' | 'moving' | 'blocked';
   readonly moves: readonly PlannedMove[];
@@ -27,7 +27,9 @@ export interface SweepReport {
 /** Reports that are kept. */
 const REPORTS_MAX = 200;
 
-/** What the last sweeps did, oldest first. Sweeps in a row that did nothing for the same reason are one report. */
+/**
+ * The reports of the last sweeps, oldest first. Consecutive sweeps that did nothing for the same reason share a report.
+ */
 export class SweepLog {
   readonly #reports: SweepReport[] = [];
 
@@ -46,12 +48,12 @@ export class SweepLog {
   }
 }
 
-/** What the rebalancer is asked for: a sweep now, what a sweep would do, or what the last ones did. */
+/** A request to the rebalancer: sweep now, plan without moving, or return the log. */
 export type RebalanceQuestion = 'sweep' | 'dry-run' | 'log';
 
 const REPORTS_BYTES_MAX = 4 * 1024 * 1024;
 
-/** Asks group 0's leader, which answers with one report, or with those that it has. Needs cluster level 2. */
+/** Asks group 0's leader, which answers with one report or with its log. Needs cluster level 2. */
 export const REBALANCE: LeaderRequest<RebalanceQuestion, readonly SweepReport[]> = {
   id: RequestId.Rebalance,
   name: 'rebalance',

@@ -16,15 +16,15 @@ import { leaderLoads, planSweep, planVacancies, type SweepFindings } from './swe
 import type { SweepReport } from './sweep-report.js';
 import type { VshardSizes } from './vshard-sizes.js';
 
-/** The cluster level from which on group 0 takes placements. */
+/** The cluster level that `placement` entries need. */
 const REBALANCE_LEVEL = 2;
 
-/** What the loop is made of; each part can be replaced. */
+/** Options for a `RebalancerLoop`. Each part can be replaced. */
 export interface RebalancerLoopOptions extends Partial<SplitThresholds> {
   readonly runtime: Runtime;
   readonly metadata: Pick<MetadataAuthority, 'state' | 'acting'>;
   readonly leaders: Pick<LeaderFinder, 'leaderOf'>;
-  /** Moves leaders by what each group asks of its own. */
+  /** Receives the load of each group, to balance the leaders. */
   readonly balancer: Pick<LeaderBalancer, 'weigh'>;
   readonly loads: LoadProvider;
   readonly gate: ElectionGate;
@@ -33,11 +33,11 @@ export interface RebalancerLoopOptions extends Partial<SplitThresholds> {
   readonly strays: () => Pick<StrayRemoval, 'due' | 'provisional'>;
   /** From the end of a sweep to the next one (ms). */
   readonly intervalMs: number;
-  /** A kick waits for this long, and all kicks of that time are one (ms). */
+  /** The delay of a requested sweep (ms). Requests within it share one sweep. */
   readonly kickDelayMs: number;
   /** After `joined`, the loop waits this long for further nodes (ms, default 0). */
   readonly joinDelayMs?: number;
-  /** A node that nobody hears for this long loses its replicas to others (ms); 0: never. */
+  /** The replicas of a node are replaced after no member has heard from it for this long (ms); 0: never. */
   readonly replaceDeadAfterMs: number;
   /** Called after every sweep except dry runs. */
   readonly swept: (report: SweepReport) => void;
@@ -45,7 +45,7 @@ export interface RebalancerLoopOptions extends Partial<SplitThresholds> {
 
 /** Options for `sweepOnce`. */
 export interface SweepOptions {
-  /** Only say what would move (default false). */
+  /** Only report the planned moves (default false). */
   readonly dryRun?: boolean;
 }
 
@@ -67,10 +67,12 @@ const SOON_MS = 60_000;
 /** The vShards of a large group are measured again when its size has changed by this share. */
 const REMEASURE_CHANGE = 0.1;
 
-/** What a sweep may do: everything, nothing, or only add the replicas that groups lack. */
+/** A sweep makes all moves, only plans them, or only adds the replicas that groups lack. */
 type SweepMode = 'all' | 'dry-run' | 'vacancies';
 
-/** Runs sweeps, one at a time. A sweep collects the load of all nodes, and starts the moves or the split that are due. */
+/**
+ * Runs sweeps, one at a time. A sweep collects the load of all nodes, and starts the moves or the split that are due.
+ */
 export class Sweeper {
   readonly metrics: RebalancerMetrics = {
     sweeps: 0,
@@ -98,7 +100,7 @@ export class Sweeper {
 
   /** Sweeps as soon as no other sweep runs. Never rejects: failures are in the report. */
   sweepOnce({ dryRun = false }: SweepOptions = {}): Promise<SweepReport> {
-    return this.#queued(dryRun ? 'dry-run' : 'all');
+    return this.#enqueue(dryRun ? 'dry-run' : 'all');
   }
 
   /** Completes a join while the loop does not run: groups get the replicas that they lack, and nothing else moves. */
@@ -106,17 +108,17 @@ export class Sweeper {
     const { runtime, metadata, kickDelayMs, joinDelayMs = 0 } = this.#options;
     for (let waitMs = joinDelayMs; metadata.acting; waitMs = kickDelayMs) {
       await delay(runtime, waitMs, signal).catch(() => undefined);
-      if (signal.aborted || (await this.#queued('vacancies')).outcome === 'nothing') return;
+      if (signal.aborted || (await this.#enqueue('vacancies')).outcome === 'nothing') return;
     }
   }
 
-  #queued(mode: SweepMode): Promise<SweepReport> {
-    const done = this.#tail.then(() => this.#measured(mode));
+  #enqueue(mode: SweepMode): Promise<SweepReport> {
+    const done = this.#tail.then(() => this.#sweepAndCount(mode));
     this.#tail = done;
     return done;
   }
 
-  async #measured(mode: SweepMode): Promise<SweepReport> {
+  async #sweepAndCount(mode: SweepMode): Promise<SweepReport> {
     const { runtime, swept } = this.#options;
     const startMs = runtime.now();
     const report = await this.#sweep(mode).catch((error: unknown) => this.#failed(toFlotillaError(error)));
@@ -133,11 +135,11 @@ export class Sweeper {
   async #sweep(mode: SweepMode): Promise<SweepReport> {
     const dryRun = mode === 'dry-run';
     const { runtime, metadata, leaders, balancer, loads, dispatcher } = this.#options;
-    const early = this.#refusal();
+    const early = this.#skipReason();
     if (early !== undefined) return this.#report('skipped', early);
     const answers = await loads.read();
-    // Asking took a while.
-    const late = this.#refusal();
+    // The cluster may have changed while the nodes were asked.
+    const late = this.#skipReason();
     if (late !== undefined) return this.#report('skipped', late);
     const { state } = metadata;
     const nowMs = runtime.now();
@@ -145,7 +147,7 @@ export class Sweeper {
     this.#rates.add(answers, nowMs);
     this.#requests.add(answers, nowMs);
     const heard = heardOf(answers);
-    this.#absences.look(state.topology.nodes.keys(), heard, nowMs);
+    this.#absences.update(state.topology.nodes.keys(), heard, nowMs);
     const dead = this.#deadAt(nowMs);
     const dying = [...this.#deadAt(nowMs + SOON_MS)].filter((node) => !dead.has(node) && !heard.has(node));
     const strays = this.#options.strays();
@@ -167,7 +169,7 @@ export class Sweeper {
     }
     if (dryRun) return { ...this.#report('planned', remark, moves), placement };
     await dispatcher.dispatch(moves, state);
-    for (const { group, reason } of moves) if (reason === 'load') this.#cool(group, nowMs);
+    for (const { group, reason } of moves) if (reason === 'load') this.#startCooldown(group, nowMs);
     return { ...this.#report('moved', remark, moves), placement };
   }
 
@@ -190,7 +192,7 @@ export class Sweeper {
     if (dryRun) return { ...this.#report('planned', ''), placement: 'moving', split };
     await dispatcher.split(split);
     this.#sizes.delete(split.group);
-    this.#cool(split.group, runtime.now());
+    this.#startCooldown(split.group, runtime.now());
     return { ...this.#report('moved', ''), placement: 'moving', split };
   }
 
@@ -202,8 +204,8 @@ export class Sweeper {
     return sizes;
   }
 
-  /** Why there is no sweep now; undefined: there may be one. */
-  #refusal(): string | undefined {
+  /** The reason to skip a sweep now, if any. */
+  #skipReason(): string | undefined {
     const { metadata, gate } = this.#options;
     if (!metadata.acting) return 'this node does not lead group 0';
     const { level } = metadata.state;
@@ -228,12 +230,12 @@ export class Sweeper {
     return replaceDeadAfterMs === 0 ? new Set() : this.#absences.longerThan(replaceDeadAfterMs, nowMs);
   }
 
-  #cool(group: number, nowMs: number): void {
+  #startCooldown(group: number, nowMs: number): void {
     this.#coolingUntilMs.set(group, nowMs + COOLING_INTERVALS * this.#options.intervalMs);
   }
 
   #failed(error: FlotillaError): SweepReport {
-    // Every step of an earlier move makes a plan stale, and kicks the next sweep. That is not a failure.
+    // Every step of an earlier move makes a plan stale, and requests the next sweep. That is not a failure.
     return isStalePlan(error)
       ? this.#report('skipped', 'the cluster changed during the sweep')
       : this.#report('failed', error.message);
@@ -246,7 +248,7 @@ export class Sweeper {
 
 type Loads = Awaited<ReturnType<LoadProvider['read']>>;
 
-/** Nodes that answered, and those that they hear. */
+/** The nodes that answered, and those that they consider alive. */
 function heardOf(loads: Loads): Set<number> {
   return new Set(loads.flatMap(({ node, hears }) => [node, ...hears]));
 }
@@ -270,17 +272,17 @@ export function checkRebalanceLevel({ level }: MetadataState): void {
   throw levelMismatch(REBALANCE_LEVEL, level, belowLevel(level));
 }
 
-/** Nodes that nobody hears, and since when. Known to the node that sweeps, and forgotten when it no longer does. */
+/** Tracks how long each node has been unreachable for all members. Only the sweeping node knows it. */
 class Absences {
   /** When each node was last heard, or first missed. */
   readonly #heardAtMs = new Map<number, number>();
 
-  /** @param heard Nodes that somebody hears now */
-  look(members: Iterable<number>, heard: ReadonlySet<number>, nowMs: number): void {
+  /** @param heard The nodes that some member considers alive */
+  update(members: Iterable<number>, heard: ReadonlySet<number>, nowMs: number): void {
     for (const node of members) if (heard.has(node) || !this.#heardAtMs.has(node)) this.#heardAtMs.set(node, nowMs);
   }
 
-  /** Nodes that were missed at every look for this long. */
+  /** The nodes that every sweep has missed for this long. */
   longerThan(durationMs: number, nowMs: number): Set<number> {
     return new Set([...this.#heardAtMs].filter(([, atMs]) => nowMs - atMs >= durationMs).map(([node]) => node));
   }

@@ -20,17 +20,15 @@ export interface ClusterRecoveryOptions {
   readonly storage: StoppedNode;
   /** Without `wallClock`, the new incarnation is only later than that of this storage. */
   readonly runtime: Pick<Runtime, 'randomBytes'> & Partial<Pick<Runtime, 'wallClock'>>;
-  /** As the node has it: a fresh state machine for a data group. */
+  /** Creates an empty state machine for a data group, as in the node's options. */
   readonly stateMachine: (group: number) => StateMachine;
-  /** As the node has it, where it has one. */
+  /** As in the node's options. */
   readonly metadataStateMachine?: () => StateMachine;
 }
 
-/** How a recovery is done. */
+/** Options for `recover`. */
 export interface RecoverOptions {
-  /**
-   * Groups of which this node holds nothing begin again without data. Without it, such a group refuses the recovery.
-   */
+  /** Start groups of which this node holds nothing without data. Otherwise such a group makes the recovery fail. */
   readonly startLostGroupsEmpty?: boolean;
   /** Called with the state machine of each data group once it has the whole log, before its state is written. */
   readonly replayed?: (group: number, machine: StateMachine) => void;
@@ -48,19 +46,19 @@ export class ClusterRecovery {
   readonly #options: ClusterRecoveryOptions;
   readonly #stored: StoredNode;
   readonly #state: MetadataState;
-  readonly #applier: StateMachine | undefined;
+  readonly #userMachine: StateMachine | undefined;
   readonly #replicas: ReadonlyMap<number, StoredReplica>;
 
   private constructor(
     options: ClusterRecoveryOptions,
     stored: StoredNode,
-    metadata: { readonly state: MetadataState; readonly applier: StateMachine | undefined },
+    metadata: { readonly state: MetadataState; readonly userMachine: StateMachine | undefined },
     replicas: ReadonlyMap<number, StoredReplica>,
   ) {
     this.#options = options;
     this.#stored = stored;
     this.#state = metadata.state;
-    this.#applier = metadata.applier;
+    this.#userMachine = metadata.userMachine;
     this.#replicas = replicas;
     const { clusterId = '', nodeId } = stored.record;
     const nodes = [...this.#state.topology.nodes.values()];
@@ -114,7 +112,7 @@ export class ClusterRecovery {
     const index = indexes.get(METADATA_GROUP) ?? 0;
     const state = { ...this.#state, routing, splits: [] };
     const metadata = soleMemberState(state, { clusterId, node: this.report.node, indexes, index });
-    staged.push(await this.#stage(METADATA_GROUP, metadataSnapshot(metadata, this.#applier)));
+    staged.push(await this.#stage(METADATA_GROUP, metadataSnapshot(metadata, this.#userMachine)));
     const groups = [...indexes.keys()].map((group) => this.#held(group, metadata));
     const { nodeId, clusterEpoch } = record;
     await catalog.saveMembership({
@@ -172,20 +170,17 @@ export class ClusterRecovery {
   }
 }
 
-/**
- * What the node knows of the cluster: by its replica of group 0, or, where it knows more than that or has none, by its
- * catalog.
- */
+/** The newer of the metadata in the node's replica of group 0 and that in its catalog. */
 async function latestMetadata(
   { storage, metadataStateMachine }: ClusterRecoveryOptions,
   { record }: StoredNode,
   replicas: ReadonlyMap<number, StoredReplica>,
-): Promise<{ readonly state: MetadataState; readonly applier: StateMachine | undefined }> {
-  const applier = metadataStateMachine?.();
-  const machine = new MetadataStateMachine({ user: applier, listener: () => undefined });
+): Promise<{ readonly state: MetadataState; readonly userMachine: StateMachine | undefined }> {
+  const userMachine = metadataStateMachine?.();
+  const machine = new MetadataStateMachine({ user: userMachine, listener: () => undefined });
   await replicas.get(METADATA_GROUP)?.replay(machine, storage.snapshots);
   const state = machine.state.index >= record.metadata.index ? machine.state : record.metadata;
-  return { state, applier };
+  return { state, userMachine };
 }
 
 function ownEntry(nodes: readonly NodeInfo[], id: number): NodeInfo {

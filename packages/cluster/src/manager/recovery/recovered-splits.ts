@@ -2,7 +2,7 @@ import { childrenOf, lineageOf, type RoutingTable, withChild, withSplitRouted } 
 import { canFork, type SplittingMachine } from '../../host/split/group-splits.js';
 import { encodeSplitCommand } from '../../host/split/split-command.js';
 import type { PinnedSnapshot, StateMachine } from '../../host/state-machine.js';
-import type { EntryPlace } from '../metadata/apply-metadata.js';
+import type { LogPosition } from '../metadata/apply-metadata.js';
 import type { MetadataState } from '../metadata/metadata-state.js';
 
 /**
@@ -30,12 +30,12 @@ export class RecoveredSplits {
     return fork !== undefined;
   }
 
-  /** Makes a replayed group and the routing agree. `place` is after the end of the group's log. */
-  finish(group: number, machine: StateMachine, place: EntryPlace): void {
+  /** Makes a replayed group and the routing agree. `position` is after the end of the group's log. */
+  finish(group: number, machine: StateMachine, position: LogPosition): void {
     this.#forks.get(group)?.release();
     this.#forks.delete(group);
     if (!canFork(machine)) return;
-    this.#takeFork(machine, place);
+    this.#takeFork(machine, position);
     for (const split of machine.splits.splits) {
       if (this.#routing.groups.has(split.child)) continue;
       this.#routing = withSplitRouted(withChild(this.#routing, group, split.child), split);
@@ -43,15 +43,15 @@ export class RecoveredSplits {
     const routing = this.#routing;
     for (const child of childrenOf(routing, group)) {
       const vshards = routing.vshards.flatMap((owner, at) => (lineageOf(routing, owner).includes(child) ? [at] : []));
-      machine.apply([{ ...place, data: encodeSplitCommand({ kind: 'fork', split: { child, vshards } }) }]);
-      this.#takeFork(machine, place);
+      machine.apply([{ ...position, data: encodeSplitCommand({ kind: 'fork', split: { child, vshards } }) }]);
+      this.#takeFork(machine, position);
     }
   }
 
-  #takeFork(machine: SplittingMachine, place: EntryPlace): void {
+  #takeFork(machine: SplittingMachine, position: LogPosition): void {
     const fork = machine.heldFork;
     if (fork === undefined) return;
     this.#forks.set(fork.child, fork.pin());
-    machine.apply([{ ...place, data: encodeSplitCommand({ kind: 'release', child: fork.child }) }]);
+    machine.apply([{ ...position, data: encodeSplitCommand({ kind: 'release', child: fork.child }) }]);
   }
 }

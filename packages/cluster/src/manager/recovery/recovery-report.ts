@@ -7,17 +7,17 @@ export interface ReplicaRecovery {
   readonly group: number;
   /** vShards of keyspace 0 that belong to it, ascending. */
   readonly vshards: readonly number[];
-  /** The node's part in the group; `none`: it holds nothing of the group, whose data is lost. */
+  /** The node's role in the group; `none`: it holds nothing of the group, whose data is lost. */
   readonly role: 'voter' | 'learner' | 'former' | 'none';
   readonly lastIndex: number;
   readonly lastTerm: number;
-  /** Entries at the end of the log of which the node does not know whether they were committed. They are kept. */
+  /** Entries at the end of the log that the node does not know to be committed. They are kept. */
   readonly uncertainEntries: number;
-  /** Whether the others could commit entries without this node: what they did so is lost. */
+  /** Whether the other voters could commit entries without this node. Such entries are lost. */
   readonly mayMissEntries: boolean;
 }
 
-/** What a recovery will do, and what may be lost by it. */
+/** The effects of a recovery, including the data that it may lose. */
 export interface ClusterRecoveryReport {
   readonly clusterId: string;
   readonly node: NodeInfo;
@@ -27,7 +27,7 @@ export interface ClusterRecoveryReport {
   readonly groups: readonly ReplicaRecovery[];
 }
 
-/** Sums up what a node has of each group. */
+/** Summarises the node's data of each group. */
 export function replicaRecoveries(
   state: MetadataState,
   node: number,
@@ -58,7 +58,7 @@ function roleOf({ voters, learners }: GroupPlacement, node: number): ReplicaReco
   return learners.includes(node) ? 'learner' : 'former';
 }
 
-/** Whether a majority of the voters can be had without one of them. */
+/** Whether the voters have a majority without one of them. */
 function mayCommitWithout(voters: number): boolean {
   return voters - 1 > voters / 2;
 }

@@ -15,7 +15,7 @@ import type { Catalog, SnapshotStore } from '@flotilla/storage';
 import { CLUSTER_ID_BYTES, INCARNATION_BYTES, nextIncarnation, WIRE_VERSIONS } from '@flotilla/wire';
 import { onlyVoters, type StagedSnapshot, stageSnapshot } from '../../host/snapshot/staged-snapshot.js';
 import type { PinnedSnapshot } from '../../host/state-machine.js';
-import { FOUNDER_ID } from '../bootstrap/cluster-entry.js';
+import { FOUNDER_ID } from '../bootstrap/cluster-bootstrap.js';
 import { finishStaged, NodeCatalog, type NodeRecord } from '../bootstrap/node-catalog.js';
 import { targetsOf } from '../metadata/apply-metadata.js';
 import { EMPTY_METADATA, type MetadataState } from '../metadata/metadata-state.js';
@@ -32,7 +32,7 @@ interface RestoredNode {
   readonly addresses?: readonly string[];
 }
 
-/** What a cluster is restored from, and its first node. */
+/** Options for `restoreCluster`: the data, and the first node. */
 export interface RestoreClusterOptions extends RestoredNode {
   /** Without `wallClock`, the incarnation is only later than that of `replaces`. */
   readonly runtime: Pick<Runtime, 'randomBytes'> & Partial<Pick<Runtime, 'wallClock'>>;
@@ -58,7 +58,7 @@ export interface RestoreClusterOptions extends RestoredNode {
 }
 
 /** A node whose storage is being written. */
-interface Share {
+interface NodeWriter {
   readonly info: NodeInfo;
   readonly catalog: NodeCatalog;
   readonly record: NodeRecord;
@@ -79,16 +79,16 @@ const FIRST = { index: 1, term: 1 };
 export async function restoreCluster(options: RestoreClusterOptions): Promise<string> {
   const { runtime, replaces, replicationFactor, others = [] } = options;
   const randomBytes = (length: number): Uint8Array => runtime.randomBytes(length);
-  const shares: Share[] = [];
-  for (const node of [options, ...others]) shares.push(await openShare(node, randomBytes));
-  const ids = shares.map(({ info }) => info.id);
+  const writers: NodeWriter[] = [];
+  for (const node of [options, ...others]) writers.push(await openWriter(node, randomBytes));
+  const ids = writers.map(({ info }) => info.id);
   const placements = [
     placed(METADATA_GROUP, ids.slice(0, votersAtRest(METADATA_GROUP, ids.length, replicationFactor))),
   ];
   for await (const { group, state, voters = ids.slice(0, 1) } of options.groups) {
     const placement = placed(group, voters);
     placements.push(placement);
-    await stage(shares, placement, state);
+    await stage(writers, placement, state);
   }
   const clusterId =
     replaces === undefined
@@ -100,12 +100,12 @@ export async function restoreCluster(options: RestoreClusterOptions): Promise<st
     index: FIRST.index,
     clusterId,
     replicationFactor,
-    topology: shares.reduce((topology, { info }) => withNode(topology, info), EMPTY_TOPOLOGY),
+    topology: writers.reduce((topology, { info }) => withNode(topology, info), EMPTY_TOPOLOGY),
     routing,
     targets: targetsOf(routing),
   };
-  await stage(shares, placements[0] as GroupPlacement, metadataSnapshot(metadata, undefined));
-  for (const { info, catalog, record, snapshots, staged } of shares) {
+  await stage(writers, placements[0] as GroupPlacement, metadataSnapshot(metadata, undefined));
+  for (const { info, catalog, record, snapshots, staged } of writers) {
     const groups = staged
       .map(({ group }) => ({ group, incarnation: 0, founders: undefined, established: false }))
       .sort((a, b) => a.group - b.group);
@@ -117,10 +117,10 @@ export async function restoreCluster(options: RestoreClusterOptions): Promise<st
   return clusterId;
 }
 
-async function openShare(node: RestoredNode, randomBytes: (length: number) => Uint8Array): Promise<Share> {
+async function openWriter(node: RestoredNode, randomBytes: (length: number) => Uint8Array): Promise<NodeWriter> {
   const catalog = new NodeCatalog(node.storage.catalog);
   const record = await catalog.load();
-  if (record.clusterId !== undefined) throw belongsTo(record.clusterId);
+  if (record.clusterId !== undefined) throw alreadyMember(record.clusterId);
   const info: NodeInfo = {
     id: node.nodeId ?? FOUNDER_ID,
     name: node.nodeName,
@@ -140,17 +140,17 @@ function placed(group: number, voters: readonly number[]): GroupPlacement {
 }
 
 async function stage(
-  shares: readonly Share[],
+  writers: readonly NodeWriter[],
   { group, voters }: GroupPlacement,
   state: PinnedSnapshot,
 ): Promise<void> {
-  const holders = shares.filter(({ info }) => voters.includes(info.id));
+  const holders = writers.filter(({ info }) => voters.includes(info.id));
   const stores = holders.map(({ snapshots }) => snapshots);
   const snapshot = await stageSnapshot(stores, group, { ...FIRST, confState: onlyVoters(voters) }, state);
   for (const { staged } of holders) staged.push(snapshot);
 }
 
-function belongsTo(clusterId: string): FlotillaError<'InvalidArgument'> {
+function alreadyMember(clusterId: string): FlotillaError<'InvalidArgument'> {
   const reason = `the data folder belongs to cluster ${clusterId} already. Restore into an empty one`;
   return invalidArgument('data folder', reason);
 }

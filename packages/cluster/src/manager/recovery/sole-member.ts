@@ -1,19 +1,19 @@
 import type { GroupPlacement, NodeInfo } from '@flotilla/routing';
 import type { MetadataState } from '../metadata/metadata-state.js';
 
-/** What becomes of a cluster when one node goes on alone. */
+/** Options for `soleMemberState`. */
 export interface SoleMemberOptions {
   readonly clusterId: string;
   readonly node: NodeInfo;
-  /** Where each group's state is put in its log, group 0 included. */
+  /** The log index of each group's new snapshot, group 0 included. */
   readonly indexes: ReadonlyMap<number, number>;
   /** Group 0's index of the state. */
   readonly index: number;
 }
 
 /**
- * What group 0 knows once one node is the whole cluster: it votes alone in every group, and the others were never
- * there. Their ids stay taken. Versions go up, so that clients take the new view for the later one.
+ * The metadata of a cluster that consists of one node, the only voter of every group. The ids of the former nodes stay
+ * reserved. The versions rise, so that clients adopt the new metadata.
  */
 export function soleMemberState(state: MetadataState, options: SoleMemberOptions): MetadataState {
   const { clusterId, node, indexes, index } = options;

@@ -13,7 +13,7 @@ export interface StoppedNode {
   readonly log: (worker: number) => LogEngine | Promise<LogEngine>;
 }
 
-/** What a stopped node has stored. */
+/** The stored state of a stopped node. */
 export interface StoredNode {
   readonly catalog: NodeCatalog;
   readonly record: NodeRecord;
@@ -23,7 +23,7 @@ export interface StoredNode {
   readonly snapshots: ReadonlyMap<number, StoredSnapshot>;
 }
 
-/** Reads what a stopped node has stored. @throws StorageCorrupt, IncompatibleVersion, StorageFailed */
+/** Reads the stored state of a stopped node. @throws StorageCorrupt, IncompatibleVersion, StorageFailed */
 export async function readStoppedNode(node: StoppedNode): Promise<StoredNode> {
   const catalog = new NodeCatalog(node.catalog);
   const record = await finishStaged(catalog, node.snapshots, await catalog.load());
@@ -36,10 +36,10 @@ export async function readStoppedNode(node: StoppedNode): Promise<StoredNode> {
   return { catalog, record, logs, snapshots };
 }
 
-/** Commands that are applied in one go. */
+/** Commands that are applied in one batch. */
 const RUN_MAX = 1_024;
 
-/** A replica as a stopped node has it stored. */
+/** A replica in the storage of a stopped node. */
 export class StoredReplica {
   readonly group: number;
   readonly #plan: RecoveryPlan;
@@ -66,7 +66,7 @@ export class StoredReplica {
     return this.#plan.log.hardState.commit;
   }
 
-  /** A place behind everything that the replica holds, in a term that it has not seen. */
+  /** The log position after the replica's last entry, in a term that it has not seen. */
   get next(): { readonly index: number; readonly term: number } {
     return { index: this.lastIndex + 1, term: Math.max(this.#plan.log.hardState.term, this.lastTerm) + 1 };
   }

@@ -46,7 +46,7 @@ test('a joint configuration needs a repair if either half has no majority', () =
   });
 });
 
-test('the record of group 0 counts if the survivors have not applied it', () => {
+test('the voters that group 0 recorded count if they are newer than the survivors’ configuration', () => {
   const behind = { voters: [1, 5, 6], appliedIndex: 9 };
   expect(planRepair(findings([1, 2, 3], [1], behind), undefined).lostNodes).toEqual([2, 3]);
 });

@@ -7,7 +7,7 @@ import { repairOf } from '../metadata/repair-changes.js';
 import { belongsTo, dataGroups, isMajority } from '../placement/placement-plan.js';
 import type { SurveyedReplica } from './replica-survey.js';
 
-/** What a repair does to one group, and what may be lost by it. */
+/** The effect of a repair on one group, including the data that it may lose. */
 export interface RepairedGroup {
   readonly group: number;
   /** The number of its vShards. */
@@ -25,10 +25,10 @@ export interface RepairedGroup {
   readonly uncertainEntries: number;
 }
 
-/** What a repair is planned from. */
+/** The input of `planRepair`. */
 export interface RepairFindings {
   readonly state: MetadataState;
-  /** Nodes that any reachable node hears. */
+  /** Nodes that any reachable node considers alive. */
   readonly alive: ReadonlySet<number>;
   readonly replicas: readonly SurveyedReplica[];
 }
@@ -42,8 +42,8 @@ export interface RepairPlan {
 }
 
 /**
- * The new history starts this far behind the last known entry, in a term that grows with its index. Raft's own rules
- * then make every old replica accept its snapshot, even one that nobody knew of.
+ * The new history starts this far after the last known entry, in a term that grows with its index. Raft's own rules
+ * then make every old replica accept its snapshot, even an unknown one.
  */
 const SKIPPED_ENTRIES = 2 ** 36;
 const ENTRIES_PER_TERM = 2 ** 12;
@@ -104,7 +104,7 @@ function hasMajority(findings: RepairFindings, group: number, counts: (node: num
   return voterSets(findings, group).every((voters) => isMajority(voters, counts));
 }
 
-/** The lost majority may have promoted a voter of the target without telling anybody. */
+/** The lost majority may have promoted a voter of the target without reporting it. */
 function possibleVoters(findings: RepairFindings, group: number): number[] {
   const { routing, targets } = findings.state;
   const recorded = [routing.groups.get(group), targets.get(group)].flatMap((placement) => placement?.voters ?? []);

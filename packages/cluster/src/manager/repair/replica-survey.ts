@@ -7,7 +7,7 @@ import { canFork } from '../../host/split/group-splits.js';
 import { decodeSplitCommand } from '../../host/split/split-command.js';
 import { IDS } from '../metadata/cluster-change.js';
 
-/** What a node says about a replica that could continue its group: it runs, and has a log. */
+/** The state of a replica that could continue its group: it runs, and has a log. */
 export interface SurveyedReplica {
   readonly group: number;
   readonly node: number;

@@ -15,10 +15,10 @@ export interface ChildReplicasOptions extends ControlContext {
   readonly firstSnapshots: FirstSnapshots;
 }
 
-/** One step of a split on this node. Repeating it does no harm. */
+/** One step of a split on this node. Idempotent. */
 export type SplitTask = () => Promise<unknown>;
 
-/** The place of a child's first state in its log. */
+/** The log position of a child's first snapshot. */
 const FIRST = { index: 1, term: 1 };
 /** The other voters open their replicas at about the same time, so the first campaign is repeated (ms, times). */
 const CAMPAIGN_PAUSE_MS = 10;
@@ -33,8 +33,8 @@ export class ChildReplicas {
   }
 
   /**
-   * How a voter gets its missing replica; undefined if it needs none, or must wait for its parent to fork. A voter that
-   * missed the fork starts empty, and the child's leader sends it a snapshot.
+   * The task that opens a voter's missing replica; undefined if none is missing, or the parent must fork first. A voter
+   * that missed the fork starts empty, and the child's leader sends it a snapshot.
    */
   opening(state: MetadataState, placement: GroupPlacement): SplitTask | undefined {
     const { groups, replicas } = this.#options;

@@ -66,7 +66,8 @@ export class SplitDriver {
     return async () => {
       // A failed preparation is not retried: the fork works without it.
       this.#prepared.add(child);
-      // A voter that still restores the parent would miss the fork, and need the child's snapshot too. The wait is limited.
+      // A voter that still restores the parent would miss the fork, and need the child's snapshot too. The wait is
+      // limited.
       await Promise.allSettled(founders.map((node) => commands.catchUp(node, parent, { signal: stopping })));
       await firstSnapshots.prepare(() => group.state === 'running' && group.machine.prepareFork?.(split) === true);
     };

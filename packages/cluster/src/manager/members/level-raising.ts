@@ -1,6 +1,6 @@
 import type { ControlContext } from '../control/control-context.js';
 import type { Step } from '../control/reconcile-loop.js';
-import { levelOutlook } from '../metadata/cluster-level.js';
+import { levelSupport } from '../metadata/cluster-level.js';
 
 /** Election timeouts between two checks of the levels that the members understand. */
 const CHECK_ELECTIONS = 30;
@@ -33,7 +33,7 @@ export function raiseClusterLevel({ config, metadata, peers }: ControlContext, i
   let waitedMs = 0;
 
   function understoodLevel(wanted: number): number {
-    return levelOutlook(metadata.state.topology, wanted, (node) => peers.understoodLevelOf(node)).level;
+    return levelSupport(metadata.state.topology, wanted, (node) => peers.understoodLevelOf(node)).level;
   }
 
   /** The level that a new cluster commits now, if any. */
@@ -100,7 +100,7 @@ export async function raiseLevelWithout(
     peers.isReachable(leaving) && [...routing.groups.values()].some(({ voters }) => voters.includes(leaving));
   const understoodBy = (node: number): number | undefined =>
     node === leaving && !isNeeded ? wanted : peers.understoodLevelOf(node);
-  const { heldBackBy } = levelOutlook(topology, wanted, understoodBy);
+  const { heldBackBy } = levelSupport(topology, wanted, understoodBy);
   if (heldBackBy.length === 0) await metadata.propose({ kind: 'level', level: wanted, nodes: topology.nodes.size });
   return heldBackBy;
 }

@@ -18,47 +18,47 @@ import { join, noSeeds } from './join-client.js';
 import { FORWARD_JOIN, JOIN, type JoinAnswer } from './join-request.js';
 import { helloAt, isOtherLoopbackName, type SeedFinding, type SeedFindings, surveySeeds } from './seed-survey.js';
 
-/** Options for a `ClusterEntry`. */
-export interface ClusterEntryOptions {
+/** Options for a `ClusterBootstrap`. */
+export interface ClusterBootstrapOptions {
   readonly runtime: Runtime;
   readonly config: CheckedClusterConfig;
   readonly incarnation: string;
-  /** What this node advertises. */
+  /** The advertised addresses. */
   readonly addresses: readonly string[];
-  /** What it listens on. */
+  /** The addresses that this node listens on. */
   readonly listening: readonly string[];
-  /** Pins of its certificate, in hexadecimal. */
+  /** The pins of this node's certificate, in hexadecimal. */
   readonly spkiPins: readonly string[];
   readonly lifecycle: Lifecycle;
   readonly links: PeerLinks;
   readonly requests: PeerRequests;
-  /** Shows the id of a cluster that this node is about to found to nodes that dial it; undefined: no longer. */
+  /** Announces, in hellos, the id of the cluster that this node is about to found. Undefined withdraws it. */
   readonly claim: (clusterId: string | undefined) => void;
   readonly onEvent: ClusterEventListener;
-  /** The node stops. */
+  /** Aborts when this node stops. */
   readonly signal: AbortSignal;
 }
 
-/** What a node has once it belongs to a cluster. */
+/** The result of founding or joining a cluster. */
 export interface Membership {
   readonly nodeId: number;
   readonly metadata: MetadataState;
-  /** Replicas that it must open. */
+  /** The replicas that the node must open. */
   readonly groups: readonly HeldGroup[];
 }
 
 /** Timeout of a join request (ms). It is longer than the server's wait for the groups. */
 const JOIN_ANSWER_TIMEOUT_MS = 8_000;
-/** The id of a founder that was given none. */
+/** The default id of a founder. */
 export const FOUNDER_ID = 1;
 
-/** The way of a node into a cluster: it founds one, or joins one that is there. */
-export class ClusterEntry {
-  readonly #options: ClusterEntryOptions;
+/** Makes a new node a member: it founds a cluster, or joins an existing one. */
+export class ClusterBootstrap {
+  readonly #options: ClusterBootstrapOptions;
   /** Seeds that are this node itself. */
   readonly #own: Set<string>;
 
-  constructor(options: ClusterEntryOptions) {
+  constructor(options: ClusterBootstrapOptions) {
     this.#options = options;
     const { config, addresses, listening } = options;
     this.#own = new Set(config.seeds.filter((seed) => addresses.includes(seed) || listening.includes(seed)));
@@ -114,7 +114,7 @@ export class ClusterEntry {
   async #join(): Promise<Membership> {
     const { runtime, config, lifecycle, links, onEvent, signal } = this.#options;
     const seeds = config.seeds.filter((seed) => !this.#own.has(seed));
-    if (config.existingCluster && seeds.length === 0) throw lostAlone();
+    if (config.existingCluster && seeds.length === 0) throw noOtherSeed();
     const { node, metadata } = await join({
       runtime,
       schedule: config.joinRetry,
@@ -153,7 +153,7 @@ export class ClusterEntry {
     }
   }
 
-  /** An answer that does not hold together is refused as a whole. */
+  /** Rejects an answer whose metadata does not list this node. */
   #checkAnswer({ node, metadata }: JoinAnswer, from: string): void {
     const self = metadata.topology.nodes.get(node);
     if (
@@ -171,8 +171,8 @@ export class ClusterEntry {
   }
 }
 
-/** The disk of the only seed may still be mounted: unlike a node without seeds, it is worth another start. */
-function lostAlone(): FlotillaError<'JoinExhausted'> {
+/** Not JoinNoSeeds: the disk may only be mounted late, so a restart can help. */
+function noOtherSeed(): FlotillaError<'JoinExhausted'> {
   return new FlotillaError('JoinExhausted', {
     message:
       'this node remembers no cluster, was told that there is one (existingCluster), and has no other seed to ask. Check that its disk is mounted',
@@ -180,7 +180,7 @@ function lostAlone(): FlotillaError<'JoinExhausted'> {
   });
 }
 
-/** Nodes of the cluster that were not taken out. */
+/** The number of nodes that have not been removed. */
 export function memberCount({ topology }: MetadataState): number {
   return [...topology.nodes.values()].filter(({ state }) => state !== 'decommissioned').length;
 }

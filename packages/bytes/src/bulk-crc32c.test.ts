@@ -5,7 +5,7 @@ import { bulkCrc32c, crc32c } from './index.js';
 
 const BYTES = Uint8Array.from({ length: 200_000 }, (_, at) => Math.imul(at * at + 1, 0x9e37_79b1) >>> 24);
 
-test('servers can fold, and browsers do not try', () => {
+test('WebAssembly folding is used on servers, and not in browsers', () => {
   expect(blockFolder([1]) !== null).toBe('process' in globalThis);
 });
 
@@ -19,7 +19,7 @@ test('equals crc32c for any range and previous checksum', () => {
   );
 });
 
-test.each([8_192, 24_576, 45_808])('equals crc32c around %d bytes, where a window begins', (edge) => {
+test.each([8_192, 24_576, 45_808])('matches crc32c for lengths around %d bytes, a window boundary', (edge) => {
   for (let length = edge - 20; length <= edge + 20; length++) {
     expect(bulkCrc32c(BYTES.subarray(0, length))).toBe(crc32c(BYTES.subarray(0, length)));
   }

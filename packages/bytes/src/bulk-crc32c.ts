@@ -23,7 +23,7 @@ export function bulkCrc32c(bytes: Uint8Array, previous: number = 0): number {
   return folder === null ? crc32c(bytes, previous) : crc32c(shorten(folder, bytes, ~previous), ~0);
 }
 
-/** Returns about 3 KiB that take a register of 0 to the value that `bytes` take `register` to. */
+/** Returns about 3 KiB whose CRC, starting from a register of 0, equals that of `bytes` starting from `register`. */
 function shorten({ memory, fold }: BlockFolder, bytes: Uint8Array, register: number): Uint8Array {
   const window = new Uint8Array(memory.buffer);
   let filled = 0;

@@ -10,7 +10,7 @@ const safeInteger = fc.oneof(
   fc.integer({ min: 0, max: 52 }).map((power) => 2 ** power),
 );
 
-/** An item as a writer takes it and a reader gives it back. */
+/** An item to write and read back. */
 type Item =
   | { readonly kind: 'u8' | 'u16' | 'u32' | 'u64' | 'varint'; readonly value: number }
   | { readonly kind: 'boolean'; readonly value: boolean }
@@ -35,8 +35,8 @@ function write(writer: ByteWriter, { kind, value }: Item): void {
   else writer[kind](value);
 }
 
-describe('what was written comes back', () => {
-  test('any items in any order, from any capacity', () => {
+describe('round trips', () => {
+  test('any sequence of items round-trips, with any initial capacity', () => {
     fc.assert(
       fc.property(fc.array(item), fc.nat(40), (items, capacity) => {
         const writer = new ByteWriter(capacity);
@@ -50,7 +50,7 @@ describe('what was written comes back', () => {
     );
   });
 
-  test('within a larger array, and not beyond its end', () => {
+  test('a reader stays within its range of a larger array', () => {
     const writer = new ByteWriter();
     writer.u32(1);
     writer.varint(300);
@@ -64,7 +64,7 @@ describe('what was written comes back', () => {
 });
 
 describe('a varint', () => {
-  test('takes the length that varintLength says, from 1 to 8 bytes', () => {
+  test('a varint takes the 1 to 8 bytes that varintLength predicts', () => {
     fc.assert(
       fc.property(safeInteger, (value) => {
         const writer = new ByteWriter();
@@ -90,7 +90,7 @@ describe('a varint', () => {
     expect(() => new ByteReader(Uint8Array.from(bytes)).varint()).toThrow(reason);
   });
 
-  test('2^53-1 is the greatest', () => {
+  test('the largest varint is 2^53-1', () => {
     const greatest = Uint8Array.of(0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0x0f);
     expect(new ByteReader(greatest).varint()).toBe(Number.MAX_SAFE_INTEGER);
   });
@@ -113,7 +113,7 @@ describe('a reader', () => {
     );
   });
 
-  test('does not believe a length or a count that the bytes cannot pay for', () => {
+  test('refuses a length or count that exceeds the remaining bytes', () => {
     const writer = new ByteWriter();
     writer.varint(Number.MAX_SAFE_INTEGER);
     writer.raw(new Uint8Array(16));
@@ -127,7 +127,7 @@ describe('a reader', () => {
     );
   });
 
-  test('gives views, not copies', () => {
+  test('returns views, not copies', () => {
     const bytes = Uint8Array.of(2, 7, 8);
     const view = new ByteReader(bytes).bytes();
     expect(view.buffer).toBe(bytes.buffer);

@@ -35,13 +35,13 @@ describe('a writer', () => {
     ['varint', 1.5],
     ['varint', Number.NaN],
     ['varint', Infinity],
-  ] as const)('refuses %s(%d) and writes nothing of it', (kind, value) => {
+  ] as const)('refuses %s(%d) and writes nothing', (kind, value) => {
     const writer = new ByteWriter(0);
     expect(() => writer[kind](value)).toThrow(RangeError);
     expect(writer.length).toBe(0);
   });
 
-  test('used again after reset, it holds only what came since', () => {
+  test('reset discards earlier writes', () => {
     const writer = new ByteWriter(4);
     writer.raw(new Uint8Array(100).fill(1));
     writer.reset();
@@ -49,7 +49,7 @@ describe('a writer', () => {
     expect([...writer.view()]).toEqual([7]);
   });
 
-  test('take hands over the array without a copy where it is full, and leaves an empty writer', () => {
+  test('take returns a full array without copying, and empties the writer', () => {
     const writer = new ByteWriter(2);
     writer.u16(1);
     const taken = writer.take();
@@ -60,7 +60,7 @@ describe('a writer', () => {
     expect(writer.length).toBe(0);
   });
 
-  test('patches what was written, and nothing beyond', () => {
+  test('patchU32 overwrites written bytes, and refuses positions beyond them', () => {
     const writer = new ByteWriter();
     writer.u32(0);
     writer.string('text');
@@ -70,7 +70,7 @@ describe('a writer', () => {
     expect(() => writer.patchU32(-1, 1)).toThrow(RangeError);
   });
 
-  test('truncates to what was written before', () => {
+  test('truncate discards the bytes after a length', () => {
     const writer = new ByteWriter();
     writer.u8(1);
     writer.u32(2);
@@ -89,7 +89,7 @@ describe('a writer', () => {
   });
 });
 
-test('what was cut shares an array, and later writes never change it', () => {
+test('results of cut share an array, and later writes do not change them', () => {
   const writer = new ByteWriter(0);
   const messages = [3, 100, 8_000, 89, 1, 20_000, 5, 8_192, 7].map((length, at) => new Uint8Array(length).fill(at + 1));
   const cuts = messages.map((message) => {

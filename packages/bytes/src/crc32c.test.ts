@@ -13,7 +13,7 @@ function bitwise(bytes: Uint8Array): number {
 }
 
 describe('CRC32C', () => {
-  test('check value of the nine digits', () => {
+  test('the checksum of "123456789" is the standard check value', () => {
     expect(crc32c(utf8Encode('123456789'))).toBe(0xe306_9283);
   });
 
@@ -34,14 +34,14 @@ describe('CRC32C', () => {
     );
   });
 
-  test('long ranges at odd offsets equal the definition too', () => {
+  test('long unaligned ranges match the bitwise definition', () => {
     const bytes = Uint8Array.from({ length: 400 }, (_, at) => at * at + 7 * at + (at >> 3)).subarray(3);
     for (let end = 5; end <= bytes.length; end++) {
       expect(crc32c(bytes, crc32c(bytes, 0, 0, 5), 5, end)).toBe(bitwise(bytes.subarray(0, end)));
     }
   });
 
-  test('in pieces it is the checksum of the whole', () => {
+  test('a checksum continued over pieces equals that of the whole', () => {
     fc.assert(
       fc.property(fc.array(fc.uint8Array({ maxLength: 40 })), (pieces) => {
         const whole = Uint8Array.from(pieces.flatMap((piece) => [...piece]));
@@ -54,7 +54,7 @@ describe('CRC32C', () => {
 });
 
 describe('hexadecimal', () => {
-  test('bytes come back, from either case', () => {
+  test('hex round-trips in upper and lower case', () => {
     fc.assert(
       fc.property(fc.uint8Array(), (bytes) => {
         expect(fromHex(toHex(bytes))).toEqual(bytes);

@@ -28,15 +28,15 @@ describe('a text file', () => {
     ['UTF-16 BE with a mark', [0xfe, 0xff, ...utf16(TEXT, 'be')]],
     ['UTF-16 LE', utf16(TEXT, 'le')],
     ['UTF-16 BE', utf16(TEXT, 'be')],
-  ])('in %s is read', (_, bytes) => {
+  ])('a file in %s is decoded', (_, bytes) => {
     expect(decoded(bytes)).toBe(TEXT);
   });
 
-  test('lines end by LF, however they were saved', () => {
+  test('all line endings are normalized to LF', () => {
     expect(decoded(utf8('a\r\nb\rc\nd'))).toBe('a\nb\nc\nd');
   });
 
-  test('U+FFFD in a text is a character like any other', () => {
+  test('a literal U+FFFD is not mistaken for a decoding error', () => {
     expect(decoded(utf8('a\uFFFD'))).toBe('a\uFFFD');
   });
 
@@ -60,11 +60,11 @@ describe('a text file', () => {
     expect(refusal(bytes)).toMatch(message);
   });
 
-  test('free text of any code page may stand where only ASCII counts', () => {
+  test('replace mode accepts free text in any code page', () => {
     expect(decodeTextFile(Uint8Array.of(0xfc, 0x0d, 0x41), { malformed: 'replace' })).toBe('\uFFFD\nA');
   });
 
-  test('any text that begins with ASCII comes back from each encoding', () => {
+  test('any text that begins with ASCII round-trips in each encoding', () => {
     const text = fc.string({ unit: 'grapheme' }).map((rest) => `{${rest.replaceAll('\r', '').replaceAll('\0', '')}}`);
     fc.assert(
       fc.property(text, (each) => {
@@ -74,7 +74,7 @@ describe('a text file', () => {
     );
   });
 
-  test('any bytes are read or refused with a line', () => {
+  test('arbitrary bytes either decode or are refused with a line number', () => {
     fc.assert(
       fc.property(fc.uint8Array({ maxLength: 40 }), (bytes) => {
         try {

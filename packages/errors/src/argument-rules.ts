@@ -1,6 +1,6 @@
 import { FlotillaError } from './flotilla-error.js';
 
-/** What a value must be: the end of the sentence "timeoutMs must …", and its test. */
+/** A rule for a value: its test, and the text that completes the sentence "timeoutMs must …". */
 export interface Rule {
   readonly must: string;
   holds(value: unknown): boolean;

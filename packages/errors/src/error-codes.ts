@@ -73,7 +73,7 @@ export type DetailKinds<C extends ErrorCode> =
           : KindOf<ErrorDetails[C][K]>;
       };
 
-/** What creating and encoding an error needs to know about its code. */
+/** The default outcome and the details of a code, for creating and encoding its errors. */
 export interface ErrorShape<C extends ErrorCode = ErrorCode> {
   /** The default outcome of an error with this code. */
   readonly outcome: Outcome;

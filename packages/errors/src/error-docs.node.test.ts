@@ -18,11 +18,14 @@ describe('docs/errors.md', () => {
     expect([...sections.keys()]).toEqual(Object.keys(ERROR_CODES));
   });
 
-  test.each(Object.keys(ERROR_CODES).filter(isErrorCode))('%s: what, why, what to do, outcome and details', (code) => {
-    const text = sections.get(code) ?? '';
-    for (const part of ['**What happened.**', '**Why.**', '**What to do.**', '**Outcome**'])
-      expect(text).toContain(part);
-    expect(text).toContain(`**Outcome** ${ERROR_CODES[code].outcome}`);
-    for (const detail of Object.keys(ERROR_CODES[code].details)) expect(text).toContain(`\`${detail}\``);
-  });
+  test.each(Object.keys(ERROR_CODES).filter(isErrorCode))(
+    'the docs of %s give its cause, remedy, outcome and details',
+    (code) => {
+      const text = sections.get(code) ?? '';
+      for (const part of ['**What happened.**', '**Why.**', '**What to do.**', '**Outcome**'])
+        expect(text).toContain(part);
+      expect(text).toContain(`**Outcome** ${ERROR_CODES[code].outcome}`);
+      for (const detail of Object.keys(ERROR_CODES[code].details)) expect(text).toContain(`\`${detail}\``);
+    },
+  );
 });

@@ -1,6 +1,6 @@
 import { ERROR_SHAPES, type ErrorCode, type ErrorShape, isErrorCode } from './error-codes.js';
 
-/** What is known about a code. */
+/** The description of an error code. */
 export interface ErrorCodeInfo<C extends ErrorCode = ErrorCode> extends ErrorShape<C> {
   /** One line for docs and listings. */
   readonly meaning: string;

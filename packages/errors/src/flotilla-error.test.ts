@@ -24,7 +24,7 @@ describe('an error', () => {
     expect(error.outcome).toBe('unknown');
   });
 
-  test('is known by name and code, so that copies of this package know each other’s', () => {
+  test('an error is recognized by name and code, also from another copy of this package', () => {
     const error = new FlotillaError('NotReady', { message: 'm', details: { reason: 'r' } });
     expect(isFlotillaError(error)).toBe(true);
     expect(isFlotillaError(error, 'NotReady')).toBe(true);
@@ -36,13 +36,13 @@ describe('an error', () => {
 });
 
 describe('an outcome', () => {
-  test('is what the code implies, unless the thrower knows better', () => {
+  test('the outcome defaults to that of the code, and can be overridden', () => {
     const details = { operation: 'put', ms: 5 };
     expect(new FlotillaError('Timeout', { message: 'm', details }).outcome).toBe('unknown');
     expect(new FlotillaError('Timeout', { message: 'm', details, outcome: 'definite' }).outcome).toBe('definite');
   });
 
-  test('is unknown for every code after which the command may have been applied', () => {
+  test('the outcome is unknown for every code after which the command may have been applied', () => {
     const unknown = Object.keys(ERROR_CODES).filter(
       (code) => isErrorCode(code) && ERROR_CODES[code].outcome === 'unknown',
     );
@@ -65,7 +65,7 @@ describe('an outcome', () => {
 });
 
 describe('invariants', () => {
-  test('a broken one names its values, and builds the text only then', () => {
+  test('a violated invariant throws its message, which is built only then', () => {
     let built = 0;
     const text = (): string => {
       built += 1;
@@ -77,7 +77,7 @@ describe('invariants', () => {
     expect(() => invariant(false, 'plain')).toThrow('plain');
   });
 
-  test('maybe gives back what it is given; assertNever always throws', () => {
+  test('maybe returns its argument; assertNever always throws', () => {
     expect(maybe(true)).toBe(true);
     expect(maybe(false)).toBe(false);
     expect(() => assertNever({ kind: 'new' } as never)).toThrow('unexpected value {"kind":"new"}');

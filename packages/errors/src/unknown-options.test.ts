@@ -12,12 +12,12 @@ test.each(['keySpace', 'key_space', 'keyspaces', 'keyspce', 'keysapce', 'keyspas
 );
 
 test.each([{ ttlMs: 5 }, { ttl_ms: 5 }, { ifNew: true }, { overwrite: false }])(
-  '%j is refused, since it asks for another result',
+  'the unknown option %j is refused, because it would change the result',
   (options) =>
     expect(() => checkUnknownOptions(options, KNOWN)).toThrow(expect.objectContaining({ code: 'InvalidArgument' })),
 );
 
-test('any other unknown option gets one warning, however often it is given', () => {
+test('any other unknown option causes exactly one warning', () => {
   const warn = spyOnWarnings();
   const options = { traceId: 'a', timeout: 5, env: 'test', ifNew: false, ttlMs: undefined, keyspace: 1 };
   for (let round = 0; round < 3; round++) checkUnknownOptions(options, KNOWN);

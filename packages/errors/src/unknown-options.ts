@@ -54,7 +54,7 @@ function plain(name: string): string {
 /** Whether a word lacks the unit of a known one, or differs by at most one wrong, missing, extra or swapped letter. */
 function isMisspelling(word: string, known: string): boolean {
   if (word === known || `${word}ms` === known) return true;
-  // One letter makes another word of a short one: `end` and `env`.
+  // In a short word, one changed letter gives another valid word: `end` and `env`.
   if (known.length < 5) return false;
   let at = 0;
   while (word[at] === known[at]) at++;

@@ -44,7 +44,7 @@ const anyError = fc
   );
 
 describe('the wire form', () => {
-  test('gives back code, message, details, outcome and the text of the cause, for every code', () => {
+  test('code, message, details, outcome and cause round-trip for every code', () => {
     fc.assert(
       fc.property(anyError, (error) => {
         const back = decodeError(encodeError(error));
@@ -58,7 +58,7 @@ describe('the wire form', () => {
     );
   });
 
-  test('fits its bound, whatever the texts', () => {
+  test('an encoded error stays within its size limit, however long its texts are', () => {
     const text = fc.oneof(
       fc.constantFrom('\u0000', '"', '€', '\ud83d\ude00', 'a').map((unit) => unit.repeat(5000)),
       fc.string({ unit: 'binary', maxLength: 8000 }),
@@ -86,7 +86,7 @@ describe('the wire form', () => {
   });
 });
 
-describe('an undecodable error becomes Internal with an unknown outcome, never a throw', () => {
+describe('an undecodable error becomes Internal with an unknown outcome, and decoding never throws', () => {
   const encoder = new TextEncoder();
   const wire = (value: unknown): Uint8Array => Uint8Array.from([1, ...encoder.encode(JSON.stringify(value))]);
   const good = { code: 'NotReady', message: 'm', outcome: 'definite', details: { reason: 'r' } };
@@ -115,13 +115,13 @@ describe('an undecodable error becomes Internal with an unknown outcome, never a
     expect(error.message).toContain('cannot be decoded');
   });
 
-  test('details that the code does not have are left out', () => {
+  test('details that the code does not declare are dropped', () => {
     const error = decodeError(wire({ ...good, details: { reason: 'r', extra: 'x', __proto__: null } }));
     expect(error.code).toBe('NotReady');
     expect(error.details).toEqual({ reason: 'r' });
   });
 
-  test('any bytes at all, and any change of one byte of a good one', () => {
+  test('arbitrary and mutated bytes always decode to an error', () => {
     fc.assert(
       fc.property(fc.uint8Array({ maxLength: 200 }), (bytes) => {
         expect(isErrorCode(decodeError(bytes).code)).toBe(true);
@@ -138,17 +138,17 @@ describe('an undecodable error becomes Internal with an unknown outcome, never a
 });
 
 describe('toFlotillaError', () => {
-  test('leaves ours alone', () => {
+  test('a FlotillaError is returned unchanged', () => {
     const error = new FlotillaError('Shutdown', { message: 'stopped', details: {} });
     expect(toFlotillaError(error)).toBe(error);
   });
 
-  test('knows the web’s own aborts and time-outs', () => {
+  test('AbortError becomes Aborted, and TimeoutError becomes Timeout', () => {
     expect(toFlotillaError(new DOMException('gone', 'AbortError')).code).toBe('Aborted');
     expect(toFlotillaError(new DOMException('late', 'TimeoutError')).code).toBe('Timeout');
   });
 
-  test('takes anything else for Internal, with the value as cause', () => {
+  test('any other value becomes Internal, with the value as cause', () => {
     const cause = new TypeError('x is not a function');
     const error = toFlotillaError(cause);
     expect(error).toMatchObject({ code: 'Internal', outcome: 'unknown', cause });
@@ -158,7 +158,7 @@ describe('toFlotillaError', () => {
     }
   });
 
-  test('takes an error with a code of ours from a copy of this package for ours, and one with a foreign code for Internal', () => {
+  test('an error from another copy of this package is kept, unless its code is unknown', () => {
     const twin = Object.assign(new Error('NotReady: m'), {
       code: 'NotReady',
       details: { reason: 'r' },

@@ -64,8 +64,8 @@ const table: fc.Arbitrary<RoutingTable> = fc
     ),
   );
 
-describe('byte forms come back as they were', () => {
-  test('topologies, and single nodes', () => {
+describe('round trips', () => {
+  test('topologies and single nodes round-trip', () => {
     fc.assert(
       fc.property(topology, (each) => {
         expect(decodeTopology(encodeTopology(each))).toEqual(each);
@@ -75,7 +75,7 @@ describe('byte forms come back as they were', () => {
     expect(decodeTopology(encodeTopology(EMPTY_TOPOLOGY))).toEqual(EMPTY_TOPOLOGY);
   });
 
-  test('routing tables', () => {
+  test('routing tables round-trip', () => {
     fc.assert(
       fc.property(table, (each) => {
         expect(decodeRoutingTable(encodeRoutingTable(each))).toEqual(each);
@@ -86,8 +86,8 @@ describe('byte forms come back as they were', () => {
   });
 });
 
-describe('a malformed part refuses the whole, with a typed error', () => {
-  test('any bytes, and any change of some bytes', () => {
+describe('malformed input is refused with a typed error', () => {
+  test('arbitrary and mutated bytes either decode or are refused with a typed error', () => {
     const good = fc.oneof(topology.map(encodeTopology), table.map(encodeRoutingTable), node.map(encodeNodeInfo));
     const changed = fc
       .tuple(good, fc.array(fc.tuple(fc.nat(), fc.nat(255)), { maxLength: 4 }), fc.nat())
@@ -142,9 +142,9 @@ describe('a malformed part refuses the whole, with a typed error', () => {
       }),
     ],
     ['bytes behind', Uint8Array.from([...encodeTopology(one), 0])],
-  ])('a topology with %s', (_, bytes) => expect(() => decodeTopology(bytes)).toThrow('MalformedFrame'));
+  ])('a topology with %s is refused', (_, bytes) => expect(() => decodeTopology(bytes)).toThrow('MalformedFrame'));
 
-  test('an unknown state', () => {
+  test('an unknown node state is refused', () => {
     const bytes = encodeTopology(one);
     expect(decodeTopology(bytes)).toEqual(one);
     const at = bytes.indexOf(1, 6);
@@ -152,7 +152,7 @@ describe('a malformed part refuses the whole, with a typed error', () => {
     expect(() => decodeTopology(bytes)).toThrow('unknown state');
   });
 
-  test('a later version', () => {
+  test('another format version is refused with IncompatibleVersion', () => {
     const bytes = encodeTopology(one);
     bytes[0] = 2;
     expect(() => decodeTopology(bytes)).toThrow('IncompatibleVersion');
@@ -175,7 +175,9 @@ describe('a malformed part refuses the whole, with a typed error', () => {
       encodeRoutingTable({ ...routing, groups: new Map([...routing.groups, [1, { ...group, learners: [1] }]]) }),
     ],
     ['groups that do not ascend', encodeRoutingTable({ ...routing, groups: new Map([...routing.groups, [9, group]]) })],
-  ])('a routing table with %s', (_, bytes) => expect(() => decodeRoutingTable(bytes)).toThrow('MalformedFrame'));
+  ])('a routing table with %s is refused', (_, bytes) =>
+    expect(() => decodeRoutingTable(bytes)).toThrow('MalformedFrame'),
+  );
 });
 
 describe('golden bytes of version 1', () => {
@@ -212,13 +214,13 @@ describe('golden bytes of version 1', () => {
   });
   goldenTable = withVshardMoved(goldenTable, 0, 3);
 
-  test('are still written so', () => {
+  test('the encoders produce the golden bytes', () => {
     expect(toHex(encodeTopology(goldenTopology))).toBe(GOLDEN_V1.topology);
     expect(toHex(encodeRoutingTable(goldenTable))).toBe(GOLDEN_V1.routingTable);
     expect(members.map((each) => toHex(encodeNodeInfo(each)))).toEqual(GOLDEN_V1.nodes);
   });
 
-  test('are still read', () => {
+  test('the decoders read the golden bytes', () => {
     expect(decodeTopology(fromHex(GOLDEN_V1.topology))).toEqual(goldenTopology);
     expect(decodeRoutingTable(fromHex(GOLDEN_V1.routingTable))).toEqual(goldenTable);
     expect(GOLDEN_V1.nodes.map((bytes) => decodeNodeInfo(fromHex(bytes)))).toEqual(members);

@@ -9,7 +9,7 @@ import { AgeingLogEngine } from '../src/opfs/ageing-log-engine.js';
 const confState = { voters: [1], learners: [], votersOutgoing: [], learnersNext: [], autoLeave: false };
 const entry = (index: number) => ({ term: 1, index, type: 0 as const, data: Uint8Array.of(index) });
 
-test('a batch for which the strict log of a new pool had no room is tried again, and is in neither twice', async () => {
+test('a batch that a full IndexedDB log refused can be retried, and is stored once in each log', async () => {
   const database = await StrictDatabase.open(`ageing-${runtime.random()}`, runtime);
   const write = database.write.bind(database);
   const files = new MemoryFiles();
@@ -24,7 +24,7 @@ test('a batch for which the strict log of a new pool had no room is tried again,
   });
   await log.recover();
   await log.append([{ group: 1, entries: [1, 2, 3, 4].map(entry) }]);
-  // What it compacts cannot be replaced any more: twice, this is refused.
+  // Compacted entries cannot be replaced, so storing this batch twice would be refused.
   const batch: LogBatch = [
     { group: 1, snapshotMark: { index: 4, term: 1, confState }, compactTo: 4, entries: [3, 4, 5].map(entry) },
   ];

@@ -12,7 +12,7 @@ async function freshFiles(): Promise<{ readonly database: StrictDatabase; readon
   };
 }
 
-test('a file that two make at the same time is one file', async () => {
+test('two concurrent creations of a name yield one file', async () => {
   const { database, files } = await freshFiles();
   const [one, other] = await Promise.all([files.open('a', { create: true }), files.open('a', { create: true })]);
   await one.writeAt(0, Uint8Array.of(1, 2, 3));
@@ -24,7 +24,7 @@ test('a file that two make at the same time is one file', async () => {
   await database.close();
 });
 
-test('a change of names that the database refuses is not made', async () => {
+test('a name change that the database refuses has no effect', async () => {
   const { database, files } = await freshFiles();
   await (await files.open('a', { create: true })).close();
   const write = database.write.bind(database);

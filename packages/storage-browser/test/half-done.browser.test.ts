@@ -9,7 +9,7 @@ import { SlotContents } from '../src/opfs/slot-contents.js';
 
 const openDatabase = (): Promise<StrictDatabase> => StrictDatabase.open(`half-done-${runtime.random()}`, runtime);
 
-test('a file whose name finds no room holds no place in the pool: however often it is tried, there is one once there is room', async () => {
+test('a file creation that fails on a full quota leaks no slot of the pool', async () => {
   const database = await openDatabase();
   const bytes = new Map<number, number>();
   const slot = (number: number): SyncAccessHandle => ({
@@ -34,7 +34,7 @@ test('a file whose name finds no room holds no place in the pool: however often 
   await database.close();
 });
 
-test('of a transaction whose body throws half-way nothing is done', async () => {
+test('a transaction whose body throws writes nothing', async () => {
   const database = await openDatabase();
   await database.write('before', (store) => store.put(1, ['a']));
   const halfway = database.write('half', (store) => {
@@ -49,12 +49,12 @@ test('of a transaction whose body throws half-way nothing is done', async () => 
   await database.close();
 });
 
-test('a compaction that throws half-way leaves the log as it was, and is the end of the engine', async () => {
+test('a compaction that throws leaves the log intact, and stops the engine', async () => {
   const database = await openDatabase();
   const write = database.write.bind(database);
   database.write = (path, body) =>
     write(path, (store) => {
-      // As `put` does for want of memory.
+      // Like `put` when memory runs out.
       const put = (value: unknown, key: IDBValidKey): IDBRequest<IDBValidKey> => {
         if (Array.isArray(key) && key[2] === 'base') throw new DOMException('out of memory', 'DataCloneError');
         return IDBObjectStore.prototype.put.call(store, value, key);
@@ -104,7 +104,7 @@ function boundIn(of: IDBObjectStore, name: string | symbol): unknown {
   return typeof value === 'function' ? value.bind(of) : value;
 }
 
-test('a request that fails is told by what undid its transaction, as a full quota may be', async () => {
+test('a failed request reports why its transaction aborted, such as a full quota', async () => {
   const database = await openDatabase();
   const twice = database.write('twice', (store) => {
     store.add(1, ['a']);

@@ -12,13 +12,13 @@ describe('the storage of a node in a browser', () => {
     await storage.log(1);
   });
 
-  test.each([-1, 1.5, Number.NaN])('%d is no worker, and nothing is noted of it', async (worker) => {
+  test.each([-1, 1.5, Number.NaN])('the invalid worker number %d is refused and not recorded', async (worker) => {
     await using storage = await opened();
     await expect(storage.log(worker)).rejects.toMatchObject({ code: 'InvalidArgument' });
     await storage.log(0);
   });
 
-  test('opens nothing once it is closed, and closes what was opened', async () => {
+  test('closing the storage closes its logs, and refuses to open more', async () => {
     const storage = await opened();
     const log = await storage.log(0);
     await log.recover();

@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest';
 import type { SuiteMessage } from './workers/suite-worker.js';
 
 describe('the origin private file system, in a worker', () => {
-  test('passes the suites of logs and of files', async () => {
+  test('OPFS passes the conformance suites for logs and files', async () => {
     const worker = new Worker(new URL('./workers/suite-worker.ts', import.meta.url), { type: 'module' });
     const results: Extract<SuiteMessage, { kind: 'result' }>[] = [];
     await new Promise<void>((resolve, reject) => {

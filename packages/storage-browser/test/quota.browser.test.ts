@@ -3,11 +3,11 @@ import { expect, test } from 'vitest';
 import { browserStorageError, StrictDatabase } from '../src/database/strict-database.js';
 import { IndexedDbLogEngine } from '../src/log/indexed-db-log-engine.js';
 
-// How IndexedDB says that a quota is full: the transaction aborts, all of it undone, with an error of this name. The
-// browsers' own accounts of quota are cached and estimated, so that no test can bring one about at a given byte.
+// IndexedDB reports a full quota by aborting the transaction with an error of this name. Browsers cache and estimate
+// their quota use, so a test cannot trigger a real one at a given byte.
 const quotaExceeded = (): Error => browserStorageError('write', 'log', new DOMException('', 'QuotaExceededError'));
 
-test('a quota that is full is StorageFull: nothing of the appends that wait is done, and the engine goes on', async () => {
+test('a full quota rejects the queued appends with StorageFull, and the engine keeps working', async () => {
   const database = await StrictDatabase.open(`quota-${runtime.random()}`, runtime);
   let isFull = false;
   const write = database.write.bind(database);
@@ -32,7 +32,7 @@ test('a quota that is full is StorageFull: nothing of the appends that wait is d
   await database.close();
 });
 
-test('any other failure ends the engine: a later success would prove nothing', async () => {
+test('any other failure stops the engine for good', async () => {
   const database = await StrictDatabase.open(`failed-${runtime.random()}`, runtime);
   const write = database.write.bind(database);
   const log = new IndexedDbLogEngine({ database, worker: 0 });

@@ -12,8 +12,8 @@ function start(order: AppendingOrder, report: (report: AppendingReport) => void)
 }
 
 /**
- * Appends in a worker until `appends` were told durable, then terminates it in the middle of the next. Resolves with
- * the last one told.
+ * Appends in a worker until `appends` are acknowledged, then terminates it during the next one. Resolves to the last
+ * acknowledged index.
  */
 function appendAndTerminate(order: AppendingOrder, appends: number): Promise<number> {
   return new Promise((resolve, reject) => {
@@ -37,14 +37,14 @@ function readBack(order: AppendingOrder): Promise<AppendingReport> {
   });
 }
 
-/** A terminated worker's lock passes on within milliseconds, not within none. */
+/** A terminated worker's lock is released within milliseconds, but not immediately. */
 async function unlocked(name: string): Promise<void> {
   await navigator.locks.request(`flotilla/${name}`, () => undefined);
 }
 
 describe('a worker that is terminated at any moment', () => {
   for (const kind of ['indexeddb', 'opfs'] as const) {
-    test(`loses nothing that was told durable: ${kind}`, async () => {
+    test(`a terminated worker loses no acknowledged append: ${kind}`, async () => {
       const name = `terminated-${kind}-${runtime.random()}`;
       let last = 0;
       for (let life = 0; life < 12; life++) {
@@ -59,8 +59,8 @@ describe('a worker that is terminated at any moment', () => {
   }
 });
 
-describe('one owner', () => {
-  test('who comes right after a worker was ended waits until its lock is free', async () => {
+describe('exclusive ownership', () => {
+  test('opening right after a worker was terminated waits for its lock', async () => {
     const name = `after-${runtime.random()}`;
     for (let life = 0; life < 5; life++) {
       await appendAndTerminate({ name, kind: 'indexeddb', does: 'append' }, 3);
@@ -68,13 +68,13 @@ describe('one owner', () => {
     }
   });
 
-  test('a database that a worker holds is refused to the page, by name', async () => {
+  test('a database that a worker holds is refused to the page, and the error names it', async () => {
     const name = `owned-${runtime.random()}`;
     await new Promise<void>((resolve) => start({ name, kind: 'indexeddb', does: 'append' }, () => resolve()));
     await expect(openBrowserStorage({ name, runtime })).rejects.toMatchObject({ code: 'StorageLocked' });
   });
 
-  test('an owner whose lock is stolen writes no more', async () => {
+  test('an owner whose lock was stolen cannot write any more', async () => {
     const name = `stolen-${runtime.random()}`;
     const log = await openLog(name, { kind: 'indexeddb' });
     await log.recover();
@@ -92,7 +92,7 @@ describe('one owner', () => {
     await again.close();
   });
 
-  test('a page that is gone gives its database up at once', async () => {
+  test('a closed page releases its database at once', async () => {
     const name = `page-${runtime.random()}`;
     const frame = document.createElement('iframe');
     frame.srcdoc = '<!doctype html>';
@@ -113,19 +113,19 @@ describe('one owner', () => {
   });
 });
 
-describe('bounds and mistakes', () => {
+describe('limits and misuse', () => {
   test('OPFS outside of a dedicated worker is refused, and the database is free again', async () => {
     const name = `window-${runtime.random()}`;
     await expect(openLog(name, { kind: 'opfs' })).rejects.toMatchObject({ code: 'StorageFailed' });
   });
 
-  test('a log keeps the kind that it was begun with', async () => {
+  test('a log keeps the storage kind that it was created with', async () => {
     const name = `kind-${runtime.random()}`;
     await (await openLog(name, { kind: 'indexeddb' })).close();
     await expect(openLog(name, { kind: 'opfs' })).rejects.toThrow(/the existing log is of kind indexeddb/);
   });
 
-  test('durability is what the browser gives: strict transactions survive a power cut', async () => {
+  test('the reported durability is that of the browser’s strict transactions', async () => {
     const storage = await openBrowserStorage({ name: `durability-${runtime.random()}`, runtime });
     expect(storage.durability).toBe('power');
     await storage.close();

@@ -7,12 +7,12 @@ function onFastDisk(writes = new BlockingWrites()): BlockingWrites {
   return writes;
 }
 
-test('an unknown disk does not block, nor does a large write', () => {
+test('writes to an unmeasured disk and large writes use the thread pool', () => {
   expect(new BlockingWrites().admit(512)).toBe(false);
   expect(onFastDisk().admit(1024 * 1024)).toBe(false);
 });
 
-test('one write per turn blocks', async () => {
+test('at most one write per event-loop turn blocks', async () => {
   const writes = onFastDisk();
   expect([writes.admit(512), writes.admit(512)]).toEqual([true, false]);
   await nextTurn();

@@ -33,7 +33,7 @@ afterEach(() => {
 });
 afterAll(() => rm(root, { recursive: true }));
 
-/** Starts a process that tries to own the folder; resolves to what it says. */
+/** Starts a process that tries to lock the folder; resolves to its output. */
 async function contend({ flags = [] as string[], deed = 'own', container = false, at = folder } = {}) {
   const words = [...(container ? CONTAINER : []), process.execPath, ...flags, script, at, deed];
   const child = spawn(words[0]!, words.slice(1), { stdio: ['pipe', 'pipe', 'inherit'] });
@@ -46,7 +46,7 @@ test.each([
   ['an owner without SQLite and one with it', WITHOUT_SQLITE, []],
   ['an owner with SQLite and one without it', [], WITHOUT_SQLITE],
   ['two owners without SQLite', WITHOUT_SQLITE, WITHOUT_SQLITE],
-])('%s see each other', async (_, first, second) => {
+])('%s exclude each other', async (_, first, second) => {
   const owner = await contend({ flags: first });
   expect(owner.said).toBe('owner');
   const other = await contend({ flags: second });
@@ -56,14 +56,14 @@ test.each([
   expect((await contend({ flags: second })).said).toBe('owner');
 });
 
-test('a copy of the folder by its owner does not give it up, and the copy has no owner', async () => {
+test('copying the folder does not release its lock, and the copy is unlocked', async () => {
   const owner = await contend({ deed: 'copy' });
   expect(owner.said).toBe('owner');
   expect((await contend()).said).toContain(`in use by process ${owner.child.pid}.`);
   expect((await contend({ at: `${folder}-copy` })).said).toBe('owner');
 });
 
-test('garbage collection does not give the folder up', async () => {
+test('garbage collection does not release the lock', async () => {
   expect((await contend()).said).toBe('owner');
   children.pop()?.kill('SIGKILL');
   for (const start of ['first', 'second']) {
@@ -80,14 +80,14 @@ describe.runIf(hasContainers)('containers that share a volume', () => {
     ['with SQLite', [], 'own'],
     ['with SQLite, after a copy by the owner', [], 'copy'],
     ['without SQLite', WITHOUT_SQLITE, 'own'],
-  ])('have one owner, %s', async (_, flags, deed) => {
+  ])('only one container gets the lock, %s', async (_, flags, deed) => {
     expect((await contend({ flags, deed, container: true })).said).toBe('owner');
     const other = await contend({ flags, container: true });
     expect(other.said).toContain('in use by process 1 of the machine or container ');
     expect(other.said).not.toContain('this process');
   });
 
-  test('are not kept out by an owner that died', async () => {
+  test('an owner that died does not keep other containers out', async () => {
     const owner = await contend({ flags: WITHOUT_SQLITE, container: true });
     owner.child.kill('SIGKILL');
     await once(owner.child, 'close');
@@ -95,7 +95,7 @@ describe.runIf(hasContainers)('containers that share a volume', () => {
   });
 });
 
-test('a process is told that it owns the folder itself; giving it up leaves nothing but the lock file', async () => {
+test('a second lock by the same process says so, and releasing leaves only the lock file', async () => {
   const files = nodeFiles(folder);
   const lock = await files.lock('.');
   await expect(files.lock('.')).rejects.toMatchObject({
@@ -109,14 +109,14 @@ test('a process is told that it owns the folder itself; giving it up leaves noth
 });
 
 test.each(['', '{"pid":4194303,"started":"no"}', `{"pid":${process.pid},"started":"another boot/1"}`, '{"pid":'])(
-  'an owner that is gone does not lock: %j',
+  'a stale owner file does not lock the folder: %j',
   async (stale) => {
     await writeFile(join(folder, 'lock.owner'), stale);
     await (await nodeFiles(folder).lock('.')).release();
   },
 );
 
-test.runIf(process.platform === 'linux')('version 0.1.0 without SQLite is seen by its owner file', async () => {
+test.runIf(process.platform === 'linux')('version 0.1.0 without SQLite is detected by its owner file', async () => {
   const owner = await contend({ flags: WITHOUT_SQLITE });
   const { pid, started } = JSON.parse(await readFile(join(folder, 'lock.owner'), 'utf8'));
   const other = join(folder, 'other');

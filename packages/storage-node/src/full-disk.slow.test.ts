@@ -57,7 +57,7 @@ test('a file system that is full refuses with StorageFull, and keeps what it ack
     await again.close();
   }));
 
-test('a folder on a full file system can be locked, by one at a time', (context) =>
+test('a folder on a full file system can still be locked exclusively', (context) =>
   onSmallDisk(context, 'tmpfs', async (folder) => {
     const files = nodeFiles(folder);
     await expect(writeFile(join(folder, 'other'), new Uint8Array(3_000_000))).rejects.toMatchObject({ code: 'ENOSPC' });
@@ -68,7 +68,7 @@ test('a folder on a full file system can be locked, by one at a time', (context)
     }
   }));
 
-test('btrfs, which takes new space for each write, is waited for when it is full', (context) =>
+test('a full btrfs refuses appends even to preallocated space, and accepts them once space is freed', (context) =>
   onSmallDisk(context, 'btrfs', async (folder) => {
     const storage = await openNodeStorage({ folder: join(folder, 'data'), runtime, segmentBytes: 1_048_576 });
     const log = await storage.log(0);

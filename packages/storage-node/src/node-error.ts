@@ -3,7 +3,7 @@ import { FlotillaError, toFlotillaError } from '@flotilla/errors';
 const PERMISSIONS = 'Give this user access to it, and to the folders above it';
 const DESCRIPTORS = 'Raise the limit on open files (ulimit -n)';
 
-/** What to do about errors that are not faults of the disk. */
+/** Advice for errors that are not faults of the disk. */
 const ADVICE: ReadonlyMap<string, string> = new Map([
   ['ENOENT', 'Check the path: the file, or a folder above it, does not exist'],
   ['ENOTDIR', 'Check the path: a part of it is a file, not a folder'],

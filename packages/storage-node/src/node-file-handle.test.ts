@@ -5,7 +5,7 @@ import { expect, test } from 'vitest';
 import { BlockingWrites } from './blocking-writes.js';
 import { NodeFileHandle } from './node-file-handle.js';
 
-/** A file of the system that notes when it is written to, and takes two bytes at a time. */
+/** A fake file that records when it is written, and accepts two bytes at a time. */
 function notingFile(story: string[]): SystemHandle {
   const write = (bytes: Uint8Array, offset: number, length: number, position: number) => {
     story.push(`${bytes.subarray(offset, offset + 2).join()} at ${position}`);
@@ -14,7 +14,7 @@ function notingFile(story: string[]): SystemHandle {
   return { write } as unknown as SystemHandle;
 }
 
-test('a write is handed to the system once the microtasks of its turn are over', async () => {
+test('a write starts after the microtasks of its turn', async () => {
   const story: string[] = [];
   const writing = new NodeFileHandle('file', notingFile(story), false).writeAt(8, Uint8Array.of(1, 2, 3));
   for (let round = 0; round < 50; round++) await undefined;

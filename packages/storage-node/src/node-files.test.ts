@@ -20,7 +20,7 @@ async function folderUnderTest(): Promise<{ root: string; dispose: () => Promise
   return { root, dispose: () => rm(root, { recursive: true }) };
 }
 
-/** Files below a folder that this process has open; none where the system does not tell. */
+/** The files below a folder that this process has open; empty if the system does not report them. */
 async function openBelow(root: string): Promise<string[]> {
   if (process.platform !== 'linux' || 'deno' in process.versions) return [];
   const handles = await readdir('/proc/self/fd');
@@ -48,7 +48,7 @@ describe('folders', () => {
     }
   });
 
-  test('those above are made too, for the owner alone; one that is there stays; a file in the way is said', async () => {
+  test('makeFolders creates private parents, keeps existing folders, and reports a file in the way', async () => {
     const { root, dispose } = await folderUnderTest();
     try {
       const files = nodeFiles(join(root, 'a/b'));
@@ -103,14 +103,14 @@ describe('FileCatalog on Node', () => {
 });
 
 describe('the file system', () => {
-  test('a file that was opened without the flag is not taken for data-synchronous', async () => {
+  test('a file opened without O_DSYNC is not reported as data-synchronous', async () => {
     const { root, dispose } = await folderUnderTest();
     const handle = await nodeFiles(root, { dataSync: 'sync' }).open('a', { create: true });
     expect(await isDataSyncReal(join(root, 'a'))).toBe(false);
     await handle.close();
     await dispose();
   });
-  test('the flag is used where the kernel can confirm it: on Linux under Node; elsewhere a sync follows each write', async () => {
+  test('O_DSYNC is used on Linux under Node; elsewhere a sync follows each write', async () => {
     const { root, dispose } = await folderUnderTest();
     const handle = await nodeFiles(root).open('a', { create: true, dataSync: true });
     const isFlagged = process.platform === 'linux' && process.versions['deno'] === undefined;

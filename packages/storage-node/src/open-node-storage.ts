@@ -47,7 +47,7 @@ export async function openNodeStorage(options: OpenNodeStorageOptions): Promise<
   });
   const { runtime = systemRuntime, segmentBytes } = options;
   const storage = await openStorage({ files, runtime, segmentBytes });
-  // A node runs without this file, so one that exists or cannot be written is no error.
+  // A node can run without this file, so ignore it if it exists or cannot be written.
   await writeFile(join(folder, '.gitignore'), GITIGNORE, { flag: 'wx', mode: 0o600 }).catch(() => undefined);
   return storage;
 }

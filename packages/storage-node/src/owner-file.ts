@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { FlotillaError } from '@flotilla/errors';
 import { codeOf } from './node-error.js';
 import { inodeOf, isAlive, type Owner, parseOwner, readIfThere, thisOwner } from './owner.js';
-import { answerQuestions, doesOwnerAnswer } from './owner-question.js';
+import { answerProbes, probeOwner } from './owner-probe.js';
 
 const OWNER_FILE = 'lock.owner';
 const ATTEMPTS_MAX = 100;
@@ -34,12 +34,12 @@ export async function ownFolder(folder: string, hasKernelLock: boolean): Promise
     const held = await readIfThere(path);
     if (held !== undefined) {
       if (await isHeld(folder, parseOwner(held), hasKernelLock)) throw await lockedError(folder);
-      await takeAway(path, held);
+      await removeIfUnchanged(path, held);
     }
-    if (!(await makeWhole(path, text))) continue;
+    if (!(await createAtomically(path, text))) continue;
     const id = owner.id ?? '';
     ownIds.add(id);
-    const stopAnswering = answerQuestions(folder);
+    const stopAnswering = answerProbes(folder);
     return async () => {
       stopAnswering();
       ownIds.delete(id);
@@ -80,7 +80,7 @@ async function isHeld(folder: string, owner: Owner | undefined, hasKernelLock: b
   if (owner.id === undefined) return alive ?? !hasKernelLock;
   // A thread of this process may have ended without releasing the folder.
   if (alive === true && owner.pid !== process.pid) return true;
-  return doesOwnerAnswer(folder, hasKernelLock ? ANSWER_MS.withKernelLock : ANSWER_MS.alone);
+  return probeOwner(folder, hasKernelLock ? ANSWER_MS.withKernelLock : ANSWER_MS.alone);
 }
 
 async function isCopied(folder: string, owner: Owner): Promise<boolean> {
@@ -88,7 +88,7 @@ async function isCopied(folder: string, owner: Owner): Promise<boolean> {
 }
 
 /** Creates the file atomically with its content; false if it exists. */
-async function makeWhole(path: string, text: string): Promise<boolean> {
+async function createAtomically(path: string, text: string): Promise<boolean> {
   const aside = asideOf(path);
   try {
     await writeFile(aside, text);
@@ -109,7 +109,7 @@ async function makeWhole(path: string, text: string): Promise<boolean> {
  * Removes the file if it is still the one that was checked. If another process has replaced it meanwhile, the new one
  * is restored.
  */
-async function takeAway(path: string, judged: string): Promise<void> {
+async function removeIfUnchanged(path: string, expected: string): Promise<void> {
   const aside = asideOf(path);
   try {
     await rename(path, aside);
@@ -119,7 +119,7 @@ async function takeAway(path: string, judged: string): Promise<void> {
   }
   const taken = await readIfThere(aside);
   await unlink(aside);
-  if (taken !== undefined && taken !== judged) await makeWhole(path, taken);
+  if (taken !== undefined && taken !== expected) await createAtomically(path, taken);
 }
 
 function asideOf(path: string): string {

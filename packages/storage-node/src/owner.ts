@@ -20,7 +20,7 @@ export interface Owner {
   readonly host?: string | undefined;
   /** Inode of the folder. In a copy of the folder, the file names no owner. */
   readonly folder?: string | undefined;
-  /** Unique for each locking of a folder. An owner with an id answers questions. */
+  /** Unique for each locking of a folder. An owner with an id answers probes. */
   readonly id?: string | undefined;
 }
 

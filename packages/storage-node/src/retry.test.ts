@@ -12,7 +12,7 @@ function failing(code: string, times: number) {
   return { calls, work };
 }
 
-describe('a file system error that passes by itself', () => {
+describe('transient file system errors', () => {
   test.each([
     ['EMFILE', 'open'],
     ['ENFILE', 'other'],
@@ -20,12 +20,12 @@ describe('a file system error that passes by itself', () => {
     ['EPERM', 'names'],
     ['EACCES', 'names'],
     ['EBUSY', 'names'],
-  ] as const)('%s of %s is tried again', async (code, operation) => {
+  ] as const)('%s from %s is retried', async (code, operation) => {
     const { work } = failing(code, 3);
     expect(await retried(operation, work)).toBe('done');
   });
 
-  test('any other error is told at once', async () => {
+  test('any other error is thrown at once', async () => {
     for (const [code, operation] of [
       ['EIO', 'names'],
       ['ENOSPC', 'other'],
@@ -37,7 +37,7 @@ describe('a file system error that passes by itself', () => {
     }
   });
 
-  test('one that does not pass is told in the end', async () => {
+  test('a persistent error is thrown after the last retry', async () => {
     const { calls, work } = failing('EBUSY', Number.POSITIVE_INFINITY);
     await expect(retried('names', work)).rejects.toMatchObject({ code: 'EBUSY' });
     expect(calls.count).toBeGreaterThan(5);

@@ -26,13 +26,13 @@ export async function retried<T>(operation: 'open' | 'names' | 'other', work: ()
     try {
       return await work();
     } catch (error) {
-      if (performance.now() - start + waitMs > patienceMs(operation, codeOf(error) ?? '')) throw error;
+      if (performance.now() - start + waitMs > retryWindowMs(operation, codeOf(error) ?? '')) throw error;
     }
     await delay(waitMs);
   }
 }
 
-function patienceMs(operation: 'open' | 'names' | 'other', code: string): number {
+function retryWindowMs(operation: 'open' | 'names' | 'other', code: string): number {
   if (SHORTAGES.has(code)) return SHORTAGE_MS;
   const mayBeHeld = operation === 'names' || (operation === 'open' && process.platform === 'win32');
   return mayBeHeld && HOLDS.has(code) ? HOLD_MS : 0;

@@ -15,8 +15,8 @@ import { encodeProgress, encodeSnapshotHeader } from './snapshots/snapshot-forma
 import { mutated, mutations } from '../test/mutations.js';
 
 /*
- * What the decoders of the disk do with bytes whose checksums hold and whose content is nonsense, as a bug in a writer would leave: an
- * error of their own, or a value that means what it says; no other error, no endless loop, no memory beyond what the bytes are.
+ * A bug in a writer can leave invalid content with valid checksums. A decoder must then throw its own error or return a
+ * consistent value. It must not throw anything else, loop forever, or allocate more than the input justifies.
  */
 
 const SEGMENT = 8192;
@@ -36,7 +36,7 @@ function encoded(write: GroupWrite): Uint8Array {
   return writer.copy();
 }
 
-/** Mends a checksum: that of the bytes before it. */
+/** Recomputes the checksum of the preceding bytes. */
 function reseal(bytes: Uint8Array, at: number): void {
   new DataView(bytes.buffer, bytes.byteOffset).setUint32(at, crc32c(bytes, 0, 0, at), true);
 }
@@ -45,7 +45,7 @@ function isRefusal(error: unknown): boolean {
   return isFlotillaError(error, 'StorageCorrupt') || isFlotillaError(error, 'IncompatibleVersion');
 }
 
-/** Resolves with what came out, or undefined where it was refused as it should be. */
+/** Resolves to the result, or to undefined if it was refused with an expected error. */
 async function orRefused<T>(work: () => Promise<T>): Promise<T | undefined> {
   try {
     return await work();
@@ -87,8 +87,8 @@ function logOf(payloads: readonly Uint8Array[]): MemoryFiles {
   return files;
 }
 
-describe('nonsense under good checksums', () => {
-  test('a record is MalformedBytes, or comes back the same from what it was read as', () => {
+describe('invalid content with valid checksums', () => {
+  test('a mutated record either throws MalformedBytes or round-trips', () => {
     fc.assert(
       fc.property(writes, mutations, (write, list) => {
         const bytes = mutated(encoded(write), list);
@@ -108,7 +108,7 @@ describe('nonsense under good checksums', () => {
     );
   });
 
-  test('a log of nonsense records is refused, or recovered, and recovered the same again', async () => {
+  test('a log of invalid records is either refused or recovered identically twice', async () => {
     await fc.assert(
       fc.asyncProperty(fc.array(fc.tuple(writes, mutations), { minLength: 1, maxLength: 4 }), async (records) => {
         const files = logOf(records.map(([write, list]) => mutated(encoded(write), list)));
@@ -119,7 +119,7 @@ describe('nonsense under good checksums', () => {
     );
   });
 
-  test('a segment with a header that lies is refused, or holds what it says', async () => {
+  test('a segment with a false header is either refused or consistent with that header', async () => {
     const number = fc.oneof(fc.nat({ max: 5 }), fc.constantFrom(511, 512, 4096, SEGMENT, 2 ** 32, 2 ** 52));
     const lies = fc.record({ first: number, last: number, generation: number, lastSequence: number, batches: number });
     const header: fc.Arbitrary<SegmentHeader> = fc.oneof(
@@ -147,7 +147,7 @@ describe('nonsense under good checksums', () => {
     );
   });
 
-  test('a catalog is refused, or comes back the same', () => {
+  test('a mutated catalog is either refused or round-trips', () => {
     const record = new Map([
       ['a', new Uint8Array(3)],
       ['longer name', new Uint8Array(300).fill(5)],
@@ -176,7 +176,7 @@ describe('nonsense under good checksums', () => {
     );
   });
 
-  test('a snapshot whose header or progress lies is refused, or has the content that it says', async () => {
+  test('a snapshot with a false header or progress sector is either refused or consistent with them', async () => {
     const content = new Uint8Array(700).fill(3);
     const progress = fc.record({
       turn: fc.constantFrom(0, 1, 2, 2 ** 52),

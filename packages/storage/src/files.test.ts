@@ -7,7 +7,7 @@ function reading() {
   return { reads, results, first: results.next() };
 }
 
-test('results come in order, and a later read starts only when the caller returns', async () => {
+test('readAhead yields in order, and starts further reads only as the caller advances', async () => {
   const { reads, results, first } = reading();
   reads[1]?.resolve('second');
   reads[0]?.resolve('first');
@@ -15,7 +15,7 @@ test('results come in order, and a later read starts only when the caller return
   expect([(await results.next()).value, reads.length]).toEqual(['second', 4]);
 });
 
-test('a failure is thrown when its result is due', async () => {
+test('readAhead throws a failure at the position of its result', async () => {
   const { reads, results, first } = reading();
   reads[1]?.reject(new Error('unreadable'));
   reads[0]?.resolve('first');

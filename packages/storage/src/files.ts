@@ -1,6 +1,6 @@
 /**
- * What completed writes survive: `power` a power cut, `process` only the death of the process, `none` neither. Each
- * storage must report what it really guarantees.
+ * The failure that completed writes survive: `power` a power cut, `process` only the death of the process, `none`
+ * neither. Each storage must report what it really guarantees.
  */
 export type Durability = 'power' | 'process' | 'none';
 
@@ -59,7 +59,7 @@ export interface FolderLock extends AsyncDisposable {
  * from `lock`, and StorageFailed otherwise.
  */
 export interface Files {
-  /** What survives after a data-synchronous write, `sync` or `syncFolder` has resolved. */
+  /** The durability of a data-synchronous write, `sync` or `syncFolder` that has resolved. */
   readonly durability: Durability;
   open(path: string, options?: OpenOptions): Promise<FileHandle>;
   /** Names in the folder, sorted by code unit; empty if there is no such folder. */

@@ -30,7 +30,7 @@ async function without(files: MemoryFiles, folder: string): Promise<MemoryFiles>
 }
 
 describe('a node folder', () => {
-  test('holds logs by worker, snapshots and the catalog, found again after a power cut', async () => {
+  test('logs, snapshots and the catalog survive a power cut', async () => {
     const storage = await open(await filled());
     expect((await storage.catalog.load()).get('id')).toEqual(Uint8Array.of(5));
     for (const worker of [0, 1]) {
@@ -41,7 +41,7 @@ describe('a node folder', () => {
     expect(storage.durability).toBe('power');
     await storage.close();
   });
-  test('has one owner', async () => {
+  test('a folder can be opened by only one owner', async () => {
     const files = new MemoryFiles();
     const storage = await open(files);
     await expect(open(files)).rejects.toMatchObject({ code: 'StorageLocked', details: { path: 'data' } });
@@ -49,7 +49,7 @@ describe('a node folder', () => {
     await storage.close();
     await (await open(files)).close();
   });
-  test('a log is opened once', async () => {
+  test('a log cannot be opened twice', async () => {
     const storage = await open(new MemoryFiles());
     await storage.log(0);
     await expect(storage.log(0)).rejects.toMatchObject({ code: 'InvalidArgument' });
@@ -81,7 +81,7 @@ describe('a node folder', () => {
     await expect(log.recover()).rejects.toMatchObject({ code: 'StorageCorrupt' });
     await storage.close();
   });
-  test('a catalog that was wiped is refused: its node must not begin anew over an old log', async () => {
+  test('a wiped catalog is refused, so that the node does not start afresh over an old log', async () => {
     const files = await without(await filled(), 'data/catalog/');
     await expect(open(files)).rejects.toMatchObject({
       code: 'StorageCorrupt',
@@ -89,7 +89,7 @@ describe('a node folder', () => {
     });
     await expect(open(files)).rejects.toMatchObject({ code: 'StorageCorrupt' });
   });
-  test('a catalog in the place of the identity is refused, and so is the identity in its place', async () => {
+  test('a catalog copied over the identity is refused, and so is the reverse', async () => {
     const files = await filled();
     const [catalog, identity] = [files.peek('data/catalog/catalog'), files.peek('data/identity/catalog')];
     await without(files, 'data/catalog/');
@@ -101,13 +101,13 @@ describe('a node folder', () => {
       details: { path: 'data/identity/catalog' },
     });
   });
-  test('a folder that was wiped as a whole is a new one', async () => {
+  test('a completely wiped folder counts as new', async () => {
     const storage = await open(await without(await filled(), 'data/'));
     expect((await storage.catalog.load()).size).toBe(0);
     expect(await (await storage.log(0)).recover()).toEqual([]);
     await storage.close();
   });
-  test('a crash at any call of the first start leaves a folder that starts', async () => {
+  test('a crash at any call of the first start leaves a usable folder', async () => {
     const start = async (files: MemoryFiles): Promise<void> => {
       const storage = await open(files);
       await storage.catalog.save(new Map([['id', Uint8Array.of(5)]]));

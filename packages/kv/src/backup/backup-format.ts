@@ -3,28 +3,29 @@ import { type Codec, encode, hex, list, refine, struct, u32, utf8, varint } from
 import { VSHARD_COUNT } from '@flotilla/routing';
 
 /*
- * A backup file: a preamble, then blocks. A block is a byte of kind, u32 length, content, and the CRC32C of these, which goes on from the checksum of
- * the block before: no block can be damaged, left out or moved unnoticed. See docs/backup.md.
+ * A backup file is a preamble followed by blocks. A block has a kind byte, a u32 length, the content, and a CRC32C of
+ * these. Each checksum continues from that of the previous block, so a damaged, missing or moved block is detected. See
+ * docs/backup.md.
  */
 
 /** The version that this build writes, and the highest that it reads. */
 export const BACKUP_VERSION = 1;
-/** What the first eight bytes of a backup say. */
+/** The first eight bytes of a backup. */
 export const BACKUP_MAGIC = 'FLOTBACK';
 /** Magic, version, and a checksum of both: the same in all versions. */
 export const PREAMBLE_BYTES = 16;
 /** Kind and length. */
 export const BLOCK_HEAD_BYTES = 5;
-/** Content of a block is never longer: a page of pairs, and one more pair. */
+/** The maximum content of a block: a page of pairs, plus one pair. */
 export const BLOCK_BYTES_MAX = 4_194_304;
 
-/** Numbers of the kinds of blocks: stable, and never used again. */
+/** The tags of the blocks. Never change or reuse one. */
 export const BlockKind = { Cluster: 1, Group: 2, Pairs: 3, GroupEnd: 4, End: 5 } as const;
 
 const CLUSTER_ID_BYTES = 16;
 const TEXT_BYTES_MAX = 256;
 
-/** What a backup says of its cluster, before the data. */
+/** The description of the cluster that precedes the data. */
 export interface BackupHead {
   /** 32 hexadecimal digits. */
   readonly clusterId: string;

@@ -17,8 +17,8 @@ import {
 } from './backup-format.js';
 
 /**
- * A part of a backup, in the order in which they come: the head, then for each group its beginning and its pairs. In a
- * backup that was written as a stream, the head or the present group may come again, and replaces all since its first time.
+ * A part of a backup. The head comes first, then each group with its pairs. In a streamed backup, the head or the
+ * current group may be repeated, which discards everything since its first occurrence.
  */
 export type BackupPart =
   | { readonly kind: 'head'; readonly head: BackupHead }
@@ -32,13 +32,13 @@ interface Block {
 }
 
 /**
- * Reads a backup from its bytes, cut anywhere, in memory for one block. Every part was checked when it is given out,
- * and the whole once the iteration ends.
+ * Reads a backup from chunks of any size, and holds one block in memory. Each part is validated before it is yielded,
+ * and the whole backup when the iteration ends.
  *
  * Throws InvalidArgument if the file is not a backup, IncompatibleVersion for a later version, StorageCorrupt with the
  * offset for a damaged or incomplete one.
  *
- * @param name - Of the file, for errors
+ * @param name - The file name, for errors
  */
 export async function* readBackup(
   chunks: AsyncIterable<Uint8Array>,
@@ -133,7 +133,7 @@ class BackupBytes {
     return { kind, content: bytes.subarray(BLOCK_HEAD_BYTES, end) };
   }
 
-  /** Nothing may follow. */
+  /** Checks that no bytes follow. */
   async end(): Promise<void> {
     if ((await this.#peek(1)).length > 0) throw this.damaged('bytes behind its end');
   }
@@ -148,7 +148,7 @@ class BackupBytes {
     return bytes;
   }
 
-  /** The next bytes, fewer where the file ends. */
+  /** Returns the next bytes without consuming them; fewer at the end of the file. */
   async #peek(length: number): Promise<Uint8Array> {
     if (this.#rest.length < length) {
       const chunks = [this.#rest];

@@ -10,22 +10,22 @@ import {
   preambleChecksum,
 } from './backup-format.js';
 
-/** A place in a backup to which its writer can go back. */
+/** A position in a backup to which the writer can rewind. */
 export interface BackupMark {
-  /** Bytes of the file up to there. */
+  /** The length of the file at this position. */
   readonly length: number;
   readonly checksum: number;
 }
 
 /**
- * Makes the bytes of a backup, to be written one after the other: the head, then for each group a beginning, pages of
- * pairs and an end, then the end. Keeps nothing but the checksum.
+ * Encodes a backup piece by piece: the head, then for each group a start, pages of pairs and an end, then the end of
+ * the backup. It keeps only the running checksum.
  */
 export class BackupWriter {
   #length = 0;
   #checksum = 0;
 
-  /** The present end, to which `rewind` goes back. */
+  /** The current position, for `rewind`. */
   get mark(): BackupMark {
     return { length: this.#length, checksum: this.#checksum };
   }

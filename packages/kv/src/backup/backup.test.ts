@@ -69,7 +69,7 @@ async function refusal(bytes: Uint8Array): Promise<string> {
 }
 
 describe('a backup', () => {
-  test('is read as it was written, cut anywhere', async () => {
+  test('a backup round-trips, however it is split into chunks', async () => {
     const expected = [
       { kind: 'head', head },
       { kind: 'group', group: 1, revision: 9 },
@@ -79,7 +79,7 @@ describe('a backup', () => {
     for (const size of [1, 7, 64, 100_000]) expect(await read(whole(blocks()), size)).toEqual(expected);
   });
 
-  test('a writer that went back to a mark goes on as if nothing had been in between', () => {
+  test('a writer that was rewound to a mark continues as if nothing had been written since', () => {
     const writer = new BackupWriter();
     writer.head(head);
     const { mark } = writer;
@@ -90,7 +90,7 @@ describe('a backup', () => {
     expect(writer.mark.length).toBe(mark.length + first.length);
   });
 
-  test('in a stream begins a group or the whole again with the same blocks as at first', async () => {
+  test('a streamed backup can restart a group, or the whole backup, with the same blocks', async () => {
     const writer = new BackupWriter();
     const again = [writer.head(head), writer.group(1, 5), writer.group(1, 6), writer.head(head)];
     expect([...again[2]!.subarray(0, 7)]).toEqual([2, 2, 0, 0, 0, 1, 6]);
@@ -107,7 +107,7 @@ describe('a backup', () => {
     ]);
   });
 
-  test('is refused with any order of blocks in which a group is missing or comes after its end', async () => {
+  test('a backup is refused if a group is missing or appears after its end', async () => {
     const step = fc.constantFrom('H', '1', '2', 'p', 'e');
     await fc.assert(
       fc.asyncProperty(fc.array(step, { maxLength: 4 }), fc.constantFrom('', '2e', '1e2e'), async (steps, last) => {
@@ -125,7 +125,7 @@ describe('a backup', () => {
     );
   });
 
-  test('is refused with any bit flipped, any end cut off, and anything behind it', async () => {
+  test('a backup with a flipped bit, a truncated end or trailing bytes is refused', async () => {
     const bytes = whole(blocks());
     for (let at = 0; at < bytes.length; at++) {
       const damaged = bytes.slice();
@@ -136,7 +136,7 @@ describe('a backup', () => {
     expect(await refusal(whole([bytes, Uint8Array.of(0)]))).toBe('StorageCorrupt');
   });
 
-  test('is refused with blocks left out, doubled or exchanged', async () => {
+  test('a backup with missing, duplicated or swapped blocks is refused', async () => {
     const parts = blocks();
     for (let at = 1; at < parts.length - 1; at++) {
       expect(await refusal(whole(parts.toSpliced(at, 1))), `without ${at}`).toBe('StorageCorrupt');
@@ -146,7 +146,7 @@ describe('a backup', () => {
     }
   });
 
-  test('of a later version, and what is no backup, are told apart from damage', async () => {
+  test('a newer version and a foreign file are reported as such, not as damage', async () => {
     const later = whole(blocks());
     later[8] = 2;
     expect(await refusal(later)).toBe('StorageCorrupt');
@@ -156,7 +156,7 @@ describe('a backup', () => {
     expect(await refusal(new Uint8Array(0))).toBe('InvalidArgument');
   });
 
-  test('any bytes give a typed error, quickly', async () => {
+  test('arbitrary bytes are refused quickly with a typed error', async () => {
     const bytes = whole(blocks());
     await fc.assert(
       fc.asyncProperty(fc.nat(bytes.length), fc.uint8Array({ maxLength: 300 }), async (at, noise) => {
@@ -174,7 +174,7 @@ describe('a backup', () => {
 });
 
 describe('a restored group', () => {
-  test('has the same keys, values, revisions and versions, and goes on behind all that clients have seen', async () => {
+  test('a restored group keeps keys, values, revisions and versions, and continues above all revisions that clients saw', async () => {
     async function* pairs(): AsyncGenerator<readonly StoredPair[]> {
       yield* pages[0]!.pages;
     }

@@ -8,7 +8,7 @@ import { SnapshotWriter } from '../store/snapshot-codec.js';
 import type { KvStoreMemory } from '../store/store-contents.js';
 import { VERSION_BYTES } from '../store/version.js';
 
-/** The number of some pairs, and their bytes. */
+/** The count and total size of a set of pairs. */
 export interface PairCount {
   readonly keys: number;
   readonly keyBytes: number;
@@ -32,7 +32,7 @@ export class RestoredState implements StateMachine {
   readonly #pairs: AsyncIterable<readonly StoredPair[]>;
 
   /**
-   * @param revision - Of the group in the backup
+   * @param revision - The group's revision in the backup
    * @param pairs - In the order of stored keys
    * @param floor - See `revisionFloor`
    */
@@ -49,7 +49,7 @@ export class RestoredState implements StateMachine {
     const writer = new SnapshotWriter(this.#revision, this.#revision);
     for await (const pairs of this.#pairs) {
       for (const { key, value, createRevision, modRevision, version, lease } of pairs) {
-        // Its owner was alive when the backup was made. It takes the lock, or registers, again.
+        // Leased keys are not restored: their owners must lock or register again.
         if (lease !== 0) continue;
         const place = { valueSource: value, valueStart: 0, valueLength: value.length };
         writer.base(key, { mod: modRevision, create: createRevision, version, lease, ...place });

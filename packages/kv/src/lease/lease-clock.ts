@@ -7,7 +7,7 @@ import {
 import { groupTimeAt, type Lease } from './lease.js';
 import type { LeaseTable } from './lease-table.js';
 
-/** Leases that one expiry ends at most, and keys that it deletes, unless a single lease has more. */
+/** The most leases that one expiry ends, and the most keys that it deletes, unless a single lease has more. */
 const EXPIRED_MAX = 1_000;
 /** The deadline of a new lease is logged after this long, in ms. Most locks are released before. */
 const GRANT_DELAY_MS = 500;
@@ -19,15 +19,16 @@ const GRACE_MS = 1_000;
 const CHECKPOINT_MS_MIN = 500;
 const CHECKPOINT_MS_MAX = 60_000;
 
-/** What the leader proposes by itself. */
+/** The lease commands that the leader proposes on its own. */
 export type LeaseUpkeep = LeaseCheckpointOperation | LeaseExpireOperation;
 
 /**
- * Decides when the leases of a group end, while this node leads it in one term. Times are the node's running time.
+ * Decides when the leases of a group expire, during one term of this node's leadership. Times are the node's running
+ * time.
  *
- * A lease with a deadline ends then, whoever leads, so its keep-alive must be logged before it is confirmed. A lease
- * without one is kept alive in memory, so a new leader must assume a keep-alive just before it took over. Leases lose
- * their deadline when they are kept alive often, and get one when that stops or the leader changes.
+ * A lease with a deadline expires then under any leader, so its keep-alive must be logged before it is confirmed. A
+ * lease without one is kept alive in memory, so a new leader must assume a keep-alive just before it took over. Leases
+ * lose their deadline when they are kept alive often, and get one when that stops or the leader changes.
  */
 export class LeaseClock {
   readonly #term: number;
@@ -67,9 +68,9 @@ export class LeaseClock {
     this.checkpointBy(now + GRANT_DELAY_MS);
   }
 
-  /** Starts the time to live again. Returns whether that holds only once the next checkpoint is applied. */
+  /** Restarts the time to live. Returns true if the renewal takes effect only once the next checkpoint is applied. */
   keepAlive(lease: Lease, now: number): boolean {
-    const isFrequent = lease.wasKeptAlive && now < lease.renewedAt + quietMs(lease);
+    const isFrequent = lease.wasKeptAlive && now < lease.renewedAt + idleLimitMs(lease);
     lease.renewedAt = now;
     lease.wasKeptAlive = true;
     if (lease.deadline === NO_DEADLINE) {
@@ -89,36 +90,37 @@ export class LeaseClock {
     return this.#unlogged.has(lease) || this.#inFlight.has(lease);
   }
 
-  /** Whether this leader has decided that the time of a lease is over: it must not be kept alive any more. */
+  /** Whether this leader has decided that a lease has expired. It must then refuse keep-alives. */
   isOver(lease: Lease): boolean {
     return lease.endedInTerm === this.#term;
   }
 
-  /** When the time of a lease is over. */
+  /** When a lease expires. */
   endOf(lease: Lease): number {
     const isLogged = lease.deadline !== NO_DEADLINE && !this.#isChanging(lease);
     return isLogged ? lease.deadline - this.#offset : Math.max(lease.renewedAt, this.#since) + lease.ttlMs;
   }
 
   /** When a lease expires, or, if it needs a deadline first, when it gets one. */
-  #dueAt(lease: Lease): number {
+  #nextActionAt(lease: Lease): number {
     const end = this.endOf(lease);
     if (lease.deadline !== NO_DEADLINE) return Math.max(end, Math.min(end, this.#since) + GRACE_MS);
     if (!this.#logsTime) return end;
-    return lease.renewedAt < this.#since ? this.#since : lease.renewedAt + quietMs(lease);
+    return lease.renewedAt < this.#since ? this.#since : lease.renewedAt + idleLimitMs(lease);
   }
 
-  /** When `takeDue` has something to propose; Infinity: never. */
+  /** When `takeDue` next has something to propose; Infinity: never. */
   nextDue(): number {
     let next = this.#nextCheckpoint();
-    for (const { first } of this.#leases.orders()) if (first !== undefined) next = Math.min(next, this.#dueAt(first));
+    for (const { first } of this.#leases.orders())
+      if (first !== undefined) next = Math.min(next, this.#nextActionAt(first));
     const first = this.#leases.firstToEnd;
-    return first === undefined ? next : Math.min(next, this.#dueAt(first));
+    return first === undefined ? next : Math.min(next, this.#nextActionAt(first));
   }
 
   /**
-   * A replica that starts again cannot count the time since the last checkpoint. So the interval is short for short
-   * leases, and in a young term, which may be one of many. Otherwise the group can sleep.
+   * A restarted replica loses the time since the last checkpoint. The interval is therefore short for short leases, and
+   * early in a term, when more elections may follow. Otherwise it is long, so that the group can quiesce.
    */
   #nextCheckpoint(): number {
     const first = this.#leases.firstToEnd;
@@ -128,10 +130,10 @@ export class LeaseClock {
     return Math.min(this.#checkpointAt, last + Math.max(intervalMs, CHECKPOINT_MS_MIN));
   }
 
-  /** What to propose now. `settled` must follow before the next call. */
+  /** The commands to propose now. Call `settled` before the next call. */
   takeDue(now: number): LeaseUpkeep[] {
-    const over = this.#due(this.#leases.byDeadline(), now);
-    const quiet = this.#due(this.#withoutDeadline(now), now);
+    const over = this.#dueLeases(this.#leases.byDeadline(), now);
+    const quiet = this.#dueLeases(this.#withoutDeadline(now), now);
     if (!this.#logsTime) return this.#expiries(quiet);
     for (const lease of quiet) this.#unlogged.set(lease, true);
     const isDue = quiet.length > 0 || this.#nextCheckpoint() <= now;
@@ -139,11 +141,11 @@ export class LeaseClock {
   }
 
   /** The first leases that are due, in a bounded step. */
-  #due(leases: Iterable<Lease>, now: number): Lease[] {
+  #dueLeases(leases: Iterable<Lease>, now: number): Lease[] {
     const due: Lease[] = [];
     for (const lease of leases) {
       if (this.#unlogged.has(lease)) continue;
-      if (this.#dueAt(lease) > now || due.push(lease) === LEASES_AT_ONCE_MAX) break;
+      if (this.#nextActionAt(lease) > now || due.push(lease) === LEASES_AT_ONCE_MAX) break;
     }
     return due;
   }
@@ -151,7 +153,7 @@ export class LeaseClock {
   /** The leases without a deadline that are due. */
   *#withoutDeadline(now: number): Generator<Lease, void, undefined> {
     for (const { first } of this.#leases.orders()) {
-      for (let lease = first; lease !== undefined && this.#dueAt(lease) <= now; lease = lease.after) yield lease;
+      for (let lease = first; lease !== undefined && this.#nextActionAt(lease) <= now; lease = lease.after) yield lease;
     }
   }
 
@@ -193,7 +195,9 @@ export class LeaseClock {
     return expiries;
   }
 
-  /** All that `takeDue` gave has an outcome. A checkpoint that failed may still be applied, so it is repeated. */
+  /**
+   * Call it when all proposals of `takeDue` have finished. A failed checkpoint may still be applied, so it is repeated.
+   */
   settled(wasApplied: boolean): void {
     if (!wasApplied && this.#inFlight.size > 0) {
       this.#unlogged = new Map([...this.#inFlight, ...this.#unlogged]);
@@ -203,6 +207,6 @@ export class LeaseClock {
   }
 }
 
-function quietMs({ ttlMs }: Lease): number {
+function idleLimitMs({ ttlMs }: Lease): number {
   return Math.min(ttlMs / 2, QUIET_MS_MAX);
 }

@@ -39,7 +39,7 @@ const anyAnswer: fc.Arbitrary<CommandAnswer['answer']> = fc.oneof(
   }),
 );
 
-test('commands with leases have a version of their own, which the first release refuses, and come back as they were', () => {
+test('lease commands round-trip, in a format version that the first release refuses', () => {
   fc.assert(
     fc.property(anyOperation, (operation) => {
       const bytes = encodeCommand({ keyspace: 1, operation });
@@ -51,7 +51,7 @@ test('commands with leases have a version of their own, which the first release 
   expect(plain[0]).toBe(COMMAND_VERSION);
 });
 
-test('answers about leases come back as they were', () => {
+test('answers to lease commands round-trip', () => {
   fc.assert(
     fc.property(anyNumber, anyAnswer, (revision, answer) => {
       expect(decodeAnswer(encodeAnswer({ revision, answer }))).toEqual({ revision, answer });
@@ -59,7 +59,7 @@ test('answers about leases come back as they were', () => {
   );
 });
 
-test('checkpoints and exact grants have a version of their own, and come back as they were', () => {
+test('checkpoints and exact grants round-trip in format version 3', () => {
   const anyCheckpoint = fc.record({
     kind: fc.constant('leaseCheckpoint' as const),
     term: anyNumber,

@@ -28,7 +28,7 @@ export function revokeLease(store: KvStore, keyspace: number, id: number): Comma
   return { revision: store.commit(), answer: { kind: 'leaseRevoke', deleted } };
 }
 
-/** Ends leases whose time is over, as the leader measured it. Leases that are gone already are passed over. */
+/** Ends the leases that the leader found expired. Skips those that no longer exist. */
 export function expireLeases(store: KvStore, names: readonly LeaseName[]): CommandAnswer {
   let deleted = 0;
   for (const { keyspace, lease: id } of names) {
@@ -38,7 +38,7 @@ export function expireLeases(store: KvStore, names: readonly LeaseName[]): Comma
   return { revision: store.commit(), answer: { kind: 'leaseExpire', deleted } };
 }
 
-/** In the order of keys, which all replicas have alike; they may have attached them in another order. */
+/** Sort the keys, because replicas may have attached them in different orders. */
 function endLease(store: KvStore, lease: Lease): number {
   const keys = [...(lease.keys ?? [])].sort();
   for (const key of keys) store.delete(key);
@@ -46,7 +46,7 @@ function endLease(store: KvStore, lease: Lease): number {
   return keys.length;
 }
 
-/** Refuses to attach one more key to a lease. @throws {FlotillaError} LeaseExpired, LimitExceeded */
+/** Checks that one more key can be attached to a lease. @throws {FlotillaError} LeaseExpired, LimitExceeded */
 export function checkAttachable(store: KvStore, keyspace: number, id: number): void {
   const lease = store.leases.get(keyspace, id);
   if (lease === undefined) throw leaseExpired(id);
@@ -54,7 +54,7 @@ export function checkAttachable(store: KvStore, keyspace: number, id: number): v
   if (keys >= LEASE_KEYS_MAX) throw limitExceeded('keys of one lease', LEASE_KEYS_MAX, keys + 1);
 }
 
-/** The refusal of what needs a lease that is gone. */
+/** The error for a lease that no longer exists. */
 function leaseExpired(lease: number): FlotillaError<'LeaseExpired'> {
   return new FlotillaError('LeaseExpired', {
     message: `requested lease not found: ${lease} has ended, or never existed; nothing was written. Grant a new one`,

@@ -5,18 +5,18 @@ import { BTree } from '../store/key-index.js';
 import { ATTACHMENT_BYTES, type GroupTime, Lease, LEASE_BYTES, roundedTtl } from './lease.js';
 import { RenewalOrder } from './renewal-order.js';
 
-/** A lease as a snapshot has it. Its keys follow from the versions that name it. */
+/** A lease in a snapshot. Its keys are derived from the versions that name it. */
 export type PinnedLease = Pick<Lease, 'keyspace' | 'id' | 'ttlMs' | 'deadline'>;
 
 /** A lease that left its group in a split, with the keys that it had then. */
 export type LeavingLease = PinnedLease & Pick<Lease, 'keys'>;
 
 /**
- * The leases of a group, in the order in which they were granted. Only commands change which leases there are, so all
- * replicas agree. No clock is read here.
+ * The leases of a group, in the order of their grants. Only commands add or remove leases, so all replicas agree. No
+ * clock is read here.
  *
- * A lease of the sharded keyspace names its vShard in its id, and its keys are of that vShard: a vShard that leaves the
- * group takes whole leases along.
+ * In the sharded keyspace, a lease id names a vShard, and all keys of the lease are in that vShard. A split therefore
+ * moves whole leases.
  */
 export class LeaseTable {
   readonly #leases = new Map<number | string, Lease>();
@@ -58,7 +58,7 @@ export class LeaseTable {
     return this.#byDeadline.minKey();
   }
 
-  /** The leases without a deadline, by their rounded time to live. So there are at most some thousand lists. */
+  /** The leases without a deadline, by their rounded time to live. Rounding limits the lists to a few thousand. */
   orders(): IterableIterator<RenewalOrder> {
     return this.#orders.values();
   }
@@ -81,7 +81,7 @@ export class LeaseTable {
     }));
   }
 
-  /** Adds a lease, which takes part in the commands that follow. `rollback` takes it back. */
+  /** Adds a lease, which later commands can use. `rollback` removes it. */
   grant(keyspace: number, id: number, ttlMs: number): Lease {
     const lease = this.load({ keyspace, id, ttlMs, deadline: NO_DEADLINE });
     this.#pending.push(lease);
@@ -96,13 +96,13 @@ export class LeaseTable {
     return lease;
   }
 
-  /** Sets the group's time and the deadlines. Leases that are gone are passed over. */
+  /** Sets the group's time and the deadlines. Skips leases that no longer exist. */
   checkpoint({ timeMs, leases }: LeaseCheckpointOperation): void {
     this.time = { loggedMs: timeMs };
     for (const { keyspace, lease: id, deadline } of leases) {
       const lease = this.get(keyspace, id);
       if (lease === undefined) continue;
-      this.#unlist(lease);
+      this.#unschedule(lease);
       this.#list(lease, deadline);
     }
   }
@@ -113,7 +113,7 @@ export class LeaseTable {
     else this.#byDeadline.set(lease, undefined);
   }
 
-  #unlist(lease: Lease): void {
+  #unschedule(lease: Lease): void {
     if (lease.deadline === NO_DEADLINE) this.order(lease.ttlMs).remove(lease);
     else this.#byDeadline.delete(lease);
   }
@@ -141,7 +141,7 @@ export class LeaseTable {
     if (!this.#leases.delete(nameOf(lease.keyspace, lease.id))) return;
     this.#attachments -= lease.keys?.size ?? 0;
     lease.keys = undefined;
-    this.#unlist(lease);
+    this.#unschedule(lease);
   }
 
   /** Makes the leases that were granted since the last commit known to the leader's clock. */
@@ -152,13 +152,13 @@ export class LeaseTable {
     for (const lease of granted) this.onGranted?.(lease);
   }
 
-  /** Takes back the leases that were granted since the last commit. */
+  /** Removes the leases that were granted since the last commit. */
   rollback(): void {
     for (const lease of this.#pending) this.remove(lease);
     this.#pending = [];
   }
 
-  /** A live version of a key names a lease now, where the one before named another; 0: none. */
+  /** Moves a key from one lease to another; 0 means no lease. */
   moved(key: string, keyspace: number, from: number, to: number): void {
     if (from === to) return;
     if (from !== 0 && this.get(keyspace, from)?.keys?.delete(key) === true) this.#attachments--;
@@ -174,7 +174,7 @@ function compareDeadlines(a: Lease, b: Lease): number {
   return a.deadline - b.deadline || a.id - b.id || a.keyspace - b.keyspace;
 }
 
-/** Most leases are of the sharded keyspace, and found by a number. */
+/** Most leases are in the sharded keyspace, where the id alone is the map key. */
 function nameOf(keyspace: number, id: number): number | string {
   return keyspace === SHARDED_KEYSPACE ? id : `${keyspace}/${id}`;
 }

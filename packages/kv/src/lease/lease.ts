@@ -1,7 +1,7 @@
 import { NO_DEADLINE } from '../protocol/lease-operation.js';
 import type { Command, Operation } from '../protocol/operation.js';
 
-/** Memory that a lease takes beside its keys, in bytes; an estimate for Node 24. */
+/** Memory of a lease without its keys, in bytes; an estimate for Node 24. */
 export const LEASE_BYTES = 280;
 /**
  * Memory that the first key of a lease takes, beside the key itself, in bytes; measured on Node 24. Further keys take
@@ -26,7 +26,7 @@ export class Lease {
   renewedAt: number = -Infinity;
   /** Whether this node has kept it alive. */
   wasKeptAlive: boolean = false;
-  /** The term in which this node, as leader, decided that its time is over; 0: in none. */
+  /** The term in which this node, as leader, found the lease expired; 0: never. */
   endedInTerm: number = 0;
   /** Neighbours in its `RenewalOrder`, while it has no deadline. */
   before: Lease | undefined;
@@ -71,11 +71,11 @@ function exact(operation: Operation): Operation {
 }
 
 /**
- * The replicated clock of a group, in ms. Checkpoints in the log set it, and between them each replica counts on with
+ * The replicated clock of a group, in ms. Checkpoints in the log set it, and between them each replica advances it with
  * its own monotonic clock. No wall clock is read, and no two nodes compare their clocks.
  *
  * A replica applies a checkpoint after the leader has read its time, so no replica is ahead of the leader. The group's
- * time therefore never runs faster than real time, whoever leads next.
+ * time therefore never runs faster than real time, even across leader changes.
  */
 export interface GroupTime {
   /** The time in the last checkpoint; 0: there was none. */

@@ -46,7 +46,7 @@ class Machine {
 }
 
 describe('leases', () => {
-  test('a revoked lease takes its keys along, in one revision', () => {
+  test('revoking a lease deletes its keys in one revision', () => {
     const machine = new Machine();
     expect(machine.run(grant(7)).answer).toEqual({ kind: 'leaseGrant', ttlMs: 5_000 });
     for (const key of ['a', 'b', 'c']) machine.run(put(key, 7));
@@ -60,7 +60,7 @@ describe('leases', () => {
     expect(() => machine.run(put('d', 7))).toThrow('requested lease not found');
   });
 
-  test('a grant and an end without keys make no revision, as in etcd', () => {
+  test('granting or revoking a lease without keys creates no revision, as in etcd', () => {
     const machine = new Machine();
     expect(machine.run(grant(7)).revision).toBe(1);
     expect(machine.run({ kind: 'leaseRevoke', lease: 7 }).revision).toBe(1);
@@ -84,7 +84,7 @@ describe('leases', () => {
     expect(() => machine.run(txn(put('{bob}/1', lease)), 0)).toThrow('the lease belongs to another vShard');
   });
 
-  test('leases of two keyspaces are two, also with the same id', () => {
+  test('leases with the same id in different keyspaces are independent', () => {
     const machine = new Machine();
     machine.run(grant(7), 1);
     machine.run(grant(7), 2 ** 20 + 1);
@@ -115,7 +115,7 @@ describe('leases', () => {
     expect(machine.machine.store.leases.time.loggedMs).toBe(0);
   });
 
-  test('a put of the first format that names a lease is refused as the first release refuses it', () => {
+  test('a put of format version 1 that names a lease is refused, as in the first release', () => {
     const data = encodeCommand({ keyspace: 1, operation: put('a', 7) });
     data[0] = 1;
     const machine = new Machine();

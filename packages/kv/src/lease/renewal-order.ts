@@ -1,8 +1,8 @@
 import type { Lease } from './lease.js';
 
 /**
- * Leases with about the same time to live, the one that was renewed longest ago first. So a keep-alive costs the same,
- * however many leases there are. A linked list through the leases themselves.
+ * Leases with about the same time to live, least recently renewed first. It is an intrusive linked list, so a
+ * keep-alive takes constant time.
  */
 export class RenewalOrder {
   #first: Lease | undefined;
@@ -18,7 +18,7 @@ export class RenewalOrder {
     return lease.before !== undefined || this.#first === lease;
   }
 
-  /** Puts a lease behind all others: it was renewed now. */
+  /** Moves a lease that was just renewed to the end. */
   renew(lease: Lease): void {
     if (this.#last === lease) return;
     this.remove(lease);
@@ -28,7 +28,7 @@ export class RenewalOrder {
     this.#last = lease;
   }
 
-  /** Takes a lease out; does nothing if it is not in the order. */
+  /** Removes a lease; does nothing if it is not in the list. */
   remove(lease: Lease): void {
     if (!this.has(lease)) return;
     const { before, after } = lease;

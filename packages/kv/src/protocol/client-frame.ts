@@ -9,9 +9,9 @@ import type { CommandAnswer } from './operation.js';
 import { readWatchEvent, WATCH_EVENT_BYTES_MIN, type WatchEvent } from './watch-event.js';
 
 /**
- * Data travels on the ordered lane of a connection, both ways. One frame holds all messages of a turn: a byte
- * `FrameKind.Opaque`, a byte of version, then messages to the end. A message is a byte of kind, a varint id that the client
- * chose, and what the kind needs. Ids are the client's: one is free again once its answer, or the end of its watch, came.
+ * Data travels on the ordered lane of a connection, in both directions. One frame holds all messages of a turn: the
+ * byte `FrameKind.Opaque`, a version byte, then the messages. A message has a kind byte, a varint id, and the fields of
+ * its kind. The client chooses the ids, and may reuse one after its answer or the end of its watch has arrived.
  */
 export const CLIENT_FRAME_VERSION = 1;
 
@@ -19,8 +19,8 @@ export const CLIENT_FRAME_VERSION = 1;
 export const CLIENT_FRAME_BYTES_TARGET = 262_144;
 
 /**
- * How fresh a read must be. `linearizable`: by the group's leader, which shows all that was acknowledged before. `follower`: the
- * same, by whichever replica is asked. `stale`: as this replica has it now, without asking anyone.
+ * How fresh a read must be. `linearizable`: the group's leader answers, and includes all acknowledged writes.
+ * `follower`: the same guarantee, from any replica. `stale`: the replica answers from its local state.
  */
 export type Consistency = 'linearizable' | 'follower' | 'stale';
 
@@ -31,7 +31,7 @@ export interface ProposeMessage {
   readonly kind: 'propose';
   readonly id: number;
   readonly group: number;
-  /** Around a command, or around nothing to open or end a session. */
+  /** Wraps a command, or opens or ends a session. */
   readonly envelope: Uint8Array;
 }
 
@@ -57,7 +57,7 @@ export interface WatchMessage {
   readonly group: number;
   readonly keyspace: number;
   readonly range: KeyRange;
-  /** First revision whose events are wanted; 0: those after now. */
+  /** The first revision to watch; 0: only future events. */
   readonly startRevision: number;
   readonly prevKv: boolean;
   readonly noPut: boolean;
@@ -90,8 +90,8 @@ export type ClientMessage =
   | ProgressMessage;
 
 /**
- * The answer to `propose` and `read`: a byte 0 and then what `decodeAnswer` reads (nothing, for what opened or ended a
- * session), or a byte 1 and an encoded error. `answerOf` takes it apart.
+ * The answer to `propose` and `read`: the byte 0 and the input of `decodeAnswer` (empty if a session was opened or
+ * ended), or the byte 1 and an encoded error. `answerOf` unpacks it.
  */
 export interface AnswerMessage {
   readonly kind: 'answer';
@@ -110,7 +110,7 @@ export interface WatchStartedMessage {
 export interface WatchEventsMessage {
   readonly kind: 'watchEvents';
   readonly id: number;
-  /** With these, all events up to and including this revision were sent. A watch that breaks goes on from `through` + 1. */
+  /** All events up to and including this revision have now been sent. An interrupted watch resumes at `through` + 1. */
   readonly through: number;
   /** The last events belong to the incomplete revision `through` + 1. Buffer them until it is complete. */
   readonly partial: boolean;
@@ -154,7 +154,7 @@ const WATCH_FLAGS = 63;
 const ANSWER_OK = 0;
 const ANSWER_ERROR = 1;
 
-/** Puts messages of one direction into frames. `take` hands the frame over and begins the next. */
+/** Collects the messages of one direction in frames. `take` returns the frame and starts the next. */
 class FrameWriter {
   protected readonly writer: ByteWriter = new ByteWriter(1_024);
   #lastLength = 1_024;
@@ -231,7 +231,7 @@ export class ClientFrameWriter extends FrameWriter {
 export class ServerFrameWriter extends FrameWriter {
   readonly #scratch = new ByteWriter(1_024);
 
-  /** An answer whose body is at hand: the result of a session's state machine. */
+  /** An answer that is already encoded: the result of a session's state machine. */
   answer(id: number, body: Uint8Array): void {
     this.begin(ServerKind.answer, id);
     this.writer.bytes(body);
@@ -380,7 +380,7 @@ function readWatchEvents(reader: ByteReader, id: number): WatchEventsMessage {
 }
 
 /**
- * What is in the body of an answer: the bytes for `decodeAnswer`; empty for what opened or ended a session.
+ * Unpacks the body of an answer into the bytes for `decodeAnswer`. Empty if a session was opened or ended.
  *
  * @throws {FlotillaError} the error that the answer carries, or MalformedFrame.
  */

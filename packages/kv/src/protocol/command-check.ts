@@ -161,9 +161,8 @@ interface BranchWrites {
 }
 
 /**
- * What a branch writes, itself and through its transactions. A key may be put once, and not both put and deleted, by
- * the operations of one branch; the two branches of one nested transaction exclude each other and may name the same
- * key.
+ * The keys that a branch writes, including its nested transactions. One branch may put a key only once, and must not
+ * both put and delete it. The two branches of a nested transaction exclude each other, so they may write the same key.
  */
 function writesOf(operations: readonly Operation[]): BranchWrites {
   const puts = new Set<string>();
@@ -204,7 +203,7 @@ export function invalidArgument(argument: string, reason: string): FlotillaError
   return errors.invalidArgument(argument, reason, { message: `${argument}: ${reason}; nothing was written` });
 }
 
-/** A bound of the key-value data was exceeded. */
+/** The error for an exceeded limit of the key-value data. */
 export function limitExceeded(limit: string, maximum: number, actual: number): FlotillaError<'LimitExceeded'> {
   const message = `${actual} ${limit} where at most ${maximum} are allowed; nothing was written`;
   return errors.limitExceeded(limit, maximum, actual, message);

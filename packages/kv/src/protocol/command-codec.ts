@@ -24,7 +24,7 @@ export const COMMAND_VERSION = 1;
  * the others apply. It must not receive such a command, and stops if it does.
  */
 export const LEASE_COMMAND_VERSION = 2;
-/** Version of checkpoints and exact grants, which need cluster level 3. The form is the same again. */
+/** Version of checkpoints and exact grants, which need cluster level 3. The format is unchanged. */
 export const LEASE_TIME_COMMAND_VERSION = 3;
 
 /** Kinds of operation as they are in the log. Never renumbered. */
@@ -43,7 +43,7 @@ const OperationKind = {
   exactLeaseGrant: 12,
 } as const;
 
-/** The lease of a put that names one in a command without leases: every release refuses it. */
+/** Stands for the lease of a put in a format version without leases. Every release refuses such a put. */
 export const NO_SUCH_LEASE = -1;
 
 const SORT_TARGETS: readonly SortTarget[] = ['key', 'version', 'create', 'mod', 'value'];
@@ -85,7 +85,7 @@ const KEY_BYTES_READ_MAX = REQUEST_BYTES_MAX;
 const scratch = new ByteWriter(1_024);
 const SCRATCH_BYTES_MAX = 65_536;
 
-/** The bytes of a command: version, kind, keyspace, then what the kind needs. */
+/** Encodes a command: version, kind, keyspace, then the fields of that kind. */
 export function encodeCommand(command: Command): Uint8Array {
   scratch.reset();
   writeCommand(scratch, command);
@@ -115,7 +115,7 @@ function writeTopLevel(writer: ByteWriter, operation: Command['operation']): voi
   }
 }
 
-/** Whether only replicas that know leases can do an operation. */
+/** Whether an operation needs replicas that support leases. */
 export function needsLeases(operation: Command['operation']): boolean {
   return versionOf(operation) >= LEASE_COMMAND_VERSION;
 }
@@ -259,7 +259,7 @@ export function isKnownVersion(version: number): boolean {
   return version >= COMMAND_VERSION && version <= LEASE_TIME_COMMAND_VERSION;
 }
 
-/** The refusal of a command whose version this software does not know. */
+/** The error for a command of an unknown version. */
 export function unknownCommandVersion(version: number): FlotillaError<'IncompatibleVersion'> {
   const message = `a command has format ${version}, this software reads up to ${LEASE_TIME_COMMAND_VERSION}; upgrade this node`;
   return incompatibleVersion(String(LEASE_TIME_COMMAND_VERSION), String(version), message);

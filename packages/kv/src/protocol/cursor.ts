@@ -9,7 +9,7 @@ const DIGITS = 'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_
 /** The position of a scan or watch in one group. */
 export interface GroupPosition {
   readonly group: number;
-  /** Of a scan: the revision that it reads at. Of a watch: the last revision whose events were all given. */
+  /** For a scan, the revision that it reads at. For a watch, the last revision that was delivered completely. */
   readonly revision: number;
 }
 

@@ -8,17 +8,17 @@ import { KEY_BYTES_MAX, VALUE_BYTES_MAX } from './limits.js';
  * the keyspace's prefix, then the user's key.
  */
 
-/** A stored key is the user's key behind up to 8 bytes of keyspace. */
+/** A stored key is a keyspace prefix of up to 8 bytes, followed by the user's key. */
 export const STORED_KEY_BYTES_MAX: number = KEY_BYTES_MAX + 8;
 
 /** Asks a replica for a page. */
 export interface ExportRequest {
   readonly group: number;
-  /** The revision that the first page had; 0: as the group is now. */
+  /** The revision of the first page; 0: the current revision. */
   readonly revision: number;
   /** The stored key at which the previous page ended. Empty: start at the first key. */
   readonly from: Uint8Array;
-  /** As the group is now: what this replica has applied, without asking a majority. */
+  /** Reads the applied state of this replica, without confirming it with a quorum. */
   readonly stale: boolean;
   /** How many splits of the group the client knows. */
   readonly splits: number;

@@ -16,8 +16,8 @@ export function isOpenEnd(end: Uint8Array): boolean {
 }
 
 /**
- * The first key after all keys that begin with `prefix`, so that [prefix, prefixEnd(prefix)) is the prefix; open where
- * the prefix is all 255s.
+ * The first key after all keys that begin with `prefix`, so that [prefix, prefixEnd(prefix)) covers the prefix. Open if
+ * all bytes of the prefix are 255.
  */
 export function prefixEnd(prefix: Uint8Array): Uint8Array {
   for (let at = prefix.length - 1; at >= 0; at--) {

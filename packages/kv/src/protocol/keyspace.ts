@@ -8,8 +8,8 @@ const SHORT_FORM_MAX = 247;
 const GROUP_SPAN = 2 ** 20;
 
 /**
- * The bytes that a keyspace puts before its keys, as a one-byte string: one byte below 248, else 247 + n and then n
- * bytes, high ones first. Prefixes sort as their ids do, and none is the beginning of another.
+ * The prefix of a keyspace's keys, as a one-byte string. An id below 248 takes one byte; a larger one takes 247 + n and
+ * then n bytes, big-endian. Prefixes sort like their ids, and none is a prefix of another.
  */
 export function keyspacePrefix(keyspace: number): string {
   if (keyspace <= SHORT_FORM_MAX) return String.fromCharCode(keyspace);
@@ -53,9 +53,7 @@ export function groupOfKeyspace(keyspace: number): number | undefined {
   return keyspace === SHARDED_KEYSPACE ? undefined : keyspace % GROUP_SPAN;
 }
 
-/**
- * The last keyspace of a data group: its leader writes there when it needs a revision of its own. Nothing stays in it.
- */
+/** The last keyspace of a data group. The leader writes there when it must create a revision. No key stays in it. */
 export function upkeepKeyspace(group: number): number {
   return keyspaceOfGroup(group, KEYSPACE_MAX / GROUP_SPAN - 1);
 }

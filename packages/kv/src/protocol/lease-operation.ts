@@ -27,7 +27,7 @@ export interface LeaseName {
   readonly lease: number;
 }
 
-/** Ends leases whose time is over, and deletes their keys, in one revision. Only the group's leader proposes it. */
+/** Ends expired leases and deletes their keys, in one revision. Only the group's leader proposes it. */
 export interface LeaseExpireOperation {
   readonly kind: 'leaseExpire';
   readonly leases: readonly LeaseName[];
@@ -45,7 +45,7 @@ export interface LeaseCheckpointOperation {
   readonly leases: readonly (LeaseName & { readonly deadline: number })[];
 }
 
-/** Starts the time to live of leases again. It is a read of the leader. */
+/** Restarts the time to live of leases. It is sent to the leader as a read. */
 export interface LeaseKeepAliveOperation {
   readonly kind: 'leaseKeepAlive';
   readonly leases: readonly number[];
@@ -61,7 +61,7 @@ export interface LeaseListOperation {
 /** Answer to a grant. */
 export interface LeaseGrantAnswer {
   readonly kind: 'leaseGrant';
-  /** The time to live that the lease has: the wanted one; below cluster level 3, rounded up to three digits. */
+  /** The granted time to live: the requested one, rounded up to three digits below cluster level 3. */
   readonly ttlMs: number;
 }
 
@@ -75,7 +75,7 @@ export interface LeaseEndAnswer {
 /** Answer to a keep-alive. */
 export interface LeaseKeepAliveAnswer {
   readonly kind: 'leaseKeepAlive';
-  /** The time to live of each lease, in the order of the question; 0: the lease has ended. */
+  /** The time to live of each lease, in the order of the request; 0: the lease has ended. */
   readonly ttlMs: readonly number[];
 }
 
@@ -83,7 +83,7 @@ export interface LeaseKeepAliveAnswer {
 export interface LeaseState {
   readonly lease: number;
   readonly ttlMs: number;
-  /** Until the lease ends, unless it is kept alive; 0: it is about to end. */
+  /** The time until the lease expires without a keep-alive; 0: it is about to expire. */
   readonly remainingMs: number;
   /** Number of keys that are attached. */
   readonly keyCount: number;

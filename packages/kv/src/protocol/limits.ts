@@ -15,7 +15,7 @@ export const TXN_OPERATIONS_MAX = 128;
 export const TXN_TOTAL_MAX = 2048;
 /** Keys that one command may write or delete. */
 export const COMMAND_KEYS_WRITTEN_MAX = 100_000;
-/** Keys that the reads, compares and deletes of one command may look at. */
+/** Keys that the reads, compares and deletes of one command may visit. */
 export const COMMAND_KEYS_READ_MAX = 1_000_000;
 /** Bytes of keys and values in the answer to one command; a transaction that would answer more is not applied. */
 export const COMMAND_ANSWER_BYTES_MAX = 2_097_152;

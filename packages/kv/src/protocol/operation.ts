@@ -22,12 +22,9 @@ export interface KeyValue {
   readonly lease: number;
 }
 
-/** What an answer to a range may be sorted by. */
+/** The field by which the result of a range is sorted. */
 export type SortTarget = 'key' | 'version' | 'create' | 'mod' | 'value';
-/**
- * Direction of a sort. `none` leaves keys ascending, and sorts any other target ascending. Ties stand in ascending
- * order of keys.
- */
+/** Direction of a sort. `none` means ascending. Ties are ordered by key, ascending. */
 export type SortOrder = 'none' | 'ascend' | 'descend';
 
 /** Reads a key or a range. */
@@ -75,7 +72,7 @@ export interface DeleteRangeOperation extends KeyRange {
   readonly prevKv: boolean;
 }
 
-/** What a compare looks at. */
+/** The field that a compare tests. */
 export type CompareTarget = 'version' | 'create' | 'mod' | 'value';
 /** The comparison operator of a condition. */
 export type CompareRelation = 'equal' | 'notEqual' | 'greater' | 'less';
@@ -92,9 +89,9 @@ export interface Compare extends KeyRange {
 }
 
 /**
- * If all compares hold then `success`, else `failure`, as one step with at most one new revision. Compares, also those
- * of nested transactions, see the state before the first operation; operations run in order, and each sees those before
- * it.
+ * Runs `success` if all compares hold, else `failure`, atomically and with at most one new revision. All compares,
+ * including nested ones, see the state before the first operation. Operations run in order, and each sees the earlier
+ * ones.
  */
 export interface TxnOperation {
   readonly kind: 'txn';
@@ -147,9 +144,9 @@ export interface DeleteRangeAnswer {
 
 export interface TxnAnswer {
   readonly kind: 'txn';
-  /** The compares held, and `success` was done. */
+  /** The compares held, so `success` ran. */
   readonly succeeded: boolean;
-  /** One for each operation that was done. */
+  /** One for each operation that ran. */
   readonly answers: readonly OperationAnswer[];
 }
 

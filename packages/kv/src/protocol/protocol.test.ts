@@ -93,7 +93,7 @@ function refusesWithTypedErrors(decode: (bytes: Uint8Array) => unknown, examples
 }
 
 describe('commands', () => {
-  test('decoding gives back what was encoded', () => {
+  test('decoding returns what was encoded', () => {
     fc.assert(
       fc.property(anyCommand(), (command) => {
         expect(decodeCommand(encodeCommand(command))).toEqual(command);
@@ -105,12 +105,12 @@ describe('commands', () => {
     refusesWithTypedErrors(decodeCommand, anyCommand().map(encodeCommand));
   });
 
-  test('a count that cannot follow is refused before anything is allocated', () => {
+  test('an impossible count is refused before anything is allocated', () => {
     const bytes = Uint8Array.of(1, 3, 0, 0xff, 0xff, 0xff, 0xff, 0x7f);
     expect(() => decodeCommand(bytes)).toThrow('do not fit');
   });
 
-  test('transactions nested without end are refused', () => {
+  test('transactions that are nested too deeply are refused', () => {
     const bytes = new Uint8Array(3000);
     bytes.set([1, 3, 0]);
     for (let at = 3; at + 3 <= bytes.length; at += 3) bytes.set([0, 1, 3], at);
@@ -119,7 +119,7 @@ describe('commands', () => {
 });
 
 describe('frames', () => {
-  test('a frame gives back its messages in order, whatever is coalesced', () => {
+  test('a client frame returns its messages in order, however they are coalesced', () => {
     fc.assert(
       fc.property(fc.array(anyClientMessage, { minLength: 1, maxLength: 8 }), (messages) => {
         const writer = new ClientFrameWriter();
@@ -134,7 +134,7 @@ describe('frames', () => {
     );
   });
 
-  test('a server frame gives back its messages', () => {
+  test('the messages of a server frame round-trip', () => {
     const writer = new ServerFrameWriter();
     const answer = { revision: 7, answer: { kind: 'put', prevKv: undefined } } as const;
     writer.answer(1, Uint8Array.of(0));
@@ -173,7 +173,7 @@ describe('frames', () => {
     refusesWithTypedErrors(decodeAnswer, anyFrame);
   });
 
-  test('format 1 is what it always was', () => {
+  test('the bytes of format version 1 are unchanged', () => {
     const writer = new ClientFrameWriter();
     writer.propose(1, 2, Uint8Array.of(0, 9));
     writer.read(2, 3, 'stale', Uint8Array.of(8));
@@ -214,11 +214,11 @@ describe('the request lane', () => {
     { op: 'vshards', groups: [1, 2] },
   ];
 
-  test.each(requests)('carries $op', (request) => {
+  test.each(requests)('the request $op round-trips', (request) => {
     expect(decodeLaneRequest(encodeAdminRequest(request))).toEqual({ kind: 'admin', request });
   });
 
-  test('carries the request for the map, and the map', () => {
+  test('the request for the cluster map and its answer round-trip', () => {
     expect(decodeLaneRequest(encodeMapRequest())).toEqual({ kind: 'map' });
     const map = {
       nodeId: 1,
@@ -265,7 +265,7 @@ describe('cursors', () => {
     after: fc.option(anyBytes, { nil: undefined }),
   });
 
-  test('come back as they went, as plain text', () => {
+  test('a cursor is plain text and round-trips', () => {
     fc.assert(
       fc.property(anyCursor, (cursor) => {
         const text = encodeCursor(cursor);
@@ -275,7 +275,7 @@ describe('cursors', () => {
     );
   });
 
-  test('are refused for another range, and when they were changed', () => {
+  test('a cursor is refused for another range, or if it was altered', () => {
     fc.assert(
       fc.property(anyCursor, fc.string(), fc.nat(), (cursor, noise, at) => {
         const text = encodeCursor(cursor);

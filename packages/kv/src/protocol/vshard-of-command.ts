@@ -7,7 +7,7 @@ import { SHARDED_KEYSPACE } from './keyspace.js';
 import { vshardOfLease } from './lease-operation.js';
 import type { Command, Operation, TxnOperation } from './operation.js';
 
-/** Stands for a vShard in the sessions of commands that concern a whole group. */
+/** The placeholder vShard in the sessions of group-wide commands. */
 export const GROUP_WIDE_VSHARD: number = VSHARD_COUNT;
 
 const OPENING = 0x7b;

@@ -4,7 +4,7 @@ import { StorageQuota } from './storage-quota.js';
 
 const LIMIT = 64_000;
 
-test('the heap is looked at only now and then, and its end is told once', () => {
+test('the heap is measured only at intervals, and exhaustion is reported once', () => {
   let heapUsedBytes = 10_000;
   let looks = 0;
   let told = 0;
@@ -20,7 +20,7 @@ test('the heap is looked at only now and then, and its end is told once', () => 
   expect([told, looks]).toEqual([1, 31]);
 });
 
-test('a snapshot that does not fit the heap is not read to its end', () => {
+test('reading a snapshot stops when it does not fit into the heap', () => {
   const quota = new StorageQuota();
   quota.limit([{ quota: 'heap', limit: 20_000 }]);
   let heapUsedBytes = 0;

@@ -1,15 +1,15 @@
 import type { HostMemory } from '@flotilla/runtime';
 
-/** `heap`: the engine's heap. `memory`: the container or machine. `data`: what the operator allows. */
+/** `heap`: the JavaScript heap. `memory`: the container or machine. `data`: the operator's limit. */
 export type QuotaName = 'heap' | 'memory' | 'data';
 
-/** How many bytes something may take. */
+/** A quota and its limit in bytes. */
 export interface QuotaBound {
   readonly quota: QuotaName;
   readonly limit: number;
 }
 
-/** Of the heap: what a server without data takes. */
+/** The heap use of a server without data. */
 const IDLE_HEAP_BYTES = 20 * 1_048_576;
 /**
  * The fraction of the heap that may stay in use. Above it, the engine mostly collects garbage and then ends the
@@ -17,15 +17,15 @@ const IDLE_HEAP_BYTES = 20 * 1_048_576;
  */
 const HEAP_SHARE = 0.75;
 /**
- * Part of the machine's or container's memory that data may take; the rest is for garbage, for connections and for the
+ * The fraction of the machine's or container's memory that data may use. The rest is for garbage, connections and the
  * system.
  */
 const MEMORY_SHARE = 0.7;
 
 /**
- * The bounds of a node's data: those that follow from the memory of its process, and the operator's own.
+ * The limits on a node's data: those derived from the memory of its process, and the operator's.
  *
- * @param quotaBytes 0: no bounds at all; undefined: only those of the process.
+ * @param quotaBytes 0: no limits at all; undefined: only those of the process.
  */
 export function quotaBounds(memory: HostMemory | undefined, quotaBytes: number | undefined): QuotaBound[] {
   if (quotaBytes === 0) return [];
@@ -39,10 +39,10 @@ export function quotaBounds(memory: HostMemory | undefined, quotaBytes: number |
   return bounds;
 }
 
-/** Part of the heap's limit from which on the engine may end the process at any moment. */
-const FULL_FROM = 0.85;
+/** Above this fraction of the heap limit, the engine may end the process at any moment. */
+const FULL_FRACTION = 0.85;
 /** The heap is measured whenever the stores grow by this fraction of its limit. Measuring costs more than a write. */
-const LOOK_EVERY = 1 / 64;
+const CHECK_STEP = 1 / 64;
 
 /**
  * Detects that data outgrows the heap despite the quota: after a restart with a smaller heap, or under leaders of an
@@ -50,23 +50,23 @@ const LOOK_EVERY = 1 / 64;
  */
 export class HeapGuard {
   readonly #memory: () => HostMemory;
-  readonly #outgrown: () => void;
-  #lookFrom = 0;
+  readonly #onExhausted: () => void;
+  #nextCheckBytes = 0;
   #isFull = false;
 
-  /** @param outgrown Called once. */
-  constructor(memory: () => HostMemory, outgrown: () => void) {
+  /** @param onExhausted Called once. */
+  constructor(memory: () => HostMemory, onExhausted: () => void) {
     this.#memory = memory;
-    this.#outgrown = outgrown;
+    this.#onExhausted = onExhausted;
   }
 
-  /** The stores take this many bytes of the heap; whether that is too much. */
+  /** Whether the heap is exhausted, given the bytes that the stores use on it. */
   isFull(storeBytes: number): boolean {
-    if (this.#isFull || storeBytes < this.#lookFrom) return this.#isFull;
+    if (this.#isFull || storeBytes < this.#nextCheckBytes) return this.#isFull;
     const { heapLimitBytes, heapUsedBytes } = this.#memory();
-    this.#lookFrom = storeBytes + heapLimitBytes * LOOK_EVERY;
-    this.#isFull = heapUsedBytes >= heapLimitBytes * FULL_FROM;
-    if (this.#isFull) this.#outgrown();
+    this.#nextCheckBytes = storeBytes + heapLimitBytes * CHECK_STEP;
+    this.#isFull = heapUsedBytes >= heapLimitBytes * FULL_FRACTION;
+    if (this.#isFull) this.#onExhausted();
     return this.#isFull;
   }
 }

@@ -30,7 +30,7 @@ function quotaOf(limit: number): StorageQuota {
 }
 
 describe('a quota', () => {
-  test('that is exceeded refuses what may add data, and nothing else', () => {
+  test('an exceeded quota refuses only commands that may add data', () => {
     const quota = quotaOf(1_000);
     const refused = (operation: Command['operation']): string | undefined => quota.refusal(1, encoded(operation))?.code;
     expect(refused(put)).toBeUndefined();
@@ -48,7 +48,7 @@ describe('a quota', () => {
     expect(quota.refusal(1, Uint8Array.of(1, 255, 255))).toBeUndefined();
   });
 
-  test('warns before it is exceeded, and does not flicker around a bound', () => {
+  test('a quota warns before it is exceeded, and does not flap around a threshold', () => {
     const quota = quotaOf(1_000);
     const states: QuotaState[] = [];
     quota.watch((state) => states.push(state));
@@ -58,7 +58,7 @@ describe('a quota', () => {
     expect(states).toEqual(['low', 'exceeded', 'low', 'exceeded', 'room']);
   });
 
-  test('adds up all groups, and forgets one that left', () => {
+  test('a quota sums all groups, and forgets a removed group', () => {
     const quota = quotaOf(1_000);
     for (let group = 1; group <= 4; group++) quota.stored(group, { heapBytes: 200, valueBytes: 100 });
     expect(quota.state).toBe('exceeded');
@@ -67,7 +67,7 @@ describe('a quota', () => {
     expect(quota.uses).toEqual([{ quota: 'data', used: 900, limit: 1_000 }]);
   });
 
-  test('counts logs and sessions into what the process has, and not into what the operator allows for data', () => {
+  test('logs and sessions count against process memory, but not against the operator’s data quota', () => {
     const quota = new StorageQuota();
     quota.limit([
       { quota: 'data', limit: 1_000 },
@@ -83,7 +83,7 @@ describe('a quota', () => {
     ]);
   });
 
-  test('refuses for another member that holds the group and has no room', () => {
+  test('writes are refused if another member that holds the group is out of memory', () => {
     const quota = quotaOf(1_000);
     const full = { node: 3, quota: 'heap', used: 7, limit: 5 };
     quota.respect((group) => (group === 2 ? full : undefined));
@@ -96,7 +96,7 @@ describe('a quota', () => {
 describe('the bounds of a node', () => {
   const memory = { heapLimitBytes: 4_096 * MIB, heapUsedBytes: 0, totalBytes: 2_000 * MIB };
 
-  test('follow from the memory of its process, the lower one first felt', () => {
+  test('the limits are derived from process memory, and the lowest one applies', () => {
     expect(quotaBounds(memory, undefined)).toEqual([
       { quota: 'heap', limit: 3_052 * MIB },
       { quota: 'memory', limit: 1_400 * MIB },
@@ -106,7 +106,7 @@ describe('the bounds of a node', () => {
     ]);
   });
 
-  test('are joined by the operator’s, and 0 takes all away', () => {
+  test('the operator’s quota is added to the limits, and 0 disables all of them', () => {
     expect(quotaBounds(memory, 5).map(({ quota }) => quota)).toEqual(['data', 'heap', 'memory']);
     expect(quotaBounds(undefined, 5)).toEqual([{ quota: 'data', limit: 5 }]);
     expect(quotaBounds(undefined, undefined)).toEqual([]);

@@ -10,14 +10,14 @@ import { HeapGuard, type QuotaBound, type QuotaName } from './quota-bounds.js';
 /** `room`; `low`: little is left; `exceeded`: writes that add data are refused. */
 export type QuotaState = 'room' | 'low' | 'exceeded';
 
-/** How far a bound is used. */
+/** The use of one quota. */
 export interface QuotaUse {
   readonly quota: QuotaName;
   readonly used: number;
   readonly limit: number;
 }
 
-/** Part of a bound from which on little is left; and below which there is room again, after each of both. */
+/** The fraction of a limit at which the state becomes `low`, and those below which `low` and `exceeded` end. */
 const LOW_FROM = 0.8;
 const LOW_UNTIL = 0.75;
 const EXCEEDED_UNTIL = 0.9;
@@ -42,14 +42,14 @@ export class StorageQuota {
   #guard: HeapGuard | undefined;
   #fullMemberOf: (group: number) => FullMember | undefined = () => undefined;
 
-  /** Sets the bounds; none: everything is taken. */
+  /** Sets the limits. Without any, all writes are accepted. */
   limit(bounds: readonly QuotaBound[]): void {
     this.#bounds = bounds;
     this.#lowestLimit = Math.min(...bounds.map(({ limit }) => limit));
-    this.#judge();
+    this.#updateState();
   }
 
-  /** Other members whose memory counts too: one that holds the group, and has no room. */
+  /** Sets how to find another member that holds a group and is out of memory. */
   respect(fullMemberOf: (group: number) => FullMember | undefined): void {
     this.#fullMemberOf = fullMemberOf;
   }
@@ -71,7 +71,7 @@ export class StorageQuota {
     return this.#lowestLimit;
   }
 
-  /** Every bound, the one that is used most first. */
+  /** The use of each quota, the fullest first. */
   get uses(): QuotaUse[] {
     return this.#bounds
       .map(({ quota, limit }) => ({ quota, limit, used: this.#used(quota) }))
@@ -84,19 +84,18 @@ export class StorageQuota {
     return () => this.#listeners.delete(listener);
   }
 
-  /** What the store of a group takes now. */
+  /** Records the current memory of a group's store. */
   stored(group: number, memory: KvStoreMemory): void {
     const before = this.#stores.get(group) ?? NOTHING;
     this.#stores.set(group, memory);
     this.#heapBytes += memory.heapBytes - before.heapBytes;
     this.#valueBytes += memory.valueBytes - before.valueBytes;
-    this.#judge();
+    this.#updateState();
   }
 
   /**
-   * A snapshot is being read into another store of the group.
-   *
-   * @throws {FlotillaError} QuotaExceeded where the heap is too small for it.
+   * Records the memory of a snapshot that is being restored. @throws {FlotillaError} QuotaExceeded if the heap is too
+   * small
    */
   restoring(group: number, stores: readonly KvStoreMemory[]): void {
     this.stored(group, {
@@ -113,21 +112,21 @@ export class StorageQuota {
     return this.uses.every(({ quota, used, limit }) => used + heapBytes + (quota === 'heap' ? 0 : valueBytes) < limit);
   }
 
-  /** What the store of each group takes, with a snapshot that is being read. */
+  /** The memory of each group's store, including a snapshot that is being restored. */
   get stores(): ReadonlyMap<number, KvStoreMemory> {
     return this.#stores;
   }
 
-  /** The group left this node. */
+  /** Forgets a group that has left this node. */
   forget(group: number): void {
     this.stored(group, NOTHING);
     this.#stores.delete(group);
   }
 
-  /** What the node keeps in memory beside the stores: logs and sessions. */
+  /** Sets the source for the node's other memory: logs and sessions. */
   keptBeside(memory: KvStoreMemory): void {
     this.#beside = memory;
-    this.#judge();
+    this.#updateState();
   }
 
   /** The exhausted resource, here or on another member, that stops a led group from accepting data. */
@@ -135,7 +134,7 @@ export class StorageQuota {
     return this.#state === 'exceeded' ? this.uses[0] : this.#fullMemberOf(group);
   }
 
-  /** Why a command must not enter the log of a group that this node leads; undefined: it may. */
+  /** The error that keeps a command out of the log of a group that this node leads; undefined: it is accepted. */
   refusal(group: number, command: Uint8Array): FlotillaError<'QuotaExceeded'> | undefined {
     const full = this.exceeded(group);
     return full === undefined || !addsData(group, command) ? undefined : quotaExceeded(full);
@@ -147,11 +146,11 @@ export class StorageQuota {
     return quota === 'heap' ? heapBytes : heapBytes + this.#valueBytes + this.#beside.valueBytes;
   }
 
-  #judge(): void {
+  #updateState(): void {
     this.#guard?.isFull(this.#heapBytes);
     let share = 0;
     for (const { quota, limit } of this.#bounds) share = Math.max(share, this.#used(quota) / limit);
-    const state = next(this.#state, share);
+    const state = nextState(this.#state, share);
     if (state === this.#state) return;
     this.#state = state;
     for (const listener of this.#listeners) listener(state);
@@ -159,10 +158,9 @@ export class StorageQuota {
 }
 
 /**
- * The state that follows when so large a part of a bound is used. Each is left later than it is entered, so that it
- * does not flicker.
+ * The next state for this used fraction of a limit. The thresholds have hysteresis, so that the state does not flap.
  */
-function next(state: QuotaState, share: number): QuotaState {
+function nextState(state: QuotaState, share: number): QuotaState {
   if (share >= 1 || (state === 'exceeded' && share >= EXCEEDED_UNTIL)) return 'exceeded';
   if (share >= LOW_FROM || (state !== 'room' && share >= LOW_UNTIL)) return 'low';
   return 'room';

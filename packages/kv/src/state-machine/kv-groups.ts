@@ -6,15 +6,15 @@ import { StorageQuota } from '../quota/storage-quota.js';
 import { KvStateMachine } from './kv-state-machine.js';
 
 /**
- * The key-value stores of a node's groups: makes the state machine of each group that the node opens, and finds it
- * again for reads and watches.
+ * The key-value stores of a node's groups. Creates the state machine of each group that the node opens, and looks it up
+ * for reads and watches.
  */
 export class KvGroups {
-  /** Keeps the data of all groups within the memory that it may take, once it has bounds. */
+  /** Keeps the data of all groups within the node's memory limits, once they are set. */
   readonly quota: StorageQuota = new StorageQuota();
   /**
-   * Whether commands with leases may be written: every replica must know them, and an endpoint must end leases whose
-   * time is over. The endpoint sets it.
+   * Whether lease commands may be written: every replica must support them, and an endpoint must expire leases. The
+   * endpoint sets it.
    */
   mayUseLeases: () => boolean = () => false;
   readonly #machines = new Map<number, KvStateMachine>();
@@ -27,7 +27,7 @@ export class KvGroups {
     this.#wrap = wrap;
   }
 
-  /** To be given to the node as its factory of state machines: makes a fresh one for a group that is opened. */
+  /** The node's state machine factory: creates a fresh state machine for each group that is opened. */
   readonly stateMachine: (group: number) => StateMachine = (group) => {
     const machine: KvStateMachine = new KvStateMachine({
       refusal: (command) => this.#leaseRefusal(command) ?? this.quota.refusal(group, command),
@@ -52,7 +52,7 @@ export class KvGroups {
     });
   }
 
-  /** The state machine of a group; undefined where this node never opened the group. */
+  /** The state machine of a group; undefined if this node never opened the group. */
   machine(group: number): KvStateMachine | undefined {
     return this.#machines.get(group);
   }

@@ -59,7 +59,7 @@ describe('the state machine against a naive model of etcd', () => {
     );
   });
 
-  test('a replica restored from a snapshot goes on like the one that made it, and equal states give equal bytes', async () => {
+  test('a replica restored from a snapshot behaves like its source, and equal states give equal bytes', async () => {
     await fc.assert(
       fc.asyncProperty(
         fc.array(anyCommand(), { maxLength: 40 }),
@@ -123,8 +123,8 @@ describe('the state machine against a naive model of etcd', () => {
   });
 });
 
-describe('bytes that are no command', () => {
-  test('are answered with an error, and change nothing', () => {
+describe('invalid command bytes', () => {
+  test('invalid bytes are answered with an error, and change nothing', () => {
     fc.assert(
       fc.property(fc.uint8Array({ maxLength: 60 }), (noise) => {
         const machine = new KvStateMachine();
@@ -142,7 +142,7 @@ describe('bytes that are no command', () => {
     );
   });
 
-  test('a command of a newer version throws, which stops the group rather than splitting the replicas', () => {
+  test('a command of a newer version throws, so the group stops instead of diverging', () => {
     const bytes = encodeCommand({ keyspace: 1, operation: putOperation(new Uint8Array([1]), new Uint8Array(0)) });
     const machine = new KvStateMachine();
     expect(machine.refusal(bytes)).toBeUndefined();

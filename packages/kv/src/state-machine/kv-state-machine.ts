@@ -32,11 +32,11 @@ export interface KvStateListener {
   forked?(): void;
 }
 
-/** Keeps a store within the memory that there is. */
+/** Keeps a store within the available memory. */
 export interface StoreGuard {
-  /** Asked on the leader: why a command must not enter the log now; undefined: it may. */
+  /** Called on the leader. Returns the error that keeps a command out of the log; undefined: it is accepted. */
   refusal(command: Uint8Array): FlotillaError | undefined;
-  /** A snapshot is being read, and its contents take so much already. A throw ends the reading. */
+  /** Reports the memory of a snapshot that is being restored. Throwing aborts the restore. */
   restoring(memory: KvStoreMemory): void;
   /** Whether a further store of this size fits (default true). */
   hasRoomFor?(memory: KvStoreMemory): boolean;
@@ -63,12 +63,12 @@ export class KvStateMachine implements StateMachine {
   readonly #listeners = new Set<KvStateListener>();
   readonly #guard: StoreGuard | undefined;
 
-  /** @param guard By default the store may take all memory that there is. */
+  /** @param guard By default, the store's memory is unlimited. */
   constructor(guard?: StoreGuard) {
     this.#guard = guard;
   }
 
-  /** The store, for local reads. Another one after a snapshot was installed. */
+  /** The store, for local reads. Installing a snapshot replaces it. */
   get store(): KvStore {
     return this.#store;
   }
@@ -99,15 +99,15 @@ export class KvStateMachine implements StateMachine {
     const { history } = this.#store;
     const before = history.end;
     const results = commands.map((command) => this.#applyOne(command));
-    // Before anything is dropped: a batch may hold writes and a compaction above them, and watches want to see both.
+    // Notify before dropping versions: a batch may hold writes and their compaction, and watchers must see both.
     for (const listener of this.#listeners) listener.applied();
     this.dropCompacted(BATCH_STEP + 2 * (history.end - before));
     return results;
   }
 
   /**
-   * Drops compacted versions, looking at no more than `max`, as `apply` does after each batch. When they go is up to
-   * each replica, and changes no answer.
+   * Drops up to `max` compacted versions, as `apply` does after each batch. Each replica chooses the time, which
+   * affects no answer.
    */
   dropCompacted(max: number = COMPACTION_STEP): void {
     if (!this.#store.compactionPending) return;
@@ -131,8 +131,8 @@ export class KvStateMachine implements StateMachine {
   }
 
   /**
-   * Keeps commands of an unknown version out of the log, since they would stop the group everywhere, and those for
-   * which there is no room. All else is answered by `apply`.
+   * Keeps commands out of the log if there is no memory for them, or if their version is unknown, which would stop the
+   * group on all replicas. `apply` answers all others.
    */
   refusal(command: Uint8Array): FlotillaError | undefined {
     const version = command[0];

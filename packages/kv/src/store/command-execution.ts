@@ -49,7 +49,7 @@ export function executeCommand(store: KvStore, command: Command): CommandAnswer 
       return expireLeases(store, operation.leases);
     case 'leaseCheckpoint':
       store.leases.checkpoint(operation);
-      // Nobody reads the answer, so it has no kind of its own.
+      // The answer is never read, so it has no kind of its own.
       return { revision: store.revision, answer: { kind: 'leaseExpire', deleted: 0 } };
     case 'leaseKeepAlive':
     case 'leaseList':
@@ -157,7 +157,7 @@ class Execution {
     return { kind: 'deleteRange', deleted: keys.length, prevKvs };
   }
 
-  /** The keys in a range that exist now: deleting changes the index that is walked. */
+  /** Collects the live keys of a range first, because deleting changes the index during the walk. */
   #liveKeys(range: CompositeRange): string[] {
     const { low, high, single } = range;
     if (single) {

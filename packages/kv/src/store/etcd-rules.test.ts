@@ -20,7 +20,7 @@ import {
 import { KvStore } from './kv-store.js';
 import { executeCommand } from './command-execution.js';
 
-// The rules of etcd's v3 API that people and client libraries build upon, each by an example.
+// The rules of etcd's v3 API that users and client libraries rely on, each shown by an example.
 
 const utf8 = (text: string): Uint8Array => new TextEncoder().encode(text);
 const text = (bytes: Uint8Array): string => new TextDecoder().decode(bytes);
@@ -65,12 +65,12 @@ const keys = (of: KeyRange, options: Partial<RangeOperation> = {}): string[] =>
   range(of, options).kvs.map(({ key }) => text(key));
 
 describe('revisions', () => {
-  test('the empty store has revision 1, the first write makes 2', () => {
+  test('the empty store has revision 1, and the first write creates revision 2', () => {
     expect(store.revision).toBe(1);
     expect(put('a')).toBe(2);
   });
 
-  test('a transaction with any write adds exactly 1, and all its keys share it', () => {
+  test('a transaction that writes raises the revision by exactly 1, for all its keys', () => {
     run(
       txn([], [putOperation(utf8('a'), utf8('')), putOperation(utf8('b'), utf8('')), deleteRangeOperation(one('c'))]),
     );
@@ -78,14 +78,14 @@ describe('revisions', () => {
     expect(range(ALL_KEYS).kvs.map(({ modRevision }) => modRevision)).toEqual([2, 2]);
   });
 
-  test('reads, failed transactions without writes and deletes of nothing add 0', () => {
+  test('reads, transactions without writes and deletes of missing keys leave the revision unchanged', () => {
     put('a');
     expect(run(rangeOperation(ALL_KEYS)).revision).toBe(2);
     expect(remove(one('nothing')).revision).toBe(2);
     expect(run(txn([compare('a', 'version', 'equal', 9)], [putOperation(utf8('a'), utf8(''))])).revision).toBe(2);
   });
 
-  test('create revision stays, mod revision and version grow; a key made again begins at version 1', () => {
+  test('an update keeps the create revision and raises mod revision and version; a recreated key starts at version 1', () => {
     put('a');
     put('b');
     put('a');
@@ -101,7 +101,7 @@ describe('range', () => {
     for (const key of ['a', 'b', 'b1', 'b2', 'c']) put(key, `value of ${key}`);
   });
 
-  test('[key, end); one byte 0 as end: from key on; a 0 as both: all; ascending', () => {
+  test('a range is [key, end), ascending; a zero byte as end means no upper bound, and as both means all keys', () => {
     expect(keys(one('b'))).toEqual(['b']);
     expect(keys(between('b', 'c'))).toEqual(['b', 'b1', 'b2']);
     expect(keys({ key: utf8('b2'), end: RANGE_END_OPEN })).toEqual(['b2', 'c']);
@@ -118,7 +118,7 @@ describe('range', () => {
     expect((other.answer as RangeAnswer).kvs.map(({ key }) => text(key))).toEqual(['y']);
   });
 
-  test('limit cuts, more says so, count is the total regardless', () => {
+  test('limit truncates the result and sets more; count is still the total', () => {
     expect(range(ALL_KEYS, { limit: 2 })).toMatchObject({ count: 5, more: true, kvs: { length: 2 } });
     expect(range(ALL_KEYS, { limit: 5 })).toMatchObject({ count: 5, more: false });
     expect(range(ALL_KEYS, { limit: 2, count: 'returned' })).toMatchObject({ count: 2, more: true });
@@ -133,17 +133,17 @@ describe('range', () => {
     expect(keys(ALL_KEYS, { sortTarget: 'value', limit: 1 })).toEqual(['b']);
   });
 
-  test('keys only leaves values out, count only leaves pairs out', () => {
+  test('keysOnly omits values, and countOnly omits pairs', () => {
     expect(range(one('a'), { keysOnly: true }).kvs[0]?.value.length).toBe(0);
     expect(range(ALL_KEYS, { countOnly: true })).toEqual({ kind: 'range', kvs: [], count: 5, more: false });
   });
 
-  test('bounds of revisions filter what was found; the count stays', () => {
+  test('revision filters reduce the result, but not the count', () => {
     expect(range(ALL_KEYS, { maxCreateRevision: 3 })).toMatchObject({ count: 5, kvs: { length: 2 }, more: false });
     expect(keys(ALL_KEYS, { minModRevision: 5 })).toEqual(['b2', 'c']);
   });
 
-  test('a past revision shows the old state; below the compaction point and above the present it is refused', () => {
+  test('a read at a past revision sees the old state; compacted and future revisions are refused', () => {
     put('a', 'new');
     remove(one('b'));
     expect(text(range(one('a'), { revision: 6 }).kvs[0]!.value)).toBe('value of a');
@@ -156,7 +156,7 @@ describe('range', () => {
 });
 
 describe('put and delete', () => {
-  test('prev_kv gives the pair as it was', () => {
+  test('prev_kv returns the previous pair', () => {
     put('a', 'old');
     expect(run(putOperation(utf8('a'), utf8('new'), { prevKv: true })).answer).toMatchObject({
       prevKv: { version: 1, value: utf8('old') },
@@ -182,7 +182,7 @@ describe('put and delete', () => {
     expect(() => run(putOperation(utf8('a'), utf8(''), { lease: 7 }))).toThrow('requested lease not found');
   });
 
-  test('a delete of a range counts what it deleted, in one revision', () => {
+  test('a range delete uses one revision and returns the number of deleted keys', () => {
     for (const key of ['a', 'b', 'c']) put(key);
     expect(remove(between('a', 'c'))).toMatchObject({ revision: 5, answer: { deleted: 2, prevKvs: [] } });
     expect(keys(ALL_KEYS)).toEqual(['c']);
@@ -192,7 +192,7 @@ describe('put and delete', () => {
 describe('transactions', () => {
   const succeeded = (...compares: Compare[]): boolean => (run(txn(compares, [])).answer as TxnAnswer).succeeded;
 
-  test('compares look at version, create, mod and value, with =, !=, > and <', () => {
+  test('compares test version, create, mod and value with =, !=, > and <', () => {
     put('a', 'x');
     put('a', 'y');
     expect(succeeded(compare('a', 'version', 'equal', 2), compare('a', 'create', 'less', 3))).toBe(true);
@@ -200,7 +200,7 @@ describe('transactions', () => {
     expect(succeeded(compare('a', 'value', 'greater', 'x'), compare('a', 'value', 'notEqual', 'y'))).toBe(false);
   });
 
-  test('what is missing compares as zeros, and a compare of its value does not hold', () => {
+  test('a missing key compares as zeros, and a compare of its value fails', () => {
     expect(succeeded(compare('none', 'version', 'equal', 0), compare('none', 'create', 'less', 1))).toBe(true);
     for (const relation of ['equal', 'notEqual', 'greater', 'less'] as const) {
       expect(succeeded(compare('none', 'value', relation, ''))).toBe(false);
@@ -255,7 +255,7 @@ describe('transactions', () => {
     expect(run(txn([], [a], [a])).revision).toBe(3);
   });
 
-  test('more than 128 operations are refused, nested ones added to those around them', () => {
+  test('more than 128 operations are refused, counting nested ones', () => {
     const puts = Array.from({ length: TXN_OPERATIONS_MAX }, (_, i) => putOperation(utf8(`k${i}`), utf8('')));
     expect(run(txn([], puts)).revision).toBe(2);
     expect(() => run(txn([], [...puts, putOperation(utf8('z'), utf8(''))]))).toThrow('LimitExceeded');
@@ -263,7 +263,7 @@ describe('transactions', () => {
     expect(run(txn([], [txn([], puts.slice(1))])).revision).toBe(3);
   });
 
-  test('one that fails half-way leaves nothing behind', () => {
+  test('a transaction that fails midway is rolled back', () => {
     put('a', 'x');
     const keep = putOperation(utf8('missing'), new Uint8Array(0), { ignoreValue: true });
     expect(() => run(txn([], [putOperation(utf8('a'), utf8('y')), putOperation(utf8('b'), utf8('')), keep]))).toThrow(
@@ -286,7 +286,7 @@ describe('transactions', () => {
 });
 
 describe('compaction', () => {
-  test('at or below the point where it was done is refused as compacted, above the present as future', () => {
+  test('compacting to a compacted or a future revision is refused', () => {
     for (let i = 0; i < 5; i++) put('a');
     run({ kind: 'compact', revision: 4 });
     expect(() => run({ kind: 'compact', revision: 4 })).toThrow('Compacted');
@@ -295,7 +295,7 @@ describe('compaction', () => {
     expect(store.compactRevision).toBe(4);
   });
 
-  test('drops superseded versions and deleted keys, and nothing that can still be read', () => {
+  test('compaction drops superseded versions and deleted keys, but nothing that is still readable', () => {
     for (let i = 0; i < 100; i++) put('a', `${i}`);
     put('gone');
     remove(one('gone'));
@@ -308,7 +308,7 @@ describe('compaction', () => {
     expect(keys(ALL_KEYS)).toEqual(['a', 'b']);
   });
 
-  test('waits above a pinned revision, and goes on when it is let go', () => {
+  test('compaction stops at a pinned revision, and resumes when it is unpinned', () => {
     for (let i = 0; i < 100; i++) put('a', `${i}`);
     const pin = store.pin(50);
     run({ kind: 'compact', revision: 90 });
@@ -321,7 +321,7 @@ describe('compaction', () => {
     expect(store.stats.historyVersions).toBe(12);
   });
 
-  test('keeps the events of its own revision, so that a watch can begin there', () => {
+  test('compaction keeps the events of its own revision, so that a watch can start there', () => {
     put('a');
     remove(one('a'));
     run({ kind: 'compact', revision: 3 });
@@ -331,10 +331,10 @@ describe('compaction', () => {
 });
 
 describe('memory', () => {
-  test('of small values stays in proportion to what is in use, whatever is overwritten', () => {
+  test('memory for small values stays proportional to the live data under any overwrites', () => {
     const cold = 200;
     for (let i = 0; i < 30_000; i++) {
-      // Between any two values that stay, many that do not.
+      // Put many short-lived values between any two long-lived ones.
       if (i % 150 === 0) put(`cold ${(i / 150) % cold}`, 'c'.repeat(200));
       else put('hot', 'h'.repeat(200));
       if (i % 1000 === 999) {

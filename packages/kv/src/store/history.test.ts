@@ -4,7 +4,7 @@ import { Version } from './version.js';
 
 const version = (mod: number): Version => new Version('key', mod, 1, mod, 0, undefined);
 
-test('a dropped version is held by no array, however few were dropped', () => {
+test('the history keeps no reference to a dropped version', () => {
   const history = new History();
   for (let mod = 1; mod <= 10; mod++) history.push(version(mod));
   const { versions } = history.slice(history.first);
@@ -12,7 +12,7 @@ test('a dropped version is held by no array, however few were dropped', () => {
   expect(versions.filter((held) => held !== undefined).map(({ mod }) => mod)).toEqual([8, 9, 10]);
 });
 
-test('positions stay valid while versions are dropped, also across the move of the rest', () => {
+test('positions stay valid when versions are dropped and the array is shifted', () => {
   const history = new History();
   for (let mod = 0; mod < 20_000; mod++) history.push(version(mod));
   for (let position = 0; position < 19_999; position += 777) {

@@ -34,7 +34,7 @@ export class History {
     return this.#versions[position - this.#base] as Version;
   }
 
-  /** Takes back the last version. */
+  /** Removes the last version. */
   pop(): Version | undefined {
     return this.#versions.pop();
   }
@@ -52,8 +52,8 @@ export class History {
   }
 
   /**
-   * Drops the versions before `position`. Their places are emptied at once: a place that keeps its version keeps its
-   * value in memory. A slice loses them too, so its reader pins the revision that the slice begins with.
+   * Drops the versions before `position`. Their slots are cleared at once, so that the values can be freed. That also
+   * affects slices, so the reader of a slice must pin its first revision.
    */
   dropBefore(position: number): void {
     this.#versions.fill(undefined, this.#first - this.#base, position - this.#base);
@@ -72,8 +72,7 @@ export class History {
 }
 
 /**
- * Versions [from, to) of an array that only ever grows behind `to`. None of them is dropped while their revisions are
- * pinned.
+ * Versions [from, to) of an array that is only appended to. None of them is dropped while their revisions are pinned.
  */
 export interface HistorySlice {
   readonly versions: readonly (Version | undefined)[];

@@ -43,11 +43,11 @@ function compareKeys(a: string, b: string): number {
 }
 
 /**
- * The newest version of every key, by composite key: found by hash where the key is known, in the order of bytes where
- * a range is walked. Overwriting a key changes neither structure.
+ * The newest version of every key, by composite key. A hash map serves lookups, and a B-tree serves ranges. Overwriting
+ * a key changes neither structure.
  *
- * Deleted keys stay until compaction, in a tree of their own. A queue leaves many of them behind, and a read of the
- * present must not pay for those.
+ * Deleted keys stay until compaction, in a separate tree. A queue leaves many of them behind, and they must not slow
+ * down reads of the current revision.
  */
 export class KeyIndex {
   readonly #byKey = new Map<string, KeyEntry>();
@@ -112,7 +112,7 @@ export class KeyIndex {
     return merged(live, this.#deleted.entries(low, []), -1);
   }
 
-  /** Keys below `high`, descending. The same rules. */
+  /** Like `ascending`, for the keys below `high`, descending. */
   descending(high: string, keys: WhichKeys = 'all'): KeyWalk {
     const live = this.#live.entriesReversed(high, [], true);
     if (keys === 'live' || this.#deleted.size === 0) return live;

@@ -53,12 +53,12 @@ export class KvStore {
     return this.#revision;
   }
 
-  /** No revision below it can be read, none below it watched; 0: nothing was compacted. */
+  /** Revisions below it cannot be read or watched; 0: nothing was compacted. */
   get compactRevision(): number {
     return this.#compactRevision;
   }
 
-  /** Committed versions that can be watched, by revision. Changed by nobody but the store. */
+  /** Committed versions that can be watched, by revision. Only the store may change it. */
   get history(): History {
     return this.#history;
   }
@@ -74,10 +74,7 @@ export class KvStore {
     };
   }
 
-  /**
-   * What the store takes now. Unlike `stats` it depends on the order of writes and compactions, not only on what is
-   * held.
-   */
+  /** The current memory use. Unlike `stats`, it also depends on the order of writes and compactions. */
   get memory(): KvStoreMemory {
     return { heapBytes: this.#heapBytes, valueBytes: this.#arena.bytes };
   }
@@ -107,12 +104,12 @@ export class KvStore {
    * deleted, also among the `live` ones.
    */
   ascending(low: string, keys?: WhichKeys): KeyWalk {
-    return this.#own(this.#index.ascending(low, keys));
+    return this.#hideForeign(this.#index.ascending(low, keys));
   }
 
   /** Keys below `high`, descending, with their newest versions. Valid until the next write. */
   descending(high: string, keys?: WhichKeys): KeyWalk {
-    return this.#own(this.#index.descending(high, keys));
+    return this.#hideForeign(this.#index.descending(high, keys));
   }
 
   /** The keys that a reader of `revision` must visit. In the past, it may see keys that are deleted by now. */
@@ -121,7 +118,7 @@ export class KvStore {
     return revision >= newest ? 'live' : 'all';
   }
 
-  #own(entries: KeyWalk): KeyWalk {
+  #hideForeign(entries: KeyWalk): KeyWalk {
     return this.#foreign?.areIndexed === true ? this.#foreign.hiddenIn(entries) : entries;
   }
 
@@ -137,9 +134,7 @@ export class KvStore {
     return revision;
   }
 
-  /**
-   * Writes a key at the next revision and returns the live version before. Not visible as a revision until `commit`.
-   */
+  /** Writes a key at the next revision and returns its previous live version. The revision is created by `commit`. */
   put(key: string, value: Uint8Array, lease: number): Version | undefined {
     const newest = this.#index.get(key);
     const mod = this.#revision + 1;
@@ -200,7 +195,7 @@ export class KvStore {
     if (before !== lease) this.leases.moved(key, keyspaceOfKey(key), before, lease);
   }
 
-  /** Takes back the writes since the last commit. */
+  /** Undoes the writes since the last commit. */
   rollback(): void {
     this.leases.rollback();
     for (; this.#pending > 0; this.#pending--) {
@@ -237,7 +232,7 @@ export class KvStore {
     this.#compactRevision = revision;
   }
 
-  /** Versions that were compacted and are still in memory, because of pins or because their turn has not come. */
+  /** Whether compacted versions are still in memory, because they are pinned or have not been dropped yet. */
   get compactionPending(): boolean {
     if (this.#foreign?.canPurge === true || this.#purged.length > 0) return true;
     const { first, end } = this.#history;
@@ -251,7 +246,7 @@ export class KvStore {
     return floor;
   }
 
-  /** Drops compacted versions that nothing pins, looking at no more than `max` of them. */
+  /** Drops compacted versions that are not pinned, visiting at most `max` of them. */
   compactSome(max: number = Number.MAX_SAFE_INTEGER): void {
     for (const newest of this.#foreign?.purge(this.#index, max) ?? []) {
       if (!newest.deleted) this.#keys--;
@@ -266,13 +261,13 @@ export class KvStore {
       const version = this.#history.at(position);
       if (version.mod >= floor) break;
       this.#historyBytes -= version.bytes;
-      this.#settle(version);
+      this.#dropSuperseded(version);
     }
     if (position > first) this.#history.dropBefore(position);
   }
 
   /** Drops the predecessors of a compacted version, and the version itself if it is a delete. */
-  #settle(version: Version): void {
+  #dropSuperseded(version: Version): void {
     const { prev } = version;
     if (prev !== undefined) {
       version.prev = undefined;

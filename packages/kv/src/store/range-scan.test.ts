@@ -7,7 +7,7 @@ import { compositeRange } from './key-index.js';
 import { KvStore } from './kv-store.js';
 import { RangeScan } from './range-scan.js';
 
-test('a scan in steps, with writes between them, answers as one without', () => {
+test('an incremental scan with interleaved writes returns the same as an atomic one', () => {
   fc.assert(
     fc.property(
       fc.array(anyCommand(), { maxLength: 30 }),
@@ -21,7 +21,7 @@ test('a scan in steps, with writes between them, answers as one without', () => 
             checkCommand(command);
             executeCommand(store, command);
           } catch {
-            // What is refused changes nothing.
+            // A refused command changes nothing.
           }
           store.compactSome();
         };
@@ -46,7 +46,7 @@ test('a scan in steps, with writes between them, answers as one without', () => 
   );
 });
 
-test('a scan stops after the keys that may be seen, whatever was deleted between them', () => {
+test('a scan stops at its limit of live keys, and deleted keys do not count', () => {
   const store = new KvStore();
   for (let i = 0; i < 20; i++) {
     executeCommand(store, { keyspace: 1, operation: putOperation(Uint8Array.of(i), new Uint8Array(0)) });
@@ -63,7 +63,7 @@ test('a scan stops after the keys that may be seen, whatever was deleted between
   expect(scan.seen).toBe(5);
 });
 
-test('deleted keys cost a read of the present nothing, and a read of the past still sees them', () => {
+test('a read of the current revision skips deleted keys at no cost, and a read of the past still sees them', () => {
   const store = new KvStore();
   for (let i = 0; i < 200; i++) {
     executeCommand(store, { keyspace: 1, operation: putOperation(Uint8Array.of(i), new Uint8Array(0)) });

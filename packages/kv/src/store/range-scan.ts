@@ -8,8 +8,8 @@ import { answerBytesOf, keyValueOf, type Version, versionAt } from './version.js
 export const UNCOMMITTED: number = Number.MAX_SAFE_INTEGER;
 
 /**
- * One range operation over one store, done in as many steps as its caller likes: a long scan need not hold up the
- * groups of a node. Between steps the caller keeps the revision pinned.
+ * One range operation that can run in several steps, so that a long scan does not block the node's groups. The caller
+ * keeps the revision pinned between steps.
  */
 export class RangeScan {
   readonly #store: KvStore;
@@ -18,7 +18,7 @@ export class RangeScan {
   readonly #revision: number;
   readonly #bytesMax: number;
   readonly #limit: number;
-  /** Pairs are wanted in the order of keys, so that what is past the limit need only be counted. */
+  /** The result is in key order, so pairs beyond the limit only need to be counted. */
   readonly #streaming: boolean;
   readonly #descending: boolean;
   #found: Version[] = [];
@@ -31,7 +31,7 @@ export class RangeScan {
   #seen = 0;
 
   /**
-   * @param revision As of which to read; {@link UNCOMMITTED} for a transaction's own.
+   * @param revision The revision to read; {@link UNCOMMITTED} inside a transaction.
    * @param bytesMax Bytes of keys and values after which the answer is cut, with `more`.
    */
   constructor(store: KvStore, range: CompositeRange, operation: RangeOperation, revision: number, bytesMax: number) {
@@ -53,8 +53,7 @@ export class RangeScan {
   }
 
   /**
-   * Looks at up to `keys` more keys, deleted ones included, but stops after `seenMax` that exist; true once the scan is
-   * done.
+   * Visits up to `keys` more keys, including deleted ones, but stops after `seenMax` live ones. Returns true when done.
    */
   advance(keys: number, seenMax: number = Number.MAX_SAFE_INTEGER): boolean {
     if (this.#done) return true;
@@ -107,7 +106,7 @@ export class RangeScan {
       return false;
     }
     if (total) this.#count++;
-    if (!this.#passes(version)) return false;
+    if (!this.#matchesFilters(version)) return false;
     if (this.#streaming) {
       if (this.#more) return !total;
       const bytes = answerBytesOf(version, keysOnly);
@@ -121,7 +120,7 @@ export class RangeScan {
     return false;
   }
 
-  #passes(version: Version): boolean {
+  #matchesFilters(version: Version): boolean {
     const { minModRevision, maxModRevision, minCreateRevision, maxCreateRevision } = this.#operation;
     return (
       (minModRevision === 0 || version.mod >= minModRevision) &&

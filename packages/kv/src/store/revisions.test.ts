@@ -3,7 +3,7 @@ import { revisionAfterLoss, revisionFloor } from './revisions.js';
 
 const NOW = Date.UTC(2027, 0);
 
-test('revisions rise whichever data is restored, also a millisecond later', () => {
+test('each restore gets a higher revision than the last, even a millisecond later', () => {
   const backups = [1, 3_000_000_007];
   let seen = Math.max(...backups);
   for (const [ms, backup] of [0, 0, 2, 1, 4, 2, 0].entries()) {

@@ -12,7 +12,7 @@ const REVISIONS_PER_MS = 1_000;
 const CLOCK_MAX_MS = Date.UTC(2200, 0);
 
 /**
- * Revisions that are skipped where a store may be behind what clients have seen: more than a cluster writes between two
+ * The revisions to skip if a store may be behind what clients have seen: more than a cluster writes between two
  * backups.
  */
 export const SKIPPED_REVISIONS = 1_000_000_000;

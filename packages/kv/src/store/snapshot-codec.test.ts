@@ -45,7 +45,7 @@ const GOLDEN_V1 =
   '464c4b560106040102006103020200046b65707402020062040401000467' +
   '6f6e650204f9012c6305050100036e65770302006206000429a3d6ed';
 
-test('format 1 is what it always was, and is read for ever', () => {
+test('the bytes of format version 1 are unchanged and stay readable', () => {
   expect(toHex(bytesOf(example()))).toBe(GOLDEN_V1);
   expect(toHex(bytesOf(load(fromHex(GOLDEN_V1))))).toBe(GOLDEN_V1);
 });
@@ -74,32 +74,29 @@ test('a snapshot is read the same however it is cut into chunks', () => {
   );
 });
 
-test.each([GOLDEN_V1, GOLDEN_V3])(
-  'a snapshot with a changed byte, or that ends early or late, is refused (%#)',
-  (hex) => {
-    const bytes = fromHex(hex);
-    const refusal = (broken: Uint8Array): string => {
-      try {
-        load(broken);
-        return 'taken';
-      } catch (error) {
-        if (isFlotillaError(error)) return error.code;
-        throw error;
-      }
-    };
-    for (let at = 0; at < bytes.length; at++) {
-      for (const flip of [1, 128]) {
-        const broken = bytes.slice();
-        broken[at] = broken[at]! ^ flip;
-        expect(refusal(broken)).toBe(at === 4 && broken[at] !== 2 ? 'IncompatibleVersion' : 'StorageCorrupt');
-      }
-      expect(refusal(bytes.subarray(0, at))).toBe('StorageCorrupt');
+test.each([GOLDEN_V1, GOLDEN_V3])('an altered, truncated or extended snapshot is refused (%#)', (hex) => {
+  const bytes = fromHex(hex);
+  const refusal = (broken: Uint8Array): string => {
+    try {
+      load(broken);
+      return 'taken';
+    } catch (error) {
+      if (isFlotillaError(error)) return error.code;
+      throw error;
     }
-    expect(refusal(Uint8Array.from([...bytes, 0]))).toBe('StorageCorrupt');
-  },
-);
+  };
+  for (let at = 0; at < bytes.length; at++) {
+    for (const flip of [1, 128]) {
+      const broken = bytes.slice();
+      broken[at] = broken[at]! ^ flip;
+      expect(refusal(broken)).toBe(at === 4 && broken[at] !== 2 ? 'IncompatibleVersion' : 'StorageCorrupt');
+    }
+    expect(refusal(bytes.subarray(0, at))).toBe('StorageCorrupt');
+  }
+  expect(refusal(Uint8Array.from([...bytes, 0]))).toBe('StorageCorrupt');
+});
 
-test('large states come in pieces of bounded size', () => {
+test('a large state is streamed in chunks of bounded size', () => {
   const store = new KvStore();
   for (let i = 0; i < 3000; i++) {
     executeCommand(store, { keyspace: 0, operation: putOperation(utf8(`k${i}`), new Uint8Array(1000)) });
@@ -110,7 +107,7 @@ test('large states come in pieces of bounded size', () => {
   expect(Math.max(...sizes)).toBeLessThan(140_000);
 });
 
-test('a key is read as it is, whichever keys had its slot before', () => {
+test('the key cache returns the right key despite slot collisions', () => {
   // Few and even bytes, so that slots collide, and keys are empty or prefixes of each other.
   const key = fc.array(fc.constantFrom(0, 32, 128, 224), { maxLength: 5 });
   fc.assert(

@@ -10,7 +10,7 @@ import { KvStore } from './kv-store.js';
 import type { KvStoreMemory, StoreContents } from './store-contents.js';
 import { baseOf, Version } from './version.js';
 
-/** Version of the form of snapshots without leases, which every release reads. Every version stays readable. */
+/** The format version of snapshots without leases, which every release reads. Every version stays readable. */
 export const SNAPSHOT_VERSION = 1;
 /** Version of a snapshot with splits or leases. They come first. */
 const LEASE_SNAPSHOT_VERSION = 2;
@@ -37,15 +37,14 @@ const CHUNK_RECORDS_MAX = 2_048;
 const WRITER_BYTES = 4_096;
 /** A chunk is emitted after this many visited keys, even if it is small. */
 const VISITS_MAX = 4_096;
-/** A composite key is the user's key behind up to 7 bytes of keyspace. */
+/** A composite key is a keyspace prefix of up to 7 bytes, followed by the user's key. */
 const COMPOSITE_KEY_BYTES_MAX = KEY_BYTES_MAX + 8;
 const EMPTY = new Uint8Array(0);
 
 /**
- * The contents of a store as bytes, in pieces of up to about 128 KiB: a head with both revisions, then the leases, then the
- * live versions from before the compaction point in the order of keys, then the history from the compaction point on in
- * the order of writes, then the number of records and a CRC32C of all before it. Equal states give equal bytes,
- * whatever led to them.
+ * Encodes a store in chunks of up to about 128 KiB. The order is: a head with both revisions; the leases; the live
+ * versions from before the compaction point, by key; the history from the compaction point on, in write order; the
+ * number of records and a CRC32C of all earlier bytes. Equal states give equal bytes, whatever their history.
  */
 export function* encodeSnapshot(contents: StoreContents): Generator<Uint8Array, void, undefined> {
   const { splits, includes } = contents;
@@ -70,7 +69,7 @@ export function* encodeSnapshot(contents: StoreContents): Generator<Uint8Array, 
       const base = baseOf(newest, contents.compactRevision);
       if (base !== undefined && includes(base)) writer.base(base.key, base);
     }
-    // The index may change before the next chunk is asked for: the walk begins again where it stopped.
+    // The index may change before the next chunk is requested, so the walk restarts from the last key.
     if (next !== undefined && !writer.isEmpty) yield writer.take();
   }
   const { versions, from, to } = contents.history;
@@ -110,13 +109,13 @@ export class SnapshotWriter {
     return this.#writer.length === 0;
   }
 
-  /** Enough was written for a chunk. */
+  /** Whether a chunk is full. */
   get isFull(): boolean {
     const recordsMax = Math.min(CHUNK_RECORDS_MAX, CHUNK_RECORDS_MIN + (this.#recordsTaken >>> 2));
     return this.#writer.length >= CHUNK_BYTES || this.#records - this.#recordsTaken >= recordsMax;
   }
 
-  /** What was written since the last chunk. */
+  /** Returns the bytes written since the last chunk. */
   take(): Uint8Array {
     const chunk = this.#writer.copy();
     this.#crc = bulkCrc32c(chunk, this.#crc);
@@ -200,12 +199,12 @@ export class SnapshotDecoder {
   #splits = NO_SPLITS;
   #state: 'head' | 'leases' | 'base' | 'history' | 'checksum' | 'done' = 'head';
 
-  /** What the contents take so far. */
+  /** The memory of the contents decoded so far. */
   get memory(): KvStoreMemory {
     return this.#store.memory;
   }
 
-  /** Takes the next bytes, cut anywhere. */
+  /** Accepts the next chunk, which may end anywhere. */
   push(chunk: Uint8Array): void {
     let bytes = chunk;
     if (this.#rest.length > 0) {
@@ -239,7 +238,7 @@ export class SnapshotDecoder {
     return this.#store;
   }
 
-  /** Reads one item at `at` and returns where the next begins; undefined where more bytes are needed. */
+  /** Reads the item at `at` and returns the position of the next; undefined if more bytes are needed. */
   #readItem(bytes: Uint8Array, at: number): number | undefined {
     const reader = new ByteReader(bytes, at);
     try {
@@ -349,8 +348,8 @@ export class SnapshotDecoder {
 const SLOTS = 1_024;
 
 /**
- * Finds the string that a store already has for the bytes of a key, so that all versions of the key share it. A history
- * names its hot keys again and again, and a new string with its lookup costs more than the rest of the record.
+ * Interns keys, so that all versions of a key share one string. A history repeats its hot keys often, and creating and
+ * looking up a new string costs more than decoding the rest of the record.
  */
 export class RecentKeys {
   readonly #store: KvStore;

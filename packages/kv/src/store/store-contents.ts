@@ -44,10 +44,10 @@ export interface KvStoreStats {
   readonly bytes: number;
 }
 
-/** Memory of a store, by where the engine keeps it. */
+/** The memory of a store, on and off the heap. */
 export interface KvStoreMemory {
-  /** On the heap of the engine: keys, and what is known of each version. An estimate. */
+  /** Keys and version metadata on the JavaScript heap; an estimate. */
   readonly heapBytes: number;
-  /** Beside the heap: the blocks that hold the values. */
+  /** The slabs that hold the values, off the heap. */
   readonly valueBytes: number;
 }

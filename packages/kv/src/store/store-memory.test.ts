@@ -4,7 +4,7 @@ import { KEY_BYTES } from './key-index.js';
 import { KvStore } from './kv-store.js';
 import { VERSION_BYTES } from './version.js';
 
-/** Counts anew what the store's own counters add up. */
+/** Recounts what the store's counters should add up to. */
 function recount(store: KvStore): { heapBytes: number; valueBytes: number; keys: number } {
   const count = { heapBytes: 0, valueBytes: 0, keys: 0 };
   for (const [name, { newest }] of store.ascending('')) {
@@ -34,7 +34,7 @@ const step = fc.oneof(
 );
 
 describe('the memory of a store', () => {
-  test('is what a recount of its keys and versions gives, after any writes, deletes, rollbacks and compactions', () => {
+  test('the memory counters match a recount after any writes, deletes, rollbacks and compactions', () => {
     fc.assert(
       fc.property(fc.array(step, { minLength: 50, maxLength: 400, size: 'max' }), (steps) => {
         const store = new KvStore();
@@ -56,14 +56,14 @@ describe('the memory of a store', () => {
         expect(stats).toMatchObject({ keys, bytes: heapBytes + valueBytes });
         expect(memory.heapBytes).toBe(heapBytes);
         expect(memory.valueBytes).toBeGreaterThanOrEqual(valueBytes);
-        // Slabs are at least half in use, but for the one that is being filled.
+        // Slabs are at least half full, except the current one.
         expect(memory.valueBytes).toBeLessThanOrEqual(2 * valueBytes + 65_536);
       }),
       { seed: 11, numRuns: 60 },
     );
   });
 
-  test('is given back when all keys are deleted and compacted', () => {
+  test('memory is released when all keys are deleted and compacted', () => {
     const store = new KvStore();
     for (let at = 0; at < 5_000; at++) store.put(`key ${at}`, new Uint8Array(100), 0);
     store.put('large', new Uint8Array(100_000), 0);

@@ -8,9 +8,9 @@ const SHARED_VALUE_BYTES_MAX = 8_192;
 const USED_MIN = 0.5;
 
 /**
- * Copies values out of the arrays that they arrived in, which are parts of larger frames, into slabs: an array of its
- * own for each value costs several times as much. Slabs that are mostly out of use are emptied into the current one, so
- * that memory stays within 1 / {@link USED_MIN} of what is in use.
+ * Copies values out of the large frames that they arrived in, into shared slabs: one array per value would cost several
+ * times as much. Sparse slabs are evacuated into the current one, so that memory stays within 1 / {@link USED_MIN} of
+ * the live data.
  */
 export class ValueArena {
   #current: ValueSlab | undefined;
@@ -46,7 +46,7 @@ export class ValueArena {
     version.valueStart = at;
   }
 
-  /** The current slab, or the next one where the value does not fit. */
+  /** The current slab, or a new one if the value does not fit. */
   #slabFor(length: number): ValueSlab {
     const full = this.#current;
     if (full !== undefined && this.#filled + length <= SLAB_BYTES) return full;
@@ -54,8 +54,8 @@ export class ValueArena {
     this.#current = slab;
     this.#filled = 0;
     this.#bytes += SLAB_BYTES;
-    // What moves from there to here leaves room for the value: it is less than half of a slab.
-    if (full !== undefined) this.#giveUpIfSparse(full);
+    // The evacuated values take less than half a slab, so the new value still fits.
+    if (full !== undefined) this.#evacuateIfSparse(full);
     return slab;
   }
 
@@ -70,14 +70,14 @@ export class ValueArena {
       return;
     }
     slab.dropped++;
-    if (slab !== this.#current && this.#giveUpIfSparse(slab)) return;
-    // A list that names dropped versions keeps them in memory.
+    if (slab !== this.#current && this.#evacuateIfSparse(slab)) return;
+    // Remove dropped versions from the list, so that they can be collected.
     if (slab.dropped * 2 <= slab.versions.length) return;
     slab.versions = slab.versions.filter((kept) => kept.slab === slab);
     slab.dropped = 0;
   }
 
-  #giveUpIfSparse(slab: ValueSlab): boolean {
+  #evacuateIfSparse(slab: ValueSlab): boolean {
     if (slab.used >= SLAB_BYTES * USED_MIN) return false;
     const versions = slab.versions ?? [];
     slab.versions = [];

@@ -12,17 +12,18 @@ export interface ValueSlab {
   readonly bytes: Uint8Array;
   /** Bytes of values that are in use. */
   used: number;
-  /** Versions whose values were put here, some dropped ones included; undefined: it is one large value's own. */
+  /** The versions with values in this slab, including some dropped ones; undefined if it holds one large value. */
   versions: Version[] | undefined;
   /** Dropped ones among `versions`. */
   dropped: number;
 }
 
 /**
- * One write of one key. A key's versions form a chain from the newest back, so that readers of an old revision keep
- * what they see while later writes go on.
+ * One write of one key. A key's versions form a chain, newest first, so that readers of an old revision are not
+ * affected by later writes.
  *
- * Invariant: only the place of the value changes, when its slab is freed, and `prev`, which compaction cuts.
+ * Invariant: only two things change: the location of the value, when its slab is freed, and `prev`, which compaction
+ * cuts.
  */
 export class Version {
   /** Composite key: the keyspace's prefix, then the user's key, one character a byte. */
@@ -34,10 +35,7 @@ export class Version {
   /** Writes since creation, from 1; 0: this is a delete. */
   readonly version: number;
   readonly lease: number;
-  /**
-   * Where the value is, from `valueStart` on; undefined for an empty one, and once the version is dropped. The arena's
-   * to change.
-   */
+  /** The slab that holds the value at `valueStart`; undefined if it is empty or dropped. Only the arena changes it. */
   slab: ValueSlab | undefined;
   valueStart: number;
   valueLength: number;
@@ -80,7 +78,7 @@ export class Version {
   }
 }
 
-/** What a reader at `revision` sees of a chain: the live version, or undefined where the key was absent. */
+/** The live version of a chain at `revision`; undefined if the key was absent. */
 export function versionAt(newest: Version | undefined, revision: number): Version | undefined {
   let version = newest;
   while (version !== undefined && version.mod > revision) version = version.prev;

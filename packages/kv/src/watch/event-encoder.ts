@@ -22,7 +22,7 @@ export class EventEncoder {
     return bytes;
   }
 
-  /** Forgets what was encoded: the turn is over. */
+  /** Clears the cache at the end of a turn. */
   clear(): void {
     this.#plain.clear();
     this.#withPrev.clear();

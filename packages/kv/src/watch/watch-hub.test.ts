@@ -10,7 +10,7 @@ import { readWatchEvent, type WatchEvent } from '../protocol/watch-event.js';
 import { KvStateMachine } from '../state-machine/kv-state-machine.js';
 import { type WatchChunk, WatchHub, type WatchSink, type WatchSpec, type Watcher } from './watch-hub.js';
 
-/** A sink that checks the shape of what comes, and takes it or not as its script says. */
+/** A sink that validates each chunk, and accepts or refuses it according to a script. */
 class Recorder implements WatchSink {
   /** Whole revisions only. */
   readonly events: WatchEvent[] = [];
@@ -113,7 +113,7 @@ const anyStep: fc.Arbitrary<Step> = fc.oneof(
 );
 
 describe('watches against a naive model', () => {
-  test('are ordered, unique, complete and whole by revision, whoever pauses and whatever is compacted or restored', async () => {
+  test('events are ordered, unique and complete per revision despite pauses, compactions and restores', async () => {
     await fc.assert(
       fc.asyncProperty(
         fc.array(anyStep, { maxLength: 40 }),
@@ -125,7 +125,7 @@ describe('watches against a naive model', () => {
           const hub = new WatchHub(machine.store, { chunkBytes, turnEvents });
           machine.listen({ applied: () => hub.advance(), restored: () => hub.restored(machine.store) });
           const watches: Watch[] = [];
-          /** While there is one, what was compacted is still in memory. */
+          /** While a pin is held, compacted versions stay in memory. */
           let pin: PinnedSnapshot | undefined;
           const resume = (): void => {
             for (const { watcher, sink } of watches) if (sink.refused) hub.resume(watcher);
@@ -199,7 +199,7 @@ describe('watches against a naive model', () => {
               if (pair !== undefined) expect(event.kv).toEqual(keyValue(pair));
               if (!spec.prevKv || prev === undefined) expect(event.prevKv).toBeUndefined();
               else if (event.prevKv !== undefined) expect(event.prevKv).toEqual(keyValue(prev));
-              // The pair before is there, but where the revision before had been compacted when the event was sent.
+              // The previous pair is present, unless its revision was already compacted when the event was sent.
               else expect(wanted[at]!.revision).toBeLessThanOrEqual(naive.compactRevision);
             });
           }
@@ -234,7 +234,7 @@ describe('a watcher', () => {
     noDelete: false,
   };
 
-  test('that is slow does not hold up others, and goes on where it stopped', () => {
+  test('a slow watcher does not block others, and resumes where it stopped', () => {
     const machine = new KvStateMachine();
     const hub = new WatchHub(machine.store);
     machine.listen({ applied: () => hub.advance(), restored: () => hub.restored(machine.store) });
@@ -256,7 +256,7 @@ describe('a watcher', () => {
     expect(slow.events.length).toBe(5001);
   });
 
-  test('that is synced sees what was written in the same batch as a compaction above it', () => {
+  test('a synced watcher sees writes that were compacted in the same batch', () => {
     const machine = new KvStateMachine();
     const hub = new WatchHub(machine.store);
     machine.listen({ applied: () => hub.advance(), restored: () => hub.restored(machine.store) });
@@ -272,7 +272,7 @@ describe('a watcher', () => {
   });
 
   test.each(['dropped', 'still pinned'])(
-    'that is overtaken by compaction ends with the compaction point, also where the versions are %s',
+    'a watcher overtaken by compaction ends with the compaction revision, also if the versions are %s',
     (memory) => {
       const machine = new KvStateMachine();
       const hub = new WatchHub(machine.store);
@@ -291,7 +291,7 @@ describe('a watcher', () => {
   );
 
   test.each(['dropped', 'still pinned'])(
-    'gets no pair from below the compaction point, also where it is %s',
+    'a watcher gets no previous pair from below the compaction revision, also if it is %s',
     (memory) => {
       const machine = new KvStateMachine();
       const hub = new WatchHub(machine.store);

@@ -9,23 +9,23 @@ import { watchRefusal } from '../split/ownership.js';
 import { EventEncoder } from './event-encoder.js';
 import { WatchIndex } from './watch-index.js';
 
-/** Bounds of the pieces that a hub works in. */
+/** Limits on the work that a hub does in one step. */
 export interface WatchHubLimits {
-  /** Bytes of encoded events after which a chunk is closed (default 131,072); one event is always in it. */
+  /** The size in bytes at which a chunk is closed (default 131,072). A chunk has at least one event. */
   readonly chunkBytes: number;
-  /** Events that one lagging watcher may look at before the next has its turn (default 1,024). */
+  /** Events that one lagging watcher may examine before the next one's turn (default 1,024). */
   readonly turnEvents: number;
 }
 
 const DEFAULT_LIMITS: WatchHubLimits = { chunkBytes: 131_072, turnEvents: 1_024 };
 
-/** What to watch. */
+/** The keys and events to watch. */
 export interface WatchSpec {
   readonly keyspace: number;
   readonly range: KeyRange;
-  /** First revision whose events are wanted; 0: those after now. It may lie in the future. */
+  /** The first revision to watch, which may be in the future; 0: only future events. */
   readonly startRevision: number;
-  /** Events carry the pair as it was before. */
+  /** Events include the previous pair. */
   readonly prevKv: boolean;
   /** Leaves out puts. */
   readonly noPut: boolean;
@@ -39,27 +39,27 @@ export interface WatchSpec {
 export interface WatchChunk {
   /** Encoded by `writeWatchEvent`. */
   readonly events: readonly Uint8Array[];
-  /** All events up to and including this revision were given, with this chunk. */
+  /** With this chunk, all events up to and including this revision have been delivered. */
   readonly through: number;
   /** The last events belong to revision `through` + 1, of which more follow. */
   readonly partial: boolean;
 }
 
-/** Where a watcher's events go. Calls come from inside the hub: they must not throw and must not call back into it. */
+/** Receives a watcher's events. The hub calls it synchronously: it must not throw or call back into the hub. */
 export interface WatchSink {
-  /** Takes a chunk; false: there is no room. The same events are offered again after `resume`. */
+  /** Returns false if there is no room for the chunk. The same events are offered again after `resume`. */
   offer(chunk: WatchChunk): boolean;
   /** No more events will come: Compacted, GroupNotFound, or whatever `endAll` was given. */
   ended(error: FlotillaError): void;
 }
 
 /**
- * `synced`: has all events up to the hub's position. `behind`: waits for its turn to be brought up. `paused`: its sink
- * had no room. `ended`: for good.
+ * `synced`: has all events up to the hub's position. `behind`: waits to catch up. `paused`: its sink was full. `ended`:
+ * final.
  */
 type WatcherState = 'synced' | 'behind' | 'paused' | 'ended';
 
-/** One watch of one group. Its fields are the hub's. */
+/** One watch of one group. Only the hub changes its fields. */
 export class Watcher {
   readonly range: CompositeRange;
   readonly spec: WatchSpec;
@@ -67,11 +67,11 @@ export class Watcher {
   /** Events of lower revisions are not wanted. */
   readonly minRevision: number;
   state: WatcherState = 'behind';
-  /** Position in the history of the first event not given yet; of no meaning while synced. */
+  /** The history position of the first undelivered event. Unused while synced. */
   position: number;
-  /** Revision up to which all events were given. */
+  /** The revision up to which all events were delivered. */
   through: number;
-  /** Events of revision `through` + 1 were given, and not yet all of them. */
+  /** Some, but not all, events of revision `through` + 1 were delivered. */
   partial = false;
   /** Positions that matched in the present turn. */
   readonly matched: number[] = [];
@@ -153,7 +153,7 @@ export class WatchHub {
     this.#watchers.delete(watcher);
   }
 
-  /** The sink of a watcher that refused has room again. */
+  /** Resumes a paused watcher whose sink has room again. */
   resume(watcher: Watcher): void {
     if (watcher.state === 'paused') this.#queue(watcher);
   }
@@ -163,7 +163,7 @@ export class WatchHub {
     return watcher.state === 'synced' ? this.#store.revision : undefined;
   }
 
-  /** Gives synced watchers what was written since the last call. */
+  /** Delivers the writes since the last call to the synced watchers. */
   advance(): void {
     const { history } = this.#store;
     const from = this.#position;
@@ -178,12 +178,12 @@ export class WatchHub {
       });
     }
     this.#position = end;
-    for (const watcher of this.#touched) this.#giveTurn(watcher, end);
+    for (const watcher of this.#touched) this.#deliverMatched(watcher, end);
     this.#touched.length = 0;
     this.#encoder.clear();
   }
 
-  #giveTurn(watcher: Watcher, end: number): void {
+  #deliverMatched(watcher: Watcher, end: number): void {
     const { matched } = watcher;
     const refusedAt = this.#offer(watcher, matched, this.#store.revision, end);
     matched.length = 0;
@@ -206,11 +206,11 @@ export class WatchHub {
       const following = nextRevision(this.#store, positions[next] ?? end);
       const partial = following === last;
       const through = partial ? last - 1 : next < positions.length ? last : revision;
-      if (!this.#give(watcher, { events, through, partial })) return first;
+      if (!this.#deliver(watcher, { events, through, partial })) return first;
       at = next;
     }
     const closing = watcher.partial && revision > watcher.through;
-    return closing && !this.#give(watcher, { events: [], through: revision, partial: false }) ? end : undefined;
+    return closing && !this.#deliver(watcher, { events: [], through: revision, partial: false }) ? end : undefined;
   }
 
   /** The events from `positions[from]` on that fit one chunk, and where the next begins. */
@@ -227,7 +227,7 @@ export class WatchHub {
     return { events, next };
   }
 
-  #give(watcher: Watcher, chunk: WatchChunk): boolean {
+  #deliver(watcher: Watcher, chunk: WatchChunk): boolean {
     if (!watcher.sink.offer(chunk)) return false;
     watcher.through = Math.max(watcher.through, chunk.through);
     watcher.partial = chunk.partial;
@@ -338,7 +338,7 @@ export class WatchHub {
       const refusal = watchRefusal(splits, watcher.spec);
       if (refusal === undefined) continue;
       const through = this.progress(watcher);
-      if (through !== undefined) this.#give(watcher, { events: [], through, partial: false });
+      if (through !== undefined) this.#deliver(watcher, { events: [], through, partial: false });
       this.#end(watcher, refusal);
     }
   }

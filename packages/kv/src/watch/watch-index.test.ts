@@ -4,7 +4,7 @@ import { anyKey, anyWatchedRange } from '../../test/arbitraries.js';
 import { compositeRange } from '../store/key-index.js';
 import { WatchIndex } from './watch-index.js';
 
-test('an index finds the ranges that hold a key, each once, after any adding and deleting', () => {
+test('the index finds each range that contains a key exactly once, after any adds and deletes', () => {
   fc.assert(
     fc.property(
       fc.array(fc.record({ range: anyWatchedRange, keyspace: fc.constantFrom(0, 1, 300) }), { maxLength: 12 }),

@@ -1,13 +1,13 @@
 import type { CompositeRange } from '../store/key-index.js';
 
-/** What an index needs to know of a watcher. */
+/** The part of a watcher that the index needs. */
 export interface Watching {
   readonly range: CompositeRange;
 }
 
 /**
- * Which watchers a key concerns. Watches of one key and of one prefix, which are nearly all, are found by hash; only
- * other ranges are looked through one by one.
+ * Finds the watchers of a key. Watches of one key or one prefix, which are nearly all, are found by hash. Other ranges
+ * are scanned linearly.
  */
 export class WatchIndex<W extends Watching> {
   readonly #byKey = new Map<string, Set<W>>();
@@ -65,7 +65,7 @@ function isPrefix(low: string, high: string): boolean {
   );
 }
 
-/** True where the key was not there. */
+/** Returns true if the key is new. */
 function addTo<W>(sets: Map<string, Set<W>>, key: string, watcher: W): boolean {
   const present = sets.get(key);
   if (present !== undefined) {
@@ -76,7 +76,7 @@ function addTo<W>(sets: Map<string, Set<W>>, key: string, watcher: W): boolean {
   return true;
 }
 
-/** True where the key is gone with its last watcher. */
+/** Returns true if the key's last watcher was removed. */
 function deleteFrom<W>(sets: Map<string, Set<W>>, key: string, watcher: W): boolean {
   const present = sets.get(key);
   if (present === undefined || !present.delete(watcher) || present.size > 0) return false;

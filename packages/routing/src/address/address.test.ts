@@ -27,7 +27,7 @@ describe('the canonical form', () => {
     ['mem://1', 'mem://1'],
     ['mem://node-1:3', 'mem://node-1:3'],
     ['port://tab', 'port://tab'],
-  ])('of %j is %j', (text, canonical) => {
+  ])('the canonical form of %j is %j', (text, canonical) => {
     expect(canonicalAddress(text)).toBe(canonical);
     expect(canonicalAddress(canonical)).toBe(canonical);
   });
@@ -80,7 +80,7 @@ describe('the canonical form', () => {
     `ws://${'a.'.repeat(127)}a:1`,
   ])('%j is refused', (text) => expect(() => canonicalAddress(text)).toThrow('InvalidArgument'));
 
-  test('any text is read or refused with a typed error, and the canonical form is its own', () => {
+  test('any text either parses or is refused with a typed error, and canonicalizing is idempotent', () => {
     const host = fc.oneof(
       fc.ipV4(),
       fc.ipV6().map((ip) => `[${ip}]`),
@@ -123,11 +123,11 @@ describe('an address to advertise', () => {
     ['ws://127.0.0.1:0', false],
     ['WS://127.0.0.1:7001', false],
     ['nonsense', false],
-  ])('%j: %j', (text, yes) => expect(isAdvertisable(text)).toBe(yes));
+  ])('isAdvertisable(%j) is %j', (text, yes) => expect(isAdvertisable(text)).toBe(yes));
 });
 
 describe('the total order', () => {
-  test('is by scheme, then numeric address before name, by numbers, then port by number', () => {
+  test('addresses sort by scheme, then IP addresses before names, then numerically by address and port', () => {
     const ordered = [
       'quic://10.0.0.1:1',
       'ws://9.0.0.1:9000',
@@ -145,7 +145,7 @@ describe('the total order', () => {
     expect(sortedAddresses(ordered.toReversed())).toEqual(ordered);
   });
 
-  test('is total: antisymmetric, transitive, and 0 for equal forms only', () => {
+  test('the order is antisymmetric and transitive, and 0 only for equal addresses', () => {
     const address = fc
       .tuple(
         fc.constantFrom('ws', 'wss', 'quic'),
@@ -176,7 +176,7 @@ describe('the total order', () => {
     expect(() => smallestSeed(['ws://a:1', 'bad'])).toThrow('InvalidArgument');
   });
 
-  test('each address stands once in a sorted list', () => {
+  test('a sorted list has no duplicate addresses', () => {
     expect(sortedAddresses(['ws://B:1', 'ws://b:1/', 'ws://a:1'])).toEqual(['ws://a:1', 'ws://b:1']);
   });
 });

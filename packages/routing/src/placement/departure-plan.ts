@@ -6,7 +6,7 @@ import { FILL, noRoom } from './memory-ledger.js';
 import { type PlacementInput, PlacementRule } from './placement-rule.js';
 import type { GroupTarget } from './replica-move.js';
 
-/** What the plan of a departure reads. */
+/** Input of `planDeparture`. */
 export interface DeparturePlanInput extends PlacementInput {
   /** The node that leaves. */
   readonly remove: number;
@@ -15,13 +15,14 @@ export interface DeparturePlanInput extends PlacementInput {
 }
 
 /**
- * New targets for all groups that are to live on `remove`, without it. It judges a group by the voters that it has, not
- * by those that it is to have. So a node can go that never came to vote, or that is away while the others are a quorum,
- * and two servers can become one.
+ * New targets for all groups whose target includes `remove`.
  *
- * @throws {FlotillaError} InvalidArgument if a node cannot take part; UnsafeMembershipChange if a group would lose a
- * living one of three or more voters and no other node can take its place, or if the node is the last one;
- * QuotaExceeded if a replica fits nowhere; QuorumLost if too few voters can be reached
+ * The checks use each group's current voters, not its target. So a node can be removed that was never promoted, or that
+ * is unreachable while the others form a quorum, and two servers can shrink to one.
+ *
+ * @throws {FlotillaError} InvalidArgument if a node cannot take part; UnsafeMembershipChange if a group of three or
+ * more voters would lose a live one that no node can replace, or if the node is the last one; QuotaExceeded if a
+ * replica fits nowhere; QuorumLost if too few voters are reachable
  */
 export function planDeparture(input: DeparturePlanInput): GroupTarget[] {
   const { topology, targets, remove, replacement } = input;
@@ -68,7 +69,7 @@ function withoutVoter(input: DeparturePlanInput, rule: PlacementRule, target: Gr
 function substituteFor(input: DeparturePlanInput, rule: PlacementRule, group: number): number {
   const { topology, remove, replacement, reachable, replicationFactor } = input;
   const voters = rule.votersOf(group);
-  const best = rule.bestHome(group, remove);
+  const best = rule.bestNode(group, remove);
   const refused = `node ${remove} cannot be ${replacement === undefined ? 'removed' : 'replaced'}`;
   if (replacement !== undefined && !voters.includes(replacement)) {
     if (best !== undefined && rule.spreadsBetter(group, remove, best, replacement)) return best;
@@ -83,19 +84,19 @@ function substituteFor(input: DeparturePlanInput, rule: PlacementRule, group: nu
   const servers = nodesInState(topology, 'active', 'joining').flatMap(({ id, voter }) =>
     voter && reachable.has(id) ? id : [],
   );
-  const to = best ?? rule.bestHome(group, remove, FILL.required, servers);
+  const to = best ?? rule.bestNode(group, remove, FILL.required, servers);
   const shortage = to === undefined && rule.votes(group, remove) ? rule.shortage(group, remove, servers) : undefined;
   if (shortage !== undefined) throw noRoom(refused, shortage);
   return to ?? 0;
 }
 
-/** What the plan of a return reads. */
+/** Input of `planReturn`. */
 export interface ReturnPlanInput {
   /** The current targets. */
   readonly targets: ReadonlyMap<number, GroupPlacement>;
-  /** Where they live. */
+  /** The current placement. */
   readonly table: RoutingTable;
-  /** The draining node that stays after all. */
+  /** The node whose drain is cancelled. */
   readonly node: NodeInfo;
   readonly replicationFactor: number;
 }

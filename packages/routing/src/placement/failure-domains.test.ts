@@ -9,7 +9,7 @@ const domainsOf = (...nodes: string[]): string[][] =>
   failureDomains(labelsOf(...nodes)).map(({ domains }) => [...domains.values()]);
 
 describe('failure domains', () => {
-  test('are ordered widest first, whatever the order of the labels', () => {
+  test('levels are ordered widest first, whatever the order of the labels', () => {
     expect(namesOf('host=h,rack=1,zone=a,region=eu')).toEqual(['region', 'zone', 'rack', 'host']);
   });
 
@@ -26,7 +26,7 @@ describe('failure domains', () => {
     ]);
   });
 
-  test('a custom name counts, between zones and racks', () => {
+  test('a custom label ranks between zones and racks', () => {
     expect(namesOf('hall=x,rack=1,zone=a', 'hall=y,rack=1,zone=a', 'hall=z,rack=2,zone=a')).toEqual([
       'zone',
       'hall',
@@ -35,7 +35,7 @@ describe('failure domains', () => {
     expect(namesOf('hall=x', 'hall=x', 'hall=y')).toEqual(['hall']);
   });
 
-  test('a label that is not a place is ignored', () => {
+  test('a label that does not name a location is ignored', () => {
     expect(namesOf('rack=1,disk=a,colour=red', 'rack=2,disk=b,colour=red', 'rack=3,disk=c,colour=blue')).toEqual([
       'rack',
     ]);
@@ -52,12 +52,12 @@ describe('the risks of a placement', () => {
     { group: 2, voters: [1, 3, 4] },
   ];
 
-  test('name each domain that holds half of the voters of a group, once', () => {
+  test('each domain that holds half of a group’s voters is reported once', () => {
     const labels = labelsOf(...['a', 'a', 'b', 'c'].map((zone) => `region=eu,zone=${zone},rack=1`));
     expect(domainRisks(labels, groups)).toEqual([{ domain: 'region=eu,zone=a', nodes: [1, 2], groups: [1] }]);
   });
 
-  test('count voters that are down as lost, and leave out a group that has stopped already', () => {
+  test('voters that are down count as lost, and a group without a quorum is left out', () => {
     const labels = labelsOf('zone=a', 'zone=a', 'zone=b', 'zone=b', 'zone=c');
     const degraded = [
       { group: 0, voters: [1, 2, 3, 4, 5], liveVoters: [2, 3, 4, 5] },
@@ -66,7 +66,7 @@ describe('the risks of a placement', () => {
     expect(domainRisks(labels, degraded)).toEqual([{ domain: 'zone=b', nodes: [3, 4], groups: [0] }]);
   });
 
-  test('include the only zone of a cluster, and nothing without labels', () => {
+  test('a cluster’s only zone is a risk, and a cluster without labels reports none', () => {
     expect(domainRisks(labelsOf('zone=a', 'zone=a', 'zone=a', 'zone=a'), groups)).toMatchObject([{ groups: [1, 2] }]);
     expect(domainRisks(labelsOf('', '', '', ''), groups)).toEqual([]);
   });

@@ -18,7 +18,7 @@ export interface DomainRisk {
 interface GroupVoters {
   readonly group: number;
   readonly voters: readonly number[];
-  /** Those that work (default: all). */
+  /** The nodes that are up (default: all). */
   readonly liveVoters?: readonly number[];
 }
 
@@ -49,7 +49,7 @@ const SYNONYMS: ReadonlyMap<string, string> = new Map([
   ['node', 'host'],
 ]);
 
-/** Names that describe a server, and not where it stands. */
+/** Label names that describe a server, not its location. */
 const NOT_A_PLACE =
   /^(app|arch|class|cpu|disk|env|environment|gpu|memory|name|os|owner|release|role|size|ssd|storage|team|tier|.*type|version)$/;
 

@@ -2,9 +2,9 @@ import type { GroupPlacement, RoutingTable } from '../routing-table/routing-tabl
 import type { ClusterTopology } from '../topology/topology.js';
 import { votersAtRest } from './join-placement.js';
 
-/** What the questions about a group's way to its target read. */
+/** Input of the functions that compare a group with its target. */
 export interface GroupProgressInput {
-  /** Where groups live. */
+  /** The current placement. */
   readonly table: RoutingTable;
   readonly replicationFactor: number;
   /** Nodes that can be reached now. */
@@ -30,7 +30,7 @@ export function hasQuorum(
   return voters.filter((voter) => reachable.has(voter)).length * 2 > voters.length;
 }
 
-/** Whether a group is being moved to its target: it is not there, and nothing that it needs is away. */
+/** Whether a group is moving to its target: it has not reached it, and all nodes that it needs are reachable. */
 export function isOnItsWay(input: GroupProgressInput, target: GroupPlacement): boolean {
   return (
     !isSettled(input, target) &&
@@ -39,13 +39,13 @@ export function isOnItsWay(input: GroupProgressInput, target: GroupPlacement): b
   );
 }
 
-/** Whether a group is at rest and all its voters are there, so that one of them may move for the sake of order. */
-export function isWhole(input: GroupProgressInput, target: GroupPlacement): boolean {
+/** Whether a group is at its target with all voters reachable, so that one replica may move for balance. */
+export function isHealthy(input: GroupProgressInput, target: GroupPlacement): boolean {
   return isSettled(input, target) && target.voters.every((voter) => input.reachable.has(voter));
 }
 
-/** Nodes that may get replicas, ascending: they vote, stay, can be reached, and others can dial them. */
-export function homesOf({ nodes }: ClusterTopology, reachable: ReadonlySet<number>): number[] {
+/** The nodes that may get replicas, ascending: voting, not draining, reachable, and with an address. */
+export function candidateNodes({ nodes }: ClusterTopology, reachable: ReadonlySet<number>): number[] {
   return [...nodes.values()]
     .filter(
       ({ id, voter, state, addresses }) => voter && state === 'active' && addresses.length > 0 && reachable.has(id),

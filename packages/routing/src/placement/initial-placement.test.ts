@@ -2,8 +2,8 @@ import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { initialPlacement, initialRoutingTable, routingTableFault } from '../index.js';
 
-describe('the first placement', () => {
-  test('the k-th data group takes consecutive nodes from (k · factor) mod N on, group 0 the first ones', () => {
+describe('initial placement', () => {
+  test('data group k takes consecutive nodes from (k · factor) mod N, and group 0 the first nodes', () => {
     const { groups, leaders } = initialPlacement({ nodes: [50, 10, 30, 20, 40], dataGroups: 4, replicationFactor: 3 });
     expect(groups.map(({ group, voters }) => [group, voters])).toEqual([
       [0, [10, 20, 30]],
@@ -21,7 +21,7 @@ describe('the first placement', () => {
     ]);
   });
 
-  test('one node holds every group alone', () => {
+  test('a single node holds every group', () => {
     const { groups } = initialPlacement({ nodes: [7], dataGroups: 8, replicationFactor: 3 });
     expect(groups.length).toBe(9);
     for (const { voters, learners, incarnation, confIndex } of groups) {
@@ -29,7 +29,7 @@ describe('the first placement', () => {
     }
   });
 
-  test('every group has as many replicas as the factor says, or all nodes; the table is sound', () => {
+  test('the table is valid, and each group has the replication factor or uses all nodes', () => {
     const nodes = fc.uniqueArray(fc.integer({ min: 1, max: 99 }), { minLength: 1, maxLength: 9 });
     fc.assert(
       fc.property(

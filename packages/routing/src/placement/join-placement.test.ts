@@ -22,7 +22,7 @@ const entered = (table: RoutingTable, node: number, steps: readonly JoinStep[]):
   }, table);
 
 describe('placement at join', () => {
-  test('nodes that join one after the other: group 0 grows to 5 voters, data groups to the factor and never above', () => {
+  test('as nodes join one by one, group 0 grows to 5 voters and data groups to the replication factor', () => {
     let table = initialRoutingTable({ nodes: [1], dataGroups: 4, replicationFactor: 3 });
     const topology = topologyOf(1, 2, 3, 4, 5, 6, 7);
     for (const node of [2, 3, 4, 5, 6, 7]) {
@@ -33,7 +33,7 @@ describe('placement at join', () => {
     expect(planJoin({ topology, table, node: 6, replicationFactor: 3 })).toEqual([]);
   });
 
-  test('learners that are on their way to vote count, so that nodes joining at once do not overfill a group', () => {
+  test('learners that await promotion count as voters, so concurrent joins do not overfill a group', () => {
     const topology = topologyOf(
       1,
       nodeOf(2, { state: 'joining' }),
@@ -44,7 +44,7 @@ describe('placement at join', () => {
     expect(planJoin({ topology, table, node: 4, replicationFactor: 3 })).toEqual([{ group: 0, role: 'voter' }]);
   });
 
-  test('learners that never vote, or that are leaving, take no voter’s place', () => {
+  test('permanent and leaving learners do not count as voters', () => {
     const topology = topologyOf(1, nodeOf(2, { voter: false, state: 'learner' }), nodeOf(3, { state: 'draining' }), 4);
     const table = tableOf({ 0: [[1], [2, 3]], 1: [[1], [2, 3]] });
     expect(planJoin({ topology, table, node: 4, replicationFactor: 2 })).toEqual([
@@ -53,7 +53,7 @@ describe('placement at join', () => {
     ]);
   });
 
-  test('a retry finds only what is missing', () => {
+  test('a retried join plans only the missing groups', () => {
     const topology = topologyOf(1, 2);
     const table = tableOf({ 0: [[1], [2]], 1: [[1, 2]], 2: [[1]], 3: [[1], [2]] });
     expect(planJoin({ topology, table, node: 2, replicationFactor: 3 })).toEqual([{ group: 2, role: 'voter' }]);
@@ -69,7 +69,7 @@ describe('placement at join', () => {
     expect(planJoin({ topology, table, node: 2, replicationFactor: 3 })).toEqual([{ group: 0, role: 'learner' }]);
   });
 
-  test('an unknown node, and one that leaves, enter nothing', () => {
+  test('an unknown or leaving node joins no group', () => {
     const table = tableOf({ 0: [[1]], 1: [[1]] });
     const topology = topologyOf(1, nodeOf(2, { state: 'draining' }), nodeOf(3, { state: 'decommissioned' }));
     for (const node of [2, 3, 9]) expect(planJoin({ topology, table, node, replicationFactor: 3 })).toEqual([]);

@@ -21,7 +21,7 @@ function loads(groups: readonly LedGroup[], nodes: readonly number[]): number[] 
 const spread = (values: readonly number[]): number => Math.max(...values) - Math.min(...values);
 const squares = (values: readonly number[]): number => values.reduce((sum, value) => sum + value * value, 0);
 
-/** Plans and applies, a few at a time, until nothing is left to gain. */
+/** Plans and applies a few transfers at a time, until the plan is empty. */
 function settled(groups: readonly LedGroup[], eligible: ReadonlySet<number>, transfersMax: number): LedGroup[] {
   let now = [...groups];
   for (let round = 0; round < 500; round++) {
@@ -33,20 +33,20 @@ function settled(groups: readonly LedGroup[], eligible: ReadonlySet<number>, tra
   throw new Error('it never settles');
 }
 
-describe('leaders spread', () => {
-  test('eight groups led by one of three nodes end three, three and two, with five transfers', () => {
+describe('leader balancing', () => {
+  test('eight leaders on one of three nodes are spread 3, 3, 2 by five transfers', () => {
     const groups = Array.from({ length: 8 }, (_, at) => ({ group: at + 1, leader: 1, voters: [1, 2, 3] }));
     const transfers = planLeaderTransfers(groups, { eligible: new Set([1, 2, 3]), transfersMax: ALL });
     expect(transfers.length).toBe(5);
     expect(loads(applied(groups, transfers), [1, 2, 3]).toSorted()).toEqual([2, 3, 3]);
   });
 
-  test('what is even within one stays as it is', () => {
+  test('leader counts that differ by at most one cause no transfer', () => {
     const groups = [1, 2, 3, 1].map((leader, at) => ({ group: at + 1, leader, voters: [1, 2, 3] }));
     expect(planLeaderTransfers(groups, { eligible: new Set([1, 2, 3]), transfersMax: ALL })).toEqual([]);
   });
 
-  test('a few at a time', () => {
+  test('a plan respects the maximum number of transfers', () => {
     const groups = Array.from({ length: 8 }, (_, at) => ({ group: at + 1, leader: 1, voters: [1, 2, 3] }));
     expect(planLeaderTransfers(groups, { eligible: new Set([1, 2, 3]), transfersMax: 2 })).toEqual([
       { group: 1, from: 1, to: 2 },
@@ -54,7 +54,7 @@ describe('leaders spread', () => {
     ]);
   });
 
-  test('a chain is found where no direct transfer helps, and begins at its far end', () => {
+  test('if no direct transfer helps, a chain of transfers is planned, last link first', () => {
     const groups = [
       { group: 1, leader: 1, voters: [1, 2] },
       { group: 2, leader: 1, voters: [1, 2] },
@@ -66,7 +66,7 @@ describe('leaders spread', () => {
     ]);
   });
 
-  test('a node that may not lead gives up what others can take, to the emptiest first', () => {
+  test('an ineligible node transfers its leaderships, to the least loaded nodes first', () => {
     const groups = [
       { group: 1, leader: 3, voters: [1, 2, 3] },
       { group: 2, leader: 3, voters: [3] },
@@ -77,7 +77,7 @@ describe('leaders spread', () => {
     ]);
   });
 
-  test('a leader that is about to leave its group gives up its leadership', () => {
+  test('a leader that is about to leave its group transfers leadership', () => {
     const groups = [{ group: 1, leader: 3, voters: [1, 2] }];
     expect(planLeaderTransfers(groups, { eligible: new Set([1, 2, 3]), transfersMax: ALL })).toEqual([
       { group: 1, from: 3, to: 1 },
@@ -92,7 +92,7 @@ describe('leaders spread', () => {
     expect(planLeaderTransfers(groups, { eligible: new Set([1, 2]), transfersMax: ALL })).toEqual([]);
   });
 
-  test('where all nodes vote everywhere, a few at a time ends even within one', () => {
+  test('if all nodes vote in all groups, repeated small plans balance leaders to within one', () => {
     const cluster = fc.record({
       nodes: fc.integer({ min: 1, max: 7 }),
       leaders: fc.array(fc.nat(6), { maxLength: 40 }),
@@ -107,7 +107,7 @@ describe('leaders spread', () => {
     );
   });
 
-  test('a direct transfer goes before a chain, so that no step of a plan makes leadership less even', () => {
+  test('direct transfers precede chains, so that no step worsens the balance', () => {
     const groups = [
       { group: 1, leader: 1, voters: [4, 1] },
       { group: 2, leader: 3, voters: [1, 3, 2] },
@@ -119,7 +119,7 @@ describe('leaders spread', () => {
     expect(plan).toEqual([{ group: 2, from: 3, to: 2 }]);
   });
 
-  test('with any voters: it settles, never gets less even on the way, and no other assignment of leaders is more even', () => {
+  test('for any voters, balancing converges to the best possible spread and never worsens it', () => {
     const group = fc.record({
       voters: fc.uniqueArray(fc.integer({ min: 1, max: 4 }), { minLength: 1, maxLength: 3 }),
       leader: fc.nat(2),
@@ -147,7 +147,7 @@ describe('leaders spread', () => {
   });
 });
 
-/** Every way in which the groups could be led. */
+/** All possible assignments of leaders. */
 function assignments(groups: readonly LedGroup[]): LedGroup[][] {
   const [first, ...rest] = groups;
   if (first === undefined) return [[]];

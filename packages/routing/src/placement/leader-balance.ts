@@ -3,7 +3,7 @@ export interface LedGroup {
   readonly group: number;
   /** 0: unknown; such a group is left alone. */
   readonly leader: number;
-  /** Nodes that may lead the group. A leader that is not among them gives its leadership up. */
+  /** Nodes that may lead the group. A leader that is not among them must transfer its leadership. */
   readonly voters: readonly number[];
 }
 
@@ -30,27 +30,27 @@ export interface LeaderBalanceOptions {
  * Deterministic. Each group appears at most once, and the plan is empty if nothing can be gained.
  */
 export function planLeaderTransfers(groups: readonly LedGroup[], options: LeaderBalanceOptions): LeaderTransfer[] {
-  const board = new Board(groups, options.eligible);
+  const assignment = new LeaderAssignment(groups, options.eligible);
   const transfers: LeaderTransfer[] = [];
   const moved = new Set<number>();
   const record = (steps: readonly LeaderTransfer[]): boolean => {
     for (const step of steps) {
       if (transfers.length >= options.transfersMax || moved.has(step.group)) return false;
-      board.apply(step);
+      assignment.apply(step);
       moved.add(step.group);
       transfers.push(step);
     }
     return true;
   };
-  if (!record(board.evictions())) return transfers;
-  for (let steps = board.improvement(); steps.length > 0; steps = board.improvement()) {
+  if (!record(assignment.evictions())) return transfers;
+  for (let steps = assignment.improvement(); steps.length > 0; steps = assignment.improvement()) {
     if (!record(steps)) break;
   }
   return transfers;
 }
 
-/** Who leads what while a plan is made. */
-class Board {
+/** The assignment of leaders while a plan is being built. */
+class LeaderAssignment {
   readonly #eligible: ReadonlySet<number>;
   readonly #groups: { readonly group: number; leader: number; readonly voters: readonly number[] }[];
   /** Groups led by each eligible node that could lead any. */
@@ -80,9 +80,7 @@ class Board {
     this.#add(transfer.to, 1);
   }
 
-  /**
-   * Each group that is led by a node that may not lead, or is not among its voters, to the emptiest of those that may.
-   */
+  /** Transfers each group whose leader is ineligible, or not a voter, to its least loaded eligible voter. */
   evictions(): LeaderTransfer[] {
     const planned = new Map(this.#load);
     const transfers: LeaderTransfer[] = [];
@@ -97,10 +95,9 @@ class Board {
   }
 
   /**
-   * The shortest of all chains that pass a group on from a node to one that leads at least two fewer; of equal ones
-   * that from the fullest node. Empty: none. In a shortest chain every node between the ends leads exactly one fewer
-   * than the source, else a part of the chain would be a shorter one; so taken from its far end on, no step makes
-   * leadership less even.
+   * The shortest chain of transfers from a node to one that leads at least two fewer groups; ties go to the fullest
+   * source. Empty if there is none. In a shortest chain, every inner node leads exactly one fewer than the source, or a
+   * part of the chain would be shorter. So if it is applied from its far end, no step worsens the balance.
    */
   improvement(): LeaderTransfer[] {
     const sources = [...this.#load].sort(([a, loadA], [b, loadB]) => loadB - loadA || a - b);

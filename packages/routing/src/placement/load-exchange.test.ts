@@ -10,8 +10,8 @@ const loadOf = (pieces: readonly LoadPiece[], node: number): number =>
 const countOf = (pieces: readonly LoadPiece[], node: number): number =>
   pieces.filter((each) => each.node === node).length;
 
-describe('load off the hottest node', () => {
-  test('a hot piece is exchanged for a cold one where the nodes carry equally many', () => {
+describe('relieving the hottest node', () => {
+  test('nodes with equally many pieces swap a hot piece for a cold one', () => {
     const pieces = [piece(1, 1, 500), piece(2, 1, 400), piece(3, 2, 10), piece(4, 2, 20)];
     expect(planLoadExchange(pieces, [1, 2])).toEqual([
       { group: 1, from: 1, to: 2 },
@@ -19,12 +19,12 @@ describe('load off the hottest node', () => {
     ]);
   });
 
-  test('one piece moves where the hot node carries one more', () => {
+  test('one piece moves if the hot node has one piece more', () => {
     const pieces = [piece(1, 1, 500), piece(2, 1, 400), piece(3, 2, 10)];
     expect(planLoadExchange(pieces, [1, 2])).toEqual([{ group: 2, from: 1, to: 2 }]);
   });
 
-  test('up to a fifth above the mean nothing moves, nor where one piece alone is hot', () => {
+  test('nothing moves within 20 % above the mean, or if a single piece causes the load', () => {
     expect(planLoadExchange([piece(1, 1, 600), piece(2, 1, 580), piece(3, 2, 500), piece(4, 2, 500)], [1, 2])).toEqual(
       [],
     );
@@ -34,7 +34,7 @@ describe('load off the hottest node', () => {
     expect(planLoadExchange([piece(1, 1, 40), piece(2, 1, 50), piece(3, 2, 1)], [1, 2])).toEqual([]);
   });
 
-  test('a piece goes only where it may', () => {
+  test('a piece moves only to an allowed node', () => {
     const fixed = { ...piece(1, 1, 500), mayGoTo: (node: number) => node === 3 };
     const pieces = [fixed, piece(2, 1, 0), piece(3, 2, 10), piece(4, 3, 20)];
     expect(planLoadExchange(pieces, [1, 2, 3])).toEqual([]);
@@ -43,7 +43,7 @@ describe('load off the hottest node', () => {
     ]);
   });
 
-  test('it comes to an end, never makes a node hotter than the hottest one, and keeps counts even within one', () => {
+  test('exchanges terminate, never raise the peak load, and keep counts within one of each other', () => {
     const cluster = fc.record({
       nodes: fc.integer({ min: 1, max: 6 }),
       loads: fc.array(fc.nat(1000), { maxLength: 30 }),

@@ -2,7 +2,7 @@
 export interface LoadPiece {
   readonly group: number;
   readonly node: number;
-  /** Requests a second. */
+  /** Requests per second. */
   readonly load: number;
   /** Whether another node could carry it. */
   readonly mayGoTo: (node: number) => boolean;
@@ -15,20 +15,18 @@ export interface PieceMove {
   readonly to: number;
 }
 
-/** A node that is asked for less, in requests a second, is never hot. */
+/** A node with fewer requests per second than this is never hot. */
 const HOT_MIN = 100;
 /**
- * A node is hot if it carries so much more than the mean. What is below is left alone, so that small changes of load
- * move nothing.
+ * A node is hot if its load exceeds the mean by this much. The margin keeps small changes of load from moving anything.
  */
 const TOLERANCE = 0.2;
-/** A move must bring two nodes closer by at least so much of the mean. */
+/** A move must narrow the gap between two nodes by at least this fraction of the mean. */
 const GAIN_MIN = 0.1;
 
 /**
- * Takes load off the hottest node, by one move or by an exchange of two pieces, whichever brings it and a colder node
- * closest together. Nodes that carried equally many pieces within one still do. Empty: no node is hot, or nothing
- * helps. Deterministic.
+ * Relieves the hottest node by one move or one swap, whichever best narrows its gap to a colder node. Piece counts that
+ * were within one of each other stay so. Empty if no node is hot, or nothing helps. Deterministic.
  */
 export function planLoadExchange(pieces: readonly LoadPiece[], nodes: Iterable<number>): PieceMove[] {
   const carried = new Map([...nodes].toSorted((a, b) => a - b).map((node) => [node, [] as LoadPiece[]]));

@@ -9,7 +9,7 @@ describe('replacement', () => {
   const table = tableOf({ 0: [[1, 2, 3, 4]], 1: [[1, 2, 3]], 2: [[1, 2, 3]] });
   const input = { topology, table, replicationFactor: 3, reachable: all };
 
-  test('puts the new node in and the old one out of each data group in one step, group 0 last', () => {
+  test('a replacement swaps the nodes in one step per data group, and in group 0 last', () => {
     expect(planReplacement({ ...input, remove: 3, add: 4 })).toEqual([
       { group: 1, role: 'voter', remove: 3, add: 4 },
       { group: 2, role: 'voter', remove: 3, add: 4 },
@@ -17,25 +17,25 @@ describe('replacement', () => {
     ]);
   });
 
-  test('of a dead node goes through while the others have a quorum', () => {
+  test('a dead node can be replaced while the others have a quorum', () => {
     const steps = planReplacement({ ...input, remove: 3, add: 4, reachable: new Set([1, 2, 4]) });
     expect(steps.length).toBe(3);
   });
 
-  test('without a quorum of reachable voters is refused, with the numbers', () => {
+  test('a replacement without a reachable quorum is refused, with the counts', () => {
     expect(() => planReplacement({ ...input, remove: 3, add: 4, reachable: new Set([1, 4]) })).toThrow(
       'group 1 needs 2 of its 3 voters to take node 3 out, and 1 can be reached',
     );
   });
 
-  test('that would lose the quorum by the new node, which is not there, is refused', () => {
+  test('a replacement is refused if the unreachable new node would cost the quorum', () => {
     const two = tableOf({ 0: [[1, 2]], 1: [[1, 2]] });
     const refuse = (): unknown =>
       planReplacement({ ...input, table: two, replicationFactor: 2, remove: 2, add: 3, reachable: new Set([1, 2]) });
     expect(refuse).toThrow('group 1 needs 2 of its 2 voters once node 2 is out, and 1 can be reached');
   });
 
-  test('by a node that votes in a group already takes another node there, or is refused where none is left', () => {
+  test('if the new node already votes in a group, another node is chosen, or the replacement is refused', () => {
     const spread = tableOf({ 0: [[1, 2, 3, 4]], 1: [[1, 2, 3]], 2: [[2, 3, 4]] });
     expect(planReplacement({ ...input, table: spread, remove: 3, add: 4 })).toEqual([
       { group: 1, role: 'voter', remove: 3, add: 4 },
@@ -49,7 +49,7 @@ describe('replacement', () => {
     );
   });
 
-  test('of a learner is by a learner', () => {
+  test('a learner is replaced by a learner', () => {
     const learners = topologyOf(
       1,
       nodeOf(2, { voter: false, state: 'learner' }),
@@ -81,7 +81,7 @@ describe('replacement', () => {
 });
 
 describe('removal', () => {
-  test('from three nodes with three replicas is refused, saying which group would have how many', () => {
+  test('removing one of three nodes at factor three is refused, naming the group and its remaining voters', () => {
     const input = {
       topology: topologyOf(1, 2, 3),
       table: tableOf({ 0: [[1, 2, 3]], 1: [[1, 2, 3]] }),
@@ -93,7 +93,7 @@ describe('removal', () => {
     expect(refuse).toThrow('add a node first');
   });
 
-  test('finds a node for each replica: the one with the fewest, the lowest id first', () => {
+  test('a removal gives each replica to the node with the fewest replicas, then the lowest id', () => {
     const steps = planRemoval({
       topology: topologyOf(1, 2, 3, 4, 5),
       table: tableOf({ 0: [[1, 2, 3, 4, 5]], 1: [[1, 2, 3]], 2: [[1, 2, 3]], 3: [[1, 2, 3]], 4: [[1, 2, 4]] }),
@@ -109,7 +109,7 @@ describe('removal', () => {
     ]);
   });
 
-  test('takes no node that cannot be reached, never votes, or is leaving', () => {
+  test('a removal picks no unreachable, non-voting or leaving node', () => {
     const input = {
       topology: topologyOf(1, 2, 3, 4, nodeOf(5, { voter: false, state: 'learner' }), nodeOf(6, { state: 'draining' })),
       table: tableOf({ 0: [[1, 2, 3, 4]], 1: [[1, 2, 3]] }),
@@ -120,7 +120,7 @@ describe('removal', () => {
     expect(planRemoval({ ...input, reachable: all })[0]?.add).toBe(4);
   });
 
-  test('of the last voter of a group is refused', () => {
+  test('removing the last voter of a group is refused', () => {
     const input = {
       topology: topologyOf(1),
       table: tableOf({ 0: [[1]], 1: [[1]] }),
@@ -130,7 +130,7 @@ describe('removal', () => {
     expect(() => planRemoval({ ...input, remove: 1 })).toThrow('with 0 of the 1 voters');
   });
 
-  test('a learner simply leaves', () => {
+  test('a removed learner is not replaced', () => {
     const steps = planRemoval({
       topology: topologyOf(1, nodeOf(2, { voter: false, state: 'learner' })),
       table: tableOf({ 0: [[1], [2]], 1: [[1], [2]] }),
@@ -144,7 +144,7 @@ describe('removal', () => {
     ]);
   });
 
-  test('of a node that holds nothing has no steps; an unknown one is refused', () => {
+  test('removing a node without replicas needs no steps; removing an unknown node is refused', () => {
     const input = { topology: topologyOf(1, 2), table: tableOf({ 0: [[1]] }), replicationFactor: 1, reachable: all };
     expect(planRemoval({ ...input, remove: 2 })).toEqual([]);
     expect(() => planRemoval({ ...input, remove: 9 })).toThrow('there is no node 9');
@@ -164,7 +164,7 @@ describe('removal', () => {
     ]);
   });
 
-  test('group 0 gets another voter while it has no more than five, and a node is there', () => {
+  test('group 0 gets a replacement voter if it has at most five and a node is available', () => {
     const input = { replicationFactor: 3, reachable: all, remove: 5 };
     const table = tableOf({ 0: [[1, 2, 3, 4, 5]], 1: [[1, 2, 3]] });
     const stepsOf = (...nodes: number[]): unknown => planRemoval({ ...input, table, topology: topologyOf(...nodes) });

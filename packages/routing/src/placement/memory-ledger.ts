@@ -41,7 +41,7 @@ export interface Shortage extends QuotaUse {
 
 const NO_QUOTA: QuotaUse = { quota: '', used: 0, limit: Infinity };
 
-/** What each node will hold once the moves in flight, and those planned so far, are done. */
+/** The memory that each node will use once the moves in flight, and those planned so far, are done. */
 export class MemoryLedger {
   readonly #nodes: ReadonlyMap<number, NodeMemory>;
   /** The largest replica of each group. */
@@ -56,7 +56,7 @@ export class MemoryLedger {
       for (const [group, footprint] of replicas) {
         const size = rowOf(this.#sizes, group);
         for (const [quota, bytes] of footprint) size.set(quota, Math.max(bytes, size.get(quota) ?? 0));
-        // Until it is entered below, a replica counts as leaving.
+        // A replica counts as leaving until the loop below finds it in a target.
         for (const [quota, bytes] of footprint) add(rowOf(this.#leaving, node), quota, bytes);
       }
     }
@@ -65,16 +65,16 @@ export class MemoryLedger {
     }
   }
 
-  /** The node is to hold the group. */
+  /** Records that the node will hold the group. */
   enter(node: number, group: number): void {
-    this.#book(node, group, 1);
+    this.#account(node, group, 1);
   }
 
   leave(node: number, group: number): void {
-    this.#book(node, group, -1);
+    this.#account(node, group, -1);
   }
 
-  #book(node: number, group: number, sign: 1 | -1): void {
+  #account(node: number, group: number, sign: 1 | -1): void {
     for (const [quota, size] of this.#sizes.get(group) ?? []) {
       const held = this.#held(node, group, quota);
       add(rowOf(this.#arriving, node), quota, sign * (size - held));
@@ -97,7 +97,7 @@ export class MemoryLedger {
     return this.#fullest(node, (quota) => -(this.#leaving.get(node)?.get(quota) ?? 0));
   }
 
-  /** The fullest quota of a node that takes one more group. What leaves still counts, since it may leave last. */
+  /** The fullest quota of a node that takes one more group. Leaving replicas still count, since they may leave last. */
   withGroup(node: number, group: number): QuotaUse {
     return this.#fullest(node, (quota) => this.sizeOf(group, quota) - this.#held(node, group, quota));
   }
@@ -121,7 +121,7 @@ export function isShortOfMemory(quotas: readonly QuotaUse[]): boolean {
   return quotas.some((use) => shareOf(use) > FILL.high);
 }
 
-/** A use in words, such as `3.0 MiB of 4.0 MiB (quota data)`. */
+/** Formats a use, such as `3.0 MiB of 4.0 MiB (quota data)`. */
 export function useText({ quota, used, limit }: QuotaUse): string {
   return `${bytesText(used)} of ${bytesText(limit)} (quota ${quota})`;
 }
@@ -134,7 +134,7 @@ export function shortageText(shortage: Shortage): string {
   );
 }
 
-/** The refusal of an operation whose replicas do not fit. `refused` is such as `node 3 cannot be removed`. */
+/** The error for an operation whose replicas do not fit. `refused` reads like `node 3 cannot be removed`. */
 export function noRoom(refused: string, shortage: Shortage): FlotillaError<'QuotaExceeded'> {
   const { quota, used, limit, node } = shortage;
   return new FlotillaError('QuotaExceeded', {

@@ -3,10 +3,10 @@ import { FILL, shareOf, type Shortage, shortageText, useText } from './memory-le
 import { PlacementRule } from './placement-rule.js';
 import type { ReplicaPlanInput } from './replica-plan.js';
 
-/** Groups that a sentence names. */
+/** The most groups that one sentence lists. */
 const NAMED_MAX = 8;
 
-/** What no move can mend, one sentence each. Ask when no move is planned or under way. */
+/** Describes the problems that no move can fix, one sentence each. Call it when no move is planned or in flight. */
 export function placementObstacles(input: ReplicaPlanInput): string[] {
   const { topology, targets, reachable, replicationFactor } = input;
   const rule = new PlacementRule(input);
@@ -19,13 +19,13 @@ export function placementObstacles(input: ReplicaPlanInput): string[] {
   });
   const lacking = groups.flatMap((group) => repairShortage(input, rule, group) ?? []);
   const crowded = groups.flatMap((group) => spreadShortage(rule, group) ?? []);
-  const full = rule.homes.filter((node) => shareOf(rule.memory.atRest(node)) > FILL.critical);
+  const full = rule.candidates.filter((node) => shareOf(rule.memory.atRest(node)) > FILL.critical);
   return [
     ...(stopped.length === 0 ? [] : [`no quorum in ${groupsText(stopped)}`]),
     ...shortagesText('a replica is missing in', lacking),
     ...shortagesText('replicas share a failure domain in', crowded),
     ...away,
-    ...(rule.homes.length > replicationFactor ? full : []).map(
+    ...(rule.candidates.length > replicationFactor ? full : []).map(
       (node) => `node ${node} uses ${useText(rule.memory.atRest(node))}, and no other node can take its replicas`,
     ),
   ];

@@ -117,7 +117,7 @@ describe('any cluster', () => {
   const subsets = (ids: readonly number[]): number[][] =>
     ids.reduce<number[][]>((all, id) => [...all, ...all.map((subset) => [...subset, id])], [[]]);
 
-  test('ends with every group surviving the loss of a zone, if any placement would', () => {
+  test('every group ends up surviving the loss of a zone, if any placement allows that', () => {
     fc.assert(
       fc.property(anyCluster, (drawn) => {
         const { replicationFactor, places } = drawn;
@@ -134,7 +134,7 @@ describe('any cluster', () => {
     );
   });
 
-  test('settles, and no move fills a node above 80 % or takes a voter from a data group', () => {
+  test('planning converges, and no move fills a node above 80 % or takes a voter from a data group', () => {
     fc.assert(
       fc.property(anyCluster, fc.subarray([1, 2]), (drawn, dead) => {
         settled({ ...clusterOf(drawn, true), dead }, (before, after) => {
@@ -148,7 +148,7 @@ describe('any cluster', () => {
     );
   });
 
-  test('leaves a node above 90 % only if no replica of it fits elsewhere', () => {
+  test('a node stays above 90 % only if none of its replicas fits elsewhere', () => {
     fc.assert(
       fc.property(anyCluster, (drawn) => {
         const cluster = settled(clusterOf(drawn, true));
@@ -163,7 +163,7 @@ describe('any cluster', () => {
     );
   });
 
-  test('keeps surviving the loss of a zone when a node with a neighbour in its zone is removed', () => {
+  test('groups still survive the loss of a zone after a node that shares its zone is removed', () => {
     fc.assert(
       fc.property(anyCluster, (drawn) => {
         const [first, ...others] = drawn.places;
@@ -190,19 +190,19 @@ describe('failure domains', () => {
     expect(settled({ nodes: inZones(zones), groups: [{ voters }] }).groups[0]?.voters).toHaveLength(count);
   });
 
-  test('group 0 does not grow while a node whose zone is unknown is away', () => {
+  test('group 0 does not grow while a node with an unknown zone is unreachable', () => {
     const input = inputOf({ nodes: inZones('abcaa'), groups: [{ voters: [1, 2, 3] }], dead: [3] });
     expect(planReplicaMoves({ ...input, dead: new Set() })).toEqual([]);
   });
 
-  test('a migration replaces the voter in the same zone, and a lower factor drops those that share one', () => {
+  test('a migration replaces the voter in the same zone, and a lower factor drops voters that share a zone', () => {
     const input = inputOf({ nodes: inZones('abcbb'), groups: onFirstThree(1, 0) });
     expect(planMigration(input, 1, 4)).toEqual({ group: 1, from: 2, to: 4 });
     const five = inputOf({ nodes: inZones('aaabc'), groups: [{ voters: [1] }, { voters: [1, 2, 3, 4, 5] }] });
     expect(planReplicaCount(five, true)).toMatchObject([{ voters: [3, 4, 5] }]);
   });
 
-  test('a replacement gives way to a node that keeps the group in three zones', () => {
+  test('the requested replacement is skipped if another node keeps the group in three zones', () => {
     const input = inputOf({ nodes: inZones('abcac'), groups: onFirstThree(1, 0) });
     expect(planDeparture({ ...input, remove: 3, replacement: 4 })[1]?.voters).toEqual([1, 2, 5]);
   });
@@ -212,7 +212,7 @@ describe('a small node', () => {
   const cluster: Cluster = { nodes: [{}, {}, {}, { limit: 4_000 }], groups: onFirstThree(8, 1_000) };
   const NO_ROOM = /node 4 has no room for group 4: it would use 3.9 KiB of 3.9 KiB \(quota data\)/;
 
-  test('gets what fits with room to grow, counting the moves in flight', () => {
+  test('a small node gets only replicas that fit with headroom, counting moves in flight', () => {
     expect(usedOn(settled(cluster), 4)).toBe(2_000);
     const input = inputOf(cluster);
     const moving = (group: number): [number, GroupPlacement] => [
@@ -223,14 +223,14 @@ describe('a small node', () => {
     expect(planReplicaMoves({ ...input, targets }).filter(({ group, to }) => group > 0 && to === 4)).toEqual([]);
   });
 
-  test('is not overfilled by a removal, a replacement or a higher factor', () => {
+  test('a small node is not overfilled by a removal, a replacement or a higher factor', () => {
     const input = inputOf(cluster);
     expect(() => planDeparture({ ...input, remove: 3 })).toThrow(NO_ROOM);
     expect(() => planDeparture({ ...input, remove: 3, replacement: 4 })).toThrow(NO_ROOM);
     expect(() => planReplicaCount({ ...input, replicationFactor: 4 }, true)).toThrow(NO_ROOM);
   });
 
-  test('takes a part of a repair, and the rest is reported', () => {
+  test('a small node takes the part of a repair that fits, and the rest is reported', () => {
     const repaired = settled({ ...cluster, dead: [3] });
     expect(usedOn(repaired, 4)).toBe(3_000);
     expect(placementObstacles(inputOf(repaired))).toEqual([
@@ -239,7 +239,7 @@ describe('a small node', () => {
     ]);
   });
 
-  test('loses the places that a join below cluster level 3 gave it beyond its memory', () => {
+  test('a small node loses the excess replicas that a join below cluster level 3 assigned to it', () => {
     const input = inputOf({
       nodes: [{}, { limit: 2_500 }],
       groups: onFirstThree(4, 1_000).map((own) => ({ ...own, voters: [1] })),

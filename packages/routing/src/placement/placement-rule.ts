@@ -1,17 +1,17 @@
 import { type GroupPlacement, METADATA_GROUP, type RoutingTable } from '../routing-table/routing-table.js';
 import type { ClusterTopology } from '../topology/topology.js';
 import { type DomainLevel, failureDomains } from './failure-domains.js';
-import { homesOf } from './group-progress.js';
+import { candidateNodes } from './group-progress.js';
 import { votersAtRest, votersMax } from './join-placement.js';
 import { FILL, MemoryLedger, type NodeMemory, shareOf, type Shortage } from './memory-ledger.js';
 import { type ReplicaMove, votersAfter } from './replica-move.js';
 
-/** What every decision about replicas reads. */
+/** Input of every placement decision. */
 export interface PlacementInput {
   readonly topology: ClusterTopology;
   /** The current targets. */
   readonly targets: ReadonlyMap<number, GroupPlacement>;
-  /** Where they live. */
+  /** The current placement. */
   readonly table: RoutingTable;
   readonly replicationFactor: number;
   /** Nodes that can be reached now. */
@@ -43,14 +43,14 @@ const TOLERANT_VOTERS = 3;
  * answers.
  */
 export class PlacementRule {
-  /** Nodes that may get replicas, ascending. */
-  readonly homes: readonly number[];
-  /** The homes that are not provisional. Only they get a replica that another node could keep. */
-  readonly lastingHomes: readonly number[];
+  /** The candidates: nodes that may get replicas, ascending. */
+  readonly candidates: readonly number[];
+  /** The candidates that are not provisional. Only they get a replica that another node could keep. */
+  readonly stableCandidates: readonly number[];
   readonly memory: MemoryLedger;
   readonly #input: PlacementInput;
   readonly #levels: readonly DomainLevel[];
-  /** For each level, the `earlierNeighbours` of the homes, ascending: the best that any voters could have. */
+  /** For each level, the `earlierNeighbours` of the candidates, ascending: the best that any voters could have. */
   readonly #fewestNeighbours: readonly (readonly number[])[];
   readonly #voters: Map<number, readonly number[]>;
   /** Data groups by their target voters. */
@@ -60,14 +60,14 @@ export class PlacementRule {
     // oxlint-disable-next-line typescript/no-deprecated -- Callers of release 0.2 give it.
     const { topology, targets, reachable, labels, memory = new Map<number, NodeMemory>(), domains } = input;
     this.#input = input;
-    this.homes = homesOf(topology, reachable);
-    this.lastingHomes = this.homes.filter((home) => input.provisional?.has(home) !== true);
+    this.candidates = candidateNodes(topology, reachable);
+    this.stableCandidates = this.candidates.filter((candidate) => input.provisional?.has(candidate) !== true);
     this.memory = new MemoryLedger(memory, targets);
     const levels = domains === undefined ? failureDomains(labels ?? new Map()) : [{ name: 'zone', domains }];
     // A level at which no two nodes share a domain, such as `host`, cannot tell two placements apart.
     this.#levels = levels.filter((level) => new Set(level.domains.values()).size < level.domains.size);
     this.#fewestNeighbours = this.#levels.map((level) =>
-      earlierNeighbours(level, this.homes).toSorted((a, b) => a - b),
+      earlierNeighbours(level, this.candidates).toSorted((a, b) => a - b),
     );
     this.#voters = new Map([...targets].map(([group, { voters }]) => [group, voters]));
     for (const [group, voters] of this.#voters) for (const voter of voters) this.#count(voter, group);
@@ -82,7 +82,7 @@ export class PlacementRule {
     return this.#groups.get(node) ?? new Set();
   }
 
-  /** Whether a node votes in the group already, and is not only meant to. */
+  /** Whether a node is a current voter of the group, and not just in its target. */
   votes(group: number, node: number): boolean {
     return this.#input.table.groups.get(group)?.voters.includes(node) === true;
   }
@@ -132,16 +132,16 @@ export class PlacementRule {
     return groups.toSorted((a, b) => sizeOf(b) - sizeOf(a) || a - b);
   }
 
-  /** The best home for one more replica, or for that of `from`; undefined if none has room. */
-  bestHome(
+  /** The best node for a new replica, or for the replica on `from`; undefined if none has room. */
+  bestNode(
     group: number,
     from: number | undefined,
     fill: number = FILL.required,
-    among: readonly number[] = this.homes,
+    among: readonly number[] = this.candidates,
   ): number | undefined {
     const voters = this.votersOf(group);
     return least(
-      among.filter((home) => !voters.includes(home) && this.fits(group, home, fill)),
+      among.filter((candidate) => !voters.includes(candidate) && this.fits(group, candidate, fill)),
       (to) => [
         ...this.#exposure(votersAfter(voters, { from, to })),
         Math.max(FILL.optional, shareOf(this.memory.withGroup(to, group))),
@@ -150,9 +150,9 @@ export class PlacementRule {
     );
   }
 
-  /** Why the home that would be best with unlimited memory has no room; undefined: it has, or there is none. */
-  shortage(group: number, from: number | undefined, among: readonly number[] = this.homes): Shortage | undefined {
-    const node = this.bestHome(group, from, Infinity, among);
+  /** The memory that the otherwise best node lacks; undefined if it has room, or if there is no such node. */
+  shortage(group: number, from: number | undefined, among: readonly number[] = this.candidates): Shortage | undefined {
+    const node = this.bestNode(group, from, Infinity, among);
     return node === undefined || this.fits(group, node)
       ? undefined
       : { node, group, ...this.memory.withGroup(node, group) };
@@ -164,7 +164,7 @@ export class PlacementRule {
    * @param to The node that takes its place; 0: none
    * @param count The number of voters that the group will have in the end
    */
-  bestLeaver(group: number, to: number, count: number = this.votersOf(group).length): number | undefined {
+  voterToRemove(group: number, to: number, count: number = this.votersOf(group).length): number | undefined {
     const { reachable, leaders } = this.#input;
     const voters = this.votersOf(group);
     return least(voters, (from) => [
@@ -182,7 +182,7 @@ export class PlacementRule {
     const voters = this.votersOf(group);
     if (this.#isBestSpread(voters)) return undefined;
     const moves = voters.flatMap((from) => {
-      const to = this.bestHome(group, from, fill, this.lastingHomes);
+      const to = this.bestNode(group, from, fill, this.stableCandidates);
       return to === undefined || this.spreadChange({ group, from, to }) >= 0 ? [] : { group, from, to };
     });
     return least(moves, (move) => [
@@ -206,7 +206,7 @@ export class PlacementRule {
    */
   voterCount(group: number, without?: number): number {
     const { replicationFactor, reachable } = this.#input;
-    const nodes = [...new Set([...this.homes, ...this.votersOf(group)])].filter(
+    const nodes = [...new Set([...this.candidates, ...this.votersOf(group)])].filter(
       (node) => node !== without && reachable.has(node),
     );
     const most = Math.min(votersMax(group, replicationFactor), nodes.length);
@@ -226,14 +226,14 @@ export class PlacementRule {
     return this.#exposure(chosen).slice(0, this.#levels.length).map(Math.sign);
   }
 
-  /** Whether no choice of homes is better at any level. It spares large clusters the search for a better one. */
+  /** Whether no choice of nodes is better at any level. It spares large clusters the search for a better one. */
   #isBestSpread(voters: readonly number[]): boolean {
     const { length } = voters;
     const best = exposureOf(
       this.#fewestNeighbours.map((neighbours) => neighbours.slice(0, length)),
       length,
     );
-    return voters.every((voter) => this.homes.includes(voter)) && compare(this.#exposure(voters), best) === 0;
+    return voters.every((voter) => this.candidates.includes(voter)) && compare(this.#exposure(voters), best) === 0;
   }
 
   #exposure(voters: readonly number[], count: number = voters.length): number[] {
@@ -276,7 +276,7 @@ export function least<T>(items: Iterable<T>, rankOf: (item: T) => readonly numbe
   return best?.item;
 }
 
-/** By the first place that differs. */
+/** Compares lexicographically. */
 function compare(a: readonly number[], b: readonly number[]): number {
   for (const [place, value] of a.entries()) {
     const difference = value - (b[place] ?? 0);

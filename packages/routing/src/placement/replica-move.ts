@@ -9,10 +9,10 @@ export interface GroupTarget {
   readonly learners: readonly number[];
 }
 
-/** One replica that gets another home. */
+/** The move of one replica to another node. */
 export interface ReplicaMove {
   readonly group: number;
-  /** The node that gives the replica up; undefined: the group gains one. */
+  /** The node that loses the replica; undefined: the group gains one. */
   readonly from: number | undefined;
   /** The node that gets the replica; 0: the group loses one. */
   readonly to: number;
@@ -23,7 +23,7 @@ export function votersAfter(voters: readonly number[], { from, to }: Omit<Replic
   return [...voters, to].filter((voter) => voter !== from && voter !== 0).toSorted((a, b) => a - b);
 }
 
-/** The targets that moves lead to: of the groups that they touch only, ascending. */
+/** The targets after the moves, ascending. Groups without a move are left out. */
 export function targetsAfter(
   targets: ReadonlyMap<number, GroupPlacement>,
   moves: readonly ReplicaMove[],

@@ -21,7 +21,7 @@ function clusterOf(groups: Parameters<typeof tableOf>[0], ...nodes: readonly (nu
   return { topology: topologyOf(...nodes), table: tableOf(groups) };
 }
 
-/** Everybody is there, and every group where it is to be, unless the test says otherwise. */
+/** All nodes are reachable and all groups are at their targets, unless the test says otherwise. */
 function inputOf({ topology, table }: Cluster, fields: Partial<ReplicaPlanInput> = {}): ReplicaPlanInput {
   return {
     topology,
@@ -41,7 +41,7 @@ function away(input: ReplicaPlanInput, ...nodes: number[]): ReplicaPlanInput {
   return { ...input, reachable: new Set([...input.reachable].filter((node) => !nodes.includes(node))) };
 }
 
-/** Carries a plan out, as if all its groups had come to their targets. */
+/** Applies a plan, as if all its groups had reached their targets. */
 function carriedOut(input: ReplicaPlanInput): ReplicaPlanInput {
   const groups = new Map(input.table.groups);
   for (const { group, voters, learners } of targetsAfter(input.targets, planReplicaMoves(input))) {
@@ -81,7 +81,7 @@ describe('growth', () => {
     expect(moves).toBe(12);
   });
 
-  test('a few groups at a time; those that are on their way count', () => {
+  test('only a few groups move at a time, counting moves in flight', () => {
     const input = inputOf(clusterOf(eight, 1, 2, 3, 4, 5, 6), { movingMax: 2 });
     const first = planReplicaMoves(input);
     expect(first).toEqual([
@@ -108,7 +108,7 @@ describe('growth', () => {
     expect(planReplicaMoves(input)).toEqual([{ group: 3, from: 1, to: 2, reason: 'even' }]);
   });
 
-  test('nodes that drain, never vote, have no address or are away get nothing', () => {
+  test('draining, non-voting, undialable and unreachable nodes get no replicas', () => {
     const cluster = clusterOf(
       eight,
       1,
@@ -127,7 +127,7 @@ describe('growth', () => {
 describe('healing', () => {
   const cluster = clusterOf({ 0: [[1, 2, 3]], 1: [[1, 2, 3]], 2: [[2, 3, 4]], 3: [[1, 2, 4]] }, 1, 2, 3, 4, 5);
 
-  test('a dead node’s replicas get new homes, each where the fewest are; group 0 is healed too', () => {
+  test('a dead node’s replicas move to the nodes with the fewest replicas, also in group 0', () => {
     const input = away(inputOf(cluster, { dead: new Set([3]) }), 3);
     expect(planReplicaMoves(input)).toEqual([
       { group: 0, from: 3, to: 5, reason: 'repair' },
@@ -136,17 +136,17 @@ describe('healing', () => {
     ]);
   });
 
-  test('a node that is away for a while keeps its replicas, and its groups stay where they are', () => {
+  test('a briefly unreachable node keeps its replicas, and its groups do not move', () => {
     const moves = planReplicaMoves(away(inputOf(cluster), 3)).filter(({ reason }) => reason !== 'repair');
     expect(moves.map(({ group }) => group)).toEqual([3]);
   });
 
-  test('without a node that could take a replica the dead one stays in its group', () => {
+  test('a dead node stays in its group if no other node can take the replica', () => {
     const three = clusterOf({ 0: [[1, 2, 3]], 1: [[1, 2, 3]] }, 1, 2, 3);
     expect(planReplicaMoves(away(inputOf(three, { dead: new Set([3]) }), 3))).toEqual([]);
   });
 
-  test('a group without a quorum is left alone, and holds up no other', () => {
+  test('a group without a quorum is skipped, and does not block other groups', () => {
     const input = away(inputOf(cluster, { dead: new Set([3, 4]), movingMax: 1 }), 3, 4);
     expect(planReplicaMoves(input)).toEqual([{ group: 0, from: 3, to: 5, reason: 'repair' }]);
     const targets = new Map(input.targets).set(2, { ...(input.targets.get(2) as GroupPlacement), voters: [1, 2, 4] });
@@ -158,7 +158,7 @@ describe('healing', () => {
     expect(planReplicaMoves(inputOf(lacking))).toEqual([{ group: 1, from: undefined, to: 3, reason: 'repair' }]);
   });
 
-  test('a node that dies as it takes a dead one’s place is replaced too', () => {
+  test('a replacement that dies during the move is replaced too', () => {
     const input = away(inputOf(cluster, { dead: new Set([3, 5]) }), 3, 5);
     const targets = new Map(input.targets).set(1, { ...(input.targets.get(1) as GroupPlacement), voters: [1, 2, 5] });
     expect(planReplicaMoves({ ...input, targets })).toContainEqual({
@@ -174,7 +174,7 @@ describe('failure domains', () => {
   const zones = (...names: readonly string[]): ReadonlyMap<number, string> =>
     new Map(names.map((name, at) => [at + 1, name]));
 
-  test('replicas of a group spread over zones, though the nodes hold equally many', () => {
+  test('replicas spread over zones, even if replica counts are already equal', () => {
     const cluster = clusterOf({ 1: [[1, 2, 3]], 2: [[4, 5, 6]] }, 1, 2, 3, 4, 5, 6);
     const domains = zones('a', 'a', 'b', 'b', 'c', 'c');
     const { input } = settled(inputOf(cluster, { domains }));
@@ -184,7 +184,7 @@ describe('failure domains', () => {
     expect(loads(input)).toEqual([1, 1, 1, 1, 1, 1]);
   });
 
-  test('a dead node is replaced by one of its own zone where the others are taken', () => {
+  test('a dead node is replaced within its zone if the group already uses the other zones', () => {
     const cluster = clusterOf({ 1: [[1, 2, 3]] }, 1, 2, 3, 4, 5);
     const input = inputOf(cluster, { domains: zones('a', 'b', 'c', 'a', 'c'), dead: new Set([3]) });
     expect(planReplicaMoves(away(input, 3))).toEqual([{ group: 1, from: 3, to: 5, reason: 'repair' }]);
@@ -214,7 +214,7 @@ describe('any cluster', () => {
       return { input: inputOf(cluster, { replicationFactor, movingMax, labels }), dead };
     });
 
-  test('without failure domains ends even within one, at the replication factor, by as few moves as can be', () => {
+  test('without failure domains, the fewest moves balance replicas to within one at the replication factor', () => {
     fc.assert(
       fc.property(anyCluster, ({ input: start }) => {
         const { input, moves } = settled({ ...start, labels: new Map() });
@@ -230,7 +230,7 @@ describe('any cluster', () => {
     );
   });
 
-  test('with failure domains has each group in as many of them as there are', () => {
+  test('each group ends up in as many failure domains as possible', () => {
     fc.assert(
       fc.property(anyCluster, ({ input: start }) => {
         const { input } = settled(start);
@@ -244,7 +244,7 @@ describe('any cluster', () => {
     );
   });
 
-  test('no plan takes a living voter from a group that has lost others, nor moves two replicas of a group, nor too many groups', () => {
+  test('no plan removes a live voter from a degraded group, moves two replicas of a group, or moves too many groups', () => {
     fc.assert(
       fc.property(anyCluster, ({ input: start, dead }) => {
         const input = away({ ...start, dead: new Set(dead) }, ...dead);
@@ -282,7 +282,7 @@ describe('by load', () => {
     ]);
   });
 
-  test('leaders stay, and so do groups that moved lately', () => {
+  test('leaders and recently moved groups do not move', () => {
     const held = { ...busy, leaders: new Map([[1, 1]]), cooling: new Set([3]) };
     expect(planReplicaLoad(held)).toEqual([
       { group: 2, from: 1, to: 2, reason: 'load' },
@@ -291,7 +291,7 @@ describe('by load', () => {
     expect(planReplicaLoad({ ...held, cooling: new Set([1, 2]) })).toEqual([]);
   });
 
-  test('nothing while a group is on its way', () => {
+  test('no move is planned for load while another move is in flight', () => {
     const targets = new Map(busy.targets).set(4, { ...(busy.targets.get(4) as GroupPlacement), voters: [1] });
     expect(planReplicaLoad({ ...busy, targets })).toEqual([]);
   });

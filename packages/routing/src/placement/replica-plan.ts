@@ -1,24 +1,24 @@
 import { type GroupPlacement, METADATA_GROUP } from '../routing-table/routing-table.js';
 import { nodesInState } from '../topology/topology.js';
-import { hasQuorum, isOnItsWay, isWhole } from './group-progress.js';
+import { hasQuorum, isOnItsWay, isHealthy } from './group-progress.js';
 import { type LoadPiece, planLoadExchange } from './load-exchange.js';
 import { FILL, shareOf } from './memory-ledger.js';
 import { least, type PlacementInput, PlacementRule } from './placement-rule.js';
 import type { ReplicaMove } from './replica-move.js';
 
-/** What a plan of replicas reads. */
+/** Input of `planReplicaMoves`. */
 export interface ReplicaPlanInput extends PlacementInput {
-  /** Nodes that were away for so long that others take their replicas. */
+  /** Nodes that have been unreachable for so long that their replicas are replaced. */
   readonly dead: ReadonlySet<number>;
   /** Bytes of each group, as far as they are known: a small group is moved rather than a large one. */
   readonly sizes: ReadonlyMap<number, number>;
-  /** Groups that may be on their way to their targets at one time; those that are on it already count. */
+  /** The most groups that may move at a time, including those already moving. */
   readonly movingMax: number;
 }
 
 /**
- * Why a replica moves: its group has too few living ones; its node is short of memory; too many share a failure domain;
- * its node holds more than others, or writes more.
+ * Why a replica moves: its group has too few live replicas; its node is short of memory; too many share a failure
+ * domain; its node holds more replicas than others, or takes more writes.
  */
 export type MoveReason = 'repair' | 'memory' | 'spread' | 'even' | 'load';
 
@@ -27,15 +27,16 @@ export interface PlannedMove extends ReplicaMove {
   readonly reason: MoveReason;
 }
 
-/** A move for memory must leave its new home emptier than the old one was, by this share of a quota. */
+/** A move for memory must leave the new node emptier than the old one was, by this share of a quota. */
 const RELIEF_MIN = 0.1;
 
 /**
- * Moves of replicas that heal groups, relieve nodes that are short of memory, spread groups over failure domains, and
- * make the nodes hold equally many, in this order. A group gets at most one new replica; plan again when they are done.
+ * Plans replica moves. In order of priority, they heal groups, relieve nodes that are short of memory, spread groups
+ * over failure domains, and balance replica counts. A group gets at most one new replica; plan again when the moves are
+ * done.
  *
- * Nodes that drain, never vote, have no address or are away get nothing. Equal inputs give equal plans, and plans that
- * are carried out lead to an empty one.
+ * Draining, non-voting, undialable and unreachable nodes get nothing. Planning is deterministic, and converges to an
+ * empty plan.
  */
 export function planReplicaMoves(input: ReplicaPlanInput): PlannedMove[] {
   return new ReplicaPlan(input).moves();
@@ -44,7 +45,7 @@ export function planReplicaMoves(input: ReplicaPlanInput): PlannedMove[] {
 class ReplicaPlan {
   readonly #input: ReplicaPlanInput;
   readonly #rule: PlacementRule;
-  /** Groups that are at rest, so that one of their replicas may move for the sake of order. */
+  /** Groups that are at their targets, so that one of their replicas may move for balance. */
   readonly #atRest: Set<number>;
   readonly #moves: PlannedMove[] = [];
   #room: number;
@@ -54,18 +55,18 @@ class ReplicaPlan {
     this.#rule = new PlacementRule(input);
     const groups = [...input.targets.values()];
     this.#room = input.movingMax - groups.filter((target) => isOnItsWay(input, target)).length;
-    this.#atRest = new Set(groups.filter((target) => isWhole(input, target)).map(({ group }) => group));
+    this.#atRest = new Set(groups.filter((target) => isHealthy(input, target)).map(({ group }) => group));
   }
 
   moves(): PlannedMove[] {
     const { topology, targets, reachable, dead } = this.#input;
     for (const target of targets.values()) this.#repair(target);
     for (const node of reachable) this.#relieve(node);
-    // A node that is away has unknown labels, and may be the one that lets a larger group survive.
+    // An unreachable node has unknown labels, and may be the one that lets a larger group survive.
     const isAllKnown = nodesInState(topology, 'active').every(({ id }) => reachable.has(id) || dead.has(id));
     if (isAllKnown) for (const group of this.#atRest) this.#shrink(group);
     for (const group of this.#atRest) this.#spread(group);
-    while (this.#room > 0 && this.#even());
+    while (this.#room > 0 && this.#balanceCounts());
     return this.#moves;
   }
 
@@ -80,7 +81,7 @@ class ReplicaPlan {
     const isUnderWay = isOnItsWay(this.#input, target);
     if (!hasQuorum(this.#input, group) || (!isUnderWay && this.#room <= 0)) return;
     const from = voters.find((voter) => this.#isLost(group, voter));
-    const to = from === undefined ? this.#addition(group) : this.#substitute(group, from);
+    const to = from === undefined ? this.#extraVoter(group) : this.#substitute(group, from);
     if (to === undefined) return;
     if (!isUnderWay) this.#room--;
     this.#add('repair', { group, from, to });
@@ -93,21 +94,21 @@ class ReplicaPlan {
     return group !== METADATA_GROUP && !rule.votes(group, node) && shareOf(rule.memory.atRest(node)) > FILL.critical;
   }
 
-  #addition(group: number): number | undefined {
+  #extraVoter(group: number): number | undefined {
     const rule = this.#rule;
     const voters = rule.votersOf(group);
     const isAllKnown = voters.every((voter) => this.#input.reachable.has(voter));
     const wanted = isAllKnown ? rule.voterCount(group) : rule.votersMin(group);
-    return voters.length < wanted ? rule.bestHome(group, undefined) : undefined;
+    return voters.length < wanted ? rule.bestNode(group, undefined) : undefined;
   }
 
-  /** The node that takes the place of a lost one. 0: the group does without; undefined: it has to wait. */
+  /** The node that replaces a lost voter. 0: the group shrinks; undefined: it must wait. */
   #substitute(group: number, lost: number): number | undefined {
     const rule = this.#rule;
     const left = rule.votersOf(group).length - 1;
     const voting = this.#input.table.groups.get(group)?.voters.length ?? 0;
-    if (left < Math.min(voting, rule.votersMin(group))) return rule.bestHome(group, lost);
-    return left < rule.voterCount(group, lost) ? (rule.bestHome(group, lost) ?? 0) : 0;
+    if (left < Math.min(voting, rule.votersMin(group))) return rule.bestNode(group, lost);
+    return left < rule.voterCount(group, lost) ? (rule.bestNode(group, lost) ?? 0) : 0;
   }
 
   /** A node that is short of memory gives replicas away until it has room to grow again. */
@@ -119,7 +120,7 @@ class ReplicaPlan {
     while (share() > FILL.optional && (isUrgent || this.#room > 0) && this.#shed(node));
   }
 
-  /** Takes the largest replica that has a better home off a node. Returns whether there was one. */
+  /** Moves the largest replica that fits better elsewhere off a node. Returns whether there was one. */
   #shed(from: number): boolean {
     const rule = this.#rule;
     const use = rule.memory.atRest(from);
@@ -128,7 +129,7 @@ class ReplicaPlan {
     const movable = [...rule.groupsOf(from)].filter((group) => this.#atRest.has(group) && sizeOf(group) > 0);
     const fill = Math.min(FILL.required, share - RELIEF_MIN);
     for (const group of movable.toSorted((a, b) => sizeOf(b) - sizeOf(a) || a - b)) {
-      const to = rule.bestHome(group, from, fill, rule.lastingHomes);
+      const to = rule.bestNode(group, from, fill, rule.stableCandidates);
       if (to === undefined || (share <= FILL.critical && rule.spreadChange({ group, from, to }) > 0)) continue;
       this.#room--;
       this.#add('memory', { group, from, to });
@@ -144,7 +145,7 @@ class ReplicaPlan {
     if (this.#room <= 0 || rule.votersOf(group).length <= count) return;
     this.#room--;
     while (rule.votersOf(group).length > count) {
-      this.#add('spread', { group, from: rule.bestLeaver(group, 0, count), to: 0 });
+      this.#add('spread', { group, from: rule.voterToRemove(group, 0, count), to: 0 });
     }
   }
 
@@ -159,8 +160,8 @@ class ReplicaPlan {
    * Moves one replica from a node to another that holds at least two fewer; the widest difference first. Returns
    * whether there was one.
    */
-  #even(): boolean {
-    const homes = this.#rule.lastingHomes;
+  #balanceCounts(): boolean {
+    const homes = this.#rule.stableCandidates;
     const load = (node: number): number => this.#rule.groupsOf(node).size;
     const emptiest = homes.toSorted((a, b) => load(a) - load(b) || a - b);
     for (const from of homes.toSorted((a, b) => load(b) - load(a) || a - b)) {
@@ -176,7 +177,7 @@ class ReplicaPlan {
     return false;
   }
 
-  /** Of the groups that can move without harm: one that `from` does not lead, and a small one. */
+  /** Chooses among the groups that can move safely: preferably one that `from` does not lead, and a small one. */
   #groupToMove(from: number, to: number): number | undefined {
     const { leaders, sizes } = this.#input;
     const rule = this.#rule;
@@ -187,11 +188,11 @@ class ReplicaPlan {
   }
 }
 
-/** What a plan of replicas by load reads. */
+/** Input of `planReplicaLoad`. */
 export interface ReplicaLoadPlanInput extends ReplicaPlanInput {
-  /** Writes a second of each data group: what every replica has to do. */
+  /** Writes per second of each data group, which every replica must apply. */
   readonly writes: ReadonlyMap<number, number>;
-  /** Groups that moved lately and are left alone. */
+  /** Groups that moved recently and must not move again yet. */
   readonly cooling: ReadonlySet<number>;
 }
 
@@ -206,7 +207,7 @@ export function planReplicaLoad(input: ReplicaLoadPlanInput): PlannedMove[] {
   const pieces = [...targets.values()].flatMap((target): LoadPiece[] => {
     const { group, voters } = target;
     if (group === METADATA_GROUP) return [];
-    const mayMove = isWhole(input, target) && !cooling.has(group);
+    const mayMove = isHealthy(input, target) && !cooling.has(group);
     return voters.map((node) => ({
       group,
       node,
@@ -214,5 +215,5 @@ export function planReplicaLoad(input: ReplicaLoadPlanInput): PlannedMove[] {
       mayGoTo: (to) => mayMove && leaders?.get(group) !== node && rule.isHarmless({ group, from: node, to }),
     }));
   });
-  return planLoadExchange(pieces, rule.lastingHomes).map((move) => ({ ...move, reason: 'load' }));
+  return planLoadExchange(pieces, rule.stableCandidates).map((move) => ({ ...move, reason: 'load' }));
 }

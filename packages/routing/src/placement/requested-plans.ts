@@ -4,7 +4,7 @@ import { type PlacementInput, PlacementRule } from './placement-rule.js';
 import { type GroupTarget, type ReplicaMove, targetsAfter } from './replica-move.js';
 
 /**
- * The move that gives a node a replica of a group, in place of the voter that the group can best do without.
+ * The move that gives a node a replica of a group, replacing the voter that the group needs least.
  *
  * @throws {FlotillaError} QuotaExceeded if the replica does not fit
  */
@@ -12,12 +12,12 @@ export function planMigration(input: PlacementInput, group: number, to: number):
   const rule = new PlacementRule(input);
   const shortage = rule.shortage(group, undefined, [to]);
   if (shortage !== undefined) throw noRoom('the replica cannot move', shortage);
-  return { group, from: rule.bestLeaver(group, to), to };
+  return { group, from: rule.voterToRemove(group, to), to };
 }
 
-/** Whether a node that does not hold the group could take it for the sake of load. */
+/** Whether a node that does not hold the group could take a replica to balance load. */
 export function hasSpareHome(input: PlacementInput, group: number): boolean {
-  return new PlacementRule(input).bestHome(group, undefined, FILL.optional) !== undefined;
+  return new PlacementRule(input).bestNode(group, undefined, FILL.optional) !== undefined;
 }
 
 /**
@@ -37,9 +37,9 @@ export function planReplicaCount(input: PlacementInput, mustFit: boolean): Group
   };
   const groups = [...targets.keys()].filter((group) => group !== METADATA_GROUP);
   for (const group of rule.largestFirst(groups)) {
-    while (rule.votersOf(group).length > factor) add({ group, from: rule.bestLeaver(group, 0, factor), to: 0 });
+    while (rule.votersOf(group).length > factor) add({ group, from: rule.voterToRemove(group, 0, factor), to: 0 });
     while (rule.votersOf(group).length < factor) {
-      const to = rule.bestHome(group, undefined);
+      const to = rule.bestNode(group, undefined);
       const shortage = to === undefined && mustFit ? rule.shortage(group, undefined) : undefined;
       if (shortage !== undefined) throw noRoom(`the replication factor cannot be ${factor}`, shortage);
       if (to === undefined) break;

@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest';
 import { LeaderHints } from '../index.js';
 
 describe('leader hints', () => {
-  test('follow the highest term', () => {
+  test('the hint with the highest term wins', () => {
     const hints = new LeaderHints();
     expect(hints.get(1)).toBeUndefined();
     expect(hints.learn(1, 2, 5)).toBe(true);
@@ -14,7 +14,7 @@ describe('leader hints', () => {
     expect(hints.get(1)).toEqual({ leader: 3, term: 7 });
   });
 
-  test('of a node that is gone are forgotten, those of others kept', () => {
+  test('forgetting a node removes only the hints that name it', () => {
     const hints = new LeaderHints();
     for (const [group, leader] of [
       [9, 1],

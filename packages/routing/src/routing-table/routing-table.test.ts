@@ -27,20 +27,20 @@ describe('a lookup', () => {
     expect(groupsOfNode(table, 9)).toEqual([]);
   });
 
-  test('counts the vShards of every group, in each table of its own', () => {
+  test('vShard counts are computed separately for each table', () => {
     expect([...vshardCounts(table)]).toEqual([1, 2, 3, 4].map((group) => [group, vshardsOfGroup(table, group).length]));
     expect(vshardCounts(withVshardMoved(table, 5, 3)).get(2)).toBe(255);
     expect(vshardCounts(table).get(2)).toBe(256);
     expect(vshardCounts(EMPTY_ROUTING_TABLE).size).toBe(0);
   });
 
-  test('of a vShard that no group owns, or that does not exist, finds nothing', () => {
+  test('an unowned or nonexistent vShard has no group', () => {
     expect(groupOfVshard(EMPTY_ROUTING_TABLE, 5)).toBeUndefined();
     expect(groupOfVshard(table, 1024)).toBeUndefined();
     expect(groupOfVshard(table, -1)).toBeUndefined();
   });
 
-  test('names voters and learners apart', () => {
+  test('a node’s groups distinguish voter from learner', () => {
     const next = withGroupMembership(table, { group: 2, incarnation: 0, confIndex: 5, voters: [1, 2], learners: [3] });
     expect(groupsOfNode(next, 3)[2]).toEqual({ group: 2, role: 'learner' });
   });
@@ -49,7 +49,7 @@ describe('a lookup', () => {
 describe('a group’s report', () => {
   const report = { group: 2, incarnation: 0, confIndex: 5, voters: [1, 2], learners: [3] };
 
-  test('is taken in under the next version, and the former table stays as it was', () => {
+  test('a report creates the next table version, and leaves the old table unchanged', () => {
     const next = withGroupMembership(table, report);
     expect(next.version).toBe(table.version + 1);
     expect(next.groups.get(2)).toEqual(report);
@@ -57,13 +57,13 @@ describe('a group’s report', () => {
     expect([...next.groups.keys()]).toEqual([0, 1, 2, 3, 4]);
   });
 
-  test('of a lower or equal confIndex is ignored', () => {
+  test('a report with a lower or equal confIndex is ignored', () => {
     const next = withGroupMembership(table, report);
     expect(withGroupMembership(next, { ...report, confIndex: 4, voters: [9] })).toBe(next);
     expect(withGroupMembership(next, { ...report, voters: [9] })).toBe(next);
   });
 
-  test('of a group that is gone, or of its former incarnation, is ignored', () => {
+  test('a report of a removed group or an earlier incarnation is ignored', () => {
     expect(withGroupMembership(table, { ...report, group: 77 })).toBe(table);
     const later = withGroupCreated(table, { group: 2, incarnation: 40, confIndex: 0, voters: [3], learners: [] });
     expect(withGroupMembership(later, { ...report, confIndex: 900 })).toBe(later);
@@ -75,13 +75,13 @@ describe('a group’s report', () => {
     ['an id twice', [1, 1], []],
     ['id 0', [0, 1], []],
     ['a learner that votes', [1, 2], [2]],
-  ])('with %s is refused', (_, voters, learners) => {
+  ])('a report with %s is refused', (_, voters, learners) => {
     expect(() => withGroupMembership(table, { ...report, voters, learners })).toThrow('InvalidArgument');
   });
 });
 
 describe('vShards and groups', () => {
-  test('a vShard moves to another group, never to group 0 or to none', () => {
+  test('a vShard can move to another data group, but not to group 0 or an unknown group', () => {
     const next = withVshardMoved(table, 5, 3);
     expect(groupOfVshard(next, 5)).toBe(3);
     expect(next.version).toBe(table.version + 1);
@@ -91,7 +91,7 @@ describe('vShards and groups', () => {
     expect(() => withVshardMoved(table, 1024, 1)).toThrow('InvalidArgument');
   });
 
-  test('a group that owns vShards, or group 0, is not removed; an empty one is, and may come again in a later incarnation', () => {
+  test('only a data group without vShards can be removed, and it can return in a later incarnation', () => {
     expect(() => withGroupRemoved(table, 0)).toThrow('InvalidArgument');
     expect(() => withGroupRemoved(table, 2)).toThrow('owns 256 vShards');
     const more = withGroupCreated(table, { group: 9, incarnation: 50, confIndex: 0, voters: [1], learners: [] });
@@ -103,15 +103,15 @@ describe('vShards and groups', () => {
     ).toThrow('exists');
   });
 
-  test('a table is made only of parts that fit', () => {
+  test('creating a table from inconsistent parts is refused', () => {
     const group = { group: 1, incarnation: 0, confIndex: 0, voters: [1], learners: [] };
-    expect(() => createRoutingTable([group], uniformVshardMap(2))).toThrow('which is not there');
+    expect(() => createRoutingTable([group], uniformVshardMap(2))).toThrow('which does not exist');
     expect(() => createRoutingTable([group, group], uniformVshardMap(1))).toThrow('twice');
     expect(() => createRoutingTable([group], [1])).toThrow('1 vShards instead of 1024');
     expect(createRoutingTable([group], uniformVshardMap(1)).version).toBe(1);
   });
 
-  test('versions only grow, whatever changes come', () => {
+  test('the table version never decreases under any changes', () => {
     const change = fc.oneof(
       fc.tuple(fc.nat(5), fc.nat(20), fc.uniqueArray(fc.integer({ min: 1, max: 5 }), { maxLength: 3 })).map(
         ([group, confIndex, ids]) =>

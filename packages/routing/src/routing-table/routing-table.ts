@@ -86,7 +86,7 @@ export function vshardsOfGroup(table: RoutingTable, group: number): number[] {
   return owned;
 }
 
-/** The groups with a replica on a node, ascending, with its part in each. */
+/** The groups with a replica on a node, ascending, with the node's role in each. */
 export function groupsOfNode(
   table: RoutingTable,
   node: number,
@@ -169,10 +169,10 @@ export function routingTableFault(table: RoutingTable): string | undefined {
   if (table.vshards.length !== VSHARD_COUNT) return `${table.vshards.length} vShards instead of ${VSHARD_COUNT}`;
   for (const [vshard, group] of table.vshards.entries()) {
     if (group !== METADATA_GROUP && !table.groups.has(group))
-      return `vShard ${vshard} belongs to group ${group}, which is not there`;
+      return `vShard ${vshard} belongs to group ${group}, which does not exist`;
   }
   for (const [group, placement] of table.groups) {
-    if (group !== placement.group) return `group ${placement.group} stands under ${group}`;
+    if (group !== placement.group) return `group ${placement.group} is stored under the id ${group}`;
     const fault = placementFault(placement);
     if (fault !== undefined) return fault;
   }

@@ -35,28 +35,28 @@ const request = (fields: Partial<AdmissionRequest> = {}): AdmissionRequest => ({
 const own = { id: 2, incarnation: member.incarnation, addresses: member.addresses };
 
 describe('admission', () => {
-  test('a new id is let in, joining', () => {
+  test('a new id is admitted in the state joining', () => {
     expect(decideAdmission(topology, request())).toEqual({ kind: 'new', node: { ...request(), state: 'joining' } });
   });
 
-  test('without an id, the next one is given: above the highest that ever was', () => {
+  test('a node without an id gets the one above the highest ever assigned', () => {
     expect(decideAdmission(topology, request({ id: 0 }))).toMatchObject({ kind: 'new', node: { id: 3 } });
     expect(decideAdmission(EMPTY_TOPOLOGY, request({ id: 0 }))).toMatchObject({ kind: 'new', node: { id: 1 } });
   });
 
-  test('the same node again is idempotent, with its id or without, in whatever state it is', () => {
+  test('a repeated admission is idempotent, with or without the id, in any state', () => {
     expect(decideAdmission(topology, request(own))).toEqual({ kind: 'known', node: member });
     expect(decideAdmission(topology, request({ ...own, id: 0 }))).toEqual({ kind: 'known', node: member });
     const draining = withNodeState(topology, 2, 'draining');
     expect(decideAdmission(draining, request(own))).toMatchObject({ kind: 'known', node: { state: 'draining' } });
   });
 
-  test('the same disk at other addresses has moved', () => {
+  test('a known disk at new addresses is reported as moved', () => {
     const moved = decideAdmission(topology, request({ ...own, addresses: ['ws://127.0.0.1:9999'] }));
     expect(moved).toEqual({ kind: 'moved', node: { ...member, addresses: ['ws://127.0.0.1:9999'] } });
   });
 
-  test('a disk that is known by its key is let in again, at whatever addresses, with one of its keys only', () => {
+  test('a node with pinned keys is readmitted at any address, but only with one of those keys', () => {
     const pinned = withNode(topology, { ...member, spkiPins: ['ab'.repeat(32), 'cd'.repeat(32)] });
     const again = (spkiPins: readonly string[], fields: Partial<AdmissionRequest> = {}) =>
       decideAdmission(pinned, request({ ...own, spkiPins, ...fields }));
@@ -90,14 +90,14 @@ describe('admission', () => {
     expect(JSON.stringify([...topology.nodes])).toBe(before);
   });
 
-  test('a disk that only dials is known by its incarnation; a wiped one is not taken for it', () => {
+  test('a node without addresses is recognized by its incarnation, and a wiped disk is refused', () => {
     const dialling = withNode(EMPTY_TOPOLOGY, { ...member, addresses: [] });
     expect(decideAdmission(dialling, request({ ...own, addresses: [] })).kind).toBe('known');
     const wiped = decideAdmission(dialling, request({ id: 2, addresses: [] }));
     expect(wiped).toMatchObject({ kind: 'refused', error: { code: 'UnknownIncarnation' } });
   });
 
-  test('the id of a decommissioned node is never used again, not even by itself', () => {
+  test('the id of a decommissioned node is never reused, not even by that node', () => {
     const gone = withNodeState(topology, 2, 'decommissioned');
     for (const fields of [own, { ...own, id: 0 }, { id: 2 }]) {
       expect(decideAdmission(gone, request(fields))).toMatchObject({

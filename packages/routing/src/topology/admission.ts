@@ -57,7 +57,9 @@ export function decideAdmission(topology: ClusterTopology, request: AdmissionReq
   if (known.state === 'decommissioned')
     return refused(collision(id, 'is decommissioned, and ids are never used again'));
   if (known.incarnation !== request.incarnation) {
-    return refused(sharesAddress(known, node) ? wiped(id) : collision(id, `belongs to the node at ${placeOf(known)}`));
+    return refused(
+      sharesAddress(known, node) ? wipedDisk(id) : collision(id, `belongs to the node at ${placeOf(known)}`),
+    );
   }
   if (known.spkiPins.length > 0 && !spkiPins.some((pin) => known.spkiPins.includes(pin))) {
     return refused(otherKey(known, spkiPins));
@@ -113,7 +115,7 @@ function diskOfAnother(node: number, owner: number): FlotillaError<'NodeIdCollis
   });
 }
 
-function wiped(node: number): FlotillaError<'UnknownIncarnation'> {
+function wipedDisk(node: number): FlotillaError<'UnknownIncarnation'> {
   return new FlotillaError('UnknownIncarnation', {
     message:
       `the join was refused: node ${node} is known with another disk, and must not vote without it. ` +

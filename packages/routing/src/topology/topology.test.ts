@@ -33,7 +33,7 @@ describe('a topology', () => {
     expect(nodeOfIncarnation(three, 'ffffffffffffffff')).toBeUndefined();
   });
 
-  test('is immutable, and the same again changes nothing', () => {
+  test('a topology is immutable, and adding an identical node changes nothing', () => {
     const next = withNodeAddresses(three, 2, ['ws://10.0.0.2:7000']);
     expect(next.version).toBe(4);
     expect(three.nodes.get(2)?.addresses).toEqual(['ws://127.0.0.1:7002']);
@@ -48,7 +48,7 @@ describe('a topology', () => {
     ['learner', ['draining', 'decommissioned']],
     ['draining', ['active', 'learner', 'decommissioned']],
     ['decommissioned', []],
-  ])('%s may become %j and nothing else', (from, allowed) => {
+  ])('a node in the state %s may change only to %j', (from, allowed) => {
     const topology = withNode(EMPTY_TOPOLOGY, node(1, { state: from }));
     for (const to of ['joining', 'active', 'draining', 'decommissioned', 'learner'] as const) {
       if (to === from || allowed.includes(to)) expect(withNodeState(topology, 1, to).nodes.get(1)?.state).toBe(to);

@@ -130,7 +130,7 @@ export function nodeFault(node: NodeInfo): string | undefined {
   if (!Object.hasOwn(NEXT_STATES, node.state)) return `node ${id} has the unknown state ${node.state}`;
   if (!/^[0-9a-f]{16}$/.test(incarnation)) return `node ${id} has an incarnation that is not 16 hexadecimal digits`;
   if (!isVersion(versions.min) || !isVersion(versions.max) || versions.max < versions.min) {
-    return `node ${id} has no range of versions: ${versions.min} to ${versions.max}`;
+    return `node ${id} has an invalid version range: ${versions.min} to ${versions.max}`;
   }
   if (addresses.length > TOPOLOGY_LIMITS.addressesMax) return `node ${id} has ${addresses.length} addresses`;
   for (const address of addresses) {

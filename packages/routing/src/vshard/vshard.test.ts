@@ -6,12 +6,12 @@ import { uniformVshardMap, VSHARD_COUNT, vshardOfKey } from '../index.js';
 const of = (text: string): number => vshardOfKey(utf8Encode(text));
 
 describe('the vShard of a key', () => {
-  test('is CRC32C of the key modulo 1024: golden values, which no version may change', () => {
+  test('the vShard is the CRC32C of the key modulo 1024 (golden values)', () => {
     expect(of('123456789')).toBe(0xe306_9283 % 1024);
     expect(['', 'a', 'user:1', 'user:2', 'hello world'].map(of)).toEqual([0, 816, 104, 924, 426]);
   });
 
-  test('lies in 0 to 1023 for any bytes', () => {
+  test('the vShard of any key is between 0 and 1023', () => {
     fc.assert(
       fc.property(fc.uint8Array(), (key) => {
         const vshard = vshardOfKey(key);
@@ -26,13 +26,16 @@ describe('the vShard of a key', () => {
     ['{tag}{other}', 'tag'],
     ['}{tag}', 'tag'],
     ['{a{b}', 'a{b'],
-  ])('of %j is that of its hash tag %j', (key, tag) => expect(of(key)).toBe(of(tag)));
+  ])('the vShard of %j is that of its hash tag %j', (key, tag) => expect(of(key)).toBe(of(tag)));
 
-  test.each(['{}', 'a{}b{tag}', '{open', 'closed}', '}{', 'no tag'])('of %j is that of the whole key', (key) => {
-    expect(of(key)).toBe(crc32c(utf8Encode(key)) % VSHARD_COUNT);
-  });
+  test.each(['{}', 'a{}b{tag}', '{open', 'closed}', '}{', 'no tag'])(
+    'the vShard of %j is computed from the whole key',
+    (key) => {
+      expect(of(key)).toBe(crc32c(utf8Encode(key)) % VSHARD_COUNT);
+    },
+  );
 
-  test('keys of one tag live together, whatever surrounds it', () => {
+  test('keys with the same hash tag share a vShard', () => {
     const part = fc.string().filter((text) => !text.includes('{') && !text.includes('}'));
     fc.assert(
       fc.property(
@@ -58,14 +61,14 @@ describe('the vShard of a key', () => {
 });
 
 describe('the uniform map', () => {
-  test('gives vShard i to group 1 + (i mod groups); group 0 owns none', () => {
+  test('vShard i belongs to group 1 + (i mod groups), and group 0 owns none', () => {
     const map = uniformVshardMap(8);
     expect(map.length).toBe(1024);
     expect(map.slice(0, 10)).toEqual([1, 2, 3, 4, 5, 6, 7, 8, 1, 2]);
     expect(map).not.toContain(0);
   });
 
-  test('shares evenly: 16 groups own 64 each', () => {
+  test('16 groups own 64 vShards each', () => {
     const map = uniformVshardMap(16);
     for (let group = 1; group <= 16; group++) expect(map.filter((owner) => owner === group).length).toBe(64);
   });

@@ -113,8 +113,8 @@ export class StrictDatabase {
 }
 
 /**
- * What strict transactions survive in this browser. A transaction only reports the hint that it was given. That a power
- * cut loses nothing was measured only in Chromium.
+ * The durability of strict transactions in this browser. A transaction only reports the hint that it was given. That a
+ * power cut loses nothing was measured only in Chromium.
  */
 function durabilityOf(database: IDBDatabase): Durability {
   const { durability } = database.transaction(OBJECT_STORE, 'readonly', { durability: 'strict' });

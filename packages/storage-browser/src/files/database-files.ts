@@ -46,7 +46,7 @@ export class DatabaseFiles implements Files {
   readonly #contents: FileContents;
   readonly #files = new Map<string, Inode>();
   /** Files that are being created, by name. */
-  readonly #making = new Map<string, Promise<Inode>>();
+  readonly #creating = new Map<string, Promise<Inode>>();
   readonly #folders = new Set<string>(['']);
   readonly #locks = new Set<string>();
 
@@ -93,23 +93,23 @@ export class DatabaseFiles implements Files {
     let inode = this.#files.get(name);
     if (inode === undefined) {
       if (options.create !== true) throw failed('open', path, 'no such file');
-      inode = await this.#made(name);
+      inode = await this.#createOnce(name);
     }
     inode.handles++;
-    return new DatabaseFileHandle(name, inode, options.dataSync === true, () => this.#closed(inode));
+    return new DatabaseFileHandle(name, inode, options.dataSync === true, () => this.#releaseHandle(inode));
   }
 
   /** The new file for a name, shared by all concurrent callers. */
-  #made(name: string): Promise<Inode> {
-    let making = this.#making.get(name);
+  #createOnce(name: string): Promise<Inode> {
+    let making = this.#creating.get(name);
     if (making === undefined) {
-      making = this.#make(name).finally(() => this.#making.delete(name));
-      this.#making.set(name, making);
+      making = this.#create(name).finally(() => this.#creating.delete(name));
+      this.#creating.set(name, making);
     }
     return making;
   }
 
-  async #make(name: string): Promise<Inode> {
+  async #create(name: string): Promise<Inode> {
     const content = await this.#contents.create();
     try {
       await this.#database.write(name, (store) => store.put(content.id, [this.#tree, 'file', name]));
@@ -162,7 +162,7 @@ export class DatabaseFiles implements Files {
     });
     this.#files.delete(source);
     this.#files.set(target, inode);
-    if (replaced !== undefined) await this.#unnamed(replaced);
+    if (replaced !== undefined) await this.#unlink(replaced);
   }
 
   async remove(path: string): Promise<void> {
@@ -172,7 +172,7 @@ export class DatabaseFiles implements Files {
     if (inode === undefined) return;
     await this.#database.write(path, (store) => store.delete([this.#tree, 'file', name]));
     this.#files.delete(name);
-    await this.#unnamed(inode);
+    await this.#unlink(inode);
   }
 
   syncFolder(folder: string): Promise<void> {
@@ -199,12 +199,12 @@ export class DatabaseFiles implements Files {
     return Promise.resolve({ release, [Symbol.asyncDispose]: release });
   }
 
-  async #unnamed(inode: Inode): Promise<void> {
+  async #unlink(inode: Inode): Promise<void> {
     inode.named = false;
     if (inode.handles === 0) await this.#contents.drop(inode.content);
   }
 
-  async #closed(inode: Inode): Promise<void> {
+  async #releaseHandle(inode: Inode): Promise<void> {
     inode.handles--;
     if (!inode.named && inode.handles === 0) await this.#contents.drop(inode.content);
   }

@@ -29,7 +29,7 @@ export class AgeingLogEngine implements LogEngine {
    * A batch that one log has stored and the other refused because it was full. It will be tried again and must not be
    * stored twice.
    */
-  #half: { readonly batch: LogBatch; readonly holder: 'strict' | 'pool' } | undefined;
+  #partial: { readonly batch: LogBatch; readonly holder: 'strict' | 'pool' } | undefined;
   #trusting: Promise<void> | undefined;
 
   constructor(options: AgeingLogOptions) {
@@ -52,7 +52,7 @@ export class AgeingLogEngine implements LogEngine {
 
   async append(batch: LogBatch): Promise<void> {
     const { strict, pool } = this.#options;
-    const half = this.#half;
+    const half = this.#partial;
     if (half !== undefined && half.batch !== batch) {
       throw failed(
         'append',
@@ -65,20 +65,21 @@ export class AgeingLogEngine implements LogEngine {
       half?.holder === 'pool' ? undefined : pool.append(batch),
       trusting ?? (half?.holder === 'strict' ? undefined : strict.append(batch)),
     ]);
-    this.#half = undefined;
+    this.#partial = undefined;
     if (inPool.status === 'rejected') {
       // Once the pool is trusted, there is only one log.
-      if (inStrict.status === 'fulfilled' && trusting === undefined) this.#keepHalf(batch, 'strict', inPool.reason);
-      throw worse(inPool.reason, inStrict);
+      if (inStrict.status === 'fulfilled' && trusting === undefined)
+        this.#rememberPartial(batch, 'strict', inPool.reason);
+      throw moreSevere(inPool.reason, inStrict);
     }
     if (inStrict.status === 'rejected') {
-      this.#keepHalf(batch, 'pool', inStrict.reason);
+      this.#rememberPartial(batch, 'pool', inStrict.reason);
       throw inStrict.reason;
     }
   }
 
-  #keepHalf(batch: LogBatch, holder: 'strict' | 'pool', reason: unknown): void {
-    if (isFlotillaError(reason, 'StorageFull')) this.#half = { batch, holder };
+  #rememberPartial(batch: LogBatch, holder: 'strict' | 'pool', reason: unknown): void {
+    if (isFlotillaError(reason, 'StorageFull')) this.#partial = { batch, holder };
   }
 
   stats(): LogEngineStats {
@@ -131,6 +132,6 @@ function batchesOf(groups: readonly RecoveredGroup[]): LogBatch[] {
 }
 
 /** Of the errors of both logs, prefers one that is not a full disk, since a full disk would lead to a retry. */
-function worse(reason: unknown, other: PromiseSettledResult<void>): unknown {
+function moreSevere(reason: unknown, other: PromiseSettledResult<void>): unknown {
   return isFlotillaError(reason, 'StorageFull') && other.status === 'rejected' ? other.reason : reason;
 }

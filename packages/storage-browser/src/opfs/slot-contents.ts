@@ -69,26 +69,26 @@ class SlotContent implements FileContent {
   }
 
   async readAt(position: number, target: Uint8Array): Promise<number> {
-    return this.#do('read', () => this.#slot.read(target, { at: position }));
+    return this.#convertErrors('read', () => this.#slot.read(target, { at: position }));
   }
 
   async writeAt(position: number, bytes: Uint8Array): Promise<void> {
-    const written = this.#do('write', () => this.#slot.write(bytes, { at: position }));
+    const written = this.#convertErrors('write', () => this.#slot.write(bytes, { at: position }));
     if (written < bytes.length) throw full(this.#path);
   }
 
   async sync(): Promise<void> {
-    this.#do('sync', () => this.#slot.flush());
+    this.#convertErrors('sync', () => this.#slot.flush());
   }
 
   async empty(): Promise<void> {
-    this.#do('empty', () => {
+    this.#convertErrors('empty', () => {
       this.#slot.truncate(0);
       this.#slot.flush();
     });
   }
 
-  #do<T>(operation: string, action: () => T): T {
+  #convertErrors<T>(operation: string, action: () => T): T {
     try {
       return action();
     } catch (error) {

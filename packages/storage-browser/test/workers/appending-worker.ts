@@ -5,14 +5,14 @@ declare const self: {
   postMessage(message: AppendingReport): void;
 };
 
-/** What the worker is to do: append without end, or say what is there. */
+/** The worker's task: append forever, or report the content of the log. */
 export interface AppendingOrder {
   readonly name: string;
   readonly kind: 'indexeddb' | 'opfs';
   readonly does: 'append' | 'read';
 }
 
-/** Last index that is durable; or, of a reading, last index that was found and whether all are what was written. */
+/** The last durable index. After a read: the last index found, and whether all entries are intact. */
 export interface AppendingReport {
   readonly index: number;
   readonly whole: boolean;

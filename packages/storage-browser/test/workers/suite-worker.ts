@@ -8,7 +8,7 @@ import { openLog } from '../open-log.js';
 
 declare const self: { postMessage(message: unknown): void };
 
-/** What the worker says of each test, and at the end. */
+/** The worker's report for each test, and at the end. */
 export type SuiteMessage =
   | { readonly kind: 'result'; readonly name: string; readonly error: string | undefined }
   | { readonly kind: 'done' };

@@ -34,7 +34,7 @@ export function catalogConformance(runner: ConformanceRunner, options: CatalogCo
     equal([...(await catalog.load())], [], 'the record');
     await catalog.close();
   });
-  test('values are replaced, kept and deleted by name, and found again', async (under) => {
+  test('values are replaced, kept and deleted by name, and survive reopening', async (under) => {
     const catalog = await under.open();
     await catalog.save(changes({ a: [1], b: [2, 3], empty: [] }));
     await catalog.save(changes({ a: [4], c: [5] }));

@@ -165,11 +165,11 @@ export async function verifyRecovery(
       `a crash ${when} call ${at} of a recovery changed ${verdict.batches} batches to ${resumed.batches}`,
     );
   }
-  await goOn(open, left(), workload, verdict.batches, workload.batches.length);
+  await continueWorkload(open, left(), workload, verdict.batches, workload.batches.length);
 }
 
 /** Appends batches `from` to `until` of the workload to the recovered log and checks it again. */
-export async function goOn(
+export async function continueWorkload(
   open: OpenLogEngine,
   files: MemoryFiles,
   workload: LogWorkload,

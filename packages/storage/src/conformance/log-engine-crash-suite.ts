@@ -3,7 +3,7 @@ import type { FilesFault } from '../memory/files-call.js';
 import type { MemoryFiles } from '../memory/memory-files.js';
 import {
   type FaultPlan,
-  goOn,
+  continueWorkload,
   type LogRun,
   type OpenLogEngine,
   prefixOf,
@@ -86,7 +86,7 @@ async function crashOnce(
       await verifyRecovery(open, () => left.crash('process'), workload, run, random);
     } else {
       const { batches } = await verify(open, left, workload, run);
-      await goOn(open, left.crash('process'), workload, batches, batches + 1);
+      await continueWorkload(open, left.crash('process'), workload, batches, batches + 1);
     }
   }
 }
@@ -174,7 +174,7 @@ async function flipEverywhere(open: OpenLogEngine): Promise<void> {
     const bytes = disk.peek(path) ?? new Uint8Array(0);
     for (let at = 0; at < bytes.length; at++) {
       const byte = bytes[at] ?? 0;
-      if (byte === 0 && at % 29 !== 0 && isQuiet(bytes, at)) continue;
+      if (byte === 0 && at % 29 !== 0 && isAmidZeros(bytes, at)) continue;
       const flipped = disk.crash('none');
       flipped.tamper(path, at, Uint8Array.of(byte ^ (1 << (at % 8))));
       await explained(`flip of byte ${at} of ${path}`, () => verifyFlipped(open, flipped, workload));
@@ -183,7 +183,7 @@ async function flipEverywhere(open: OpenLogEngine): Promise<void> {
 }
 
 /** Whether the surrounding 32 bytes are zeros, so that one flip is enough for all of them. */
-function isQuiet(bytes: Uint8Array, at: number): boolean {
+function isAmidZeros(bytes: Uint8Array, at: number): boolean {
   return bytes.subarray(Math.max(0, at - 16), at + 16).every((byte) => byte === 0);
 }
 

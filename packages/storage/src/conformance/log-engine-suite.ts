@@ -51,8 +51,8 @@ export function logEngineConformance(runner: ConformanceRunner, options: LogEngi
 
 function recoveryTests(test: Test): void {
   test('a fresh log holds nothing', (under) => expectAfter(under, []));
-  test('a log with every kind of write is found again unchanged', (under) => expectAfter(under, scriptedBatches(3)));
-  test('random logs are found again unchanged after each of many restarts', async (under) => {
+  test('a log with every kind of write is recovered unchanged', (under) => expectAfter(under, scriptedBatches(3)));
+  test('random logs are recovered unchanged after each of many restarts', async (under) => {
     const { batches, states } = await workloadOf(randomBatches(seededRandom(7), 120));
     for (let at = 0; at < batches.length; at += 10) {
       const engine = checkedLogEngine(await under.open());
@@ -62,7 +62,7 @@ function recoveryTests(test: Test): void {
       await engine.close();
     }
   });
-  test('groups come back ascending', async (under) => {
+  test('groups are recovered in ascending order', async (under) => {
     await expectAfter(under, [[5, 3, 4, 1, 2].map((group) => ({ group, hardState: hardState(1) }))]);
   });
 }
@@ -83,7 +83,7 @@ function writeTests(test: Test): void {
         },
       ],
     ]));
-  test('a first index at or below the last replaces the suffix', (under) =>
+  test('entries that start at or below the last index replace the suffix', (under) =>
     expectAfter(under, [
       [{ group: 1, entries: entriesOf(1, 10, 1, 30) }],
       [{ group: 1, entries: entriesOf(6, 2, 2, 30) }],
@@ -109,7 +109,7 @@ function writeTests(test: Test): void {
       [{ group: 1, removed: true }],
       [{ group: 2, removed: true, hardState: hardState(1), entries: entriesOf(1, 1, 1, 30) }],
     ]));
-  test('a batch of a thousand groups is one batch', (under) =>
+  test('one batch can hold a thousand groups', (under) =>
     expectAfter(under, [
       Array.from({ length: 1000 }, (_, group) => ({
         group,

@@ -62,7 +62,7 @@ function snapshotTests(test: Test): void {
     await expectContent(again, stored, content, 0);
     await again.close();
   });
-  test('the newest of every group is listed, ascending by group', async (under) => {
+  test('the newest snapshot of each group is listed, ascending by group', async (under) => {
     const store = await under.open(STILL);
     for (const [group, index] of [
       [7, 5],
@@ -125,7 +125,7 @@ function snapshotTests(test: Test): void {
     }
     await store.close();
   });
-  test('one writer per group at a time', async (under) => {
+  test('a group can have only one writer at a time', async (under) => {
     const store = await under.open(STILL);
     const writer = await store.create(1, markAt(5, 1));
     await rejects(store.create(1, markAt(6, 1)), ['InvalidArgument'], 'a second writer');
@@ -168,7 +168,7 @@ function snapshotTests(test: Test): void {
 }
 
 function partialTests(test: Test): void {
-  test('a kept partial resumes where it stopped, also after a restart', async (under) => {
+  test('a kept partial snapshot resumes where it stopped, also after a restart', async (under) => {
     const content = bytesOf(90_000, 6);
     let store = await under.open(STILL);
     let writer = await store.create(1, markAt(5, 1));
@@ -187,7 +187,7 @@ function partialTests(test: Test): void {
     await expectContent(store, stored, content, 0);
     await store.close();
   });
-  test('closing the store keeps what writers wrote', async (under) => {
+  test('closing the store keeps the partial snapshots of open writers', async (under) => {
     const store = await under.open(STILL);
     const writer = await store.create(1, markAt(5, 1));
     await writer.write(bytesOf(5000, 1));
@@ -198,7 +198,7 @@ function partialTests(test: Test): void {
     await resumed.abort();
     await again.close();
   });
-  test('a partial with another mark is removed, and so is one that is not resumed', async (under) => {
+  test('a partial snapshot is removed if its mark differs or it is not resumed', async (under) => {
     const store = await under.open(STILL);
     for (const [mark, resume] of [
       [markAt(6, 1), true],
@@ -218,7 +218,7 @@ function partialTests(test: Test): void {
     }
     await store.close();
   });
-  test('old partials are swept, but never those of an open writer', async (under) => {
+  test('old partial snapshots are swept, except those of open writers', async (under) => {
     let now = 1000;
     const runtime = { now: () => now };
     const store = await under.open(runtime);

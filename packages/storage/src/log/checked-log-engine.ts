@@ -4,7 +4,7 @@ import type { Durability } from '../files.js';
 import type { GroupWrite, LogBatch, LogEngine, LogEngineStats, RecoveredGroup } from '../log-engine.js';
 import { LogShape } from './log-shape.js';
 
-/** What the checks remember about a group, besides the range of its log. */
+/** The state that the checks keep for a group, besides the range of its log. */
 interface Promised {
   hardState: HardState | undefined;
   lastTerm: number;

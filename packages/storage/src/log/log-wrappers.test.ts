@@ -29,14 +29,14 @@ describe('checkedLogEngine', () => {
     ],
     ['terms of entries that fall', [{ group: 1, entries: [...entriesOf(5, 1, 4, 1), ...entriesOf(6, 1, 3, 1)] }]],
   ] as const) {
-    test(`${rule} is a bug of the caller`, async () => {
+    test(`${rule} violates an invariant`, async () => {
       const engine = checkedLogEngine(new MemoryLogEngine());
       await engine.recover();
       await engine.append(before);
       await expect(engine.append(batch)).rejects.toMatchObject({ name: 'InvariantViolation' });
     });
   }
-  test('what was recovered binds as what was appended', async () => {
+  test('the checks also apply against recovered state', async () => {
     const memory = new MemoryLogEngine();
     await memory.recover();
     await memory.append(before);
@@ -47,7 +47,7 @@ describe('checkedLogEngine', () => {
       name: 'InvariantViolation',
     });
   });
-  test('a vote in a later term is free, and a removed group begins anew', async () => {
+  test('a later term allows a new vote, and a removed group starts afresh', async () => {
     const engine = checkedLogEngine(new MemoryLogEngine());
     await engine.recover();
     await engine.append(before);
@@ -56,7 +56,7 @@ describe('checkedLogEngine', () => {
     await engine.append([{ group: 1, hardState: { term: 1, vote: 1, commit: 0 } }]);
     await engine.close();
   });
-  test('append comes between recover and close', async () => {
+  test('append is allowed only between recover and close', async () => {
     const engine = checkedLogEngine(new MemoryLogEngine());
     await expect(engine.append([])).rejects.toMatchObject({ name: 'InvariantViolation' });
     await engine.recover();
@@ -66,7 +66,7 @@ describe('checkedLogEngine', () => {
 });
 
 describe('teeLogEngine', () => {
-  test('stops at the first difference of what was recovered', async () => {
+  test('the tee stops if the two engines recover different states', async () => {
     for (const batch of [
       [{ group: 1, hardState: { term: 1, vote: 0, commit: 0 } }],
       [{ group: 1, snapshotMark: markAt(4, 1) }],
@@ -80,7 +80,7 @@ describe('teeLogEngine', () => {
       await expect(tee.recover()).rejects.toMatchObject({ name: 'InvariantViolation' });
     }
   });
-  test('stops when one takes what the other refuses, and passes on what both refuse', async () => {
+  test('the tee stops if only one engine accepts a batch, and passes on a refusal by both', async () => {
     const first = new MemoryLogEngine();
     const second = new MemoryLogEngine();
     const tee = teeLogEngine(first, second);

@@ -14,7 +14,7 @@ class CountedLog extends MemoryLogEngine {
 }
 
 describe('the logs of a node', () => {
-  test.each([-1, 0.5, Number.NaN, 2 ** 53])('worker %d is no worker', async (worker) => {
+  test.each([-1, 0.5, Number.NaN, 2 ** 53])('the invalid worker number %d is refused', async (worker) => {
     let opened = 0;
     const logs = new OpenLogs(async () => {
       opened++;
@@ -24,7 +24,7 @@ describe('the logs of a node', () => {
     expect(opened).toBe(0);
   });
 
-  test('each is opened once, also while it is being opened', async () => {
+  test('a log cannot be opened twice, even concurrently', async () => {
     const first = Promise.withResolvers<LogEngine>();
     const logs = new OpenLogs((worker) => (worker === 0 ? first.promise : Promise.resolve(new MemoryLogEngine())));
     const opening = logs.open(0);
@@ -35,7 +35,7 @@ describe('the logs of a node', () => {
     await expect(logs.open(0)).rejects.toMatchObject({ code: 'InvalidArgument' });
   });
 
-  test('one that failed to open may be tried again', async () => {
+  test('opening a log can be retried after a failure', async () => {
     let tries = 0;
     const logs = new OpenLogs(async () => {
       if (tries++ === 0) throw new Error('no such disk');
@@ -45,7 +45,7 @@ describe('the logs of a node', () => {
     await expect(logs.open(3)).resolves.toBeInstanceOf(MemoryLogEngine);
   });
 
-  test('closing closes all of them once, and nothing is opened any more', async () => {
+  test('close closes each log once, and refuses to open more', async () => {
     const made: CountedLog[] = [];
     const logs = new OpenLogs(async () => {
       const log = new CountedLog();
@@ -60,7 +60,7 @@ describe('the logs of a node', () => {
     expect(made).toHaveLength(2);
   });
 
-  test('closing waits for one that is being opened, closes it, and its caller does not get it', async () => {
+  test('close waits for a log that is being opened, closes it, and rejects its caller', async () => {
     const log = new CountedLog();
     const opening = Promise.withResolvers<LogEngine>();
     const logs = new OpenLogs(() => opening.promise);
@@ -72,7 +72,7 @@ describe('the logs of a node', () => {
     expect(log.closings).toBe(1);
   });
 
-  test('one that cannot be closed does not keep the others open', async () => {
+  test('a log that fails to close does not keep the others open', async () => {
     const sound = new CountedLog();
     const logs = new OpenLogs(async (worker) => {
       if (worker === 1) return sound;

@@ -88,8 +88,8 @@ export class PackedEntries {
   }
 
   /**
-   * Lets go of borrowed buffers that are small or mostly hold other data, such as the frames of many groups. The entries
-   * are copied into blocks. A log is cut at its beginning, so the blocks become free one after the other.
+   * Releases borrowed buffers that are small or mostly hold other data, such as the frames of many groups. The entries
+   * are copied into blocks. A log is truncated at its front, so the blocks are freed in order.
    */
   settle(): void {
     const from = Math.max(this.#first, this.#unsettled);

@@ -20,7 +20,7 @@ async function withFile(options: { dataSync: boolean }): Promise<{
 }
 
 describe('the crash model', () => {
-  test('what was not synced is lost, kept, or kept in part, sector by sector', async () => {
+  test('unsynced data is lost or kept sector by sector', async () => {
     const { files, write } = await withFile({ dataSync: false });
     await write(0, filled(1024, 1));
     expect(files.choices()).toEqual([
@@ -33,7 +33,7 @@ describe('the crash model', () => {
     const onlySecond: Survival = ({ what, sector }) => (what === 'size' || sector === 1 ? 1 : 0);
     expect(files.crash(onlySecond).peek('a')).toEqual(Uint8Array.from([...filled(512, 0), ...filled(512, 1)]));
   });
-  test('what was synced stays, and what was written over it may be any of its versions', async () => {
+  test('synced data survives, and an unsynced overwrite may leave any of its versions', async () => {
     const { files, write, sync } = await withFile({ dataSync: false });
     await write(0, filled(512, 1));
     await sync();
@@ -41,7 +41,7 @@ describe('the crash model', () => {
     await write(0, filled(512, 3));
     for (const version of [0, 1, 2]) expect(files.crash(() => version).peek('a')).toEqual(filled(512, version + 1));
   });
-  test('a data-synchronous write is durable when it resolves, and anything while it is in flight', async () => {
+  test('a data-synchronous write is durable once it resolves, and undefined while in flight', async () => {
     const { files, write } = await withFile({ dataSync: true });
     await write(0, filled(512, 1));
     expect(files.choices()).toEqual([]);
@@ -53,7 +53,7 @@ describe('the crash model', () => {
     await flight;
     expect(files.choices()).toEqual([]);
   });
-  test('a failed sync takes what it should have written for clean: no later sync saves it', async () => {
+  test('a failed sync marks its pages clean, so no later sync saves them', async () => {
     const { files, write, sync } = await withFile({ dataSync: false });
     await write(0, filled(512, 1));
     files.onCall = (call) => (call.operation === 'sync' ? { kind: 'fail' } : undefined);
@@ -65,7 +65,7 @@ describe('the crash model', () => {
     await sync();
     expect(files.fork('none').peek('a')).toEqual(filled(512, 1));
   });
-  test('names are durable with their folder, not with their file', async () => {
+  test('a file name becomes durable by syncing the folder, not the file', async () => {
     const files = new MemoryFiles();
     const handle = await files.open('a', { create: true, dataSync: true });
     await handle.writeAt(0, filled(512, 1));
@@ -82,14 +82,14 @@ describe('the crash model', () => {
     expect(kept([1, 0])).toEqual(['b']);
     expect(kept([1, 1])).toEqual([]);
   });
-  test('the death of the process alone keeps all that is seen, and makes nothing durable', async () => {
+  test('a process crash keeps all visible data, but makes none of it durable', async () => {
     const { files, write } = await withFile({ dataSync: false });
     await write(0, filled(512, 1));
     const next = files.crash('process');
     expect(next.peek('a')).toEqual(filled(512, 1));
     expect(next.crash('none').peek('a')).toEqual(new Uint8Array(0));
   });
-  test('a crashed process does nothing more: its calls are refused, or never return', async () => {
+  test('calls of a crashed process are refused or hang', async () => {
     const files = new MemoryFiles();
     await files.lock('');
     const next = files.crash('none', { afterCrash: 'hang' });
@@ -123,7 +123,7 @@ describe('faults', () => {
       expect(lengths).toEqual(survivors.map((count) => count * 512));
     }
   });
-  test('a failed write wrote as much as it was told to', async () => {
+  test('a failed write applies exactly the configured number of bytes', async () => {
     const { files, write } = await withFile({ dataSync: true });
     const fault: FilesFault = { kind: 'fail', code: 'StorageFull', afterBytes: 700 };
     files.onCall = () => fault;
@@ -131,7 +131,7 @@ describe('faults', () => {
     expect(files.peek('a')).toEqual(filled(700, 1));
     expect(files.crash('none').peek('a')).toEqual(new Uint8Array(0));
   });
-  test('a misdirected write resolves, is durable in the wrong place, and is not where it should be', async () => {
+  test('a misdirected write resolves, and is durable at the wrong position only', async () => {
     const { files, write } = await withFile({ dataSync: true });
     await write(0, filled(1024, 1));
     files.onCall = ({ operation }) => (operation === 'writeAt' ? { kind: 'misdirect', position: 0 } : undefined);
@@ -140,7 +140,7 @@ describe('faults', () => {
     expect(files.peek('a')).toEqual(expected);
     expect(files.crash('none').peek('a')).toEqual(expected);
   });
-  test('a sector in flight may hold what was never written, where the disk is that bad', async () => {
+  test('a faulty disk can leave garbage in a sector that was in flight', async () => {
     const { files, write } = await withFile({ dataSync: false });
     await write(0, filled(1024, 1));
     const garbage = filled(512, 9);
@@ -148,14 +148,14 @@ describe('faults', () => {
     expect(left.peek('a')).toEqual(Uint8Array.from([...filled(512, 1), ...garbage]));
     expect(left.choices()).toEqual([]);
   });
-  test('part of a file can be looked at', async () => {
+  test('a range of a file can be inspected', async () => {
     const { files, write } = await withFile({ dataSync: false });
     await write(0, Uint8Array.from([1, 2, 3, 4]));
     expect(files.peek('a', 1, 3)).toEqual(Uint8Array.from([2, 3]));
     expect(files.peek('a', 2, 9)).toEqual(Uint8Array.from([3, 4]));
     expect(files.peek('b', 0, 1)).toBeUndefined();
   });
-  test('a disk has a capacity; writes over what is there always fit', async () => {
+  test('a full disk refuses growth, but accepts overwrites', async () => {
     const refused: string[] = [];
     const files = new MemoryFiles({ capacityBytes: 1000, onFull: (path) => refused.push(path) });
     const handle = await files.open('a', { create: true });

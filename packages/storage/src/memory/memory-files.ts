@@ -6,7 +6,7 @@ import { joined, MemoryFolder, type MemoryNode, partsOf } from './memory-folder.
 import type { FilesCall, FilesFault, FilesOperation } from './files-call.js';
 import { type Effects, MemoryFileHandle, type Run } from './memory-file-handle.js';
 import { MemoryInode } from './memory-inode.js';
-import { choicesOf, cloneOf, type CrashChoice, leftOf, type Survival } from './survival.js';
+import { choicesOf, cloneOf, type CrashChoice, treeAfterCrash, type Survival } from './survival.js';
 
 const EMPTY = new Uint8Array(0);
 
@@ -166,7 +166,7 @@ export class MemoryFiles implements Files {
     return { release, [Symbol.asyncDispose]: release };
   }
 
-  /** What the outcome of a power cut depends on now, in a fixed order. */
+  /** The choices that decide the outcome of a power cut now, in a fixed order. */
   choices(): CrashChoice[] {
     return choicesOf(this.#root);
   }
@@ -184,7 +184,7 @@ export class MemoryFiles implements Files {
   /** Returns what `crash` would leave, without ending this process. */
   fork(survive: Survival, options: MemoryFilesOptions = {}): MemoryFiles {
     const left = new MemoryFiles(options);
-    left.#root = survive === 'process' ? cloneOf(this.#root) : leftOf(this.#root, survive);
+    left.#root = survive === 'process' ? cloneOf(this.#root) : treeAfterCrash(this.#root, survive);
     return left;
   }
 
@@ -257,10 +257,10 @@ export class MemoryFiles implements Files {
     length: number,
     { effect, settle, lose, bytes = EMPTY }: Effects<T>,
   ): Promise<T> {
-    if (this.#dead) return this.#gone();
+    if (this.#dead) return this.#callAfterCrash();
     const call: FilesCall = { number: ++this.#calls, operation, path, position, length, bytes };
     const fault = this.onCall?.(call);
-    if (fault?.kind === 'crash' && fault.when === 'before') return this.#die();
+    if (fault?.kind === 'crash' && fault.when === 'before') return this.#crashNow();
     if (fault?.kind === 'fail') {
       lose?.(fault.afterBytes ?? 0);
       await this.#pause(call);
@@ -268,12 +268,12 @@ export class MemoryFiles implements Files {
     }
     const wrongPlace = fault?.kind === 'misdirect' ? fault.position : undefined;
     const result = effect(wrongPlace);
-    if (fault?.kind === 'crash' && fault.when === 'during') return this.#die();
+    if (fault?.kind === 'crash' && fault.when === 'during') return this.#crashNow();
     if (fault?.kind === 'wait') await fault.until;
     await this.#pause(call);
-    if (this.#dead) return this.#gone();
+    if (this.#dead) return this.#callAfterCrash();
     settle?.(wrongPlace);
-    return fault?.kind === 'crash' ? this.#die() : result;
+    return fault?.kind === 'crash' ? this.#crashNow() : result;
   }
 
   async #pause(call: FilesCall): Promise<void> {
@@ -283,12 +283,12 @@ export class MemoryFiles implements Files {
     await new Promise<void>((resolve) => runtime.setTimer(delay, resolve));
   }
 
-  #die(): Promise<never> {
+  #crashNow(): Promise<never> {
     this.#dead = true;
-    return this.#gone();
+    return this.#callAfterCrash();
   }
 
-  #gone(): Promise<never> {
+  #callAfterCrash(): Promise<never> {
     if (this.#options.afterCrash === 'hang') return new Promise<never>(() => undefined);
     return Promise.reject(failed('call', '(all files)', 'the process has crashed'));
   }

@@ -83,8 +83,8 @@ export class MemoryInode {
   }
 
   /**
-   * What the outcome of a crash depends on: the content of each dirty sector, and the size. Each with the number of
-   * possible values.
+   * The choices that decide the outcome of a crash: the content of each dirty sector, and the size. Each comes with its
+   * number of possible values.
    */
   choices(): { readonly sector: number | 'size'; readonly count: number }[] {
     const list: { sector: number | 'size'; count: number }[] = [];

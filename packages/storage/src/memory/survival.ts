@@ -25,7 +25,7 @@ export function randomSurvival(random: () => number): Survival {
   return (choice) => Math.floor(random() * choice.count);
 }
 
-/** What the outcome of a crash depends on, in a fixed order. */
+/** The choices that decide the outcome of a crash, in a fixed order. */
 export function choicesOf(root: MemoryFolder): CrashChoice[] {
   const list: CrashChoice[] = [];
   const seen = new Set<MemoryNode>();
@@ -44,7 +44,7 @@ export function choicesOf(root: MemoryFolder): CrashChoice[] {
 }
 
 /** The tree after a crash with the outcomes that `survive` chooses. */
-export function leftOf(root: MemoryFolder, survive: Exclude<Survival, 'process'>): MemoryFolder {
+export function treeAfterCrash(root: MemoryFolder, survive: Exclude<Survival, 'process'>): MemoryFolder {
   const choose = (choice: CrashChoice): number | Uint8Array => {
     if (survive === 'none') return 0;
     return survive === 'all' ? choice.count - 1 : survive(choice);

@@ -13,7 +13,7 @@ const entry = (index: number, bytes = 100): Parameters<FileLogEngine['append']>[
 ];
 
 describe('appends', () => {
-  test('those of one turn, and those that come while a write is in flight, go together', async () => {
+  test('appends of one turn, or during a write in flight, are merged into one write', async () => {
     const files = new MemoryFiles();
     const engine = await open(files);
     await engine.recover();
@@ -31,7 +31,7 @@ describe('appends', () => {
     await engine.close();
   });
 
-  test('a hung disk holds them all, and acknowledges none', async () => {
+  test('a hung disk acknowledges no append', async () => {
     const files = new MemoryFiles();
     const engine = await open(files);
     await engine.recover();
@@ -46,7 +46,7 @@ describe('appends', () => {
     await left.close();
   });
 
-  test('a failed write kills the engine: what is in flight, queued and yet to come is refused', async () => {
+  test('a failed write stops the engine, and rejects in-flight, queued and later appends', async () => {
     const files = new MemoryFiles();
     const engine = await open(files);
     await engine.recover();
@@ -64,7 +64,7 @@ describe('appends', () => {
     await again.close();
   });
 
-  test('no write of a batch goes to space that was not taken before, and the next segment is ready in time', async () => {
+  test('batches are written only to preallocated space, and the next segment is ready in time', async () => {
     const files = new MemoryFiles();
     const engine = await open(files, 8192);
     await engine.recover();
@@ -93,7 +93,7 @@ describe('appends', () => {
     await again.close();
   });
 
-  test('a log is found again under another segment size', async () => {
+  test('a log can be reopened with another segment size', async () => {
     const files = new MemoryFiles();
     let disk = files;
     for (const [at, segmentBytes] of [8192, 65_536, 4096, 16_384].entries()) {
@@ -108,7 +108,7 @@ describe('appends', () => {
     await engine.close();
   });
 
-  test('a batch above the limit is refused, and nothing is done', async () => {
+  test('a batch above the size limit is refused without effect', async () => {
     const engine = await open(new MemoryFiles());
     await engine.recover();
     const data = new Uint8Array(64 * 1024 * 1024);
@@ -118,7 +118,7 @@ describe('appends', () => {
     await engine.close();
   });
 
-  test('a segment size that is none is refused', async () => {
+  test('an invalid segment size is refused', async () => {
     for (const segmentBytes of [0, 512, 5000, Number.NaN, -4096]) {
       await expect(open(new MemoryFiles(), segmentBytes)).rejects.toMatchObject({ code: 'InvalidArgument' });
     }

@@ -18,7 +18,7 @@ const sequences = fc.oneof(
 );
 
 describe('the frame of a batch', () => {
-  test('what was framed is read back, for payloads of any length and any bytes', () => {
+  test('a payload of any length and content round-trips', () => {
     fc.assert(
       fc.property(fc.uint8Array({ maxLength: 3000 }), sequences, (payload, sequence) => {
         const bytes = framed(payload, sequence);
@@ -30,7 +30,7 @@ describe('the frame of a batch', () => {
       }),
     );
   });
-  test('payloads of zeros that end around the borders of sectors, and of the sectors of displaced words', () => {
+  test('zero payloads that end near sector boundaries round-trip', () => {
     for (const around of [484, 992, 512 * 127, 512 * 128, 512 * 129, 512 * 256, 512 * 1000]) {
       for (let length = around - 12; length <= around + 12; length++) {
         const bytes = framed(new Uint8Array(length), 5);
@@ -42,7 +42,7 @@ describe('the frame of a batch', () => {
       }
     }
   });
-  test('no sector of it is all zero, and each tells whose it is', () => {
+  test('every sector of a batch is non-zero and carries the tag of that batch', () => {
     fc.assert(
       fc.property(fc.integer({ min: 0, max: 100_000 }), sequences, (length, sequence) => {
         const bytes = framed(new Uint8Array(length), sequence);
@@ -52,14 +52,14 @@ describe('the frame of a batch', () => {
       }),
     );
   });
-  test('it costs at most a sector and one part in 120', () => {
+  test('framing costs at most one sector plus 1/120 of the payload', () => {
     for (let length = 0; length < 300_000; length += 997) {
       expect(batchSectors(length) * SECTOR_BYTES).toBeLessThanOrEqual(
         wholeSectors(28 + length * (1 + 1 / 120)) + SECTOR_BYTES,
       );
     }
   });
-  test('any flipped bit of it is noticed', () => {
+  test('any flipped bit in a batch is detected', () => {
     const payload = Uint8Array.from({ length: 1500 }, (_, at) => at & 0xff);
     const bytes = framed(payload, 77);
     for (let bit = 0; bit < bytes.length * 8; bit += 3) {

@@ -52,7 +52,7 @@ describe('compaction', () => {
     await engine.close();
   });
 
-  test('a log that is compacted by its caller stays small, however long it runs, and keeps idle groups', async () => {
+  test('a regularly compacted log stays small, and keeps idle groups', async () => {
     const files = new MemoryFiles();
     const model = new MemoryLogEngine();
     const engine = await open(files);
@@ -77,7 +77,7 @@ describe('compaction', () => {
     await expectSame(files.crash('none'), model);
   });
 
-  test('an idle group is carried along by the sequence it was written with', async () => {
+  test('compaction keeps the original sequence of an idle group’s batch', async () => {
     const files = new MemoryFiles();
     const engine = await open(files);
     await engine.recover();
@@ -94,7 +94,7 @@ describe('compaction', () => {
     await engine.close();
   });
 
-  test('a whole batch of the same log that stands where another was compacted to is refused', async () => {
+  test('a valid batch that replaces another one in a compacted segment is refused', async () => {
     const files = new MemoryFiles();
     const engine = await open(files);
     await engine.recover();
@@ -117,7 +117,7 @@ describe('compaction', () => {
     await again.close();
   });
 
-  test('what is retained is kept, though it fills several segments', async () => {
+  test('retained entries are kept, even if they fill several segments', async () => {
     const files = new MemoryFiles();
     const model = new MemoryLogEngine();
     const engine = await open(files);
@@ -137,7 +137,7 @@ describe('compaction', () => {
     await expectSame(files.crash('none'), model);
   });
 
-  test('appends do not wait for it', async () => {
+  test('appends do not wait for a compaction', async () => {
     const files = new MemoryFiles();
     const engine = await open(files);
     await engine.recover();
@@ -153,7 +153,7 @@ describe('compaction', () => {
     await engine.close();
   });
 
-  test('a closing engine does not wait for its end', async () => {
+  test('closing the engine cancels a running compaction', async () => {
     const files = new MemoryFiles();
     const model = new MemoryLogEngine();
     const engine = await open(files);
@@ -167,7 +167,7 @@ describe('compaction', () => {
     await expectSame(files, model);
   });
 
-  test('corruption that it meets stops the engine', async () => {
+  test('corruption found during a compaction stops the engine', async () => {
     const files = new MemoryFiles();
     const engine = await open(files);
     await engine.recover();
@@ -184,11 +184,11 @@ describe('compaction', () => {
   });
 });
 
-describe('the plan', () => {
+describe('planning a compaction', () => {
   const segments = (list: readonly (readonly [live: number, state?: 'compacted'])[]): Segment[] =>
     list.map(([live, state], at) => {
       const segment = new Segment(`${at}`, undefined as never, 100_000);
-      segment.liveBytes = segment.liveBytesAtFirst = live;
+      segment.liveBytes = segment.baselineLiveBytes = live;
       segment.header =
         state === undefined
           ? { state: 'log', first: at + 1, last: at + 1 }
@@ -207,19 +207,19 @@ describe('the plan', () => {
   const planned = (list: Parameters<typeof segments>[0], pressed = false): number | undefined =>
     planCompaction(segments(list), 100_000, pressed)?.sources.length;
 
-  test('nothing where nothing is gained', () => {
+  test('no compaction is planned if it frees no space', () => {
     expect(planned([])).toBeUndefined();
     expect(planned([[0]])).toBeUndefined();
     expect(planned([[90_000], [90_000]])).toBeUndefined();
     expect(planned([[50, 'compacted']])).toBeUndefined();
   });
-  test('the beginning that gains most for what it rewrites', () => {
+  test('the plan picks the prefix with the best ratio of freed to rewritten bytes', () => {
     expect(planned([[0], [0]])).toBe(2);
     expect(planned([[10], [0], [0], [95_000]])).toBe(3);
     expect(planned([[99_000], [99_000], [0], [0], [0]])).toBe(5);
     expect(planned([[20_000, 'compacted'], [0]])).toBe(2);
   });
-  test('any gain will do when the disk is full', () => {
+  test('on a full disk, any gain justifies a compaction', () => {
     expect(planned([[70_000], [10_000], [90_000], [90_000]])).toBe(2);
     expect(planned([[60_000], [60_000]])).toBeUndefined();
     expect(planned([[60_000], [60_000]], true)).toBe(2);

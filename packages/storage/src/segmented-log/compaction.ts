@@ -42,7 +42,7 @@ export function planCompaction(
     if (last === undefined) break;
     held += last.capacityBytes;
     live += last.liveBytes;
-    if (count === 1 && last.header.state === 'compacted' && 2 * live > last.liveBytesAtFirst) continue;
+    if (count === 1 && last.header.state === 'compacted' && 2 * live > last.baselineLiveBytes) continue;
     const gain = held - Math.max(segmentBytes, live + SECTOR_BYTES);
     if (gain < (pressed ? 1 : segmentBytes) || (!pressed && live > gain)) continue;
     // Rewritten data counts twice, since much of the data in younger segments will soon be dead anyway.

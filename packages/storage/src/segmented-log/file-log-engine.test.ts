@@ -43,11 +43,11 @@ describe('checked(tee(FileLogEngine, MemoryLogEngine))', () => {
   );
 });
 
-describe('FileLogEngine in the face of crashes', () => {
+describe('FileLogEngine under crashes', () => {
   logEngineCrashConformance({ describe, test }, { open: (files) => openIn(files, 4096) });
 });
 
-describe('checkedLogEngine in the face of crashes', () => {
+describe('checkedLogEngine under crashes', () => {
   logEngineCrashConformance(
     { describe, test },
     { open: async (files) => checkedLogEngine(await openIn(files, 8192)), rounds: 2, randomRuns: 20 },

@@ -18,7 +18,7 @@ const round = (index: number): LogBatch => [
 ];
 
 describe('a full disk', () => {
-  test('refuses appends with StorageFull, loses nothing, and goes on when compaction has made room', async () => {
+  test('a full disk refuses appends with StorageFull, loses nothing, and recovers after a compaction', async () => {
     const files = new MemoryFiles({ capacityBytes: 6 * SEGMENT });
     const model = new MemoryLogEngine();
     const engine = await open(files);
@@ -58,7 +58,7 @@ describe('a full disk', () => {
     await again.close();
   });
 
-  test('refuses all that is queued behind the append that it refuses, and nothing before it', async () => {
+  test('a full disk refuses the appends queued behind a refused one, but no earlier ones', async () => {
     const files = new MemoryFiles({ capacityBytes: 2 * SEGMENT });
     const engine = await open(files);
     await engine.recover();
@@ -74,7 +74,7 @@ describe('a full disk', () => {
     await again.close();
   });
 
-  test('is told at the opening of a new log, and the folder is as good as before', async () => {
+  test('creating a log on a full disk fails with StorageFull, and leaves the folder usable', async () => {
     const files = new MemoryFiles({ capacityBytes: SEGMENT - 1 });
     const engine = await open(files);
     await expect(engine.recover()).rejects.toMatchObject({ code: 'StorageFull' });
@@ -86,7 +86,7 @@ describe('a full disk', () => {
     await again.close();
   });
 
-  test('leaves no half-made segment behind: its space may be what a snapshot needs', async () => {
+  test('a full disk leaves no incomplete segment behind, whose space a snapshot may need', async () => {
     const files = new MemoryFiles({ capacityBytes: 2 * SEGMENT + 5000 });
     const engine = await open(files);
     await engine.recover();
@@ -97,7 +97,7 @@ describe('a full disk', () => {
     await engine.close();
   });
 
-  test('a full disk that is full for a single moment is a full disk, not a dead engine', async () => {
+  test('a momentarily full disk gives StorageFull, and does not stop the engine', async () => {
     const files = new MemoryFiles();
     const engine = await open(files);
     await engine.recover();
@@ -118,7 +118,7 @@ describe('a full disk', () => {
 });
 
 describe('a full disk that copies on write', () => {
-  test('refuses a batch where space was taken before, and takes it at the same place when there is room', async () => {
+  test('a batch refused in preallocated space is later written at the same position', async () => {
     const files = new MemoryFiles({ copiesOnWrite: true });
     const engine = await open(files);
     await engine.recover();
@@ -138,7 +138,7 @@ describe('a full disk that copies on write', () => {
     await again.close();
   });
 
-  test('may write parts of what it refuses, at any write: the log goes on, with the same batch or another one', async () => {
+  test('after a partly written, refused batch, the log continues with the same or another batch', async () => {
     for (let seed = 1; seed <= 60; seed++) {
       const random = seededRandom(seed);
       let isFull = false;

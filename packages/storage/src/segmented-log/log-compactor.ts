@@ -95,7 +95,7 @@ export class LogCompactor {
     target.lastSequence = last.lastSequence;
     chain.splice(0, plan.sources.length, target);
     index.retarget(new Set(plan.sources), target);
-    target.liveBytesAtFirst = target.liveBytes;
+    target.baselineLiveBytes = target.liveBytes;
     this.#refused = undefined;
     for (const source of plan.sources) await supply.release(source);
     this.#runs++;

@@ -30,7 +30,7 @@ export interface ScanEnd {
    * Position of the last batch if one of its sectors, which contains only its tag, is zero on disk and was read as if
    * it were not.
    */
-  readonly mendedAt: number | undefined;
+  readonly repairedAt: number | undefined;
   /** Whether the last batch is empty, which means that the log continues in the next segment. */
   readonly isClosed: boolean;
 }
@@ -54,12 +54,12 @@ export async function scanLogSegment(
   let sequence = lastSequence;
   let batches = 0;
   let tornLimit = capacityBytes;
-  let mendedAt: number | undefined;
+  let repairedAt: number | undefined;
   let isClosed = false;
   while (position < capacityBytes) {
     const sector = reader.peek(position, SECTOR_BYTES) ?? (await reader.fill(position, SECTOR_BYTES));
     if (isZero(sector)) break;
-    if (mendedAt !== undefined) throw corrupt(reader.path, mendedAt, `checksum mismatch in batch ${sequence}`);
+    if (repairedAt !== undefined) throw corrupt(reader.path, repairedAt, `checksum mismatch in batch ${sequence}`);
     const header = headerAt(sector, reader.path, position, capacityBytes);
     if (header.sequence !== sequence + 1) {
       throw corrupt(reader.path, position, `expected batch ${sequence + 1}, got ${header.sequence}`);
@@ -73,7 +73,7 @@ export async function scanLogSegment(
       bytes = bytes.slice();
       retag(header, bytes);
       if (!isBatchWhole(header, bytes)) break;
-      mendedAt = position;
+      repairedAt = position;
     }
     visit(header, payloadOf(header, bytes), position);
     isClosed = header.payloadBytes === 0;
@@ -82,10 +82,10 @@ export async function scanLogSegment(
     position += length;
   }
   const tornTo = await endOfTorn(reader, position, tornLimit, capacityBytes, sequence + 1);
-  if (mendedAt !== undefined && tornTo !== undefined) {
-    throw corrupt(reader.path, mendedAt, `checksum mismatch in batch ${sequence}`);
+  if (repairedAt !== undefined && tornTo !== undefined) {
+    throw corrupt(reader.path, repairedAt, `checksum mismatch in batch ${sequence}`);
   }
-  return { end: position, lastSequence: sequence, batches, tornTo, mendedAt, isClosed };
+  return { end: position, lastSequence: sequence, batches, tornTo, repairedAt, isClosed };
 }
 
 /**
@@ -115,11 +115,11 @@ export async function readBatches(
     if (!isBatchWhole(header, bytes)) {
       throw corrupt(reader.path, position, `checksum mismatch in batch ${header.sequence}`);
     }
-    const goOn = visit(header, payloadOf(header, bytes), position);
+    const continueWorkload = visit(header, payloadOf(header, bytes), position);
     lastSequence = header.sequence;
     batches++;
     position += length;
-    if (!(typeof goOn === 'boolean' ? goOn : await goOn)) break;
+    if (!(typeof continueWorkload === 'boolean' ? continueWorkload : await continueWorkload)) break;
   }
   return { lastSequence, batches, headersChecksum: checksum };
 }

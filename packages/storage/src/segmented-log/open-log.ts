@@ -36,7 +36,7 @@ export function assembleLog(
   const chain = found.chain.slice(0, activeAt + 1);
   const cancelled = (): boolean => isClosing() || hasFailed();
   const compactor = new LogCompactor({ files, supply, index, chain, segmentBytes, cancelled });
-  for (const segment of chain) segment.liveBytesAtFirst = segment.liveBytes;
+  for (const segment of chain) segment.baselineLiveBytes = segment.liveBytes;
   supply.ready.push(...found.chain.slice(activeAt + 1));
   return { logId, index, files, supply, compactor, chain };
 }

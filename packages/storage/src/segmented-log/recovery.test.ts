@@ -59,7 +59,7 @@ async function expectCorrupt(files: MemoryFiles, path: string, offset: number): 
 }
 
 describe('a torn tail', () => {
-  test('the last batch with any of its sectors still zero is torn: it goes, and the log goes on', async () => {
+  test('a last batch with a zero sector is torn: it is dropped, and the log continues', async () => {
     for (let missing = 1; missing < 8; missing++) {
       const files = await threeBatches();
       for (let sector = 0; sector < 3; sector++) if ((missing & (1 << sector)) !== 0) zeroSector(files, 7 + sector);
@@ -77,7 +77,7 @@ describe('a torn tail', () => {
       expect(await entryCount(files.crash('none'))).toBe(3);
     }
   });
-  test('a sector of zeros whose tag was flipped away is mended: an acknowledged batch is not taken for torn', async () => {
+  test('a sector whose tag was flipped to zero is repaired, so an acknowledged batch is not taken for torn', async () => {
     for (const batches of [1, 3]) {
       const files = new MemoryFiles();
       const engine = await open(files);
@@ -124,7 +124,7 @@ describe('a torn tail', () => {
     files.tamper(PATH, 9 * SECTOR, Uint8Array.of(1, 2, 3));
     await expectCorrupt(files, PATH, 9 * SECTOR);
   });
-  test('a header that lies about its length, checksum mended, is corrupt and not torn', async () => {
+  test('a header with a false length and a valid checksum is corrupt, not torn', async () => {
     const files = await threeBatches();
     const header = sectorOf(files, 7);
     const view = new DataView(header.buffer);
@@ -133,12 +133,12 @@ describe('a torn tail', () => {
     files.tamper(PATH, 7 * SECTOR, header);
     await expectCorrupt(files, PATH, 7 * SECTOR);
   });
-  test('something behind the end that is no part of the next batch is corrupt', async () => {
+  test('data after the end that does not belong to the next batch is corrupt', async () => {
     const files = await threeBatches();
     files.tamper(PATH, 12 * SECTOR + 7, Uint8Array.of(1));
     await expectCorrupt(files, PATH, 12 * SECTOR);
   });
-  test('behind a torn batch whose header tells its end, even a sector with its tag is corrupt', async () => {
+  test('a tagged sector beyond the declared end of a torn batch is corrupt', async () => {
     const files = await threeBatches();
     zeroSector(files, 8);
     const tag = new Uint8Array(4);
@@ -171,7 +171,7 @@ async function threeSegments(): Promise<MemoryFiles> {
 }
 
 describe('segments', () => {
-  test('a segment that is missing is corrupt, and the one behind it says so', async () => {
+  test('a missing segment is corruption, reported at the following segment', async () => {
     const whole = await threeSegments();
     for (const [at, path] of whole.paths().slice(0, 2).entries()) {
       const files = whole.crash('none');
@@ -182,7 +182,7 @@ describe('segments', () => {
       });
     }
   });
-  test('the segment in use is missed when its file is gone, or empty, although nothing stands behind it', async () => {
+  test('a missing or empty active segment is detected, although no segment follows it', async () => {
     const files = new MemoryFiles();
     const engine = await open(files);
     await engine.recover();
@@ -204,7 +204,7 @@ describe('segments', () => {
     }
     expect(await entryCount(files.fork('none'))).toBeGreaterThan(10);
   });
-  test('an older copy of a segment, put back, is corrupt', async () => {
+  test('a segment replaced by an older copy of itself is corrupt', async () => {
     const early = await threeBatches();
     const files = early.crash('none');
     const engine = await open(files);
@@ -223,7 +223,7 @@ describe('segments', () => {
     files.tamper('log/segment-000002', 0, other.peek(PATH) ?? new Uint8Array(0));
     await expectCorrupt(files, 'log/segment-000002', 0);
   });
-  test('a log other than the one expected, or none, is refused', async () => {
+  test('a missing log, or one with an unexpected id, is refused', async () => {
     const ours = '07'.repeat(16);
     const files = await threeBatches();
     const engine = await open(files, { logId: ours });
@@ -236,7 +236,7 @@ describe('segments', () => {
       await wrong.close();
     }
   });
-  test('a newer format is refused as such, and nothing is changed', async () => {
+  test('a newer format version is refused as incompatible, and nothing is changed', async () => {
     const files = await threeBatches();
     const header = sectorOf(files, 0);
     const view = new DataView(header.buffer);
@@ -255,13 +255,13 @@ describe('segments', () => {
     files.tamper(PATH, 0, bytes.subarray(0, 6 * SECTOR));
     await expectCorrupt(files, PATH, 6 * SECTOR);
   });
-  test('a file of another name is left alone', async () => {
+  test('files that are not named like segments are ignored', async () => {
     const files = await threeBatches();
     files.tamper('log/notes.txt', 0, Uint8Array.of(1));
     expect(await entryCount(files)).toBe(3);
     expect(files.peek('log/notes.txt')).toEqual(Uint8Array.of(1));
   });
-  test('a file without a header is nothing while it is zeros, and corrupt otherwise', async () => {
+  test('a file without a header is ignored if it is all zeros, and corrupt otherwise', async () => {
     const files = await threeBatches();
     files.tamper('log/segment-000009', 0, new Uint8Array(3000));
     expect(await entryCount(files)).toBe(3);
@@ -283,7 +283,7 @@ describe('segments', () => {
     files.tamper(PATH, 4 * SECTOR, bytes.slice(SECTOR, 4 * SECTOR));
     await expectCorrupt(files, PATH, SECTOR);
   });
-  test('a compacted segment behind which nothing stands is corrupt: one was in use', async () => {
+  test('a compacted segment without an active segment after it is corrupt', async () => {
     const files = new MemoryFiles();
     files.tamper(
       PATH,
@@ -305,7 +305,7 @@ describe('segments', () => {
 });
 
 describe('after a failed recovery', () => {
-  test('the engine stays dead, and a new one may try again', async () => {
+  test('after a failed recovery the engine stays unusable, and a new engine can retry', async () => {
     const files = await threeBatches();
     files.onCall = (call) => (call.operation === 'readAt' ? { kind: 'fail' } : undefined);
     const engine = await open(files);
@@ -316,7 +316,7 @@ describe('after a failed recovery', () => {
     files.onCall = undefined;
     expect(await entryCount(files)).toBe(3);
   });
-  test('a mark in the log survives with nothing else', async () => {
+  test('a snapshot mark is recovered even if the group has nothing else', async () => {
     const files = new MemoryFiles();
     const engine = await open(files);
     await engine.recover();

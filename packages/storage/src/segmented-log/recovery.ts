@@ -105,7 +105,7 @@ async function openSegment(
     const sector = new Uint8Array(SECTOR_BYTES);
     await handle.readAt(0, sector);
     if (isZero(sector)) {
-      await checkUnborn(new SegmentReader(handle, size), size);
+      await checkAllZeros(new SegmentReader(handle, size), size);
       await handle.close();
       unborn.push(path);
       return undefined;
@@ -125,7 +125,7 @@ async function openSegment(
 }
 
 /** A file without a header must contain only zeros. */
-async function checkUnborn(reader: SegmentReader, size: number): Promise<void> {
+async function checkAllZeros(reader: SegmentReader, size: number): Promise<void> {
   for (let at = 0; at < size; at += SECTOR_BYTES) {
     const length = Math.min(SECTOR_BYTES, size - at);
     const sector = reader.peek(at, length) ?? (await reader.fill(at, length));
@@ -178,7 +178,7 @@ async function readChain(
   let lastSequence = 0;
   let activeAt = 0;
   let tornTo: number | undefined;
-  let mendedAt: number | undefined;
+  let repairedAt: number | undefined;
   const readers = readAhead({ count: chain.length, ahead: 2 }, (at) => readerAt(chain, at));
   for await (const { at, segment, reader, isLoaded } of readers) {
     replay.settle();
@@ -197,8 +197,8 @@ async function readChain(
       const torn = chain[activeAt];
       throw corrupt(torn?.path ?? folder, torn?.end ?? 0, 'the log continues after a torn batch');
     }
-    if ((scan.batches > 0 || scan.tornTo !== undefined) && mendedAt !== undefined) {
-      throw corrupt(chain[activeAt]?.path ?? folder, mendedAt, `checksum mismatch in batch ${lastSequence}`);
+    if ((scan.batches > 0 || scan.tornTo !== undefined) && repairedAt !== undefined) {
+      throw corrupt(chain[activeAt]?.path ?? folder, repairedAt, `checksum mismatch in batch ${lastSequence}`);
     }
     if (scan.batches > 0 || scan.tornTo !== undefined || chain[activeAt]?.header.state !== 'log') activeAt = at;
     lastSequence = segment.lastSequence = scan.lastSequence;
@@ -206,7 +206,7 @@ async function readChain(
       throw corrupt(segment.path, segment.end, `segment ${segment.last + 1}, in which the log continues, is missing`);
     }
     tornTo ??= scan.tornTo;
-    mendedAt ??= scan.mendedAt;
+    repairedAt ??= scan.repairedAt;
   }
   replay.settle();
   const end = replay.finish();

@@ -26,7 +26,7 @@ export class Segment {
    * `liveBytes` after the last compaction or recovery. Compacting the segment alone is worthwhile once half of that is
    * dead.
    */
-  liveBytesAtFirst: number = 0;
+  baselineLiveBytes: number = 0;
 
   constructor(path: string, handle: FileHandle, capacityBytes: number) {
     this.path = path;

@@ -9,7 +9,7 @@ const CHECKPOINT_BYTES = 16 * 1024 * 1024;
 /** Content is pushed to the disk in steps of this size, because a write of the log waits for a whole step. */
 const FLUSH_BYTES = 2 * 1024 * 1024;
 
-/** What the writer needs from its store. */
+/** The part of the store that the writer needs. */
 export interface SnapshotWriterHost {
   /** Durably gives the synced file its final name. */
   publish(snapshot: StoredSnapshot): Promise<void>;
@@ -45,7 +45,7 @@ export class FileSnapshotWriter implements SnapshotWriter {
 
   async write(chunk: Uint8Array): Promise<void> {
     this.#checkOpen('write');
-    await this.#orDrop('write', async () => {
+    await this.#dropOnFailure('write', async () => {
       const checksum = bulkCrc32c(chunk, this.#checksum);
       await this.#file.handle.writeAt(this.#file.contentAt + this.#offset, chunk);
       this.#checksum = checksum;
@@ -61,7 +61,7 @@ export class FileSnapshotWriter implements SnapshotWriter {
     this.#checkOpen('commit');
     const { title, handle } = this.#file;
     const snapshot: StoredSnapshot = { ...title, size: this.#offset, checksum: this.#checksum };
-    await this.#orDrop('commit', async () => {
+    await this.#dropOnFailure('commit', async () => {
       if (expected !== undefined && (expected.size !== snapshot.size || expected.checksum !== snapshot.checksum)) {
         throw corrupt(
           handle.path,
@@ -70,7 +70,7 @@ export class FileSnapshotWriter implements SnapshotWriter {
         );
       }
       await this.#flushing;
-      await this.#note(true);
+      await this.#writeProgress(true);
       await handle.sync();
       await handle.close();
       await this.#host.publish(snapshot);
@@ -83,7 +83,7 @@ export class FileSnapshotWriter implements SnapshotWriter {
   async abort(options: { readonly keep: boolean } = { keep: false }): Promise<void> {
     if (this.#isDone) return;
     if (!options.keep) return this.#drop();
-    await this.#orDrop('abort', async () => {
+    await this.#dropOnFailure('abort', async () => {
       await this.#checkpoint();
       await this.#file.handle.sync();
       await this.#file.handle.close();
@@ -99,7 +99,7 @@ export class FileSnapshotWriter implements SnapshotWriter {
   async #checkpoint(): Promise<void> {
     await this.#flushing;
     await this.#file.handle.sync();
-    await this.#note(false);
+    await this.#writeProgress(false);
     this.#uncheckedBytes = 0;
   }
 
@@ -111,12 +111,12 @@ export class FileSnapshotWriter implements SnapshotWriter {
     this.#flushing.catch(() => undefined);
   }
 
-  async #note(isComplete: boolean): Promise<void> {
+  async #writeProgress(isComplete: boolean): Promise<void> {
     await this.#file.writeProgress({ turn: ++this.#turn, size: this.#offset, checksum: this.#checksum, isComplete });
   }
 
   /** Runs `work`, and deletes the partial if it fails: after a failed write or sync, its content is unknown. */
-  async #orDrop(operation: string, work: () => Promise<void>): Promise<void> {
+  async #dropOnFailure(operation: string, work: () => Promise<void>): Promise<void> {
     try {
       await work();
     } catch (error) {

@@ -78,7 +78,7 @@ export class SnapshotFile {
 
   /** The first `size` bytes of content, in new arrays unless `reuse` is set. Ends early if the file does. */
   async *content(size: number, reuse: boolean): AsyncGenerator<Uint8Array, void, undefined> {
-    // One is with the caller while the other is filled.
+    // The caller holds one buffer while the other is filled.
     const shared: Uint8Array[] = [];
     const pieces = readAhead({ count: Math.ceil(size / PIECE_BYTES), ahead: 1 }, (at) => {
       const length = Math.min(PIECE_BYTES, size - at * PIECE_BYTES);

@@ -25,8 +25,8 @@ const hostHeartbeat = fc.record({
 const part = fc.option(fc.uint8Array(), { nil: undefined });
 const controlPush = fc.record({ clusterEpoch: count, index: count, topology: part, routing: part });
 
-describe('frames come back as they were', () => {
-  test('host heartbeats', () => {
+describe('round trips', () => {
+  test('host heartbeats round-trip', () => {
     fc.assert(
       fc.property(hostHeartbeat, (each) => {
         expect(decodeHostHeartbeat(encodeHostHeartbeat(each))).toEqual(each);
@@ -34,7 +34,7 @@ describe('frames come back as they were', () => {
     );
   });
 
-  test('control pushes', () => {
+  test('control pushes round-trip', () => {
     fc.assert(
       fc.property(controlPush, (each) => {
         expect(decodeControlPush(encodeControlPush(each))).toEqual(each);
@@ -42,7 +42,7 @@ describe('frames come back as they were', () => {
     );
   });
 
-  test('opaque frames', () => {
+  test('opaque frames round-trip', () => {
     fc.assert(
       fc.property(fc.uint8Array(), (body) => {
         expect(opaqueFrameBody(encodeOpaqueFrame(body))).toEqual(body);
@@ -52,7 +52,7 @@ describe('frames come back as they were', () => {
 });
 
 describe('the first byte names the kind', () => {
-  test('of each frame that this room makes', () => {
+  test('frameKind identifies each kind of frame', () => {
     const encoder = new RaftBatchEncoder({ from: 1, to: 2 });
     encoder.add(1, 0, fc.sample(heartbeat, 1)[0] as never);
     expect(encoder.finish(1).map(frameKind)).toEqual([FrameKind.RaftBatch]);
@@ -81,7 +81,7 @@ describe('bad bytes are refused with a typed error', () => {
     }
   }
 
-  test('any bytes, and changed frames', () => {
+  test('arbitrary and mutated frames either decode or are refused with a typed error', () => {
     const frames = fc.oneof(
       fc.uint8Array({ maxLength: 60 }),
       mutated(hostHeartbeat.map(encodeHostHeartbeat)),

@@ -8,7 +8,7 @@ const random = fc.uint8Array({ minLength: 5, maxLength: 5 });
 const NOW = Date.UTC(2027, 0);
 
 describe('incarnations of a cluster', () => {
-  test('the next one is later than all before it, and keeps the name', () => {
+  test('the next incarnation is later than all earlier ones, and keeps the cluster’s identity', () => {
     fc.assert(
       fc.property(clusterId, fc.array(random, { minLength: 1, maxLength: 20 }), (first, steps) => {
         const ids = [first];
@@ -24,7 +24,7 @@ describe('incarnations of a cluster', () => {
     );
   });
 
-  test('with a clock, it is later than all before it, whichever of them it continues', () => {
+  test('with a clock, a new incarnation is later than all earlier ones, whichever it descends from', () => {
     const steps = fc.array(fc.tuple(fc.nat(), fc.integer({ min: 1, max: 2 ** 36 }), random), { minLength: 1 });
     fc.assert(
       fc.property(clusterId, fc.array(random, { maxLength: 3 }), steps, (first, withoutClock, withClock) => {
@@ -41,7 +41,7 @@ describe('incarnations of a cluster', () => {
     );
   });
 
-  test('a clock that is behind gives a later one, and does not harm those after it', () => {
+  test('a clock that is behind still gives a later incarnation, and does not affect later ones', () => {
     const next = (id: string, ms: number): string => nextIncarnation(id, (length) => new Uint8Array(length), ms);
     const first = '0011223344556677'.repeat(2);
     const stamped = next(first, NOW);
@@ -53,7 +53,7 @@ describe('incarnations of a cluster', () => {
     expect(isLaterIncarnation(next(stamped, 0), stamped)).toBe(true);
   });
 
-  test('a cluster is not later than itself, nor than a foreign one', () => {
+  test('a cluster id is not later than itself, nor than that of another cluster', () => {
     fc.assert(
       fc.property(clusterId, clusterId, (one, other) => {
         expect(isLaterIncarnation(one, one)).toBe(false);
@@ -63,7 +63,7 @@ describe('incarnations of a cluster', () => {
     );
   });
 
-  test('the number wraps around', () => {
+  test('the incarnation number wraps around', () => {
     const last = `0011223344556677${'ff'.repeat(8)}`;
     const next = nextIncarnation(last, (length) => new Uint8Array(length));
     expect(next).toBe(`0011223344556677${'00'.repeat(8)}`);

@@ -50,7 +50,7 @@ const simple: Hello = {
 };
 
 describe('a hello', () => {
-  test('comes back as it was', () => {
+  test('a hello round-trips', () => {
     fc.assert(
       fc.property(hello, (each) => {
         expect(decodeHello(encodeHello(each))).toEqual(each);
@@ -58,7 +58,7 @@ describe('a hello', () => {
     );
   });
 
-  test('carries the folders that its sender knows as an extension', () => {
+  test('a hello carries the known folder ids as an extension', () => {
     const folders = new Map([
       [1, '0102030405060708'],
       [300, 'f1f2f3f4f5f6f7f8'],
@@ -72,7 +72,7 @@ describe('a hello', () => {
     );
   });
 
-  test('any bytes, and any changed hello, decode or are refused with a typed error', () => {
+  test('arbitrary and mutated hellos either decode or are refused with a typed error', () => {
     const decodesOrRefuses = (bytes: Uint8Array): void => {
       try {
         decodeHello(bytes);
@@ -94,7 +94,7 @@ describe('a hello', () => {
     );
   });
 
-  test('of a version to come is refused by its range alone, whatever stands behind', () => {
+  test('a hello of a future version is refused by its version range, before the rest is read', () => {
     const writer = new ByteWriter();
     writer.raw(encodeHello(simple).subarray(0, 4));
     writer.u16(7);
@@ -105,7 +105,7 @@ describe('a hello', () => {
     expect(refuse).toThrow('this side supports wire versions 1, the other side 7-9');
   });
 
-  test('may carry extensions, which this version skips', () => {
+  test('unknown extensions of a hello are skipped', () => {
     const bytes = encodeHello(simple);
     const writer = new ByteWriter();
     writer.raw(bytes.subarray(0, bytes.length - 1));
@@ -123,13 +123,13 @@ describe('a hello', () => {
     ['version 0', (bytes: Uint8Array) => bytes.fill(0, 4, 5), 'invalid version range'],
     ['an unknown role', (bytes: Uint8Array) => bytes.fill(7, 8, 9), 'unknown role'],
     ['unknown parts', (bytes: Uint8Array) => bytes.fill(4, 9, 10), 'unknown parts'],
-  ])('with %s is refused', (_, change, reason) => {
+  ])('a hello with %s is refused', (_, change, reason) => {
     const bytes = encodeHello(simple);
     change(bytes);
     expect(() => decodeHello(bytes)).toThrow(reason);
   });
 
-  test('above 4 KiB is refused, on both sides', () => {
+  test('a hello above 4 KiB is refused by both encoder and decoder', () => {
     expect(() => decodeHello(new Uint8Array(HELLO_BYTES_MAX + 1))).toThrow('LimitExceeded');
     const long = Array.from({ length: 16 }, () => `ws://${'a'.repeat(300)}:1`);
     expect(() => encodeHello({ ...simple, addresses: long })).toThrow('LimitExceeded');
@@ -138,7 +138,7 @@ describe('a hello', () => {
     );
   });
 
-  test('with an id that is no hexadecimal text of its length violates an invariant', () => {
+  test('encoding a hello with a malformed hexadecimal id violates an invariant', () => {
     expect(() => encodeHello({ ...simple, clusterId: 'xyz' })).toThrow('must be 16 bytes');
     expect(() => encodeHello({ ...simple, incarnation: 'AA'.repeat(8) })).toThrow('must be 8 bytes');
   });
@@ -149,7 +149,7 @@ describe('versions', () => {
     .tuple(fc.integer({ min: 1, max: 20 }), fc.nat(10))
     .map(([min, more]) => ({ min, max: min + more }));
 
-  test('the highest one in common is chosen, the same on both sides; none in common is IncompatibleVersion with both ranges', () => {
+  test('both sides choose the highest common version; without one, IncompatibleVersion names both ranges', () => {
     fc.assert(
       fc.property(range, range, (ours, theirs) => {
         const common = Array.from({ length: 40 }, (_, version) => version).filter(
@@ -170,7 +170,7 @@ describe('versions', () => {
 });
 
 describe('a refusal', () => {
-  test('carries the error and fits its bound', () => {
+  test('a refusal carries its error within the size limit', () => {
     const error = new FlotillaError('WrongCluster', {
       message: 'x'.repeat(10_000),
       details: { ours: 'a', theirs: 'b' },
@@ -185,7 +185,7 @@ describe('a refusal', () => {
     expect(encodeRefusal('\u0000'.repeat(10_000)).length).toBeLessThanOrEqual(HELLO_BYTES_MAX);
   });
 
-  test('that cannot be read is Internal, never a throw', () => {
+  test('an undecodable refusal becomes Internal, and decoding never throws', () => {
     fc.assert(
       fc.property(fc.uint8Array(), (bytes) => {
         expect(decodeRefusal(bytes).code).toBe('Internal');
@@ -206,19 +206,19 @@ const PEER = {
 };
 
 describe('the cluster level in a hello', () => {
-  test('every level that can be named comes back', () => {
+  test('every cluster level round-trips', () => {
     for (let level = 1; level <= CLUSTER_LEVEL_MAX; level++) {
       const bytes = encodeHello({ ...PEER, capabilities: levelCapabilities(level) });
       expect(understoodLevel(decodeHello(bytes))).toBe(level);
     }
   });
 
-  test('a release that names no capability understands the first level', () => {
+  test('a hello without capabilities means cluster level 1', () => {
     expect(levelCapabilities(1)).toEqual([]);
     expect(understoodLevel({ capabilities: [] })).toBe(1);
   });
 
-  test('a level counts only with all levels below it, and other words say nothing about it', () => {
+  test('a level counts only with all lower levels, and further capability words are ignored', () => {
     expect(understoodLevel({ capabilities: [0b1011, 0xffff_ffff] })).toBe(3);
     expect(understoodLevel({ capabilities: [0b10] })).toBe(1);
   });

@@ -41,7 +41,7 @@ function append(index: number, sizes: readonly number[]): Message {
   return messageOf(APP, { index, logTerm: 5, commit: index, entries });
 }
 
-/** What the columns hold comes first, heartbeats before responses; the rest keeps its order. */
+/** Heartbeats come first, then their responses; the other messages keep their order. */
 function inFrameOrder<T extends { readonly message: Message }>(items: readonly T[]): T[] {
   const place = ({ message }: T): number => {
     const { type, from, logTerm, index, rejectHint, reject, entries } = message;
@@ -54,7 +54,7 @@ function inFrameOrder<T extends { readonly message: Message }>(items: readonly T
 }
 
 describe('identity', () => {
-  test('any messages of any kinds and groups come back as they were', () => {
+  test('messages of any type and group round-trip', () => {
     fc.assert(
       fc.property(batchItems, fc.maxSafeNat(), (items, epoch) => {
         const encoder = new RaftBatchEncoder({ from: 1, to: 2 });
@@ -93,7 +93,7 @@ describe('identity', () => {
     );
   });
 
-  test('split at any size, all messages arrive, each once, in their order', () => {
+  test('at any frame size, all messages arrive once and in order', () => {
     fc.assert(
       fc.property(batchItems, fc.integer({ min: 200, max: 600 }), (items, targetBytes) => {
         const encoder = new RaftBatchEncoder({ from: 1, to: 2, targetBytes });
@@ -115,7 +115,7 @@ describe('identity', () => {
 });
 
 describe('frames', () => {
-  test('heartbeats stand first, whatever they were added after', () => {
+  test('heartbeats come first in a batch, whenever they were added', () => {
     const encoder = new RaftBatchEncoder({ from: 1, to: 2 });
     encoder.add(4, 0, append(10, [3]));
     encoder.add(9, 0, messageOf(HEARTBEAT_RESP, { context: 3 }));
@@ -133,7 +133,7 @@ describe('frames', () => {
     expect(decodeRaftBatch(frame).messages.length).toBe(1000);
   });
 
-  test('a frame is split at the target, and no message is', () => {
+  test('a batch is split into frames at the target size, but never within a message', () => {
     const encoder = new RaftBatchEncoder({ from: 1, to: 2 });
     for (let group = 1; group <= 40; group++) encoder.add(group, 0, append(5, [100_000]));
     expect(encoder.byteLength).toBeGreaterThan(4_000_000);
@@ -155,7 +155,7 @@ describe('frames', () => {
     expect(frames.map((frame) => decodeRaftBatch(frame).groups)).toEqual([[3, 1], [2], [3]]);
   });
 
-  test('a message that no frame can hold is refused, definitely, and the batch goes on as before', () => {
+  test('a message too large for any frame is refused as definite, and the batch stays usable', () => {
     const encoder = new RaftBatchEncoder({ from: 1, to: 2 });
     encoder.add(1, 0, append(5, [10]));
     const refuse = (): void => encoder.add(2, 0, append(5, [FRAME_BYTES_MAX]));
@@ -167,7 +167,7 @@ describe('frames', () => {
     for (const frame of frames) expect(frame.length).toBeLessThanOrEqual(FRAME_BYTES_MAX);
   });
 
-  test('the largest message that is taken makes a frame within the limit, to the byte', () => {
+  test('the largest accepted message fills a frame exactly to the limit', () => {
     const sizes = fc.integer({ min: 900, max: 1100 });
     fc.assert(
       fc.property(sizes, fc.maxSafeNat(), (size, epoch) => {
@@ -183,7 +183,7 @@ describe('frames', () => {
     );
   });
 
-  test('more heartbeats than a frame may hold take several', () => {
+  test('more heartbeats than one frame may hold are split over several frames', () => {
     const encoder = new RaftBatchEncoder({ from: 1, to: 2 });
     const total = HEARTBEATS_PER_FRAME_MAX + 10;
     for (let group = 1; group <= total; group++) encoder.add(group, 0, messageOf(HEARTBEAT));
@@ -205,9 +205,9 @@ describe('frames', () => {
   });
 });
 
-describe('a caller’s bugs', () => {
+describe('contract violations', () => {
   const local: readonly MessageType[] = [0, 1, 10, 11, 12, 19, 20, 21, 22, 23];
-  test.each(local)('messages of kind %d never travel', (type) => {
+  test.each(local)('messages of the local type %d cannot be sent', (type) => {
     const encoder = new RaftBatchEncoder({ from: 1, to: 2 });
     expect(() => encoder.add(1, 0, messageOf(type))).toThrow('are local');
   });
@@ -262,7 +262,7 @@ describe('bad bytes', () => {
     fc.assert(fc.property(mutated(validFrame), decodesOrRefuses), { numRuns: 2000 });
   });
 
-  test('a frame that is cut anywhere, or goes on, is refused', () => {
+  test('a truncated frame, or one with trailing bytes, is refused', () => {
     fc.assert(
       fc.property(validFrame, fc.nat(), (frame, at) => {
         expect(() => decodeRaftBatch(frame.subarray(0, at % frame.length))).toThrow('MalformedFrame');
@@ -288,7 +288,7 @@ describe('bad bytes', () => {
     expect(() => decodeRaftBatch(Uint8Array.from(bytes))).toThrow(reason);
   });
 
-  test('a heartbeat’s columns of any shape come back', () => {
+  test('heartbeat columns of any shape round-trip', () => {
     fc.assert(
       fc.property(
         fc.array(fc.tuple(fc.maxSafeNat(), fc.maxSafeNat(), heartbeat), { minLength: 1, maxLength: 50 }),

@@ -2,7 +2,7 @@ import { type ByteReader, type ByteWriter, varintLength } from '@flotilla/bytes'
 import { invariant } from '@flotilla/errors';
 import type { Entry, EntryType, Message } from '@flotilla/raft-core';
 import { readSnapshot, snapshotLength, writeSnapshot } from './conf-state-codec.js';
-import { ENTRY_TYPE_MAX, NO_BYTES, NO_ENTRIES, NO_RESPONSES, PROP, SNAP, travels } from './message-kinds.js';
+import { ENTRY_TYPE_MAX, NO_BYTES, NO_ENTRIES, NO_RESPONSES, PROP, SNAP, isSentBetweenNodes } from './message-kinds.js';
 
 // Presence bits, in the order in which the fields follow. An absent field is 0, false or empty.
 const HAS_FROM = 1 << 0;
@@ -45,7 +45,7 @@ function presence(message: Message, sender: number): number {
  * @throws {InvariantViolation} for a local message type, or entries that do not follow `index`.
  */
 export function messageLength(message: Message, sender: number): number {
-  invariant(travels(message.type), () => `messages of type ${message.type} are local`);
+  invariant(isSentBetweenNodes(message.type), () => `messages of type ${message.type} are local`);
   let length = 3;
   if (message.from !== sender) length += varintLength(message.from);
   if (message.term !== 0) length += varintLength(message.term);
@@ -86,7 +86,7 @@ export function writeMessage(writer: ByteWriter, message: Message, sender: numbe
 /** Reads what `writeMessage` wrote; the bytes of entries are views. @throws MalformedBytes */
 export function readMessage(reader: ByteReader, sender: number, receiver: number): Message {
   const type = reader.u8();
-  if (!travels(type)) return reader.fail(`messages of type ${type} are local`);
+  if (!isSentBetweenNodes(type)) return reader.fail(`messages of type ${type} are local`);
   const bits = reader.u16();
   if ((bits & ~KNOWN_BITS) !== 0) reader.fail(`unknown presence bits ${bits}`);
   const from = (bits & HAS_FROM) !== 0 ? reader.varint() : sender;

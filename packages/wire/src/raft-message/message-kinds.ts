@@ -31,7 +31,7 @@ const TRAVELLING_KINDS: readonly MessageType[] = [
 const TRAVELLING_BITS: number = TRAVELLING_KINDS.reduce<number>((bits, kind) => bits | (1 << kind), 0);
 
 /** Whether messages of this type are sent between nodes. */
-export function travels(type: number): type is MessageType {
+export function isSentBetweenNodes(type: number): type is MessageType {
   return type >= 0 && type < 32 && (TRAVELLING_BITS & (1 << type)) !== 0;
 }
 

@@ -20,7 +20,7 @@ const envelope: fc.Arbitrary<SessionEnvelope> = fc.oneof(
 );
 
 describe('a session envelope', () => {
-  test('comes back as it was', () => {
+  test('a session envelope round-trips', () => {
     fc.assert(
       fc.property(envelope, (each) => {
         expect(decodeSessionEnvelope(encodeSessionEnvelope(each))).toEqual(each);
@@ -28,14 +28,14 @@ describe('a session envelope', () => {
     );
   });
 
-  test('costs a bare command one byte, and gives it back as a view', () => {
+  test('a bare command costs one extra byte, and is decoded as a view', () => {
     const bytes = encodeSessionEnvelope({ kind: 'bare', command: Uint8Array.of(7, 8) });
     expect([...bytes]).toEqual([0, 7, 8]);
     const back = decodeSessionEnvelope(bytes);
     expect(back.kind === 'bare' && back.command.buffer === bytes.buffer).toBe(true);
   });
 
-  test('any bytes, and changed envelopes, decode or are refused with a typed error', () => {
+  test('arbitrary and mutated envelopes either decode or are refused with a typed error', () => {
     const some = fc.oneof(fc.uint8Array({ maxLength: 80 }), mutated(envelope.map(encodeSessionEnvelope)));
     fc.assert(
       fc.property(some, (bytes) => {
@@ -49,12 +49,12 @@ describe('a session envelope', () => {
     );
   });
 
-  test('of an unknown form is refused, never taken for another', () => {
+  test('an envelope of an unknown form is refused', () => {
     expect(() => decodeSessionEnvelope(Uint8Array.of(4))).toThrow('unknown session envelope form 4');
     expect(() => decodeSessionEnvelope(new Uint8Array(0))).toThrow('MalformedFrame');
   });
 
-  test('acknowledges only what lies before its own sequence', () => {
+  test('an envelope can acknowledge only sequences below its own', () => {
     const command = {
       kind: 'command',
       clientId: new Uint8Array(16),

@@ -34,7 +34,7 @@ const answer: fc.Arbitrary<SnapshotStreamAnswer> = fc.record({
 });
 
 describe('a snapshot’s stream', () => {
-  test('its header comes back as it was', () => {
+  test('the header of a snapshot stream round-trips', () => {
     fc.assert(
       fc.property(header, (each) => {
         expect(decodeSnapshotStreamHeader(encodeSnapshotStreamHeader(each))).toEqual(each);
@@ -42,7 +42,7 @@ describe('a snapshot’s stream', () => {
     );
   });
 
-  test('its answer comes back as it was', () => {
+  test('the answer to a snapshot stream round-trips', () => {
     fc.assert(
       fc.property(answer, (each) => {
         expect(decodeSnapshotStreamAnswer(encodeSnapshotStreamAnswer(each))).toEqual(each);
@@ -50,7 +50,7 @@ describe('a snapshot’s stream', () => {
     );
   });
 
-  test('any bytes, and changed ones, decode or are refused with a typed error', () => {
+  test('arbitrary and mutated bytes either decode or are refused with a typed error', () => {
     const some = fc.oneof(
       fc.uint8Array({ maxLength: 80 }),
       mutated(header.map(encodeSnapshotStreamHeader)),
@@ -72,7 +72,7 @@ describe('a snapshot’s stream', () => {
     );
   });
 
-  test('begins within its content, and carries MsgSnap and nothing else', () => {
+  test('a header needs an offset within the content, and a MsgSnap', () => {
     const [good] = fc.sample(header, 1);
     if (good === undefined) throw new Error('no sample');
     const beyond = encodeSnapshotStreamHeader({ ...good, size: 5, offset: 6 });

@@ -68,7 +68,10 @@ export interface NodeReport {
   /** Such as `zone=a`. Missing before 0.3.0. */
   readonly labels?: readonly string[] | undefined;
   readonly lifecycle: string;
-  /** What a node without a cluster waits for, attempt of a join, size of a ready cluster, or reason of a failure, as text. */
+  /**
+   * As text: what a node without a cluster waits for, the attempt of a join, the size of a ready cluster, or why it
+   * failed.
+   */
   readonly lifecycleDetail: string;
   /** Why the node cannot write to its disk; null while it can. Missing before 0.3.0. */
   readonly storageProblem?: string | null | undefined;

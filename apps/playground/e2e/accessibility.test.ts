@@ -10,7 +10,7 @@ declare const flotilla: { readonly player: Player };
 const CONTRAST_MIN = 4.5;
 const TERM_COLOURS = 6;
 
-/** Texts of the page whose contrast is too low, and of the colours of terms, on which texts stand in the picture. */
+/** Finds texts whose contrast is too low, also against the background colours of the terms. */
 function faintTexts(page: Page): Promise<readonly string[]> {
   return page.evaluate(
     ([least, colours]) => {
@@ -70,7 +70,7 @@ function faintTexts(page: Page): Promise<readonly string[]> {
   );
 }
 
-describe.skipIf(findChromium() === undefined)('everybody can use the page', () => {
+describe.skipIf(findChromium() === undefined)('accessibility of the page', () => {
   let browser: OpenBrowser;
   let page: Page;
 
@@ -109,7 +109,7 @@ describe.skipIf(findChromium() === undefined)('everybody can use the page', () =
     await page.waitForFunction(fits);
   });
 
-  test('whatever can be clicked has a name, and can be reached by keyboard', async () => {
+  test('every control has a name and can be reached by keyboard', async () => {
     const nameless = await page.evaluate(() =>
       [...document.querySelectorAll('button, input, select, [role=button]')]
         .filter((element) => {

@@ -60,7 +60,7 @@ describe.skipIf(executablePath === undefined)('pages in the background', () => {
     await until(`the copy has ${key}`, async () => (await member.evaluate(read)) === 'yes');
   };
 
-  /** How often servers lost the page so far, all together. */
+  /** How often the servers have lost their connection to the page, in total. */
   const losses = async (): Promise<number> => {
     const texts = await Promise.all(servers.list.map(async (server) => (await server.get('/metrics')).text));
     const counts = texts.map((text) => /flotilla_events_total\{event="peer\.broken"\} (\d+)/.exec(text)?.[1] ?? '0');
@@ -70,7 +70,7 @@ describe.skipIf(executablePath === undefined)('pages in the background', () => {
   const connectedTo = async (): Promise<number> =>
     (await servers.statuses()).filter(({ peers }) => peers.some(({ id, connected }) => id === 4 && connected)).length;
 
-  test('a member in a hidden tab stays connected and follows, although timers of the page come once a second', async () => {
+  test('a member in a hidden tab stays connected and replicates, although its timers fire only once a second', async () => {
     const lost = await losses();
     await using _ = await browser.open('about:blank');
     expect(await throttledTimers(member)).toBeGreaterThan(2_000);
@@ -83,7 +83,7 @@ describe.skipIf(executablePath === undefined)('pages in the background', () => {
     await member.show();
   });
 
-  test('a member that is frozen is given up once, and is back at once when it is woken', async () => {
+  test('a frozen member is disconnected once, and reconnects as soon as it wakes', async () => {
     const lost = await losses();
     await using _ = await browser.open('about:blank');
     await member.freeze();
@@ -97,13 +97,13 @@ describe.skipIf(executablePath === undefined)('pages in the background', () => {
     expect(await losses()).toBe(lost + 3);
   });
 
-  test('a whole cluster in a page is hidden, frozen and woken: nobody is taken for dead, all leaders stay', async () => {
+  test('when a whole cluster in a page is hidden, frozen and woken, no node is suspected and all leaders stay', async () => {
     await using tab = await browser.open(`${pages.url}#live`);
     // Group, role and term of every replica, three for each node.
     const replicas = (): Promise<string[]> =>
       tab.evaluate(`[...(globalThis.flotilla?.live?.record.stateAt(flotilla.live.now()).nodes.values() ?? [])].flatMap(({ replicas }) =>
         [...replicas].sort(([a], [b]) => a - b).map(([group, { role, term }]) => [group, role, term].join(' ')))`);
-    // What one node shows may be older than what another does.
+    // One node’s view may be older than another’s.
     const before = await until('every node leads a group, and all three show the same of each', async () => {
       const shown = await replicas();
       const terms = new Set(shown.map((row) => row.replace(/ (leader|follower) /, ' in term ')));
@@ -113,7 +113,7 @@ describe.skipIf(executablePath === undefined)('pages in the background', () => {
     });
     await using _ = await browser.open('about:blank');
     await throttledTimers(tab);
-    // The frozen member shows how long to stay frozen: long enough for servers to take a silent node for dead.
+    // The frozen member shows how long to stay frozen: long enough for the servers to suspect a silent node.
     await tab.freeze();
     await member.freeze();
     await until('all servers gave the member up', async () => (await connectedTo()) === 0);

@@ -14,7 +14,7 @@ declare const flotilla: Member;
 
 const executablePath = findChromium();
 
-describe.skipIf(executablePath === undefined)('pages that prove themselves to servers with certificates', () => {
+describe.skipIf(executablePath === undefined)('pages that authenticate to servers with certificates', () => {
   let folder: TemporaryFolder;
   let profile: string;
   let pages: PageServer;
@@ -54,7 +54,7 @@ describe.skipIf(executablePath === undefined)('pages that prove themselves to se
     return page;
   };
 
-  /** Fills in a certificate and its key, as a visitor does; the page then begins anew. */
+  /** Fills in a certificate and its key, as a visitor does; the page then restarts. */
   const give = async (page: Page, certificate: string): Promise<void> => {
     await page.getByText('Certificate, for servers').click();
     await page
@@ -124,8 +124,7 @@ describe.skipIf(executablePath === undefined)('pages that prove themselves to se
     });
     context = await chromium.launchPersistentContext(profile, {
       executablePath: executablePath ?? '',
-      // As if the authority of the cluster were installed in this browser; what is dialled by its hash needs no such
-      // thing.
+      // As if the authority of the cluster were installed in this browser; connections by certificate hash do not need that.
       args: ['--no-sandbox', '--ignore-certificate-errors'],
     });
   });
@@ -139,7 +138,7 @@ describe.skipIf(executablePath === undefined)('pages that prove themselves to se
     if (profile !== undefined) await rm(profile, { recursive: true, force: true });
   });
 
-  test('who proves nothing is not served, by WebSocket or by WebTransport, and is told why', async () => {
+  test('a page without a certificate is refused with the reason, over WebSocket and WebTransport', async () => {
     const before = await memberCount();
     for (const [name, addresses] of [
       ['nobody', webSocket],
@@ -153,7 +152,7 @@ describe.skipIf(executablePath === undefined)('pages that prove themselves to se
     expect(await memberCount()).toBe(before);
   });
 
-  test('by wss: with a certificate of the cluster a page is a member, and its key is on record', async () => {
+  test('a page with a certificate of the cluster joins over wss:, and its key is pinned', async () => {
     const page = await open('near', webSocket);
     await give(page, 'page');
     await shows(page, 'ready');
@@ -176,7 +175,7 @@ describe.skipIf(executablePath === undefined)('pages that prove themselves to se
     `--endpoints=${servers.endpoints.join(',')}`,
   ];
 
-  test('by WebTransport and the hashes of the certificates another is, and goes on when a server is killed', async () => {
+  test('a page joins over WebTransport with certificate hashes, and keeps working when a server is killed', async () => {
     const page = await open('far', webTransport);
     await give(page, 'far-page');
     await shows(page, 'ready');
@@ -195,7 +194,7 @@ describe.skipIf(executablePath === undefined)('pages that prove themselves to se
       page.evaluate(async () => {
         const copy = await flotilla.copy();
         for (let done = 0; done < 50; done++) {
-          // Keys of the group that this page keeps no copy of are not answered here.
+          // The page cannot answer for keys of a group that it has no replica of.
           const read = copy.get(`second/${done}`, { consistency: 'stale', timeoutMs: 300 });
           if ((await read.catch(() => undefined)) !== undefined) return true;
         }
@@ -206,7 +205,7 @@ describe.skipIf(executablePath === undefined)('pages that prove themselves to se
     await servers.list[0]?.ready();
   });
 
-  test('a certificate of another authority, and one of a client, make nobody a member', async () => {
+  test('a page cannot join with a client certificate or a certificate of another authority', async () => {
     const before = await memberCount();
     const foreign = await open('foreign', webSocket);
     await give(foreign, 'foreign');

@@ -30,12 +30,12 @@ describe.skipIf(findChromium() === undefined)('the console of a server', () => {
   });
 
   afterEach(() => {
-    expect(browser.mistakes.splice(0)).toEqual([]);
+    expect(browser.errors.splice(0)).toEqual([]);
   });
 
   const open = async (of: Fleet): Promise<Page> => await browser.openAt(`${of.at(1).http}/console`);
 
-  test('says of each group what the server says', async () => {
+  test('shows each group as the server reports it', async () => {
     await using page = await open(servers);
     await page.getByTestId('standing').getByText('All groups have a leader.').waitFor();
     const status = await servers.list[0]?.status();
@@ -79,7 +79,7 @@ describe.skipIf(findChromium() === undefined)('the console of a server', () => {
     await page.waitForFunction(() => document.documentElement.scrollWidth === innerWidth);
   });
 
-  test('says when a server is gone', async () => {
+  test('shows that a server is down', async () => {
     await using own = await Fleet.start(join(folder.path, 'gone'), { groups: 1 });
     await using page = await open(own);
     await own.at(3).kill();
@@ -89,7 +89,7 @@ describe.skipIf(findChromium() === undefined)('the console of a server', () => {
       .waitFor();
   });
 
-  test('only reads', async () => {
+  test('is read-only', async () => {
     await using page = await open(servers);
     const methods = new Set<string>();
     page.on('request', (request) => methods.add(request.method()));

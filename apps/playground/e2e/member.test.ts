@@ -23,7 +23,7 @@ describe.skipIf(executablePath === undefined)('a page as a member of a cluster o
   let outside: TestClient;
   let context: BrowserContext;
   let page: Page;
-  const mistakes: string[] = [];
+  const errors: string[] = [];
 
   const address = (query: Readonly<Record<string, string>> = {}): string => {
     const search = new URLSearchParams({ servers: servers.endpoints.join(','), groups: '1,2', ...query });
@@ -33,13 +33,13 @@ describe.skipIf(executablePath === undefined)('a page as a member of a cluster o
   const open = async (url: string): Promise<Page> => {
     const opened = await context.newPage();
     opened.setDefaultTimeout(DEADLINE_MS);
-    opened.on('pageerror', (error) => mistakes.push(error.message));
+    opened.on('pageerror', (error) => errors.push(error.message));
     await opened.goto(url);
     await opened.getByTestId('phase').waitFor();
     return opened;
   };
 
-  /** The node of the page serves; its id. */
+  /** Waits until the page's node is ready, and returns its id. */
   const ready = async (of: Page = page): Promise<number> => {
     await of.getByTestId('phase').filter({ hasText: 'ready' }).waitFor();
     return await of.evaluate(() => flotilla.view?.nodeId ?? 0);
@@ -56,7 +56,7 @@ describe.skipIf(executablePath === undefined)('a page as a member of a cluster o
     );
   };
 
-  /** All servers serve, and every group has its three voters and a leader. */
+  /** Waits until all servers are ready and every group has a leader and three voters. */
   const settled = async (): Promise<void> => {
     await until('all servers serve', async () => {
       const statuses = await servers.statuses();
@@ -97,7 +97,7 @@ describe.skipIf(executablePath === undefined)('a page as a member of a cluster o
   });
 
   afterEach(() => {
-    expect(mistakes.splice(0), 'errors of the page').toEqual([]);
+    expect(errors.splice(0), 'errors of the page').toEqual([]);
   });
 
   afterAll(async () => {
@@ -109,7 +109,7 @@ describe.skipIf(executablePath === undefined)('a page as a member of a cluster o
     if (profile !== undefined) await rm(profile, { recursive: true, force: true });
   });
 
-  test('it joins as a learner, is connected with every server, and votes nowhere', async () => {
+  test('joins as a learner, connects to every server, and is a voter of no group', async () => {
     const node = await ready();
     expect(node).toBe(4);
     await until('the cluster knows it as a learner', async () => (await stateOf(node)) === 'learner');
@@ -126,7 +126,7 @@ describe.skipIf(executablePath === undefined)('a page as a member of a cluster o
     expect(members.stdout).toMatch(/4 +page +learner, never votes +- +0-2\n/);
   });
 
-  test('a visitor writes into the cluster and reads from the copy', async () => {
+  test('a visitor writes to the cluster and reads from the page’s replica', async () => {
     await page.getByRole('button', { name: 'Put into the cluster' }).click();
     await page.getByTestId('answer').filter({ hasText: 'written' }).waitFor();
     await hasInCopy('greeting', 'hello');
@@ -170,7 +170,7 @@ describe.skipIf(executablePath === undefined)('a page as a member of a cluster o
     expect(seen).toMatchObject({ scanned: 19, got: 'value 7', txns: [true, false] });
   });
 
-  test('the copy is watched', async () => {
+  test('a watch on the page’s replica receives events', async () => {
     const watched = page.evaluate(async () => {
       const watch = (await flotilla.copy()).watch({ prefix: 'seen/' });
       await watch.started;
@@ -181,7 +181,7 @@ describe.skipIf(executablePath === undefined)('a page as a member of a cluster o
     expect(await watched).toBe('by the copy');
   });
 
-  test('a server is killed: client and node of the page go on with the others, and find it again', async () => {
+  test('the page’s client and node keep working while a server is down, and reconnect to it', async () => {
     const [first] = servers.list;
     const writing = page.evaluate(async () => {
       const client = await flotilla.cluster();
@@ -197,7 +197,7 @@ describe.skipIf(executablePath === undefined)('a page as a member of a cluster o
     await connectedToAll();
   });
 
-  test('reloaded, it is the same node, and has what was written meanwhile: by a snapshot, where the log is gone', async () => {
+  test('after a reload it is the same node, and catches up by snapshot if the log was compacted', async () => {
     await page.goto('about:blank');
     await until('the servers noticed', async () =>
       (await servers.statuses()).every(({ peers }) => peers.find(({ id }) => id === 4)?.connected === false),
@@ -218,7 +218,7 @@ describe.skipIf(executablePath === undefined)('a page as a member of a cluster o
     expect(counted).toBe(1_000);
   });
 
-  test('with all servers gone the copy still answers; linearizable reads do not', async () => {
+  test('with all servers down, the page’s replica serves stale reads but not linearizable ones', async () => {
     await page.evaluate(async () => await (await flotilla.cluster()).put('before-all', 'yes'));
     await hasInCopy('before-all', 'yes');
     await Promise.all(servers.list.map(async (server) => await server.kill()));
@@ -237,7 +237,7 @@ describe.skipIf(executablePath === undefined)('a page as a member of a cluster o
     await hasInCopy('after-all', 'back');
   });
 
-  test('with its database gone it joins as another node; taken out, it is told so', async () => {
+  test('without its database it joins as a new node, and it learns when it is removed', async () => {
     await outside.client.put('remembered', 'by the cluster');
     await using forgetful = await open(address({ name: 'forgetful' }));
     const forget = async (): Promise<number> => {
@@ -259,7 +259,7 @@ describe.skipIf(executablePath === undefined)('a page as a member of a cluster o
     await outside.client.admin.members.remove(third);
   });
 
-  test('a page of another origin gets nowhere, and is told what to look at', async () => {
+  test('a page of another origin is refused with a hint at the cause', async () => {
     const elsewhere = pages.url.replace('localhost', '127.0.0.1');
     // After some failed dials, Chromium delays all dials of a page by seconds. So the page's node must not dial first.
     await using _ = await context.route(`${elsewhere}**/member-worker*`, (route) =>

@@ -2,12 +2,12 @@ import { findChromium } from '@flotilla/fleet';
 import { type Browser, type BrowserContextOptions, chromium, type Page } from 'playwright';
 import { type PageServer, servePages } from './page-server.js';
 
-/** What must come true does so within this, on a machine that does other things too (ms). */
+/** Time limit for a wait in a page, generous for a busy machine. */
 export const DEADLINE_MS = 90_000;
 
-/** Chromium with the built page, and every error that the page made. */
+/** Chromium with the built page, and the errors that its pages reported. */
 export class OpenBrowser implements AsyncDisposable {
-  readonly mistakes: string[] = [];
+  readonly errors: string[] = [];
   readonly url: string;
   readonly #pages: PageServer;
   readonly #browser: Browser;
@@ -34,9 +34,9 @@ export class OpenBrowser implements AsyncDisposable {
     const context = await this.#browser.newContext({ viewport: { width: 1280, height: 900 }, ...options });
     const page = await context.newPage();
     page.setDefaultTimeout(DEADLINE_MS);
-    page.on('pageerror', (error) => this.mistakes.push(error.message));
+    page.on('pageerror', (error) => this.errors.push(error.message));
     page.on('console', (message) => {
-      if (message.type() === 'error') this.mistakes.push(message.text());
+      if (message.type() === 'error') this.errors.push(message.text());
     });
     await page.goto(url);
     return page;

@@ -10,8 +10,8 @@ interface Answer {
 }
 
 /**
- * A Chromium as people have it. Playwright keeps every tab visible and its timers unthrottled; here a tab behind
- * another is hidden, its timers come once a second, and it can be frozen, workers and all.
+ * A Chromium that behaves as it does for users. Playwright keeps every tab visible and its timers unthrottled; here a tab behind
+ * another is hidden, its timers fire once a second, and it can be frozen, workers and all.
  */
 export class PlainChromium implements AsyncDisposable {
   readonly #process: ChildProcess;
@@ -84,7 +84,7 @@ export class PlainChromium implements AsyncDisposable {
   }
 }
 
-/** A tab of it. */
+/** A tab of `PlainChromium`. */
 export class Tab implements AsyncDisposable {
   readonly #browser: PlainChromium;
   readonly #target: string;
@@ -96,12 +96,12 @@ export class Tab implements AsyncDisposable {
     this.#session = session;
   }
 
-  /** Brings it to the front; all others are hidden then. */
+  /** Brings the tab to the front, which hides all others. */
   async show(): Promise<void> {
     await this.#browser.send('Target.activateTarget', { targetId: this.#target });
   }
 
-  /** Nothing of the page runs, nor of its workers. */
+  /** Freezes the page and its workers. */
   async freeze(): Promise<void> {
     await this.#browser.send('Page.setWebLifecycleState', { state: 'frozen' }, this.#session);
   }
@@ -114,7 +114,7 @@ export class Tab implements AsyncDisposable {
     await this.#browser.send('Target.closeTarget', { targetId: this.#target });
   }
 
-  /** What an expression comes to in the page, promises awaited; throws what it throws. */
+  /** Evaluates an expression in the page and awaits its result. Rethrows its errors. */
   async evaluate<T>(expression: string): Promise<T> {
     const { result, exceptionDetails } = await this.#browser.send<{
       readonly result: { readonly value: T };

@@ -1,7 +1,4 @@
-import { mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { findChromium } from '@flotilla/fleet';
+import { findChromium, type TemporaryFolder, temporaryFolder } from '@flotilla/fleet';
 import { type BrowserContext, chromium, type Page } from 'playwright';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest';
 import type { LiveCluster } from '../src/live/live-cluster.js';
@@ -14,22 +11,35 @@ declare const flotilla: { readonly live: LiveCluster };
 const EVERYTHING = 'Everything can be read and written.';
 
 let pages: PageServer;
-let profile: string;
+let profile: TemporaryFolder;
 let context: BrowserContext;
-const mistakes: string[] = [];
+const errors: string[] = [];
+
+/**
+ * Runs in each page. The live view redraws its time line on every frame, and at full width that has thousands of
+ * elements. Without a graphics card, that takes a whole core and leaves a few frames per second, and Playwright waits
+ * several frames for each action. So the time line is made short, and the page draws ten times per second.
+ */
+function drawLess(): void {
+  const sheet = new CSSStyleSheet();
+  sheet.replaceSync('.time-line { max-width: 160px }');
+  document.adoptedStyleSheets.push(sheet);
+  window.requestAnimationFrame = (draw) => window.setTimeout(() => draw(performance.now()), 100);
+  window.cancelAnimationFrame = (id) => window.clearTimeout(id);
+}
 
 async function open(): Promise<Page> {
   const page = await context.newPage();
   page.setDefaultTimeout(DEADLINE_MS);
-  page.on('pageerror', (error) => mistakes.push(error.message));
+  page.on('pageerror', (error) => errors.push(error.message));
   page.on('console', (message) => {
-    if (message.type() === 'error') mistakes.push(message.text());
+    if (message.type() === 'error') errors.push(message.text());
   });
   await page.goto(`${pages.url}#live`);
   return page;
 }
 
-async function stands(page: Page, text: string): Promise<void> {
+async function showsState(page: Page, text: string): Promise<void> {
   await page.getByTestId('standing').filter({ hasText: text }).waitFor();
 }
 
@@ -37,7 +47,7 @@ async function stored(page: Page, pair: string): Promise<void> {
   await page.getByTestId('stored').getByText(pair).waitFor();
 }
 
-/** Writes, and finds the answer beside this write. */
+/** Writes a key, and waits until the page shows the answer and the stored pair. */
 async function put(page: Page, key: string, value: string): Promise<void> {
   const panel = page.getByRole('region', { name: 'Your reads and writes' });
   await panel.getByLabel('Key').fill(key);
@@ -61,7 +71,7 @@ async function leader(page: Page): Promise<string> {
   return (await page.locator('.ring .node.leader .name').first().textContent()) ?? '';
 }
 
-/** Until then a server is still joining, and what is sent to it is lost. */
+/** Waits until all servers have joined, since messages to a joining server are lost. */
 async function hasThreeVoters(page: Page): Promise<void> {
   await page.waitForFunction(() => {
     const { record } = flotilla.live;
@@ -79,29 +89,30 @@ describe.skipIf(findChromium() === undefined)('a live cluster in a page', () => 
 
   // The cluster lives in the profile, so each test has its own.
   beforeEach(async () => {
-    profile = await mkdtemp(join(tmpdir(), 'flotilla-playground-'));
-    context = await chromium.launchPersistentContext(profile, {
+    profile = await temporaryFolder();
+    context = await chromium.launchPersistentContext(profile.path, {
       executablePath: findChromium() ?? '',
       args: ['--no-sandbox'],
       viewport: { width: 1280, height: 1000 },
     });
+    await context.addInitScript(drawLess);
     page = await open();
-    await stands(page, EVERYTHING);
+    await showsState(page, EVERYTHING);
     await hasThreeVoters(page);
     await put(page, 'greeting', 'hello');
   });
 
   afterEach(async () => {
     await context?.close();
-    await rm(profile, { recursive: true, force: true });
-    expect(mistakes.splice(0), 'errors of the page').toEqual([]);
+    await profile?.[Symbol.asyncDispose]();
+    expect(errors.splice(0), 'errors of the page').toEqual([]);
   });
 
   afterAll(() => {
     pages?.[Symbol.dispose]();
   });
 
-  test('three servers found a cluster and store keys; while all is well, no message is shown as lost', async () => {
+  test('a healthy cluster of three stores keys, and shows no message as lost', async () => {
     const fromMs = await page.evaluate(() => flotilla.live.now());
     // Longer than a message may take before it counts as lost.
     for (const value of ['1', '2', '3']) await put(page, 'counted', value);
@@ -113,46 +124,46 @@ describe.skipIf(findChromium() === undefined)('a live cluster in a page', () => 
   });
 
   test('a visitor breaks the cluster in every way, and it keeps its keys', async () => {
-    await step('the leader crashes: another is elected, and it comes back', async () => {
+    await step('the leader crashes, another is elected, and the old one restarts', async () => {
       const killed = await leader(page);
       await act(page, killed, 'Crash it');
-      await stands(page, `${killed} is down, and not missed.`);
+      await showsState(page, `${killed} is down, and not missed.`);
       expect(await leader(page)).not.toBe(killed);
       await put(page, 'after-crash', 'written by two');
       await act(page, killed, 'Start it');
-      await stands(page, 'All servers are up');
+      await showsState(page, 'All servers are up');
     });
 
     await step('two servers are down: the page says that nothing can be written, and what helps', async () => {
       await act(page, 'n1', 'Crash it');
       await act(page, 'n2', 'Crash it');
-      await stands(page, 'Nothing can be written');
-      await stands(page, 'Start n1 or n2');
+      await showsState(page, 'Nothing can be written');
+      await showsState(page, 'Start n1 or n2');
       await act(page, 'n1', 'Start it');
       await act(page, 'n2', 'Start it');
-      await stands(page, EVERYTHING);
+      await showsState(page, EVERYTHING);
     });
 
-    await step('a link is cut and mended: the majority goes on', async () => {
+    await step('the majority keeps working while one server is cut off', async () => {
       await link(page, 'n1', 'n2', 'Cut it');
       await link(page, 'n1', 'n3', 'Cut it');
       await put(page, 'during-cut', 'written without n1');
       await link(page, 'n1', 'n2', 'Mend it');
       await link(page, 'n1', 'n3', 'Mend it');
-      await stands(page, EVERYTHING);
+      await showsState(page, EVERYTHING);
     });
 
     await step('a server that was crashed and then wiped is replaced', async () => {
       await act(page, 'n3', 'Crash it');
       await act(page, 'n3', 'Wipe its disk');
       await page.waitForFunction(() => localStorage.getItem('flotilla-playground-0-lost') === '');
-      await stands(page, 'All servers are up');
+      await showsState(page, 'All servers are up');
       await put(page, 'after-wipe', 'three again');
     });
 
-    await step('the page is reloaded: everything is there', async () => {
+    await step('all keys survive a reload of the page', async () => {
       await page.reload();
-      await stands(page, EVERYTHING);
+      await showsState(page, EVERYTHING);
       for (const pair of ['greeting = hello', 'after-crash = written by two', 'after-wipe = three again']) {
         await stored(page, pair);
       }
@@ -161,12 +172,12 @@ describe.skipIf(findChromium() === undefined)('a live cluster in a page', () => 
 
   test('a second tab has a cluster of its own, and wipes only that', async () => {
     const other = await open();
-    await stands(other, EVERYTHING);
+    await showsState(other, EVERYTHING);
     await put(other, 'mine', 'in the second tab');
     for (const node of ['n1', 'n2']) await act(other, node, 'Wipe its disk');
-    await stands(other, 'The data is lost');
+    await showsState(other, 'The data is lost');
     await other.getByRole('button', { name: 'Start over' }).click();
-    await stands(other, EVERYTHING);
+    await showsState(other, EVERYTHING);
     await put(other, 'new', 'cluster');
     await other.close();
     await page.bringToFront();

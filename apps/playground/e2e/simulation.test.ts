@@ -7,8 +7,8 @@ import { OpenBrowser } from './open-browser.js';
 
 declare const flotilla: { readonly player: Player };
 
-/** What is said of one server: by the page, or by the trace of the run. */
-interface Told {
+/** The state of one server, as the page or the trace describes it. */
+interface ServerState {
   readonly node: string;
   readonly role: string;
   readonly term: number;
@@ -16,10 +16,10 @@ interface Told {
   readonly log: readonly string[];
 }
 
-/** What the page says: labels of the servers, and boxes of the logs. */
-function toldByPage(page: Page): Promise<readonly Told[]> {
+/** Reads the state of the servers from their labels and from the boxes of their logs. */
+function shownByPage(page: Page): Promise<readonly ServerState[]> {
   return page.evaluate(() =>
-    [...document.querySelectorAll('.ring .node')].map((server): Told => {
+    [...document.querySelectorAll('.ring .node')].map((server): ServerState => {
       const [, node = '', role = '', term] = /^(\S+): ([^,]+)(?:, term (\d+))?$/.exec(server.ariaLabel ?? '') ?? [];
       const boxes = document.querySelectorAll(`[data-testid="log-${node}"] .box:not(.earlier)`);
       return { node, role, term: Number(term ?? 0), log: [...boxes].map((box) => box.textContent) };
@@ -27,13 +27,13 @@ function toldByPage(page: Page): Promise<readonly Told[]> {
   );
 }
 
-/** What the trace of the simulator says of the same moment. */
-function toldByTrace(page: Page): Promise<readonly Told[]> {
+/** The state of the servers at the same moment, from the simulator's trace. */
+function shownByTrace(page: Page): Promise<readonly ServerState[]> {
   return page.evaluate(() => {
     const { record, timeMs, group } = flotilla.player;
     const state = record.stateAt(timeMs);
     const shown = new Set([...document.querySelectorAll('.logs thead th')].map((head) => Number(head.textContent)));
-    return [...state.nodes.values()].map(({ name, process, replicas }): Told => {
+    return [...state.nodes.values()].map(({ name, process, replicas }): ServerState => {
       const replica = replicas.get(group);
       const members = state.members.get(group);
       const learns = members?.learners.includes(name) === true && !members.voters.includes(name);
@@ -77,46 +77,49 @@ describe.skipIf(findChromium() === undefined)('simulated servers in a page', () 
   });
 
   afterEach(() => {
-    expect(browser.mistakes.splice(0), 'errors of the page').toEqual([]);
+    expect(browser.errors.splice(0), 'errors of the page').toEqual([]);
   });
 
   afterAll(async () => {
     await browser?.[Symbol.asyncDispose]();
   });
 
-  test.each([...SCENARIO_TITLES])('scenario %s: at each step the page says what the trace says', async (id, title) => {
-    const page = await browser.open('', { reducedMotion: 'reduce' });
-    await page.getByRole('button', { name: title }).click();
-    await page.waitForFunction((open) => {
-      const { subject, isWaiting } = flotilla.player;
-      return subject.kind === 'scenario' && subject.id === open && !isWaiting;
-    }, id);
-    const steps = await page.evaluate(() => flotilla.player.record.steps.map(({ says }) => says));
-    for (const [at, says] of steps.entries()) {
-      await page
-        .getByTestId('step')
-        .filter({ hasText: `${at + 1} of ${steps.length}` })
-        .waitFor();
-      expect(await page.getByTestId('story').textContent()).toContain(says);
-      const told = await toldByPage(page);
-      expect(told.length).toBeGreaterThan(0);
-      expect(told).toEqual(await toldByTrace(page));
-      if (at < steps.length - 1) await page.getByRole('button', { name: 'Next', exact: true }).click();
-    }
-    // Each story ends in free play: the last thing that was said can be tried.
-    await page.getByTestId('choice').waitFor();
-    await page.context().close();
-  });
+  test.each([...SCENARIO_TITLES])(
+    'scenario %s: at each step the page matches the simulator’s trace',
+    async (id, title) => {
+      const page = await browser.open('', { reducedMotion: 'reduce' });
+      await page.getByRole('button', { name: title }).click();
+      await page.waitForFunction((open) => {
+        const { subject, isWaiting } = flotilla.player;
+        return subject.kind === 'scenario' && subject.id === open && !isWaiting;
+      }, id);
+      const steps = await page.evaluate(() => flotilla.player.record.steps.map(({ says }) => says));
+      for (const [at, says] of steps.entries()) {
+        await page
+          .getByTestId('step')
+          .filter({ hasText: `${at + 1} of ${steps.length}` })
+          .waitFor();
+        expect(await page.getByTestId('story').textContent()).toContain(says);
+        const shown = await shownByPage(page);
+        expect(shown.length).toBeGreaterThan(0);
+        expect(shown).toEqual(await shownByTrace(page));
+        if (at < steps.length - 1) await page.getByRole('button', { name: 'Next', exact: true }).click();
+      }
+      // Each scenario ends in free play.
+      await page.getByTestId('choice').waitFor();
+      await page.context().close();
+    },
+  );
 
-  test('a story plays by itself', async () => {
+  test('a scenario plays automatically', async () => {
     const page = await browser.open();
     await page.getByLabel('Speed').selectOption({ label: '4 ×' });
     await page.getByTestId('step').filter({ hasText: '4 of' }).waitFor();
-    expect(await toldByTrace(page)).toHaveLength(3);
+    expect(await shownByTrace(page)).toHaveLength(3);
     await page.context().close();
   });
 
-  test('the recording that the page begins with is what its own servers do', async () => {
+  test('the prerecorded opening equals the run that the page simulates', async () => {
     const page = await browser.open('', { reducedMotion: 'reduce' });
     const events = (): Promise<string> =>
       page.evaluate(() => {
@@ -142,13 +145,13 @@ describe.skipIf(findChromium() === undefined)('simulated servers in a page', () 
     await page.getByRole('button', { name: 'Write', exact: true }).click();
     await playUntil(page, () => document.querySelector('.calls li')?.textContent.includes('done in') === true);
     expect(await page.getByTestId('verdict').textContent()).toContain('Linearizable ✓');
-    expect(await toldByPage(page)).toEqual(await toldByTrace(page));
+    expect(await shownByPage(page)).toEqual(await shownByTrace(page));
 
     await page.getByTestId('share').click();
-    const told = await toldByPage(page);
+    const shown = await shownByPage(page);
     const shared = await browser.open(new URL(page.url()).hash);
     await shared.waitForFunction(() => flotilla.player.subject.kind === 'plan' && !flotilla.player.isWaiting);
-    expect(await toldByPage(shared)).toEqual(told);
+    expect(await shownByPage(shared)).toEqual(shown);
     await shared.context().close();
     await page.context().close();
   });
@@ -165,10 +168,10 @@ describe.skipIf(findChromium() === undefined)('simulated servers in a page', () 
     await page.context().close();
   });
 
-  test('a link that makes no sense opens the first scenario', async () => {
+  test('an invalid link opens the first scenario', async () => {
     const page = await browser.open('#run=%5B1%2C2&at=-7');
     await page.getByTestId('step').waitFor();
-    expect(await toldByPage(page)).toHaveLength(3);
+    expect(await shownByPage(page)).toHaveLength(3);
     await page.context().close();
   });
 });

@@ -5,7 +5,7 @@ import { CountingLoad } from './harness/counters.js';
 import { commandsOf, DocumentedShell } from './harness/documented-shell.js';
 
 const GROUPS = 8;
-/** What both pages take for granted: three servers with their data in data/1 to data/3. */
+/** The starting point of both pages: three servers with their data in data/1 to data/3. */
 const THREE_SERVERS = `for id in 1 2 3; do flotilla serve --data-folder data/$id --listen ws://127.0.0.1:710$id --http http://127.0.0.1:720$id --seeds ws://127.0.0.1:7101,ws://127.0.0.1:7102,ws://127.0.0.1:7103 & done`;
 
 async function type(shell: DocumentedShell, commands: string): Promise<string> {
@@ -21,8 +21,8 @@ async function settled({ http }: DocumentedShell, servers: readonly number[]): P
   });
 }
 
-describe('typed as it stands', () => {
-  test('docs/backup.md makes a backup, and a cluster of three with its data', async () => {
+describe('the commands of the docs, run verbatim', () => {
+  test('docs/backup.md makes a backup and restores it into a cluster of three', async () => {
     await using folder = await temporaryFolder();
     await using shell = await DocumentedShell.open(folder.path);
     await type(shell, THREE_SERVERS);
@@ -87,7 +87,7 @@ describe('typed as it stands', () => {
     await shell.killAll();
     await type(shell, 'cp -r data/1 former-member');
 
-    // One of three starts: there is no majority, and its data can be read out all the same.
+    // Only one of three servers starts. Its data can be exported without a majority.
     await type(
       shell,
       'flotilla serve --data-folder data/3 --listen ws://127.0.0.1:7103 --http http://127.0.0.1:7203 2>/dev/null >/dev/null &',
@@ -100,11 +100,11 @@ describe('typed as it stands', () => {
     expect(await type(shell, look)).toMatch(/forgets these members[\s\S]*nothing was changed/);
     const floor = Date.now() * 1_000;
     expect(await type(shell, recover)).toContain('is the whole cluster now');
-    // The client of before goes on, though the cluster has another id.
+    // The earlier client keeps working, although the cluster has a new id.
     expect((await client.range({ prefix: 'key ' }, { countOnly: true })).count).toBe(50);
     expect((await client.put('after', 'yes')).revision).toBeGreaterThan(floor);
     expect(client.clusterId).not.toBe(former);
-    // Its disk turns up again: it ends, with a word on what to do.
+    // A former member that starts from its old disk exits and says what to do.
     const back = await shell.type(
       'flotilla serve --data-folder former-member --listen ws://127.0.0.1:7101 --http http://127.0.0.1:7201',
     );

@@ -4,7 +4,7 @@ import { expect, test } from 'vitest';
 import { commandsOf, DocumentedShell } from './harness/documented-shell.js';
 import { run } from './harness/program.js';
 
-test('what docs/certificates.md says about certificates is typed as it stands, and a cluster with mutual TLS runs', async () => {
+test('the commands of docs/certificates.md start a cluster with mutual TLS', async () => {
   const [commands = ''] = await commandsOf('certificates.md');
   expect(commands.trim().split('\n')).toHaveLength(5);
 

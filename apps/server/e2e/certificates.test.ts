@@ -25,7 +25,7 @@ describe('flotilla cert', () => {
     await folder?.[Symbol.asyncDispose]();
   });
 
-  test('says what it made, to people and to machines, and keeps keys to their owner', async () => {
+  test('reports the files it created, as text and as JSON, and makes keys readable only by their owner', async () => {
     const files = await certificates.node('n', { nodeId: 7 });
     expect((await stat(files.tlsKey)).mode & 0o777).toBe(0o600);
     expect((await stat(join(certificates.authority, 'ca.key'))).mode & 0o777).toBe(0o600);
@@ -36,7 +36,7 @@ describe('flotilla cert', () => {
     expect(await cert('show', files.tlsCert)).toMatchObject({ role: 'node', nodeIds: [7], valid: true });
   });
 
-  test('replaces nothing unless it is asked to, and says what is wrong with what it is given', async () => {
+  test('overwrites no file unless asked to, and explains invalid input', async () => {
     const made = await certificates.client('c');
     const before = await readFile(made.tlsKey, 'utf8');
     const again = ['cert', 'client', '--ca', certificates.authority, '--out', join(certificates.folder, 'c')];
@@ -114,7 +114,7 @@ describe('identities in a cluster with mutual TLS', () => {
   const isLinked = async (server: Server): Promise<boolean> =>
     (await server.status()).peers.every((peer) => peer.connected);
 
-  /** Greets server 1 with a certificate: the error's code and text, or `accepted`. */
+  /** Sends a hello to server 1 with a certificate. Returns the error's code and message, or `accepted`. */
   const greet = async (scheme: string, files: TlsSettings, claim: Partial<Hello>): Promise<string> => {
     const options = { runtime: systemRuntime, tls: await tlsOf(files) };
     await using transport = scheme === 'quic:' ? quicTransport(options) : webSocketTransport(options);
@@ -146,13 +146,13 @@ describe('identities in a cluster with mutual TLS', () => {
   };
 
   describe.each(['wss:', 'quic:'])('over %s', (scheme) => {
-    /** What the second node would say, shortly after its next start. */
+    /** The hello that the second node would send after its next start. */
     const second = async (): Promise<Partial<Hello>> => {
       const two = (await connected.client.admin.members.list()).find(({ id }) => id === 2);
       return { nodeId: 2, incarnation: two?.incarnation, hostEpoch: 1_000 };
     };
 
-    test('who shows the certificate of a client speaks as a client, and never as a node, not to join either', async () => {
+    test('a client certificate is accepted for a client, but not for a node or a join', async () => {
       expect(await greet(scheme, person, { role: 'client' })).toBe('accepted');
       expect(await greet(scheme, person, await second())).toMatch(
         /Unauthorized: .* speaks as a node, and its certificate is not a node's/,
@@ -163,13 +163,13 @@ describe('identities in a cluster with mutual TLS', () => {
       expect(await isLinked(third())).toBe(true);
     });
 
-    test('who shows the certificate of one node never speaks as another, also with that one’s disk', async () => {
+    test('the certificate of one node cannot authenticate another node, even with that node’s disk', async () => {
       const name = scheme.slice(0, -1);
       const nine = await certificates.node(`${name}-9`, { nodeId: 9 });
       expect(await greet(scheme, nine, await second())).toMatch(
         /Unauthorized: .* speaks as node 2, and its certificate is that of node 9/,
       );
-      // One of the authority's that names no node gets no further: its key is not on record.
+      // A certificate of the authority that names no node is refused too, because its key is not pinned.
       const loose = await certificates.node(`${name}-loose`);
       expect(await greet(scheme, loose, await second())).toMatch(
         /Unauthorized: node 2 .* shows the key [0-9a-f]{64}, which is not on record/,
@@ -179,7 +179,7 @@ describe('identities in a cluster with mutual TLS', () => {
     });
   });
 
-  test('a server says at its start what is wrong with its certificate, and touches nothing', async () => {
+  test('a server with an invalid certificate explains the problem at startup and writes nothing', async () => {
     const at = Date.now();
     const { createAuthority, createLeaf, openAuthority } = await import('@flotilla/node/internal/issue');
     const read = async (name: string): Promise<string> => await readFile(join(certificates.authority, name), 'utf8');
@@ -233,7 +233,7 @@ describe('identities in a cluster with mutual TLS', () => {
     });
   });
 
-  test('a server whose folder belongs to another node than its certificate does not start', async () => {
+  test('a server does not start if its data folder and its certificate name different nodes', async () => {
     const server = third();
     await server.stop();
     const { code, stderr } = await server.start({ ...(await certificates.node('node-8', { nodeId: 8 })) }).ended;
@@ -243,7 +243,7 @@ describe('identities in a cluster with mutual TLS', () => {
     await linked();
   });
 
-  test('a renewed certificate is taken without a restart: its key, and so its pin, stays', async () => {
+  test('a renewed certificate is loaded without a restart, and keeps its key and pin', async () => {
     const server = third();
     const before = (await server.status()).certificate;
     const renewed = await cert('renew', filesOf(3).tlsCert, '--ca', certificates.authority, '--days', '5');
@@ -264,7 +264,7 @@ describe('identities in a cluster with mutual TLS', () => {
     await linked();
   });
 
-  test('SIGHUP has a server look at once, and one that it cannot use changes nothing', async () => {
+  test('SIGHUP reloads the certificate at once, and an unusable certificate is ignored', async () => {
     const server = third();
     await server.stop();
     server.start({ tlsReloadMs: 0 });
@@ -286,7 +286,7 @@ describe('identities in a cluster with mutual TLS', () => {
     await linked();
   });
 
-  test('a server that comes back with another key is refused until an operator puts it on record', async () => {
+  test('a server that comes back with another key is refused until an operator pins that key', async () => {
     const server = third();
     await server.stop();
     const next = await certificates.node('node-3-next', { nodeId: 3 });
@@ -316,7 +316,7 @@ describe('identities in a cluster with mutual TLS', () => {
     expect(last).toMatchObject({ code: 2, stderr: expect.stringContaining('would be left without a key') });
   });
 
-  test('a key taken off the record is out at once, also where it is connected', async () => {
+  test('an unpinned key is rejected at once, even on open connections', async () => {
     const server = third();
     const spare = await certificates.node('node-3-spare', { nodeId: 3 });
     const { spkiPin } = await cert('show', spare.tlsCert);
@@ -331,7 +331,7 @@ describe('identities in a cluster with mutual TLS', () => {
   });
 });
 
-test('nodes are linked by QUIC, and their authority is exchanged without a restart: both are believed, all is renewed, the old one goes', async () => {
+test('the authority of a QUIC cluster is rotated without a restart: trust both, renew all certificates, drop the old one', async () => {
   await using folder = await temporaryFolder();
   const { certificates, ofNode, servers } = await startCluster(folder.path);
   await using _ = servers;

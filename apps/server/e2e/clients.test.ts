@@ -7,7 +7,7 @@ import { run, start } from './harness/program.js';
 const GROUPS = 2;
 const LACKS_QUORUM = /group \d has no leader: 1 of 3 voters reachable, 2 needed/;
 
-describe('clients of a cluster in trouble', () => {
+describe('clients of a cluster with failures', () => {
   let folder: TemporaryFolder;
   let servers: Fleet;
 
@@ -20,7 +20,7 @@ describe('clients of a cluster in trouble', () => {
     await folder?.[Symbol.asyncDispose]();
   });
 
-  test('a frozen server: writes and watches go on at others', async () => {
+  test('writes and watches fail over from a frozen server', async () => {
     await using connected = await connect(servers.endpoints);
     const { client } = connected;
     const { group } = await client.put('frozen', '0');
@@ -51,7 +51,7 @@ describe('clients of a cluster in trouble', () => {
     }
   });
 
-  test('without a quorum commands say what is missing while they wait, keep to their time, and end with code 4', async () => {
+  test('without a quorum, commands say what they wait for, respect their timeout, and exit with code 4', async () => {
     await using broken = await Fleet.start(join(folder.path, 'broken'), { groups: GROUPS });
     {
       await using connected = await connect(broken.endpoints);

@@ -16,7 +16,7 @@ import { NO_COMPLAINT, run, start } from './harness/program.js';
 
 const ANY_BYTES = Uint8Array.from({ length: 1_000 }, (_, at) => (at * 7) % 256);
 
-describe('the command line of a person', () => {
+describe('the command line', () => {
   let folder: TemporaryFolder;
   let servers: Fleet;
   const flotilla = async (...args: readonly string[]): Promise<ProcessResult> =>
@@ -44,7 +44,7 @@ describe('the command line of a person', () => {
     return await new Promise((resolve) => child.once('close', (code, signal) => resolve({ code, signal, ...said })));
   };
 
-  test('any bytes come back as they went in: from a file or a pipe, to a file', async () => {
+  test('binary values survive a round trip from a file or a pipe to a file', async () => {
     const [from, to] = [join(folder.path, 'from'), join(folder.path, 'to')];
     await writeFile(from, ANY_BYTES);
     for (const put of [`"$@" kv put blob --file '${from}'`, `"$@" kv put blob - <'${from}'`]) {
@@ -53,14 +53,14 @@ describe('the command line of a person', () => {
     }
   });
 
-  test('a key that is not text is shown so that it can be typed', async () => {
+  test('a binary key is printed in a form that can be typed back', async () => {
     await flotilla('kv', 'put', '--base64', '/wA=', 'AAEC');
     const [line = ''] = (await flotilla('kv', 'scan')).stdout.split('\n').filter((each) => each.startsWith('base64:'));
     expect(line).toBe('base64:/wA=\t"\\u0000\\u0001\\u0002"');
     expect(await flotilla('kv', 'del', '--base64', line.split('\t')[0] ?? '')).toMatchObject({ stdout: 'deleted 1\n' });
   });
 
-  test('a value that begins with a dash is stored, or the error says how', async () => {
+  test('a value that begins with a dash is stored, or the error explains how to pass it', async () => {
     expect(await flotilla('kv', 'put', 'temperature', '-5')).toMatchObject({ code: 0 });
     expect(await flotilla('kv', 'get', 'temperature')).toMatchObject({ stdout: '-5\n' });
     const refused = await flotilla('kv', 'put', 'flags', '--verbose');
@@ -80,9 +80,9 @@ describe('the command line of a person', () => {
     });
   });
 
-  test('a reader that has enough ends a command without a word', async () => {
+  test('a command exits silently when its output pipe is closed', async () => {
     await using connected = await connect(servers.endpoints);
-    // More than pipes hold.
+    // Larger than a pipe's buffer.
     await pipelined(2_000, 200, async (place) => {
       await connected.client.put(`many/${place}`, 'x'.repeat(200));
     });
@@ -93,7 +93,7 @@ describe('the command line of a person', () => {
     await connected.client.delete({ prefix: 'many/' });
   });
 
-  test('kv watch --count counts what happens, not what --start-revision replays', async () => {
+  test('kv watch --count counts new events, not those that --start-revision replays', async () => {
     for (const value of ['one', 'two']) await flotilla('kv', 'put', 'seen', value);
     const env = { FLOTILLA_ENDPOINTS: servers.endpoints.join() };
     const watch = start(['kv', 'watch', 'seen', '--start-revision', '1', '--count', '1'], { cwd: folder.path, env });
@@ -113,7 +113,7 @@ describe('the command line of a person', () => {
     expect((await flotilla('kv', 'del', '--prefix', 'flotilla-bench/')).stdout).toBe('deleted 1\n');
   });
 
-  test('--check-config judges settings, and starts nothing', async () => {
+  test('--check-config validates the settings and starts nothing', async () => {
     const config = join(folder.path, 'config.json');
     await writeFile(config, '\uFEFF{\r\n  // as saved on Windows\r\n  "nodeName": "Käthe",\r\n}\r\n', 'utf16le');
     const good = await flotilla('serve', '--config', config, '--check-config');
@@ -122,7 +122,7 @@ describe('the command line of a person', () => {
     expect(bad).toMatchObject({ code: 2, stderr: expect.stringContaining('listen') });
   });
 
-  test('health tells by its exit code whether a server serves', async () => {
+  test('the exit code of health says whether a server is serving', async () => {
     await using own = await Fleet.start(join(folder.path, 'health'), { count: 1, groups: 1 });
     const server = own.at(1);
     const health = async (...args: readonly string[]): Promise<ProcessResult> =>

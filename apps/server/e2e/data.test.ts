@@ -45,7 +45,7 @@ describe('three servers with 100,000 keys', () => {
     expect(missing.size, `missing, such as ${[...missing.keys()].slice(0, 3).join(', ')}`).toBe(0);
   };
 
-  test('all keys are loaded, pipelined, and read back', async () => {
+  test('all keys are written with pipelining and read back', async () => {
     const { client } = connected;
     await expectAllWords(client);
     await pipelined(KEYS, AT_ONCE, async (place) => {
@@ -57,7 +57,7 @@ describe('three servers with 100,000 keys', () => {
     await servers.caughtUp();
   });
 
-  test('kill -9 the leader of the busiest group under load: nothing acknowledged is lost, service returns', async () => {
+  test('after kill -9 of the busiest group’s leader under load, service resumes and no acknowledged write is lost', async () => {
     const { client } = connected;
     await using load = new CountingLoad(client, 'kill-leader', 256, { throttled: false });
     const busy = new Map<number, number>();
@@ -72,13 +72,13 @@ describe('three servers with 100,000 keys', () => {
     const killed = performance.now();
     await victim.kill();
     const back = await load.next(({ group, at }) => group === busiest && at > killed + 1);
-    // Of a write that was begun afterwards: one that was on its way may just have been answered.
+    // Waits for a write that began after the kill, since one in flight may have been answered before it.
     const served = await load.next(({ group, begun }) => group === busiest && begun > killed);
     const outage = Math.max(back.at, served.at) - killed;
     expect(outage).toBeLessThan(20 * ELECTION_TIMEOUT_MS);
     await load.goesOn(5_000);
     await load.verify();
-    // Through the survivors alone, by a client that knew nothing before.
+    // A new client reads through the survivors only.
     await using fresh = await connect(others);
     expect(await load.problems(fresh.client)).toEqual([]);
     await expectAllWords(fresh.client);
@@ -90,7 +90,7 @@ describe('three servers with 100,000 keys', () => {
     expect(statuses.flatMap((status) => status.groups.filter((group) => group.stopped !== null))).toEqual([]);
   });
 
-  test('kill -9 all three at once under load: all that was acknowledged is there after the restart', async () => {
+  test('after kill -9 of all three servers under load, no acknowledged write is lost', async () => {
     const { client } = connected;
     await using load = new CountingLoad(client, 'kill-all', 256, { throttled: false });
     await load.goesOn(5_000);
@@ -104,7 +104,7 @@ describe('three servers with 100,000 keys', () => {
     expect((await servers.caughtUp()).length).toBe(3);
   });
 
-  test('stopped in good order, each server ends with exit code 0, and starts again with all keys', async () => {
+  test('after a graceful stop, each server exits with code 0 and restarts with all keys', async () => {
     for (const server of servers.list) expect(await server.stop()).toMatchObject({ code: 0 });
     for (const server of servers.list) server.start();
     await servers.settled();

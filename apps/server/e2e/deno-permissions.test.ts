@@ -16,7 +16,7 @@ import { connect, pipelined } from './harness/client.js';
 import { run, start } from './harness/program.js';
 import { step } from './harness/step.js';
 
-/** A question of the program to Deno, as `DENO_AUDIT_PERMISSIONS` writes it down; granted or not. */
+/** A permission request, granted or not, as `DENO_AUDIT_PERMISSIONS` records it. */
 interface Asked {
   readonly permission: string;
   readonly value: string | null;
@@ -50,7 +50,7 @@ describe('a server on Deno needs the published permissions, and no more', () => 
       seeds.map(async (listen, place) => {
         const name = `node-${place + 1}`;
         const data = join(folder.path, name);
-        // Whoever runs a server makes its folder: a server that makes it needs to read the one above.
+        // The operator creates the data folder. Otherwise the server would need to read its parent.
         await mkdir(data);
         const http = `http://127.0.0.1:${ports[3 + place]}`;
         const net = [...seeds, http].map((address) => new URL(address).host);
@@ -104,8 +104,8 @@ describe('a server on Deno needs the published permissions, and no more', () => 
     });
   };
 
-  test('a cluster does all its work with them, and asks for nothing else', async () => {
-    await step('it founds, joins, writes, compacts, sends a snapshot, stops and starts again', async () => {
+  test('a cluster works with these permissions, and requests no others', async () => {
+    await step('servers bootstrap, join, write, compact, send a snapshot, stop and restart', async () => {
       serve(member(0));
       serve(member(1));
       // The second server is a learner until there is a third.
@@ -133,14 +133,14 @@ describe('a server on Deno needs the published permissions, and no more', () => 
       await using connected = await connect(members.map((one) => one.listen));
       expect(await connected.client.range({ prefix: 'key/' }, { countOnly: true })).toMatchObject({ count: KEYS });
       expect(await (await fetch(`${member(0).http}/metrics`)).text()).toContain('quota="memory"');
-      // What else a server is asked while it runs.
+      // The other requests that a running server answers.
       for (const path of ['/livez', '/readyz?verbose', '/metrics', '/status']) {
         const response = await fetch(`${member(0).http}${path}`);
         expect(response.status, await response.text()).toBe(200);
       }
     });
 
-    await step('in all of that it asked for nothing that it was not given', async () => {
+    await step('no server requested a permission that it lacked', async () => {
       for (const one of members) await running.get(one)?.end('SIGTERM');
       for (const { audit, data, net } of members) {
         const asked = (await readFile(audit, 'utf8'))
@@ -152,7 +152,7 @@ describe('a server on Deno needs the published permissions, and no more', () => 
           read: (value) => value === data || value.startsWith(`${data}/`),
           write: (value) => value === data || value.startsWith(`${data}/`),
           sys: (value) => value === 'statfs' || value === 'systemMemoryInfo',
-          // The listing shows what is allowed alone.
+          // The listing shows only the allowed variables.
           env: (value) => value === 'null' || value.startsWith('FLOTILLA_'),
         };
         const beyond = asked.filter(({ permission, value }) => within[permission]?.(String(value)) !== true);
@@ -169,7 +169,7 @@ describe('a server on Deno needs the published permissions, and no more', () => 
   });
 
   test.each(['net', 'read', 'write', 'sys'])(
-    'without --allow-%s it says so at once, and touches nothing',
+    'without --allow-%s, a server names the missing permission at once and writes nothing',
     async (name) => {
       await using other = await temporaryFolder();
       const data = join(other.path, 'data');
@@ -187,7 +187,7 @@ describe('a server on Deno needs the published permissions, and no more', () => 
       ];
       const ran = await run(['serve', ...flags], { on: commandLine('deno', less) });
       expect(ran).toMatchObject({ code: 2, stdout: '' });
-      // A server runs without the size of the memory.
+      // A server can run without knowing the size of the memory.
       const needed = permissions.find((flag) => !less.includes(flag))?.replace(',systemMemoryInfo', '');
       expect(ran.stderr.trimEnd().split('\n')).toEqual([
         `flotilla: InvalidConfig: Deno was started without permissions that this needs; add ${needed} to "deno run"`,
@@ -196,7 +196,7 @@ describe('a server on Deno needs the published permissions, and no more', () => 
     },
   );
 
-  test('without a word on variables it says so at once', async () => {
+  test('without a flag for environment variables, a server names the missing permission at once', async () => {
     for (const permissions of [['--allow-net'], ['--allow-net', '--allow-env=HOME']]) {
       const ran = await run(['serve'], { on: commandLine('deno', permissions) });
       expect(ran).toMatchObject({ code: 2, stdout: '' });
@@ -205,7 +205,7 @@ describe('a server on Deno needs the published permissions, and no more', () => 
     }
   });
 
-  test('a data folder that is to be made needs the folder above it', async () => {
+  test('creating the data folder needs permission to read its parent', async () => {
     await using other = await temporaryFolder();
     const data = join(other.path, 'data');
     const net = ['127.0.0.1:7101', '127.0.0.1:7201'];

@@ -6,12 +6,12 @@ import { expect, test } from 'vitest';
 import { connect } from './harness/client.js';
 import { start } from './harness/program.js';
 
-/** File descriptors of the server, and connections that say nothing. */
+/** The server's limit of file descriptors, and the number of idle connections. */
 const DESCRIPTORS = 100;
 const CONNECTIONS = 300;
 
 test.runIf(process.platform === 'linux')(
-  'a server that runs out of file descriptors refuses connections, lives on, and serves who is honest',
+  'a server that runs out of file descriptors refuses connections, survives, and serves real clients',
   async () => {
     await using folder = await temporaryFolder();
     const [port = 0, httpPort = 0] = await freePorts(2);

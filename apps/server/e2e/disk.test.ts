@@ -26,7 +26,7 @@ describe('bad disks', () => {
     await folder?.[Symbol.asyncDispose]();
   });
 
-  test('a torn tail is what a crash leaves: the server starts, and nothing acknowledged is lost', async () => {
+  test('a server starts with a torn log tail, and no acknowledged write is lost', async () => {
     await servers.at(1).kill();
     const { path, batches, end } = await newestSegment(servers.at(1).data);
     await tearTail(path, end, (batches.at(-1)?.sequence ?? 0) + 1);
@@ -53,7 +53,7 @@ describe('bad disks', () => {
     expect(stderr, 'no stack').not.toMatch(/^\s+at /m);
     expect(code).toBe(7);
 
-    // The others go on; and since nothing was dropped, the bit turned back makes the disk good again.
+    // The others keep serving. The server truncated nothing, so flipping the bit back repairs the disk.
     await connected.client.put('while/one/is/away', 'x');
     await flipBit(path, batch.offset + 40);
     servers.at(2).start();
@@ -61,7 +61,7 @@ describe('bad disks', () => {
     await servers.caughtUp();
   });
 
-  test('a log that is gone under a catalog that knows it is corruption too', async () => {
+  test('a missing log is corruption if the catalog refers to it', async () => {
     await servers.at(2).kill();
     const log = join(servers.at(2).data, 'log-0');
     await rename(log, `${log}.away`);
@@ -77,7 +77,7 @@ describe('bad disks', () => {
   });
 });
 
-test('a full disk: it is said, the others go on, nothing is lost; with room again it catches up', async (context) => {
+test('a server reports its full disk while the others go on, and catches up once there is space', async (context) => {
   await using folder = await temporaryFolder();
   using small = await smallDisk(join(folder.path, 'small'), '64m');
   if (small === undefined) return context.skip('this user may not mount a file system');
@@ -88,7 +88,7 @@ test('a full disk: it is said, the others go on, nothing is lost; with room agai
   await using connected = await connect(servers.endpoints);
   await using load = new CountingLoad(connected.client, 'full', 8);
   const filler = join(small.path, 'filler');
-  // All room at once: what the log has preallocated is all it has left.
+  // Fills the disk at once, so that the log has only its preallocated space left.
   await writeFile(filler, new Uint8Array(64 * MIB)).catch((error: NodeJS.ErrnoException) => {
     expect(error.code).toBe('ENOSPC');
   });
@@ -104,7 +104,7 @@ test('a full disk: it is said, the others go on, nothing is lost; with room agai
   );
   await load.goesOn(200);
   await rm(filler);
-  // It may have gone on by itself or ended: who finds it ended starts it again.
+  // The server may have recovered or exited. If it exited, it is restarted.
   if (!servers.at(3).isRunning) {
     expect(await servers.at(3).process.ended).toMatchObject({ code: 7 });
     servers.at(3).start();
@@ -116,7 +116,7 @@ test('a full disk: it is said, the others go on, nothing is lost; with room agai
   expect(await load.problems(fresh.client)).toEqual([]);
 });
 
-/** A file system in memory of a few megabytes; undefined where this user may not mount one. */
+/** Mounts a small tmpfs. Returns undefined if this user may not mount one. */
 async function smallDisk(path: string, size: string): Promise<(Disposable & { readonly path: string }) | undefined> {
   await mkdir(path);
   try {

@@ -34,7 +34,7 @@ describe('servers whose disks are missing', () => {
     }
   };
 
-  test('found none beside the cluster that exists, if all are told that it does', async () => {
+  test('do not bootstrap a second cluster if existingCluster is set', async () => {
     for (const server of servers.list) await server.stop();
     for (const { data } of servers.list) await rename(data, `${data}.away`);
     const flags = { existingCluster: true, joinRetryMaxAttempts: 1, joinRetryMaxBackoffMs: 100 };
@@ -51,8 +51,8 @@ describe('servers whose disks are missing', () => {
     await expectKept();
   });
 
-  test('wait for the others, say so, and join them: also the first seed, started first', async () => {
-    // The smallest seed, which founds clusters.
+  test('report that they wait for the others and then join them, even the smallest seed', async () => {
+    // The smallest seed is the one that would bootstrap a cluster.
     const [first, ...others] = servers.list.toSorted((one, other) => (one.listen < other.listen ? -1 : 1)) as [
       Server,
       ...Server[],

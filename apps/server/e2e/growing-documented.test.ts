@@ -5,7 +5,7 @@ import { connect } from './harness/client.js';
 import { CountingLoad } from './harness/counters.js';
 import { commandsOf, DocumentedShell } from './harness/documented-shell.js';
 
-/** What the page takes for granted: three servers. */
+/** The starting point of the page: three servers. */
 const THREE_SERVERS = `for id in 1 2 3; do flotilla serve --data-folder data/$id --listen ws://127.0.0.1:710$id --http http://127.0.0.1:720$id --seeds ws://127.0.0.1:7101,ws://127.0.0.1:7102,ws://127.0.0.1:7103 & done`;
 
 test('docs/growing.md spreads the data of three servers over six, takes one out and splits groups, under load', async () => {

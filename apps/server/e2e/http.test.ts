@@ -17,7 +17,7 @@ describe('HTTP of every server', () => {
     await folder?.[Symbol.asyncDispose]();
   });
 
-  test('/livez and /readyz say ok; ?verbose names each check', async () => {
+  test('/livez and /readyz answer ok, and ?verbose lists each check', async () => {
     for (const server of servers.list) {
       expect(await server.get('/livez')).toMatchObject({ status: 200, text: 'ok\n' });
       expect(await server.get('/readyz')).toMatchObject({ status: 200, text: 'ok\n' });
@@ -31,7 +31,7 @@ describe('HTTP of every server', () => {
     }
   });
 
-  test('/status is JSON of the node’s own view', async () => {
+  test('/status returns the node’s own view as JSON', async () => {
     const statuses = await servers.statuses();
     expect(statuses.map((status) => status.id).toSorted()).toEqual([1, 2, 3]);
     expect(new Set(statuses.map((status) => status.clusterId)).size).toBe(1);
@@ -61,7 +61,7 @@ describe('HTTP of every server', () => {
     for (const { name, type: kind, help, samples } of families.values()) {
       expect(name).toMatch(/^(flotilla|process|nodejs)_(?!flotilla_)[a-z0-9_]+$/);
       expect(help.length, name).toBeGreaterThan(5);
-      // The names that all Node programs share break the rule.
+      // The standard metric names of Node are exempt from the rule.
       if (!name.startsWith('nodejs_'))
         expect(kind === 'counter', `${name}: counters, and they alone, end in _total`).toBe(name.endsWith('_total'));
       expect(name, 'base units').not.toMatch(/_(ms|milliseconds|kb|mb|kilobytes|megabytes)(_|$)/);
@@ -81,7 +81,7 @@ describe('HTTP of every server', () => {
     expect(lifecycle.filter((sample) => sample.value === 0)).toHaveLength(lifecycle.length - 1);
   });
 
-  test('/metrics has each number of the process under its own name and the one that all Node programs share', async () => {
+  test('/metrics has each process metric under Flotilla’s name and under the standard name for Node', async () => {
     const families = parsePrometheus((await servers.list[0]?.get('/metrics'))?.text ?? '');
     for (const name of ['process_cpu_seconds_total', 'process_resident_memory_bytes', 'nodejs_heap_size_used_bytes']) {
       expect(families.get(name)?.samples, name).toHaveLength(1);
@@ -111,7 +111,7 @@ describe('HTTP of every server', () => {
     for (const [series, value] of before) expect(after.get(series), series).toBeGreaterThanOrEqual(value);
   });
 
-  test('other paths and methods are refused with what there is', async () => {
+  test('unknown paths and methods are refused with a list of the valid ones', async () => {
     const server = servers.list[0];
     expect(await server?.get('/nothing')).toMatchObject({
       status: 404,

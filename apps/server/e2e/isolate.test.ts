@@ -7,7 +7,7 @@ import { connect, type TestClient } from './harness/client.js';
 import { bundleWorker, Workerd } from './isolate/workerd.js';
 import type worker from './isolate/worker.js';
 
-describe('a client in an isolate that has fetch and WebSocket and nothing else', () => {
+describe('a client in an isolate that has only fetch and WebSocket', () => {
   let folder: TemporaryFolder;
   let servers: Fleet;
   let connected: TestClient;
@@ -35,7 +35,7 @@ describe('a client in an isolate that has fetch and WebSocket and nothing else',
     return { status: response.status, text: await response.text() };
   };
 
-  test('it puts, gets, scans and deletes keys; others see what it wrote, and it what they wrote', async () => {
+  test('puts, gets, scans and deletes keys, which it shares with other clients', async () => {
     for (let place = 0; place < 20; place++) {
       expect(await ask('PUT', `/keys/isolate/${place}`, `value ${place}`)).toMatchObject({ status: 200 });
     }
@@ -47,13 +47,13 @@ describe('a client in an isolate that has fetch and WebSocket and nothing else',
     expect(await ask('GET', '/keys/isolate/7')).toMatchObject({ status: 404 });
   });
 
-  test('a value of a mebibyte goes both ways', async () => {
+  test('writes and reads a value of 1 MiB', async () => {
     const value = 'ä'.repeat(524_288);
     expect(await ask('PUT', '/keys/large', value)).toMatchObject({ status: 200 });
     expect((await ask('GET', '/keys/large')).text === value).toBe(true);
   });
 
-  test('requests at the same time do not disturb each other', async () => {
+  test('concurrent requests do not interfere', async () => {
     const answers = await Promise.all(
       Array.from({ length: 40 }, async (_, place) => await ask('PUT', `/keys/at-once/${place}`, String(place))),
     );
@@ -61,14 +61,14 @@ describe('a client in an isolate that has fetch and WebSocket and nothing else',
     expect(await connected.client.range({ prefix: 'at-once/' }, { countOnly: true })).toMatchObject({ count: 40 });
   });
 
-  test('it watches a key', async () => {
+  test('watches a key', async () => {
     const next = ask('GET', '/next/watched-key');
     await until('the watch has begun', async () => await connected.client.get('watched-key/watched'));
     await connected.client.put('watched-key', 'seen');
     expect(await next).toEqual({ status: 200, text: 'seen' });
   });
 
-  test('a client that a Durable Object keeps serves many requests, one after the other and at once', async () => {
+  test('a client in a Durable Object serves sequential and concurrent requests', async () => {
     for (let place = 0; place < 5; place++) {
       expect(await ask('PUT', `/kept/keys/kept/${place}`, String(place))).toMatchObject({ status: 200 });
     }
@@ -78,7 +78,7 @@ describe('a client in an isolate that has fetch and WebSocket and nothing else',
     expect(answers.map(({ text }) => text)).toEqual(answers.map((_, place) => String(place % 5)));
   });
 
-  test('it follows a new leader when one is killed', async () => {
+  test('finds the new leader after the old one is killed', async () => {
     const put = await ask('PUT', '/kept/keys/followed', 'before');
     const { group } = JSON.parse(put.text) as { readonly group: number };
     const killed = await servers.leaderOf(group);
@@ -89,7 +89,7 @@ describe('a client in an isolate that has fetch and WebSocket and nothing else',
     await servers.settled();
   });
 
-  test('where nobody answers it says so, and its isolate lives', async () => {
+  test('reports an unreachable cluster without crashing the isolate', async () => {
     const [port] = await freePorts(1);
     await using lost = await Workerd.start(join(folder.path, 'lost'), [`ws://127.0.0.1:${port}`], { timeoutMs: 1_000 });
     for (const path of ['/keys/a', '/kept/keys/a']) {
@@ -100,11 +100,10 @@ describe('a client in an isolate that has fetch and WebSocket and nothing else',
     expect((await fetch(lost.url)).status).toBe(200);
   });
 
-  test('where servers want certificates it proves that it has one, and is refused without', async () => {
+  test('authenticates with a certificate, and is refused without one', async () => {
     const certificates = await Certificates.make(join(folder.path, 'certificates'));
     const [port] = await freePorts(1);
-    // By its name, since workerd does not look for addresses in certificates; and over TLS, since nothing is proven
-    // over less.
+    // By host name, since workerd ignores IP addresses in certificates. Authentication needs TLS.
     const page = `wss://localhost:${port}`;
     const ofNode = await certificates.node('node-1', { more: ['--host', 'localhost'] });
     await using certified = await Fleet.start(join(folder.path, 'certified'), {
@@ -132,7 +131,7 @@ describe('a client in an isolate that has fetch and WebSocket and nothing else',
     const names = [
       'AbortController AbortSignal DOMException Event EventTarget MessageChannel Request Response TextDecoder TextEncoder',
       'URL WebSocket crypto performance queueMicrotask setTimeout clearTimeout',
-      // Of ECMAScript, and here because this WebSocket gives those of its own realm.
+      // Part of ECMAScript, but passed in because this WebSocket delivers objects of its own realm.
       'ArrayBuffer Uint8Array',
     ].flatMap((line) => line.split(' '));
     const globals = Object.fromEntries(names.map((name) => [name, (globalThis as Record<string, unknown>)[name]]));

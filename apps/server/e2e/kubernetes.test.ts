@@ -6,7 +6,7 @@ import { environmentOf, readManifest } from './harness/pods.js';
 import { StatefulSet } from './harness/stateful-set.js';
 import { step } from './harness/step.js';
 
-test('the manifest agrees with itself', async () => {
+test('the names, ports and labels of the manifest are consistent', async () => {
   const { Service: service, StatefulSet: set, PodDisruptionBudget: budget } = await readManifest();
   const { labels } = set.spec.template.metadata;
   const { containers, volumes } = set.spec.template.spec;
@@ -48,7 +48,7 @@ test('the commands of docs/kubernetes.md start one cluster, which survives scali
   await using set = await StatefulSet.create();
   const flotilla = (args: string): Promise<string> => set.type(ask.replace('flotilla status', `flotilla ${args}`));
 
-  await step('the first start founds the cluster, and no container sees the key of another', async () => {
+  await step('the first start bootstraps the cluster, and no container sees the key of another', async () => {
     await set.type(prepare.replace('flotilla-2;', 'flotilla-2 flotilla-3 flotilla-4 flotilla-5;'));
     const [founding = ''] = found.split('\n');
     await set.type(founding);
@@ -96,7 +96,7 @@ test('the commands of docs/kubernetes.md start one cluster, which survives scali
     expect(await flotilla('kv get greeting')).toContain('hello');
   });
 
-  await step('a majority of the seeds that starts empty while the rest is down founds nothing', async () => {
+  await step('a majority of the seeds that starts empty while the rest is down does not bootstrap', async () => {
     await set.stop(0, 1, 2, 3, 4, 5);
     for (const pod of [0, 1]) await rm(set.volumeOf(pod), { recursive: true });
     await set.start(0, 1);

@@ -128,14 +128,17 @@ describe.skipIf(process.platform !== 'linux').each(runtimesInUse)('flotilla lock
     expect((await holder.ended).code).toBe(7);
   });
 
-  test.each(['SIGKILL', 'SIGSTOP'] as const)('after %s to flotilla, the next holder finds no process', async (how) => {
-    const desk = await Desk.open(runtime);
-    const holder = desk.start(`exec flotilla lock --ttl-ms 3000 --lost-exit-code 76 $L -c '${FAMILY} wait'`);
-    await desk.lines('pids', 3);
-    holder.signal(how);
-    expect(await desk.run(`flotilla lock $L -c '${SURVIVORS}'`)).toMatchObject({ code: 0, stdout: '' });
-    expect((await holder.end('SIGCONT')).code).toBe(how === 'SIGKILL' ? null : 76);
-  });
+  test.each(['SIGKILL', 'SIGSTOP'] as const)(
+    'after %s to flotilla, the command has ended before the next holder starts',
+    async (how) => {
+      const desk = await Desk.open(runtime);
+      const holder = desk.start(`exec flotilla lock --ttl-ms 3000 --lost-exit-code 76 $L -c '${FAMILY} wait'`);
+      await desk.lines('pids', 3);
+      holder.signal(how);
+      expect(await desk.run(`flotilla lock $L -c '${SURVIVORS}'`)).toMatchObject({ code: 0, stdout: '' });
+      expect((await holder.end('SIGCONT')).code).toBe(how === 'SIGKILL' ? null : 76);
+    },
+  );
 
   test('each signal arrives once, from the terminal or from kill, also after Ctrl-Z, bg and fg', async () => {
     const desk = await Desk.open(runtime);
@@ -201,20 +204,17 @@ describe.skipIf(process.platform !== 'linux')('flotilla lock', () => {
     expect((await desk.run(`flotilla lock -n $L -c '${SURVIVORS}'`)).stdout).toContain('sh work');
   });
 
-  test.each(['lock', 'elect'])(
-    '%s: a script can tell busy from no cluster, and a free one is not busy',
-    async (verb) => {
-      const desk = await Desk.open('node');
-      const ask = (flags: string): string =>
-        `flotilla ${verb} -E 75 --unavailable-exit-code 69 ${flags} $L true; echo $?`;
-      const [closed] = await freePorts(1);
-      const script = [ask('-n'), ask('-w 0.001'), ask(`--endpoints ws://127.0.0.1:${closed} --timeout-ms 100`)].join(
-        '\n',
-      );
-      await desk.write('ask', script);
-      expect((await desk.run(`flotilla ${verb} -w 0.001 $L sh ask`)).stdout).toBe('75\n75\n69\n');
-    },
-  );
+  test.each(['lock', 'elect'])('%s: the exit code distinguishes free, busy and unreachable', async (verb) => {
+    const desk = await Desk.open('node');
+    const ask = (flags: string): string =>
+      `flotilla ${verb} -E 75 --unavailable-exit-code 69 ${flags} $L true; echo $?`;
+    const [closed] = await freePorts(1);
+    const script = [ask('-n'), ask('-w 0.001'), ask(`--endpoints ws://127.0.0.1:${closed} --timeout-ms 100`)].join(
+      '\n',
+    );
+    await desk.write('ask', script);
+    expect((await desk.run(`flotilla ${verb} -w 0.001 $L sh ask`)).stdout).toBe('75\n75\n69\n');
+  });
 
   test('flotilla locks shows who holds and who waits', async () => {
     const desk = await Desk.open('node');

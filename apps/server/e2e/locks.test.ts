@@ -42,7 +42,7 @@ describe('locks of real processes', () => {
     await running.until('the holder writes', () => database.writesOf(running.pid) > before);
   };
 
-  test('a holder that was paused for longer than the time to live does nothing more once it goes on', async () => {
+  test('a holder that was paused beyond its TTL does no more work after it resumes', async () => {
     const paused = await holder('careful', 'careful');
     paused.signal('SIGSTOP');
     const next = await holder('careful', 'careful');
@@ -55,7 +55,7 @@ describe('locks of real processes', () => {
     await next.end('SIGKILL');
   });
 
-  test('the fencing token stops one that does not look', async () => {
+  test('the fencing token stops a holder that ignores the lock’s signal', async () => {
     const paused = await holder('careless', 'careless');
     paused.signal('SIGSTOP');
     const next = await holder('careless', 'careless');
@@ -82,7 +82,7 @@ describe('locks of real processes', () => {
     await next.end('SIGKILL');
   });
 
-  test('flotilla lock runs a command, one at a time, and ends as it does', async () => {
+  test('flotilla lock runs one command at a time, and exits with the command’s code', async () => {
     const file = join(folder.path, 'order');
     const script = `echo begin >> ${file}; sleep 0.3; echo end >> ${file}; exit 7`;
     const running = [1, 2, 3].map(() => flotilla('lock', 'job', '--', 'sh', '-c', script));
@@ -95,26 +95,29 @@ describe('locks of real processes', () => {
     expect((await flotilla('lock', 'job', '--try', '--', 'true').ended).code).toBe(0);
   });
 
-  test.skipIf(process.platform === 'win32')('a command does not outlive the lock: killed, revoked', async () => {
-    await using connected = await connect(servers.endpoints);
-    const { client } = connected;
-    for (const how of ['killed', 'revoked'] as const) {
-      const file = join(folder.path, how);
-      const script = `trap 'echo stopped >> ${file}; exit' TERM; trap 'echo hangup >> ${file}' HUP; echo $$ > ${file}; while :; do sleep 0.1; done`;
-      const running = flotilla('lock', how, '--ttl-ms', String(TTL_MS), '--', 'sh', '-c', script);
-      const text = async (): Promise<string> => await readFile(file, 'utf8').catch(() => '');
-      await until('the command runs', async () => (await text()) !== '');
-      running.signal('SIGHUP');
-      await until('a signal is passed on', async () => (await text()).includes('hangup'));
-      if (how === 'killed') running.signal('SIGKILL');
-      else for (const { id } of await client.leases.list()) await client.leases.revoke(id);
-      await until('the command is stopped', async () => (await text()).includes('stopped'));
-      if (how === 'revoked') expect(await running.ended).toMatchObject({ code: 4 });
-      await (await client.lock(how)).release();
-    }
-  });
+  test.skipIf(process.platform === 'win32')(
+    'a command ends when flotilla is killed or its lease is revoked',
+    async () => {
+      await using connected = await connect(servers.endpoints);
+      const { client } = connected;
+      for (const how of ['killed', 'revoked'] as const) {
+        const file = join(folder.path, how);
+        const script = `trap 'echo stopped >> ${file}; exit' TERM; trap 'echo hangup >> ${file}' HUP; echo $$ > ${file}; while :; do sleep 0.1; done`;
+        const running = flotilla('lock', how, '--ttl-ms', String(TTL_MS), '--', 'sh', '-c', script);
+        const text = async (): Promise<string> => await readFile(file, 'utf8').catch(() => '');
+        await until('the command runs', async () => (await text()) !== '');
+        running.signal('SIGHUP');
+        await until('a signal is passed on', async () => (await text()).includes('hangup'));
+        if (how === 'killed') running.signal('SIGKILL');
+        else for (const { id } of await client.leases.list()) await client.leases.revoke(id);
+        await until('the command is stopped', async () => (await text()).includes('stopped'));
+        if (how === 'revoked') expect(await running.ended).toMatchObject({ code: 4 });
+        await (await client.lock(how)).release();
+      }
+    },
+  );
 
-  test('flotilla elect tells who leads', async () => {
+  test('flotilla elect reports the leader', async () => {
     const observer = flotilla('elect', 'boss', '--observe', '--json');
     await until('it says that nobody leads', () => observer.stdout.includes('null'));
     const leader = flotilla('elect', 'boss', '--value', 'ada');
@@ -124,7 +127,7 @@ describe('locks of real processes', () => {
     expect((await observer.end('SIGINT')).code).toBe(0);
   });
 
-  test('flotilla lease grants, shows, keeps and revokes', async () => {
+  test('flotilla lease grants, shows, renews and revokes a lease', async () => {
     const lease = async (...words: string[]): Promise<{ code: number | null; stdout: string }> =>
       await run(['lease', ...words, '--endpoints', servers.endpoints.join(), '--json'], { cwd: folder.path });
     const { id } = JSON.parse((await lease('grant', '--key', 'a', '--ttl-ms', '60000')).stdout) as { id: number };

@@ -17,7 +17,7 @@ import { DevCluster } from './harness/dev-cluster.js';
 import { NO_COMPLAINT, run } from './harness/program.js';
 import { step } from './harness/step.js';
 
-test('the main job: a person runs flotilla dev, uses it, breaks it and runs it again', async () => {
+test('a user runs flotilla dev, uses the cluster, breaks it and runs it again', async () => {
   await using folder = await temporaryFolder();
   // Six for the servers, and the ones that they move to when theirs are taken.
   const [basePort = 0] = await freePorts(16);
@@ -29,7 +29,7 @@ test('the main job: a person runs flotilla dev, uses it, breaks it and runs it a
   const startDev = async (): Promise<void> => {
     dev = await DevCluster.start(folder.path, basePort);
   };
-  /** What a person types in the same folder. */
+  /** Runs a command in the same folder. */
   const flotilla = async (...args: string[]): Promise<string> => {
     const ran = await run(args, { cwd: folder.path });
     expect(ran, `${args.join(' ')}: ${ran.stderr}`).toMatchObject({ code: 0, stderr: NO_COMPLAINT });
@@ -37,7 +37,7 @@ test('the main job: a person runs flotilla dev, uses it, breaks it and runs it a
   };
 
   await step(
-    'starts three servers without a terminal and says where they are, who leads, and what to type next',
+    'starts three servers without a terminal and prints their addresses, the leaders and the next commands',
     async () => {
       const statuses = await dev.statuses();
       expect(new Set(statuses.map((status) => status.clusterId)).size).toBe(1);
@@ -54,12 +54,12 @@ test('the main job: a person runs flotilla dev, uses it, breaks it and runs it a
       expect(said).toContain('npx flotilla kv put greeting hello');
       expect(said, 'no colours where there is no terminal').not.toContain('\u001b');
       expect(dev.process.stderr).toBe('');
-      // Standard input was at its end before the first server started.
+      // Standard input was closed before the first server started.
       expect(dev.process.isRunning).toBe(true);
     },
   );
 
-  await step('leadership is spread: data groups within one of even', async () => {
+  await step('the leaders of the data groups are spread evenly', async () => {
     const counts = await until('leaders are spread', async () => {
       const led = (await dev.statuses()).map(
         (status) => status.groups.filter((group) => group.group > 0 && group.role === 'leader').length,
@@ -69,7 +69,7 @@ test('the main job: a person runs flotilla dev, uses it, breaks it and runs it a
     expect(counts.toSorted()).toEqual([2, 3, 3]);
   });
 
-  await step('what it says to type next works as it stands', async () => {
+  await step('the suggested commands work verbatim', async () => {
     expect(await flotilla('kv', 'put', 'greeting', 'hello')).toMatch(/\S/);
     expect(await flotilla('kv', 'get', 'greeting')).toContain('hello');
     expect(await flotilla('status')).toContain('node-3');
@@ -119,7 +119,7 @@ test('the main job: a person runs flotilla dev, uses it, breaks it and runs it a
     expect(pids.filter(isAlive)).toEqual([]);
   });
 
-  await step('run again with its ports taken, it says so, uses others, and has all its data', async () => {
+  await step('a restart reports that its ports are taken, uses others, and keeps all data', async () => {
     await using _ = await occupy([basePort, basePort + 1, basePort + 2, basePort + 4]);
     await startDev();
     for (const offset of [0, 1, 2, 4]) {
@@ -146,7 +146,7 @@ test('the main job: a person runs flotilla dev, uses it, breaks it and runs it a
   });
 
   await step(
-    'a server whose data was removed joins as a new node and takes its place again; a second flotilla dev keeps away',
+    'a wiped server joins as a new node and replaces its old one; a second flotilla dev is refused',
     async () => {
       const [lost] = dev.file.nodes;
       await rm(join(lost?.folder ?? '', 'data'), { recursive: true });
@@ -163,7 +163,7 @@ test('the main job: a person runs flotilla dev, uses it, breaks it and runs it a
   );
 });
 
-test('a cluster file that is damaged is named, with what to do', async () => {
+test('the error for a damaged cluster file names the file and the remedy', async () => {
   const [port] = await freePorts(1);
   await using other = await temporaryFolder();
   await mkdir(join(other.path, '.flotilla'));

@@ -11,7 +11,7 @@ import { step } from './harness/step.js';
 const GROUPS = 8;
 const KEYS = 2_000;
 
-/** What a person types, whichever server is asked. */
+/** Runs a command against any server. */
 async function flotilla(servers: Fleet, ...args: string[]): Promise<string> {
   const endpoints = servers.up.map((server) => server.listen).join(',');
   const ran = await run([...args, '--endpoints', endpoints], { deadlineMs: 120_000 });
@@ -40,7 +40,7 @@ test('a server whose disk was wiped is replaced under load, and no write is lost
   await using connected = await connect(servers.endpoints);
   await fill(connected);
   await using load = new CountingLoad(connected.client, 'members', 16);
-  // One that leads something, so that its loss is felt.
+  // A server that leads a group, so that its loss causes an election.
   const wiped = await servers.leaderOf(1);
   const { id: wipedId } = await wiped.status();
 
@@ -57,7 +57,7 @@ test('a server whose disk was wiped is replaced under load, and no write is lost
   });
 
   await step(
-    'without an identity it founds no second cluster: it joins as a new node, and members replace makes the change',
+    'without an identity it joins as a new node instead of bootstrapping, and members replace swaps it in',
     async () => {
       wiped.start({ nodeId: undefined });
       await wiped.ready();
@@ -86,7 +86,7 @@ test('a server whose disk was wiped is replaced under load, and no write is lost
   await servers.caughtUp();
 });
 
-describe('the nodes of a cluster without a rebalancer change under load', () => {
+describe('membership changes under load, without a rebalancer', () => {
   let folder: TemporaryFolder;
   let servers: Fleet;
   let connected: TestClient;
@@ -134,7 +134,7 @@ describe('the nodes of a cluster without a rebalancer change under load', () => 
     await expectFilled(servers);
   });
 
-  test('leadership is handed over on request', async () => {
+  test('leadership is transferred on request', async () => {
     const before = await until('group 1 has a leader', async () => leaderOf(await servers.statuses(), 1));
     const to = before.view.voters.find((id) => id !== before.status.id) ?? 0;
     await flotilla(servers, 'transfer', '1', String(to));
@@ -145,7 +145,7 @@ describe('the nodes of a cluster without a rebalancer change under load', () => 
     ['transfer', '99', '1'],
     ['transfer', '1', '99'],
     ['members', 'remove', 'nobody'],
-  ])('what is not there is not waited for: %s %s %s', async (...args) => {
+  ])('a command fails at once for an unknown node or group: %s %s %s', async (...args) => {
     const ran = await run([...args, `--endpoints=${servers.up.map((one) => one.listen).join(',')}`]);
     expect(ran).toMatchObject({ code: 3, stdout: '' });
     expect(ran.stderr).toMatch(

@@ -27,7 +27,7 @@ describe('a server with a heap of 64 MiB', () => {
     await folder?.[Symbol.asyncDispose]();
   });
 
-  /** Writes up to `count` keys and returns what refused one of them. */
+  /** Writes up to `count` keys and returns the error of the first refused write. */
   async function fill(count: number): Promise<unknown> {
     await using connected = await connect(servers.endpoints);
     let refusal: unknown;
@@ -38,7 +38,7 @@ describe('a server with a heap of 64 MiB', () => {
     return refusal;
   }
 
-  /** Deletes all, and writes one key once that is taken again. */
+  /** Deletes all keys, and writes one as soon as writes are accepted again. */
   async function makeRoom(): Promise<void> {
     await using connected = await connect(servers.endpoints);
     await connected.client.delete({ prefix: 'filled/' });
@@ -46,7 +46,7 @@ describe('a server with a heap of 64 MiB', () => {
     await connected.client.put('after', 'all');
   }
 
-  test('refuses writes before the heap is full, says so, and takes them again once keys were deleted', async () => {
+  test('refuses writes before the heap is full, reports that, and accepts them again after keys are deleted', async () => {
     const refusal = await fill(50_000);
     expect(refusal).toMatchObject({ code: 'QuotaExceeded', outcome: 'definite', details: { quota: 'heap' } });
     expect((await server.get('/readyz?verbose')).text).toMatch(/^\[!\] memory warning: .* writes .* refused/m);
@@ -57,7 +57,7 @@ describe('a server with a heap of 64 MiB', () => {
     expect(server.isRunning).toBe(true);
   });
 
-  test('starts although its data needs a larger one, so that keys can be deleted', async () => {
+  test('starts even if its data needs a larger heap, so that keys can be deleted', async () => {
     await server.stop();
     server.nodeFlags = heapOf(512);
     server.start();

@@ -10,7 +10,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { Certificates, tlsOf, type TlsSettings } from './harness/certificates.js';
 import { loadEachTest } from './harness/counters.js';
 
-/** Makes the native library of QUIC one that is not installed. */
+/** Makes the native QUIC library appear not to be installed. */
 const WITHOUT_LIBRARY = `
 import { registerHooks } from 'node:module';
 registerHooks({
@@ -42,7 +42,7 @@ describe('a cluster with QUIC between some of its nodes, and WebSocket to one th
       perServer: () => ({ ...ofNode[0] }),
       nodeFlags: ['--import', hook],
     });
-    // They join at the WebSocket of the first, which has no other way to reach them than that they dial it.
+    // They join over the first node's WebSocket. That node cannot dial them, so they must dial it.
     for (const number of [2, 3]) {
       const settings = (port: number): Settings => ({ ...ofNode[number - 1], listen: [`quic://127.0.0.1:${port}`] });
       (await servers.add(`node-${number}`, settings)).start();
@@ -77,11 +77,11 @@ describe('a cluster with QUIC between some of its nodes, and WebSocket to one th
     await until(`they are linked by ${schemes.join(' or ')}`, async () => schemes.includes(await links()));
   };
 
-  test('peers choose what both speak', async () => {
+  test('two peers choose a transport that both support', async () => {
     await linkedBy('wss,wss,quic');
   });
 
-  test.each([1, 2, 3])('node %i is killed under load and comes back over what it was linked by', async (number) => {
+  test.each([1, 2, 3])('node %i is killed under load and reconnects over the same transports', async (number) => {
     await servers.at(number).kill();
     await load.goesOn();
     servers.at(number).start();
@@ -89,14 +89,14 @@ describe('a cluster with QUIC between some of its nodes, and WebSocket to one th
     await linkedBy('wss,wss,quic');
   });
 
-  test('a node that listens on WebSocket instead is reached by that, and by either where it listens on both', async () => {
+  test('a node that switches to WebSocket is reached over it, and over either transport if it listens on both', async () => {
     const server = servers.at(3);
     const { port } = new URL(server.listen);
     const [quic, wss] = [`quic://127.0.0.1:${port}`, `wss://127.0.0.1:${port}`];
     await server.stop();
     server.start({ listen: [wss] });
     await servers.settled();
-    // The third dials the second where that is faster: by what the second listens on.
+    // If the third node dials first, it uses the transport that the second one listens on.
     await linkedBy('wss,wss,wss', 'wss,wss,quic');
     await load.goesOn();
     await server.stop();
@@ -111,7 +111,7 @@ describe('a cluster with QUIC between some of its nodes, and WebSocket to one th
     await linkedBy('wss,wss,quic');
   });
 
-  test('a node without QUIC joins, though the first of its seeds is one that it cannot dial', async () => {
+  test('a node without QUIC joins, although it cannot dial its first seed', async () => {
     const server = await servers.add('node-4', {
       ...(await certificates.node('node-4', { nodeId: 4 })),
       voter: false,

@@ -43,7 +43,7 @@ async function documentedMetrics(): Promise<ReadonlyMap<string, readonly string[
   return new Map(cells.map(([, name = '', ...rest]) => [name, rest]));
 }
 
-/** Alerts that say more of the machine that runs the test than of the servers. */
+/** Alerts that depend on the test machine rather than on the servers. */
 const OF_THE_MACHINE = new Set(['FlotillaDiskNearlyFull', 'FlotillaEventLoopBusy']);
 
 const scrapes = async (servers: Fleet): Promise<ReadonlyMap<string, ReadonlyMap<string, Family>>> => {
@@ -94,7 +94,7 @@ describe('metrics of a cluster with certificates', () => {
     for (const server of servers.up) expect((await server.get('/metrics')).text).not.toContain('secret');
   });
 
-  test('all that the alert rules and the dashboard ask for exists', async () => {
+  test('every metric and label in the alert rules and the dashboard exists', async () => {
     const now = await scrape(servers);
     const expressions = [...(await alertRules()).map(({ expr }) => expr), ...(await dashboardExpressions())];
     expect(expressions.length).toBeGreaterThan(40);
@@ -104,7 +104,7 @@ describe('metrics of a cluster with certificates', () => {
   test('docs/monitoring.md has every metric, as the servers describe it', async () => {
     const documented = await documentedMetrics();
     const families = new Map([...(await scrapes(servers)).values()].flatMap((each) => [...each]));
-    // The page says that these are the others once more.
+    // The page describes these as aliases of other metrics.
     for (const name of families.keys()) if (/^flotilla_(process|nodejs)_/.test(name)) families.delete(name);
     expect([...documented.keys()]).toEqual([...families.keys()].toSorted());
     for (const { name, type, help, samples } of families.values()) {
@@ -115,7 +115,7 @@ describe('metrics of a cluster with certificates', () => {
     }
   });
 
-  test('no alert fires on a healthy cluster; without a majority it says which groups have no leader', async () => {
+  test('no alert fires on a healthy cluster; without a majority, an alert names the groups that have no leader', async () => {
     await using own = await startCluster('alerts');
     await until('all is well', async () => (await firing(own)).length === 0).catch(async () =>
       expect(await firing(own)).toEqual([]),

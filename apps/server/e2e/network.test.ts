@@ -67,31 +67,31 @@ describe('bad input from the network, under load', () => {
       socket.addEventListener('error', () => undefined);
     });
 
-  test('bytes that are no WebSocket: the socket is closed', async () => {
+  test('a socket that does not speak WebSocket is closed', async () => {
     await sendRaw(noise(4_096));
     await sendRaw(new TextEncoder().encode('GET / HTTP/1.1\r\nHost: x\r\n\r\n'));
     await sendRaw(new TextEncoder().encode(`GET / HTTP/1.1\r\nX: ${'x'.repeat(100_000)}\r\n\r\n`));
     await expectUnharmed();
   });
 
-  test('WebSockets that speak something else are closed', async () => {
+  test('a WebSocket that speaks another protocol is closed', async () => {
     await sendMessages([], 'other.1');
     await sendMessages([]);
     for (let round = 0; round < 20; round++) {
       await sendMessages([noise(1 + round * 97)], 'flotilla.1');
     }
-    // The right first word, and then nothing that makes sense.
+    // A valid first message, followed by garbage.
     const greeting = new Uint8Array([1, ...new TextEncoder().encode('FLOT'), ...noise(200)]);
     await sendMessages([greeting], 'flotilla.1');
     await expectUnharmed();
   });
 
-  test('a message far above the limit is not taken in: the connection is closed', async () => {
+  test('a message far above the size limit closes the connection', async () => {
     await sendMessages([new Uint8Array(16 * 1_048_576)], 'flotilla.1');
     await expectUnharmed();
   });
 
-  /** Greets as a client of a cluster, or of none. */
+  /** Sends the hello of a client, with or without a cluster id. */
   const dial = async (
     clusterId: string | undefined,
     versions = WIRE_VERSIONS,
@@ -122,7 +122,7 @@ describe('bad input from the network, under load', () => {
     }
   };
 
-  test('malformed frames and requests of one that was let in end its connection or its request, nothing else', async () => {
+  test('malformed frames and requests after the handshake fail only their own connection or request', async () => {
     for (let round = 0; round < 20; round++) {
       const [connection, transport] = await dial(undefined);
       await using _ = transport;
@@ -147,7 +147,7 @@ describe('bad input from the network, under load', () => {
     await expectUnharmed();
   });
 
-  test('a hello for another cluster, or of versions to come, is refused with the reason', async () => {
+  test('a hello for another cluster, or from a future version, is refused with the reason', async () => {
     await expect(dial('00112233445566778899aabbccddeeff')).rejects.toMatchObject({ code: 'WrongCluster' });
     await expect(dial(undefined, { min: 4_000, max: 4_001 })).rejects.toMatchObject({ code: 'IncompatibleVersion' });
     await expectUnharmed();
@@ -158,7 +158,7 @@ describe('bad input from the network, under load', () => {
     const own = (await other.statuses())[0]?.clusterId;
     expect(own).not.toBe(connected.client.clusterId);
     const [stranger, ...friends] = other.list;
-    // Alone it has no quorum, and looks for its own at every address that it was given.
+    // Alone it has no quorum, and looks for its peers at every seed address.
     for (const friend of friends) await friend.stop();
     await stranger?.stop();
     stranger?.start({ seeds: [...servers.endpoints, ...other.endpoints] });
@@ -173,7 +173,7 @@ describe('bad input from the network, under load', () => {
     await expectUnharmed();
   });
 
-  test('oversize keys and values, empty keys: refused, definite, and nothing is written', async () => {
+  test('oversize keys and values and empty keys fail with a definite error, and nothing is written', async () => {
     const { client } = connected;
     const put = async (key: string, bytes: number): Promise<unknown> =>
       await client.put(key, new Uint8Array(bytes)).then(

@@ -47,7 +47,7 @@ describe('signals', () => {
       return counts.toSorted((a, b) => a - b).join() === '2,3,3' && led[servers.list.indexOf(server)];
     });
 
-  test('SIGTERM: a server hands over all that it leads before it stops, each in turn under load', async () => {
+  test('in a rolling restart under load, each server transfers its leaderships after SIGTERM', async () => {
     await using connected = await connect(servers.endpoints);
     await using load = new CountingLoad(connected.client, 'rolling', 16);
     for (const server of servers.list) {
@@ -68,18 +68,18 @@ describe('signals', () => {
     await load.verify();
   });
 
-  test.each(runtimesInUse)('SIGHUP does not end a server without certificates, on %s', async (runtime) => {
+  test.each(runtimesInUse)('SIGHUP does not stop a server without certificates, on %s', async (runtime) => {
     const server = serverOn(runtime);
     server.process.signal('SIGHUP');
     await server.logs('certificate.none');
     expect(await server.get('/livez')).toMatchObject({ status: 200 });
   });
 
-  test.each(runtimesInUse)('a second SIGTERM ends it at once, on %s', async (runtime) => {
+  test.each(runtimesInUse)('a second SIGTERM stops a server at once, on %s', async (runtime) => {
     const leaving = serverOn(runtime);
     const others = servers.list.filter((server) => server !== leaving);
     await ledOnceSpread(leaving);
-    // A handover to servers that stand still takes some time.
+    // A leadership transfer to paused servers takes some time.
     for (const server of others) server.pause();
     try {
       leaving.process.signal('SIGTERM');
@@ -97,7 +97,7 @@ describe('signals', () => {
   });
 });
 
-describe.each(runtimesInUse)('whoever reads the log of a server on %s', (runtime) => {
+describe.each(runtimesInUse)('the log output of a server on %s', (runtime) => {
   let folder: TemporaryFolder;
   beforeAll(async () => {
     folder = await temporaryFolder();
@@ -106,7 +106,7 @@ describe.each(runtimesInUse)('whoever reads the log of a server on %s', (runtime
     await folder?.[Symbol.asyncDispose]();
   });
 
-  test('goes away: the server goes on', async () => {
+  test('the server keeps running when its log pipe is closed', async () => {
     const server = new Server({
       folder: join(folder.path, 'gone'),
       ports: await freePorts(2),
@@ -117,8 +117,7 @@ describe.each(runtimesInUse)('whoever reads the log of a server on %s', (runtime
     await server.ready();
     child.stderr?.destroy();
     child.kill('SIGHUP');
-    // A line was logged when the metrics say that it waits or the next signal is answered: the process must have
-    // outlived the first.
+    // Each SIGHUP logs a line, which the process must survive.
     child.kill('SIGHUP');
     for (let look = 0; look < 5; look++) expect((await server.get('/livez')).status).toBe(200);
     child.kill('SIGTERM');
@@ -127,12 +126,12 @@ describe.each(runtimesInUse)('whoever reads the log of a server on %s', (runtime
 
   test.skipIf(process.platform !== 'linux').each([
     ['a pipe', `exec "$@" 2>"$PIPE"`],
-    // It stands between the server and the pipe, and takes no more than that does.
+    // `script` puts a terminal between the server and the pipe. The terminal blocks when the pipe does.
     ['a terminal', `exec script --quiet --command "$*" /dev/null >"$PIPE" 2>&1`],
-  ])('takes nothing from %s: the server starts, serves and stops', async (what, shell) => {
+  ])('the server starts, serves and stops while its log goes to %s that is full', async (what, shell) => {
     const fifo = join(folder.path, what.replace(' ', '-'));
     execFileSync('mkfifo', [fifo]);
-    // Opened for both directions, it needs nobody at the other end. Then it is filled to the brim.
+    // A FIFO that is opened for reading and writing needs no other end. It is then filled completely.
     await using pipe = await open(fifo, constants.O_RDWR | constants.O_NONBLOCK);
     for (const size of [4_096, 1]) await fill(pipe, size);
     const [port, http] = await freePorts(2);
@@ -165,7 +164,7 @@ async function fill(pipe: FileHandle, size: number): Promise<void> {
   }
 }
 
-/** Whether a process has ended, also where nobody has asked yet how. */
+/** Whether a process has exited, even if it is still a zombie. */
 async function hasExited(pid: number): Promise<boolean> {
   const status = await readFile(`/proc/${pid}/status`, 'utf8').catch(() => 'State:\tX');
   return /^State:\s+[ZX]/m.test(status);

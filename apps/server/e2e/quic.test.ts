@@ -6,7 +6,7 @@ import { connect, type TestClient } from './harness/client.js';
 import { loadEachTest } from './harness/counters.js';
 import { NO_COMPLAINT, run } from './harness/program.js';
 
-describe('a cluster of Node and Deno that has nothing but QUIC', () => {
+describe('a cluster of Node and Deno that uses only QUIC', () => {
   let folder: TemporaryFolder;
   let person: TlsSettings;
   let servers: Fleet;
@@ -31,7 +31,7 @@ describe('a cluster of Node and Deno that has nothing but QUIC', () => {
   });
   const load = loadEachTest(8, () => ({ client: connected.client, servers }));
 
-  test('is founded and joined, and its links are QUIC', async () => {
+  test('forms, and all its connections are QUIC', async () => {
     await servers.linked();
     for (const server of servers.list) {
       const { peers } = await server.status();
@@ -52,7 +52,7 @@ describe('a cluster of Node and Deno that has nothing but QUIC', () => {
     [3, 'Deno'],
     [2, 'Node'],
   ] as const) {
-    test(`a member on ${runtime} that is killed is missed, and found again when it is back`, async () => {
+    test(`a member on ${runtime} is disconnected when it is killed, and reconnects after its restart`, async () => {
       await servers.at(number).kill();
       const others = servers.list.filter((server) => server !== servers.at(number));
       await until('the others know', async () => {
@@ -63,7 +63,7 @@ describe('a cluster of Node and Deno that has nothing but QUIC', () => {
       servers.at(number).start();
       await servers.settled();
       await load.goesOn();
-      // The links of its former life may be exchanged for those of this one just now.
+      // The connections of the killed process may still be being replaced.
       await until('it is linked to all', async () =>
         (await servers.at(number).status()).peers.every((peer) => peer.connected),
       );
@@ -71,7 +71,7 @@ describe('a cluster of Node and Deno that has nothing but QUIC', () => {
   }
 });
 
-test('a server that is to listen on QUIC without certificates says what it lacks, and touches nothing', async () => {
+test('a server that listens on QUIC without certificates names the missing settings and writes nothing', async () => {
   await using folder = await temporaryFolder();
   const data = join(folder.path, 'data');
   const ran = await run(['serve', '--listen', 'quic://127.0.0.1:0', '--data-folder', data]);

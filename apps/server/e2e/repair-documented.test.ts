@@ -5,7 +5,7 @@ import { commandsOf, DocumentedShell } from './harness/documented-shell.js';
 
 const KEYS = 50;
 
-test('docs/disaster-recovery.md repairs the groups that lost two of five servers, which then stay out', async () => {
+test('docs/disaster-recovery.md repairs the groups that lost two of five servers, and the lost servers cannot rejoin', async () => {
   await using folder = await temporaryFolder();
   await using servers = await Fleet.start(folder.path, { count: 5, groups: 4 });
   await using shell = await DocumentedShell.open(folder.path);

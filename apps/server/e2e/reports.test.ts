@@ -30,7 +30,7 @@ describe('reports on a cluster with one replica of each group', () => {
     await folder?.[Symbol.asyncDispose]();
   });
 
-  test('names and keys never control the terminal, and a value in a pipe is unchanged', async () => {
+  test('control characters in names and keys are escaped, and a value in a pipe is unchanged', async () => {
     await flotilla('kv', 'put', EVIL, EVIL);
     for (const args of [
       ['status'],

@@ -4,7 +4,7 @@ import { expect, test } from 'vitest';
 import { connect, pipelined } from './harness/client.js';
 import { step } from './harness/step.js';
 
-test('one data folder is used now under Node, now under Deno', async () => {
+test('Node and Deno take turns on one data folder', async () => {
   await using folder = await temporaryFolder();
   const own = join(folder.path, 'node-1');
   // A server opens its HTTP port before its data folder, so each needs its own.
@@ -24,7 +24,7 @@ test('one data folder is used now under Node, now under Deno', async () => {
     return (await connected.client.range({ prefix: `${name}/` }, { countOnly: true })).count;
   };
 
-  await step('what a server on Node wrote, log and snapshots, one on Deno goes on with', async () => {
+  await step('a server on Deno continues from the log and snapshots written on Node', async () => {
     onNode.start();
     await onNode.ready();
     const { id, clusterId, incarnation } = await onNode.status();
@@ -36,7 +36,7 @@ test('one data folder is used now under Node, now under Deno', async () => {
     expect(await count('on-node')).toBe(150);
   });
 
-  await step('while one holds it the other is refused, and told who does', async () => {
+  await step('while one server holds the folder, the other is refused with the holder’s pid', async () => {
     const refused = await onNode.start().ended;
     expect(refused).toMatchObject({ code: 7 });
     expect(refused.stderr).toMatch(new RegExp(`StorageLocked: .*in use by process ${onDeno.process.pid}\\.`));
@@ -49,7 +49,7 @@ test('one data folder is used now under Node, now under Deno', async () => {
     expect(vice.stderr).toMatch(new RegExp(`StorageLocked: .*in use by process ${onNode.process.pid}\\b`));
   });
 
-  await step('what one on Deno had acknowledged when it was killed, one on Node has', async () => {
+  await step('a server on Node has every write that the killed server on Deno acknowledged', async () => {
     expect(await count('on-deno')).toBe(150);
     expect(await count('on-node')).toBe(150);
     expect(await onNode.stop()).toMatchObject({ code: 0 });

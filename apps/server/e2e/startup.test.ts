@@ -13,15 +13,15 @@ import {
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { run, start } from './harness/program.js';
 
-/** What each refusal must be: said in one line on standard error, with nothing of the program's insides. */
+/** A refusal must be one line on standard error, without a stack trace. */
 function expectRefusal(ran: ProcessResult, code: number, said: RegExp): void {
   expect(ran.stderr).toMatch(said);
   expect(ran.stderr, 'no stack').not.toMatch(/^\s+at /m);
   expect(ran).toMatchObject({ code, stdout: '' });
 }
 
-describe('a configuration that cannot be is refused', () => {
-  /** What lay in the data folder when the process had ended. */
+describe('an invalid configuration is refused', () => {
+  /** The content of the data folder after the process exited. */
   const held = new WeakMap<ProcessResult, readonly string[]>();
   const serve = async (
     flags: readonly string[],
@@ -61,11 +61,7 @@ describe('a configuration that cannot be is refused', () => {
     ['an election timeout that heartbeats fill', ['--heartbeat-ms', '500'], /heartbeatMs: .*500.*election/],
     ['an unknown level', ['--log-level', 'loud'], /logLevel: "loud" is not one of debug, info, warn, error/],
     ['half of TLS', ['--tls-ca', 'ca.pem'], /tlsCa, tlsCert and tlsKey go together/],
-    [
-      'TLS files that are not there',
-      ['--tls-ca', 'a', '--tls-cert', 'b', '--tls-key', 'c'],
-      /tlsCa: the file a cannot be read/,
-    ],
+    ['missing TLS files', ['--tls-ca', 'a', '--tls-cert', 'b', '--tls-key', 'c'], /tlsCa: the file a cannot be read/],
   ] satisfies [string, string[], RegExp][])('%s: %j', async (_, flags, said) => {
     const ran = await serve(flags);
     expectRefusal(ran, 2, said);
@@ -84,7 +80,7 @@ describe('a configuration that cannot be is refused', () => {
     expectRefusal(await serve(flags), 2, said);
   });
 
-  test.concurrent('an unknown key of the file, with the nearest name', async () => {
+  test.concurrent('an unknown key in the file, with a suggestion', async () => {
     const ran = await serve([], {}, '{"elektionTimeoutMs": 500}');
     expectRefusal(
       ran,
@@ -93,7 +89,7 @@ describe('a configuration that cannot be is refused', () => {
     );
   });
 
-  test.concurrent('a value of another kind in the file', async () => {
+  test.concurrent('a value of the wrong type in the file', async () => {
     expectRefusal(
       await serve([], {}, '{"numGroups": "8"}'),
       2,
@@ -101,12 +97,12 @@ describe('a configuration that cannot be is refused', () => {
     );
   });
 
-  test.concurrent('a file that is no JSON, or is not there', async () => {
+  test.concurrent('a file that is not JSON, or is missing', async () => {
     expectRefusal(await serve([], {}, '{"numGroups": 8'), 2, /flotilla\.json is not valid JSON/);
     expectRefusal(await serve(['--config', '/nowhere/at-all.json']), 2, /\/nowhere\/at-all\.json cannot be read/);
   });
 
-  test.concurrent('an unknown variable, with the nearest name', async () => {
+  test.concurrent('an unknown variable, with a suggestion', async () => {
     const ran = await serve([], { FLOTILLA_NUM_GROUP: '8' });
     expectRefusal(
       ran,
@@ -132,7 +128,7 @@ describe('a configuration that cannot be is refused', () => {
     }
   });
 
-  test.concurrent('a command that is none, with the nearest one', async () => {
+  test.concurrent('an unknown command, with a suggestion', async () => {
     expectRefusal(await run(['sevre']), 2, /unknown command 'sevre'[\s\S]*serve/);
   });
 
@@ -142,12 +138,12 @@ describe('a configuration that cannot be is refused', () => {
     expectRefusal(ran, 2, /no cluster found: .*flotilla dev.*--endpoints/);
   });
 
-  test.concurrent('an endpoint that is no address', async () => {
+  test.concurrent('an endpoint that is not an address', async () => {
     expectRefusal(await run(['status', '--endpoints', 'localhost']), 2, /"localhost" is not an address/);
   });
 });
 
-describe.each(runtimesInUse)('what the machine refuses a server on %s', (runtime) => {
+describe.each(runtimesInUse)('startup failures of a server on %s', (runtime) => {
   let folder: TemporaryFolder;
   let servers: Fleet;
   beforeAll(async () => {
@@ -199,15 +195,15 @@ describe.each(runtimesInUse)('what the machine refuses a server on %s', (runtime
     expectRefusal(await another('no-seeds', { seeds: [] }), 2, /seeds/);
   });
 
-  test('a data folder that cannot be made', async () => {
+  test('a data folder that cannot be created', async () => {
     const file = join(folder.path, 'a-file');
     await writeFile(file, '');
     expectRefusal(await another('no-folder', { dataFolder: join(file, 'data') }), 7, /a-file/);
   });
 
-  test('seeds of which none answers: it tries as often as it was told, and says so', async () => {
+  test('no seed answers: the server fails after the configured number of attempts', async () => {
     const [port, ...own] = await freePorts(3);
-    // Smaller than its own address: so it must join, not found.
+    // The seed is smaller than its own address, so it must join instead of bootstrapping.
     const server = new Server({ folder: join(folder.path, 'alone'), ports: own, runtime });
     const running = server.start({
       seeds: [`ws://127.0.0.1:${port}`],
@@ -217,7 +213,7 @@ describe.each(runtimesInUse)('what the machine refuses a server on %s', (runtime
     expectRefusal(await running.ended, 4, /join/i);
   });
 
-  test('an interrupt while it still joins ends it cleanly', async () => {
+  test('SIGINT during the join stops the server cleanly', async () => {
     const [port, own, http] = await freePorts(3);
     const config = [
       '--seeds',

@@ -35,7 +35,7 @@ describe('a cluster over wss: with certificates of one authority', () => {
 
   const flags = (files: TlsSettings): string[] => [...tlsFlags(files), `--endpoints=${servers.endpoints.join(',')}`];
 
-  test('it is founded and joined, and every member is reached over wss:', async () => {
+  test('forms, and every member is reached over wss:', async () => {
     await servers.linked();
     for (const status of await servers.statuses()) {
       expect(status.lifecycle).toBe('ready');
@@ -44,7 +44,7 @@ describe('a cluster over wss: with certificates of one authority', () => {
     }
   });
 
-  test('a node is the one that its certificate names, without being told, and known by its key', async () => {
+  test('a node takes its id from its certificate, and its key is pinned', async () => {
     const members = await connected.client.admin.members.list();
     const statuses = await servers.statuses();
     expect(members).toHaveLength(3);
@@ -55,7 +55,7 @@ describe('a cluster over wss: with certificates of one authority', () => {
     expect(statuses.map((status) => status.id)).toEqual([1, 2, 3]);
   });
 
-  test('who shows a certificate of the authority is served, as an application and on the command line', async () => {
+  test('a client with a certificate of the authority is served, in the library and on the command line', async () => {
     expect((await connected.client.get('greeting'))?.text()).toBe('hello');
     expect(await run(['kv', 'get', 'greeting', ...flags(person)])).toMatchObject({ code: 0, stderr: NO_COMPLAINT });
     const status = await run(['status', '--json', ...flags(person)]);
@@ -63,7 +63,7 @@ describe('a cluster over wss: with certificates of one authority', () => {
     expect((JSON.parse(status.stdout) as { readonly nodes: readonly unknown[] }).nodes).toHaveLength(3);
   });
 
-  test('who shows none, or one of another authority, is refused', async () => {
+  test('a client without a certificate, or with one of another authority, is refused', async () => {
     const endpoints = ['--endpoints', servers.endpoints.join(','), '--timeout-ms', '5000'];
     const without = await run(['kv', 'get', 'greeting', ...endpoints]);
     expect(without.code).not.toBe(0);
@@ -77,7 +77,7 @@ describe('a cluster over wss: with certificates of one authority', () => {
     expect(fooled.stderr).toContain('certificate');
   });
 
-  test('a server of another authority is not let in, and harms nobody', async () => {
+  test('a server of another authority cannot join, and does not disturb the cluster', async () => {
     const stranger = await servers.add('stranger', {
       ...(await other.node('strange-server')),
       joinRetryMaxAttempts: 2,

@@ -37,7 +37,7 @@ test.for(process.env['FLOTILLA_FULL'] === '1' ? RELEASES : RELEASES.slice(0, 1))
       await load.goesOn();
     };
 
-    await step('both releases serve together, also on the way back', async () => {
+    await step('both releases serve together, also during a rollback', async () => {
       await load.goesOn();
       await restarted(1, program);
       await restarted(2, program);

@@ -15,7 +15,7 @@ import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vit
 import { openAuthority, renewCertificate } from '@flotilla/node/internal/issue';
 import { Certificates } from './harness/certificates.js';
 
-describe.each(runtimesInUse)('a server on %s waits for what is not there yet', (runtime) => {
+describe.each(runtimesInUse)('a server on %s waits at startup for', (runtime) => {
   let folder: TemporaryFolder;
   beforeAll(async () => {
     folder = await temporaryFolder();
@@ -24,7 +24,7 @@ describe.each(runtimesInUse)('a server on %s waits for what is not there yet', (
     await folder?.[Symbol.asyncDispose]();
   });
 
-  /** Starts a server that must wait, and checks that it tells everybody so. */
+  /** Starts a server that must wait, and checks that its log and /readyz give the reason. */
   const startWaiting = async (name: string, settings: Settings, reason: RegExp): Promise<Server> => {
     const server = new Server({
       folder: join(folder.path, name),
@@ -45,8 +45,8 @@ describe.each(runtimesInUse)('a server on %s waits for what is not there yet', (
     return server;
   };
 
-  test('an address that this machine does not have; an interrupt ends the wait', async () => {
-    // Of a network for documentation (RFC 5737).
+  test('an address that this machine does not have yet, until it is interrupted', async () => {
+    // An address reserved for documentation (RFC 5737).
     const listen = ['ws://192.0.2.1:7101'];
     const server = await startWaiting(
       'address',
@@ -57,13 +57,13 @@ describe.each(runtimesInUse)('a server on %s waits for what is not there yet', (
     expect(await server.stop()).toMatchObject({ code: 0 });
   });
 
-  test('a host name that has no address', async () => {
+  test('a host name that does not resolve yet', async () => {
     const listen = ['ws://not-there-yet.invalid:7101'];
     const server = await startWaiting('name', { listen }, /not-there-yet\.invalid has no known address/);
     expect(await server.stop()).toMatchObject({ code: 0 });
   });
 
-  test('a clock that is behind its certificate', async () => {
+  test('a certificate that is not valid yet', async () => {
     const certificates = await Certificates.make(join(folder.path, 'tls'));
     const files = await certificates.node('late');
     const valid = await readFile(files.tlsCert, 'utf8');
@@ -74,7 +74,7 @@ describe.each(runtimesInUse)('a server on %s waits for what is not there yet', (
     const tomorrow = Date.now() + 86_400_000;
     await writeFile(files.tlsCert, await renewCertificate(authority, valid, { days: 1 }, tomorrow));
     const server = await startWaiting('clock', { ...files }, /is not valid before/);
-    // Nobody sets the clock of this machine; a certificate that is valid already is as good.
+    // The test cannot set the clock, so it installs a certificate that is already valid.
     await writeFile(`${files.tlsCert}.new`, valid);
     await rename(`${files.tlsCert}.new`, files.tlsCert);
     await server.ready();

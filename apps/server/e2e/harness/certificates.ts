@@ -10,7 +10,7 @@ export interface TlsSettings {
   readonly tlsKey: string;
 }
 
-/** What `flotilla cert` says of a certificate. */
+/** The JSON output of `flotilla cert`. */
 export interface CertificateReport {
   readonly role: string;
   readonly nodeIds: readonly number[];
@@ -39,7 +39,7 @@ export class Certificates {
     return join(this.folder, 'ca');
   }
 
-  /** A node's, for loopback; bound to an id where one is given. */
+  /** Issues a node certificate for loopback, bound to a node id if one is given. */
   async node(
     name: string,
     { nodeId, more = [] }: { nodeId?: number; more?: readonly string[] } = {},
@@ -59,20 +59,20 @@ export class Certificates {
   }
 }
 
-/** Runs `flotilla cert` with `--json`. @throws where it fails */
+/** Runs `flotilla cert` with `--json`. Throws if it fails. */
 export async function cert(...args: string[]): Promise<CertificateReport> {
   const { code, stdout, stderr } = await run(['cert', ...args, '--json']);
   if (code !== 0) throw new Error(`flotilla cert ${args.join(' ')}: ${stderr}`);
   return JSON.parse(stdout) as CertificateReport;
 }
 
-/** The files as a transport wants them. */
+/** Reads the files into the TLS options of a transport. */
 export async function tlsOf({ tlsCa, tlsCert, tlsKey }: TlsSettings): Promise<WebSocketTls> {
   const [ca, certificate, key] = await Promise.all([tlsCa, tlsCert, tlsKey].map((file) => readFile(file, 'utf8')));
   return { ca: ca ?? '', cert: certificate ?? '', key: key ?? '' };
 }
 
-/** The same as flags of a command. */
+/** The files as command-line flags. */
 export function tlsFlags({ tlsCa, tlsCert, tlsKey }: TlsSettings): string[] {
   return [`--tls-ca=${tlsCa}`, `--tls-cert=${tlsCert}`, `--tls-key=${tlsKey}`];
 }

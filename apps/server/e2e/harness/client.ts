@@ -42,7 +42,7 @@ export async function connect(
   }
 }
 
-/** Does `work` for 0, 1, … `count` - 1, at most `atOnce` of them at the same time. */
+/** Runs `work` for 0, 1, … `count` - 1, with at most `atOnce` calls in flight. */
 export async function pipelined(count: number, atOnce: number, work: (place: number) => Promise<void>): Promise<void> {
   let next = 0;
   const worker = async (): Promise<void> => {

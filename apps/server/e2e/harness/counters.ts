@@ -6,14 +6,14 @@ import { afterEach, beforeEach, expect } from 'vitest';
 /** Writes per second of a load that runs beside a test. Unthrottled, it would take the processor from other tests. */
 const BACKGROUND_RATE = 100;
 
-/** What is known of one key that counts up. */
+/** The state of one counter key. */
 interface Counter {
   readonly key: string;
   /** The highest value whose write was acknowledged. */
   acknowledged: number;
   /** The highest value whose write was begun. */
   begun: number;
-  /** A write ended without saying whether it was applied. */
+  /** A write ended with an unknown outcome. */
   isUnsure: boolean;
 }
 
@@ -65,8 +65,7 @@ export class CountingLoad implements AsyncDisposable {
         const acknowledgement = { group, begun, at: performance.now() };
         for (const watcher of this.#watchers) watcher(acknowledgement);
       } catch (error) {
-        // Retried by the client for as long as that is safe: the writer ends here, and what it began may or may not be
-        // there.
+        // The client has retried as long as that was safe. The writer stops, and its last write may have been applied.
         counter.isUnsure = true;
         this.errors.push(error);
         return;
@@ -83,7 +82,7 @@ export class CountingLoad implements AsyncDisposable {
     expect(this.errors).toEqual([]);
   }
 
-  /** Resolves at the first acknowledgement that `wanted` takes. */
+  /** Resolves at the first acknowledgement that matches `wanted`. */
   async next(wanted: (acknowledgement: Acknowledgement) => boolean): Promise<Acknowledgement> {
     return await new Promise((resolve) => {
       const watcher = (acknowledgement: Acknowledgement): void => {
@@ -95,7 +94,7 @@ export class CountingLoad implements AsyncDisposable {
     });
   }
 
-  /** Begins no further write, and waits for those under way. */
+  /** Starts no more writes, and waits for those in flight. */
   async stop(): Promise<void> {
     this.#stopping = true;
     await this.#ended;
@@ -112,7 +111,7 @@ export class CountingLoad implements AsyncDisposable {
     expect(await this.problems(client)).toEqual([]);
   }
 
-  /** Reads all keys through `client` and returns what is wrong with them, in words. */
+  /** Reads all keys through `client` and describes each lost or duplicated write. */
   async problems(client: FlotillaClient): Promise<string[]> {
     const found = await Promise.all(
       this.#counters.map(async ({ key, acknowledged, begun, isUnsure }) => {

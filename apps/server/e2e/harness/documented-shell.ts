@@ -11,7 +11,7 @@ export interface Typed {
 }
 
 /**
- * Types the commands of a page of docs/ as they stand, in a folder of its own. Ports 7101, 7102, … and 7201, 7202, … on
+ * Runs the commands of a page of docs/ verbatim, in a folder of its own. Ports 7101, 7102, … and 7201, 7202, … on
  * loopback are exchanged for free ones. What the commands start in the background ends with the shell.
  */
 export class DocumentedShell implements AsyncDisposable {

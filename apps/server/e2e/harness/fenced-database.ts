@@ -3,7 +3,7 @@ import { createServer, type Server, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 
 /**
- * A database that takes writes of the newest lock holder it has heard of, and refuses those of earlier ones. It confirms
+ * A database that accepts writes of the newest lock holder it has seen, and refuses those of earlier ones. It confirms
  * a write only when the test says so. The test thus knows that a holder has no write in flight when it pauses it.
  */
 export class FencedDatabase implements AsyncDisposable {

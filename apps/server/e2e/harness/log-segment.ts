@@ -5,7 +5,7 @@ import { crc32c } from '@flotilla/bytes';
 const SECTOR_BYTES = 512;
 const HEADER_BYTES = 28;
 
-/** Where a batch of the log stands in its segment, as docs/disk-format.md has it. */
+/** The position of a batch in its log segment (docs/disk-format.md). */
 export interface StoredBatch {
   readonly offset: number;
   readonly bytes: number;
@@ -45,7 +45,7 @@ async function batchesOf(path: string): Promise<StoredBatch[]> {
   return batches;
 }
 
-/** Turns one bit of a file over, as a worn disk does. */
+/** Flips one bit of a file, as a worn disk does. */
 export async function flipBit(path: string, offset: number): Promise<void> {
   await using file = await open(path, 'r+');
   const byte = new Uint8Array(1);

@@ -15,7 +15,7 @@ interface Probe {
   readonly httpGet: { readonly path: string; readonly port: string };
 }
 
-/** What the tests read of the container in the manifest. */
+/** The fields of the manifest's container that the tests read. */
 export interface Container {
   readonly args: readonly string[];
   readonly env: readonly Variable[];
@@ -34,7 +34,7 @@ interface Selector {
   readonly matchLabels: Readonly<Record<string, string>>;
 }
 
-/** What the tests read of the manifest. */
+/** The fields of the manifest that the tests read. */
 export interface Manifest {
   readonly Service: {
     readonly metadata: { readonly name: string };
@@ -83,7 +83,7 @@ export function environmentOf(container: Container, pod: string): Record<string,
   const environment: Record<string, string> = {};
   for (const { name, value, valueFrom } of container.env) {
     const text = valueFrom === undefined ? (value ?? '') : (fields[valueFrom.fieldRef.fieldPath] ?? '');
-    // What is not defined before stays as it is written.
+    // A reference to an undefined variable is left unchanged.
     environment[name] = text.replaceAll(/\$\((\w+)\)/g, (reference, known: string) => environment[known] ?? reference);
   }
   return environment;

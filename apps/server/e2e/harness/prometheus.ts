@@ -1,4 +1,4 @@
-/** A family of metrics as it stands in the text. */
+/** A family of metrics as parsed from the text format. */
 export interface Family {
   readonly name: string;
   readonly type: string;

@@ -22,7 +22,7 @@ export class Expression {
   readonly text: string;
   readonly #tree: SyntaxNode;
 
-  /** @throws where it cannot be parsed */
+  /** @throws if the text cannot be parsed */
   constructor(text: string) {
     this.text = text;
     this.#tree = parser.parse(text).topNode;
@@ -103,7 +103,7 @@ export class Expression {
   }
 }
 
-/** What Prometheus would have after it scraped these servers, by name of the series. */
+/** The series that Prometheus would have after scraping these servers, by name. */
 export function scraped(
   servers: ReadonlyMap<string, ReadonlyMap<string, Family>>,
   job: string,
@@ -119,12 +119,12 @@ export function scraped(
   return byName;
 }
 
-/** What an expression asks for and no server has: metrics, labels, and values that a label must have. */
+/** The metrics, labels and label values that an expression needs but no server has. */
 export function missingFrom(expression: Expression, scrape: ReadonlyMap<string, readonly Series[]>): string[] {
   const missing: string[] = [];
   const labels = new Set(ADDED_LABELS);
   for (const { metric, matchers } of expression.selectors) {
-    // Prometheus makes it itself.
+    // Prometheus generates this series.
     if (metric === 'up') continue;
     const series = scrape.get(metric) ?? [];
     if (series.length === 0) missing.push(metric);

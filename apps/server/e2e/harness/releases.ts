@@ -25,8 +25,8 @@ export async function buildRelease(commit: string, folder: string): Promise<stri
     maxBuffer: 2 ** 30,
   });
   execFileSync('tar', ['-x', '-C', folder], { input: sources });
-  for (const room of readdirSync(join(folder, 'packages'))) {
-    symlinkSync(join(folder, 'packages', room), join(folder, 'node_modules', '@flotilla', room), 'junction');
+  for (const name of readdirSync(join(folder, 'packages'))) {
+    symlinkSync(join(folder, 'packages', name), join(folder, 'node_modules', '@flotilla', name), 'junction');
   }
   const installed = join(repository, 'node_modules');
   for (const name of dependencies(folder)) {
@@ -48,11 +48,11 @@ export async function buildRelease(commit: string, folder: string): Promise<stri
   return join(folder, 'apps/server/bin/flotilla.js');
 }
 
-/** What the rooms of the release need from outside. */
+/** The third-party dependencies of the release's packages. */
 function dependencies(folder: string): string[] {
-  const rooms = readdirSync(join(folder, 'packages')).map((room) => join(folder, 'packages', room));
-  const names = [...rooms, join(folder, 'apps/server')].flatMap((room) => {
-    const manifest = JSON.parse(readFileSync(join(room, 'package.json'), 'utf8')) as Manifest;
+  const packages = readdirSync(join(folder, 'packages')).map((name) => join(folder, 'packages', name));
+  const names = [...packages, join(folder, 'apps/server')].flatMap((name) => {
+    const manifest = JSON.parse(readFileSync(join(name, 'package.json'), 'utf8')) as Manifest;
     return Object.keys({ ...manifest.dependencies, ...manifest.peerDependencies, ...manifest.optionalDependencies });
   });
   return [...new Set(names)].filter((name) => !name.startsWith('@flotilla/'));

@@ -76,7 +76,7 @@ export class StatefulSet implements AsyncDisposable {
         PATH: this.#path,
         // Fewer groups move faster.
         FLOTILLA_NUM_GROUPS: '2',
-        // What Kubernetes adds for a service that applications might have in front of the servers.
+        // Kubernetes adds such variables for a service in front of the servers.
         FLOTILLA_CLIENTS_SERVICE_HOST: '10.96.0.7',
         FLOTILLA_CLIENTS_PORT: 'tcp://10.96.0.7:7101',
       };

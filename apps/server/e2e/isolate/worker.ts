@@ -4,13 +4,13 @@ import { systemRuntime } from '@flotilla/runtime/system';
 import { certificateProof } from '@flotilla/transport/proof';
 import { webSocketTransport } from '@flotilla/transport-ws/browser';
 
-/** What the worker is configured with. */
+/** The configuration of the worker. */
 export interface Environment {
   /** Addresses of servers, with commas. */
   readonly ENDPOINTS: string;
   /** How long a request may take. */
   readonly TIMEOUT_MS: string;
-  /** Secrets, in PEM: what it proves itself with where servers want that. */
+  /** The worker's certificate and key in PEM, for servers that require them. */
   readonly CERTIFICATE?: string;
   readonly KEY?: string;
 }
@@ -98,7 +98,7 @@ async function answerOrSay(client: () => Promise<FlotillaClient>, request: Reque
   }
 }
 
-/** A worker: what is opened for a request belongs to that request, so each has a client of its own. */
+/** A worker. A connection belongs to the request that opened it, so each request has its own client. */
 export default {
   async fetch(
     request: Request,

@@ -24,10 +24,10 @@ export async function bundleWorker(format: 'esm' | 'iife'): Promise<string> {
   return result.outputFiles[0]?.text ?? '';
 }
 
-/** What a worker is given beside addresses. */
+/** Options for `Workerd.start`. */
 export interface WorkerOptions {
   readonly timeoutMs?: number;
-  /** Whose certificates of servers it believes beside those that all believe, in PEM; so are the others. */
+  /** An authority to trust in addition to the public ones. In PEM, like the other secrets. */
   readonly authority?: string;
   readonly certificate?: string;
   readonly key?: string;

@@ -5,7 +5,7 @@ import { run } from './run.js';
 /** Further rounds follow until every kind of fault has had an effect. */
 const MINUTES = process.env['FLOTILLA_FULL'] === '1' ? '1' : '0.5';
 
-test('under every kind of fault nothing acknowledged is lost, no history is wrong, every replica is the same', async (context) => {
+test('under every kind of fault, no acknowledged write is lost, histories are linearizable, and replicas agree', async (context) => {
   const { code, stdout } = await run('main', '--minutes', MINUTES, '--seed', 'continuous integration');
   const last = stdout.trimEnd().split('\n').at(-1) ?? '';
   // A run that fails says where data, logs and histories are.

@@ -87,7 +87,7 @@ describe.skipIf(executablePath === undefined)('pages in the background', () => {
     const lost = await losses();
     await using _ = await browser.open('about:blank');
     await member.freeze();
-    await until('all servers gave it up', async () => (await connectedTo()) === 0);
+    await until('all servers have disconnected the member', async () => (await connectedTo()) === 0);
     await outside.client.put('while-frozen', 'yes');
     expect(await losses()).toBe(lost + 3);
     await member.thaw();
@@ -116,7 +116,7 @@ describe.skipIf(executablePath === undefined)('pages in the background', () => {
     // The frozen member shows how long to stay frozen: long enough for the servers to suspect a silent node.
     await tab.freeze();
     await member.freeze();
-    await until('all servers gave the member up', async () => (await connectedTo()) === 0);
+    await until('all servers have disconnected the frozen member', async () => (await connectedTo()) === 0);
     await member.thaw();
     await tab.thaw();
     await throttledTimers(tab);

@@ -251,7 +251,7 @@ describe.skipIf(executablePath === undefined)('a page as a member of a cluster o
     expect(second).toBeGreaterThan(first);
     await hasInCopy('remembered', 'by the cluster', forgetful);
     await outside.client.admin.members.remove(first);
-    await until('the old one is out', async () => (await stateOf(first)) === 'decommissioned');
+    await until('the old node is removed', async () => (await stateOf(first)) === 'decommissioned');
     await outside.client.admin.members.remove(second);
     await forgetful.getByTestId('phase').filter({ hasText: 'taken out of the cluster' }).waitFor();
     const third = await forget();

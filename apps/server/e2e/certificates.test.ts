@@ -248,7 +248,10 @@ describe('identities in a cluster with mutual TLS', () => {
     const before = (await server.status()).certificate;
     const renewed = await cert('renew', filesOf(3).tlsCert, '--ca', certificates.authority, '--days', '5');
     expect(renewed.spkiPin).toBe(before?.spkiPin);
-    await until('it shows the renewed one', async () => (await server.status()).certificate?.sha256 === renewed.sha256);
+    await until(
+      'the server presents the renewed certificate',
+      async () => (await server.status()).certificate?.sha256 === renewed.sha256,
+    );
     expect((await server.status()).certificate?.notAfter).toBe(renewed.notAfter);
     expect(server.process.stderr).toContain('certificate.taken');
     const families = parsePrometheus((await server.get('/metrics')).text);
@@ -278,7 +281,10 @@ describe('identities in a cluster with mutual TLS', () => {
     await writeFile(tlsKey, good);
     const renewed = await cert('renew', tlsCert, '--ca', certificates.authority, '--days', '90');
     server.process.signal('SIGHUP');
-    await until('it shows the renewed one', async () => (await server.status()).certificate?.sha256 === renewed.sha256);
+    await until(
+      'the server presents the renewed certificate',
+      async () => (await server.status()).certificate?.sha256 === renewed.sha256,
+    );
     await linked();
     await load.goesOn();
     await server.stop();
@@ -350,7 +356,9 @@ test('the authority of a QUIC cluster is rotated without a restart: trust both, 
     const before = taken();
     for (const own of ofNode) await change(own);
     for (const server of servers.list) server.process.signal('SIGHUP');
-    await until('all have taken it', () => taken().every((count, place) => count > (before[place] ?? 0)));
+    await until('all servers have loaded the certificate', () =>
+      taken().every((count, place) => count > (before[place] ?? 0)),
+    );
   };
   await eachTakes((own) => writeFile(own.tlsCa, `${former}${coming}`));
   await eachTakes((own) => cert('renew', own.tlsCert, '--ca', next.authority));

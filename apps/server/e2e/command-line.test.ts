@@ -97,7 +97,7 @@ describe('the command line', () => {
     for (const value of ['one', 'two']) await flotilla('kv', 'put', 'seen', value);
     const env = { FLOTILLA_ENDPOINTS: servers.endpoints.join() };
     const watch = start(['kv', 'watch', 'seen', '--start-revision', '1', '--count', '1'], { cwd: folder.path, env });
-    await until('the past was shown', async () => watch.stderr.includes('watching'));
+    await until('the replayed events are printed', async () => watch.stderr.includes('watching'));
     await flotilla('kv', 'put', 'seen', 'three');
     const values = (await watch.ended).stdout.trimEnd().split('\n').map((line) => line.split('\t')[1]); // prettier-ignore
     expect(values).toEqual(['one', 'two', 'three']);

@@ -33,7 +33,7 @@ test('docs/growing.md spreads the data of three servers over six, takes one out 
 
   const [add, look, dryRun] = await commandsOf('growing.md', 'Add servers');
   await type(add);
-  await until('six servers hold equally much', async () => (await replicas()) === '4,4,4,4,4,4');
+  await until('six servers hold equally many replicas', async () => (await replicas()) === '4,4,4,4,4,4');
   expect(await type(look)).toMatch(/a copy of group \d goes from node \d to node \d/);
   // A sweep plans nothing while leadership moves, and it moves until the leaders are spread.
   await until('the leaders are spread and no replica moves', async () => {
@@ -53,7 +53,7 @@ test('docs/growing.md spreads the data of three servers over six, takes one out 
   const [remove = ''] = await commandsOf('growing.md', 'Take a server out');
   const six = (await client.admin.members.list()).find(({ addresses }) => addresses[0]?.endsWith('6'))?.id ?? 0;
   await type(remove.replace('remove 6', `remove ${six}`));
-  await until('five servers hold equally much', async () => (await replicas()) === '4,5,5,5,5');
+  await until('five servers hold equally many replicas', async () => (await replicas()) === '4,5,5,5,5');
 
   const [factor] = await commandsOf('growing.md', 'Change the replication factor');
   expect(await type(factor)).toMatch(/is 5 \(it was 3\).*is 3 \(it was 5\)/s);

@@ -1,6 +1,6 @@
 import vm from 'node:vm';
 import { join } from 'node:path';
-import { Fleet, freePorts, temporaryFolder, type TemporaryFolder, until } from '@flotilla/fleet';
+import { Fleet, freePort, temporaryFolder, type TemporaryFolder, until } from '@flotilla/fleet';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { Certificates, tlsOf } from './harness/certificates.js';
 import { connect, type TestClient } from './harness/client.js';
@@ -90,7 +90,7 @@ describe('a client in an isolate that has only fetch and WebSocket', () => {
   });
 
   test('reports an unreachable cluster without crashing the isolate', async () => {
-    const [port] = await freePorts(1);
+    const port = await freePort();
     await using lost = await Workerd.start(join(folder.path, 'lost'), [`ws://127.0.0.1:${port}`], { timeoutMs: 1_000 });
     for (const path of ['/keys/a', '/kept/keys/a']) {
       const response = await fetch(`${lost.url}${path}`, { signal: AbortSignal.timeout(40_000) });
@@ -102,7 +102,7 @@ describe('a client in an isolate that has only fetch and WebSocket', () => {
 
   test('authenticates with a certificate, and is refused without one', async () => {
     const certificates = await Certificates.make(join(folder.path, 'certificates'));
-    const [port] = await freePorts(1);
+    const port = await freePort();
     // By host name, since workerd ignores IP addresses in certificates. Authentication needs TLS.
     const page = `wss://localhost:${port}`;
     const ofNode = await certificates.node('node-1', { more: ['--host', 'localhost'] });

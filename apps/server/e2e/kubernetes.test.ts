@@ -80,7 +80,7 @@ test('the commands of docs/kubernetes.md start one cluster, which survives scali
 
   await step('a removed pod stays alive without joining again', async () => {
     await flotilla('members remove flotilla-5');
-    await until('it knows', () => set.logOf(5).includes('member.removed'));
+    await until('the pod has learned of its removal', () => set.logOf(5).includes('member.removed'));
     expect(await answersOk(`${set.httpOf(5)}/livez`)).toBe(true);
     expect(await answersOk(`${set.httpOf(5)}/readyz`)).toBe(false);
     await set.stop(5, 4);

@@ -6,13 +6,13 @@ import { join } from 'node:path';
 import {
   commandLine,
   Fleet,
-  freePorts,
+  freePort,
   type ProcessResult,
   runtimesInUse,
   sendSignal,
   Subprocess,
-  type TemporaryFolder,
   temporaryFolder,
+  type TemporaryFolder,
   until,
 } from '@flotilla/fleet';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
@@ -208,7 +208,7 @@ describe.skipIf(process.platform !== 'linux')('flotilla lock', () => {
     const desk = await Desk.open('node');
     const ask = (flags: string): string =>
       `flotilla ${verb} -E 75 --unavailable-exit-code 69 ${flags} $L true; echo $?`;
-    const [closed] = await freePorts(1);
+    const closed = await freePort();
     const script = [ask('-n'), ask('-w 0.001'), ask(`--endpoints ws://127.0.0.1:${closed} --timeout-ms 100`)].join(
       '\n',
     );

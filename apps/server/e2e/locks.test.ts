@@ -119,11 +119,11 @@ describe('locks of real processes', () => {
 
   test('flotilla elect reports the leader', async () => {
     const observer = flotilla('elect', 'boss', '--observe', '--json');
-    await until('it says that nobody leads', () => observer.stdout.includes('null'));
+    await until('the status shows no leader', () => observer.stdout.includes('null'));
     const leader = flotilla('elect', 'boss', '--value', 'ada');
     await until('it says who leads', () => observer.stdout.includes('"value":"ada"'));
     expect((await leader.end('SIGINT')).code).toBe(0);
-    await until('it says that she resigned', () => observer.stdout.split('null').length === 3);
+    await until('the resignation is reported', () => observer.stdout.split('null').length === 3);
     expect((await observer.end('SIGINT')).code).toBe(0);
   });
 

@@ -1,6 +1,7 @@
 import { mkdir, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import {
+  freePort,
   freePorts,
   killOnExit,
   occupy,
@@ -104,7 +105,9 @@ test('a user runs flotilla dev, uses the cluster, breaks it and runs it again', 
       });
       using _ = killOnExit(status.pid);
       expect(status).toMatchObject({ id: before.id, incarnation: before.incarnation, clusterId });
-      await until('it is said to be back', () => dev.process.stdout.includes(`${victim?.name} is back`));
+      await until('flotilla dev reports that the server is back', () =>
+        dev.process.stdout.includes(`${victim?.name} is back`),
+      );
       // As Ctrl-C in that terminal.
       process.kill(status.pid, 'SIGINT');
       expect(await terminal.ended).toMatchObject({ code: 0 });
@@ -164,7 +167,7 @@ test('a user runs flotilla dev, uses the cluster, breaks it and runs it again', 
 });
 
 test('the error for a damaged cluster file names the file and the remedy', async () => {
-  const [port] = await freePorts(1);
+  const port = await freePort();
   await using other = await temporaryFolder();
   await mkdir(join(other.path, '.flotilla'));
   await writeFile(join(other.path, '.flotilla', 'local-cluster.json'), '{"version":1,"nodes":[{"name":"no');

@@ -138,7 +138,7 @@ describe('membership changes under load, without a rebalancer', () => {
     const before = await until('group 1 has a leader', async () => leaderOf(await servers.statuses(), 1));
     const to = before.view.voters.find((id) => id !== before.status.id) ?? 0;
     await flotilla(servers, 'transfer', '1', String(to));
-    await until('it leads', async () => leaderOf(await servers.statuses(), 1)?.status.id === to);
+    await until('the target is the leader', async () => leaderOf(await servers.statuses(), 1)?.status.id === to);
   });
 
   test.each([

@@ -117,7 +117,7 @@ describe('metrics of a cluster with certificates', () => {
 
   test('no alert fires on a healthy cluster; without a majority, an alert names the groups that have no leader', async () => {
     await using own = await startCluster('alerts');
-    await until('all is well', async () => (await firing(own)).length === 0).catch(async () =>
+    await until('the cluster is healthy', async () => (await firing(own)).length === 0).catch(async () =>
       expect(await firing(own)).toEqual([]),
     );
     for (const server of own.list.slice(1)) await server.kill();

@@ -77,7 +77,7 @@ describe('reports on a cluster with one replica of each group', () => {
         (await servers.statuses()).every(({ groups }) => groups[0]?.voters.length === 3),
     );
     await lost.kill();
-    await until('it is noticed', async () =>
+    await until('the lost quorum is reported', async () =>
       (await other.status()).health.problems.some(({ kind }) => kind === 'no_quorum'),
     );
     await other.ready();

@@ -54,13 +54,13 @@ describe('an invalid configuration is refused', () => {
       ['--election-timout-ms', '5'],
       /unknown option '--election-timout-ms'[\s\S]*--election-timeout-ms/,
     ],
-    ['no number', ['--num-groups', 'eight'], /--num-groups must be a number, not "eight"/],
+    ['not a number', ['--num-groups', 'eight'], /--num-groups must be a number, not "eight"/],
     ['a number out of bounds', ['--num-groups', '0'], /numGroups: .*0/],
-    ['half a group', ['--num-groups', '2.5'], /numGroups: .*2\.5/],
-    ['no address', ['--seeds', 'ws://'], /seeds?.*ws:/],
-    ['an election timeout that heartbeats fill', ['--heartbeat-ms', '500'], /heartbeatMs: .*500.*election/],
+    ['a fraction', ['--num-groups', '2.5'], /numGroups: .*2\.5/],
+    ['an invalid address', ['--seeds', 'ws://'], /seeds?.*ws:/],
+    ['a heartbeat as long as the election timeout', ['--heartbeat-ms', '500'], /heartbeatMs: .*500.*election/],
     ['an unknown level', ['--log-level', 'loud'], /logLevel: "loud" is not one of debug, info, warn, error/],
-    ['half of TLS', ['--tls-ca', 'ca.pem'], /tlsCa, tlsCert and tlsKey go together/],
+    ['incomplete TLS settings', ['--tls-ca', 'ca.pem'], /tlsCa, tlsCert and tlsKey go together/],
     ['missing TLS files', ['--tls-ca', 'a', '--tls-cert', 'b', '--tls-key', 'c'], /tlsCa: the file a cannot be read/],
   ] satisfies [string, string[], RegExp][])('%s: %j', async (_, flags, said) => {
     const ran = await serve(flags);
@@ -70,9 +70,9 @@ describe('an invalid configuration is refused', () => {
 
   test.concurrent.each([
     ['a scheme that no transport has', ['--listen', 'tcp://127.0.0.1:7'], /tcp:\/\/127\.0\.0\.1:7/],
-    ['an http address that is none', ['--http', 'nowhere'], /http: "nowhere" must be a URL/],
+    ['an invalid http address', ['--http', 'nowhere'], /http: "nowhere" must be a URL/],
     [
-      'plain off loopback',
+      'plaintext beyond loopback',
       ['--listen', 'ws://0.0.0.0:0', '--advertise', 'ws://192.0.2.1:7'],
       /0\.0\.0\.0[\s\S]*(insecure|loopback|TLS|wss)/,
     ],

@@ -1,55 +1,36 @@
 // Runs programs and shell commands for the checks.
-import { spawn } from 'node:child_process';
+import { Subprocess } from '@flotilla/fleet';
 import { onTestFinished } from 'vitest';
 
-/**
- * Starts a program in its own process group, which is killed when the test ends. `ended` resolves to { code, stdout,
- * said }, where `said` has both outputs.
- */
-export function start(command, args, options) {
-  const child = spawn(command, args, { ...options, detached: true, stdio: ['ignore', 'pipe', 'pipe'] });
-  let [stdout, said] = ['', ''];
-  child.stdout.setEncoding('utf8').on('data', (text) => (stdout += text));
-  for (const stream of [child.stdout, child.stderr]) stream.setEncoding('utf8').on('data', (text) => (said += text));
-  const ended = new Promise((resolve, reject) => {
-    child.once('error', reject);
-    child.once('close', (code, signal) => resolve({ code: code ?? signal, stdout, said }));
-  });
-  const signalGroup = (signal) => {
-    try {
-      process.kill(-Number(child.pid), signal);
-    } catch (error) {
-      if (error.code !== 'ESRCH') throw error;
-    }
-  };
-  onTestFinished(({ task }) => {
-    const isRunning = child.exitCode === null && child.signalCode === null;
+/** As long as the time limit of a check, since a program may install and build before it prints. */
+const TIMEOUT_MS = 600_000;
+
+/** Starts a program in its own process group, which is killed when the test ends. */
+export function start(command, args, { cwd = process.cwd(), env = process.env } = {}) {
+  const program = new Subprocess(command, args, { cwd, env, inheritEnv: false, group: true });
+  onTestFinished(async ({ task }) => {
     // After a timeout, nothing else shows where the program was stuck.
-    if (isRunning && task.result?.state === 'fail') process.stderr.write(`${command} ${args.join(' ')}\n${said}\n`);
-    if (child.pid !== undefined) signalGroup('SIGKILL');
+    if (program.isRunning && task.result?.state === 'fail') {
+      process.stderr.write(`${command} ${args.join(' ')}\n${program.output}\n`);
+    }
+    await program[Symbol.asyncDispose]();
   });
-  return {
-    ended,
-    /** Resolves to all output so far, once it matches. Rejects if the program ends first. */
-    says: (pattern) =>
-      new Promise((resolve, reject) => {
-        const look = () => pattern.test(said) && resolve(said);
-        for (const stream of [child.stdout, child.stderr]) stream.on('data', look);
-        look();
-        ended.then(() => reject(new Error(`${command} ended before it printed ${pattern}:\n${said}`)), reject);
-      }),
-    /** Signals the whole group, as a terminal does, and waits for the end. */
-    stop: (signal) => {
-      signalGroup(signal);
-      return ended;
-    },
-  };
+  return program;
+}
+
+/** Waits until the output of a program matches, and returns all of it. Rejects if the program exits first. */
+export function untilPrinted(program, pattern) {
+  return program.until(
+    `the program prints ${pattern}`,
+    () => pattern.test(program.output) && program.output,
+    TIMEOUT_MS,
+  );
 }
 
 /** Runs a program and resolves to its standard output. Rejects with all output if it fails. */
 export async function run(command, args, options) {
-  const { code, stdout, said } = await start(command, args, options).ended;
-  if (code !== 0) throw new Error(`${command} ${args.join(' ')}\nexited with ${code}:\n${said}`);
+  const { code, signal, stdout, output } = await start(command, args, options).ended;
+  if (code !== 0) throw new Error(`${command} ${args.join(' ')}\nexited with ${code ?? signal}:\n${output}`);
   return stdout;
 }
 

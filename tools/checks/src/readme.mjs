@@ -2,7 +2,7 @@
 import { freePorts } from '@flotilla/fleet';
 import { expect } from 'vitest';
 import { commands, namedFiles } from './examples.mjs';
-import { start, type } from './processes.mjs';
+import { start, type, untilPrinted } from './processes.mjs';
 import { read } from './workspace.mjs';
 
 const text = read('README.md');
@@ -29,18 +29,18 @@ export function withTarball(script, tarball) {
   return script.replace('npm pack "$clone"', `cp '${tarball}' .`);
 }
 
-/** Starts `npm start` or `flotilla dev` on free ports. Once ready, resolves to { said, address, consoleUrl, stop }. */
+/** Starts `npm start` or `flotilla dev` on free ports. Once ready, resolves to { output, address, consoleUrl, stop }. */
 export async function startCluster(block, options) {
   const [first] = await freePorts(6);
   const command = block.replace(/#.*/, '').trim().replace('npm start', 'npm start --');
   const ports = `--base-port ${first} --http-base-port ${first + 3}`;
   const cluster = start('bash', ['-c', `${command} ${ports}`], command.startsWith('npx') ? offline(options) : options);
-  const said = await cluster.says(/Ctrl-C stops/);
+  const output = await untilPrinted(cluster, /Ctrl-C stops/);
   return {
-    said,
-    address: /ws:\/\/127\.0\.0\.1:\d+/.exec(said)[0],
-    consoleUrl: /http:\S+\/console/.exec(said)?.[0],
-    stop: () => cluster.stop('SIGINT'),
+    output,
+    address: /ws:\/\/127\.0\.0\.1:\d+/.exec(output)[0],
+    consoleUrl: /http:\S+\/console/.exec(output)?.[0],
+    stop: () => cluster.end('SIGINT'),
   };
 }
 

@@ -50,24 +50,3 @@ export function filesBelow(folder, accept = () => true) {
 export function read(path) {
   return readFileSync(join(root, path), 'utf8');
 }
-
-/** Collects findings and prints them. If there are any, the process exits with code 1. */
-export class Findings {
-  #title;
-  #list = [];
-
-  constructor(title) {
-    this.#title = title;
-  }
-
-  add(place, what) {
-    this.#list.push(`${place}: ${what}`);
-  }
-
-  /** Prints the result. `checked` describes what was checked. */
-  end(checked) {
-    for (const line of this.#list) process.stdout.write(`${line}\n`);
-    process.stdout.write(`${this.#title}: ${checked}, ${this.#list.length} findings\n`);
-    process.exit(this.#list.length === 0 ? 0 : 1);
-  }
-}

@@ -2,13 +2,12 @@
 import { execFileSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { findChromium, freePorts } from '@flotilla/fleet';
+import { findChromium, freePort, freePorts } from '@flotilla/fleet';
 import { build } from 'esbuild';
 import { beforeAll, describe, expect, inject, test } from 'vitest';
-import { COMMON_JS_EXAMPLE } from '../src/commonjs-example.mjs';
-import { commands, namedFiles } from '../src/examples.mjs';
+import { COMMON_JS_EXAMPLE, commands, namedFiles } from '../src/examples.mjs';
 import { fetchNode, fetchTool } from '../src/fetch-tool.mjs';
-import { run, start, type } from '../src/processes.mjs';
+import { run, start, type, untilPrinted } from '../src/processes.mjs';
 import { expectGreeting, readme, readmeFile, readmeFiles, startCluster, withTarball } from '../src/readme.mjs';
 import { deno, emptyFolder, environment } from '../src/user-machine.mjs';
 import { bundleForWeb, runInIsolate, runInPage } from '../src/web-example.mjs';
@@ -36,7 +35,7 @@ describe(`the README on Node ${oldest}`, () => {
   test('flotilla dev starts a cluster for its commands, its console and client.mjs', async () => {
     const place = { cwd: project, env };
     const cluster = await startCluster(readme.dev, place);
-    expect(cluster.said).toContain('  npx flotilla kv get greeting\n');
+    expect(cluster.output).toContain('  npx flotilla kv get greeting\n');
     await expectGreeting(readme.tryInProject, place);
     expect(await (await fetch(cluster.consoleUrl)).text()).toMatch(/<!doctype html>/i);
     expect(await type(client.onNode, await saved(client, cluster.address))).toBe(client.output);
@@ -59,9 +58,9 @@ describe.skipIf(lacksDeno)('the README on Deno, with only the permissions that i
     const [{ code }] = commands(read('docs/deno.md'), 'One server');
     const script = code.replaceAll(':7101', `:${port}`).replaceAll(':7201', `:${port + 1}`);
     const server = start('bash', ['-ec', script], { cwd: project, env });
-    await server.says(/phase\W+ready/);
+    await untilPrinted(server, /phase\W+ready/);
     expect(await type(client.onDeno, await saved(client, `ws://127.0.0.1:${port}`))).toBe(client.output);
-    expect((await server.stop('SIGTERM')).said).toContain('server.stopped');
+    expect((await server.end('SIGTERM')).output).toContain('server.stopped');
   });
 
   test.for(standalone)('$name prints what the README shows', async (file) => {
@@ -100,8 +99,8 @@ test.for([
   ['import', "import('flotilla')"],
   ['require', "require('flotilla')"],
 ])('on Node 20, %s fails and names the version that is needed', async ([, code]) => {
-  const { code: exit, said } = await start(fetchNode('20.20.2'), ['-e', code], { cwd: project, env }).ended;
-  expect(said).toContain(`Node ${oldest}`);
+  const { code: exit, output } = await start(fetchNode('20.20.2'), ['-e', code], { cwd: project, env }).ended;
+  expect(output).toContain(`Node ${oldest}`);
   expect(exit).toBe(1);
 });
 
@@ -157,7 +156,7 @@ function standInForClone() {
 /** Saves a file in a new folder of the project, with this address or a free one. Returns where to run it. */
 async function saved({ name, code }, address) {
   const cwd = mkdtempSync(join(project, 'example-'));
-  const used = address ?? `ws://127.0.0.1:${(await freePorts(1))[0]}`;
+  const used = address ?? `ws://127.0.0.1:${await freePort()}`;
   writeFileSync(join(cwd, name), code.replaceAll(/ws:\/\/127\.0\.0\.1:\d+/g, used));
   return { cwd, env };
 }

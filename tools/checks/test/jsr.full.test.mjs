@@ -28,10 +28,10 @@ describe.skipIf(!exists(deno))('the packages for JSR', () => {
 
   test('pass deno publish --dry-run without a warning', async () => {
     // --allow-dirty: the staged folders are not part of the repository.
-    const { code, said } = await start(deno, ['publish', '--dry-run', '--allow-dirty'], { cwd: packages, env }).ended;
-    expect(code, said).toBe(0);
-    expect(said).not.toMatch(/\bwarning\b/i);
-    for (const { name } of staged) expect(said).toContain(`Simulating publish of ${name}@`);
+    const { code, output } = await start(deno, ['publish', '--dry-run', '--allow-dirty'], { cwd: packages, env }).ended;
+    expect(code, output).toBe(0);
+    expect(output).not.toMatch(/\bwarning\b/i);
+    for (const { name } of staged) expect(output).toContain(`Simulating publish of ${name}@`);
   });
 
   test('can be imported at every entry', async () => {

@@ -1,10 +1,10 @@
 // The Node versions that `engines` allows: the oldest one, and a recent release of each line.
 import { join } from 'node:path';
-import { freePorts } from '@flotilla/fleet';
+import { freePort } from '@flotilla/fleet';
 import { beforeAll, describe, expect, inject, test } from 'vitest';
 import { fetchNode } from '../src/fetch-tool.mjs';
 import { examples, nodeNeededBy, saveExamples } from '../src/pages.mjs';
-import { run, start } from '../src/processes.mjs';
+import { run, start, untilPrinted } from '../src/processes.mjs';
 import { emptyFolder, environment, projectWith } from '../src/user-machine.mjs';
 
 const flotilla = inject('flotilla');
@@ -24,17 +24,17 @@ describe.for([
   test.for(VERSIONS)('keeps a key across a restart on Node %s', async (version) => {
     const node = fetchNode(version);
     const place = { cwd: emptyFolder(), env: environment(node) };
-    const address = `ws://127.0.0.1:${(await freePorts(1))[0]}`;
+    const address = `ws://127.0.0.1:${await freePort()}`;
     const settings = ['--data-folder', 'data', '--listen', address, '--seeds', address, '--http', 'http://127.0.0.1:0'];
     const ask = (...args) => run(node, [program, ...args, '--endpoints', address], place);
     for (const isFirst of [true, false]) {
       const running = start(node, [program, 'serve', ...settings, '--log-format', 'json'], place);
-      await running.says(/"phase":"ready"/);
+      await untilPrinted(running, /"phase":"ready"/);
       if (isFirst) await ask('kv', 'put', 'greeting', 'hello');
       expect(await ask('kv', 'get', 'greeting')).toBe('hello\n');
       expect(await ask('status')).toContain(address);
-      const { code, said } = await running.stop('SIGTERM');
-      expect(code, said).toBe(0);
+      const { code, output } = await running.end('SIGTERM');
+      expect(code, output).toBe(0);
     }
   });
 });

@@ -2,7 +2,7 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeAll, expect, inject, test } from 'vitest';
-import { COMMON_JS_EXAMPLE } from '../src/commonjs-example.mjs';
+import { COMMON_JS_EXAMPLE } from '../src/examples.mjs';
 import { start } from '../src/processes.mjs';
 import { environment, projectWith } from '../src/user-machine.mjs';
 import { root } from '../src/workspace.mjs';
@@ -31,6 +31,6 @@ test.for([
   ['Vitest', 'by-vitest.test.ts', typed('vitest'), [join(root, 'node_modules/vitest/vitest.mjs'), 'run']],
 ])('%s runs a test with a LocalCluster', async ([, file, code, args]) => {
   writeFileSync(join(cwd, file), code);
-  const { code: exit, said } = await start(process.execPath, [...args, file], { cwd, env: environment() }).ended;
-  expect(exit, said).toBe(0);
+  const { code: exit, output } = await start(process.execPath, [...args, file], { cwd, env: environment() }).ended;
+  expect(exit, output).toBe(0);
 });

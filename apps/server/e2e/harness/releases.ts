@@ -51,8 +51,8 @@ export async function buildRelease(commit: string, folder: string): Promise<stri
 /** The third-party dependencies of the release's packages. */
 function dependencies(folder: string): string[] {
   const packages = readdirSync(join(folder, 'packages')).map((name) => join(folder, 'packages', name));
-  const names = [...packages, join(folder, 'apps/server')].flatMap((name) => {
-    const manifest = JSON.parse(readFileSync(join(name, 'package.json'), 'utf8')) as Manifest;
+  const names = [...packages, join(folder, 'apps/server')].flatMap((path) => {
+    const manifest = JSON.parse(readFileSync(join(path, 'package.json'), 'utf8')) as Manifest;
     return Object.keys({ ...manifest.dependencies, ...manifest.peerDependencies, ...manifest.optionalDependencies });
   });
   return [...new Set(names)].filter((name) => !name.startsWith('@flotilla/'));

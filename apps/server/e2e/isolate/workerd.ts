@@ -2,7 +2,7 @@ import { mkdir, writeFile } from 'node:fs/promises';
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { answersOk, freePorts, Subprocess } from '@flotilla/fleet';
+import { answersOk, freePort, Subprocess } from '@flotilla/fleet';
 import { build } from 'esbuild';
 
 const WORKER = fileURLToPath(new URL('worker.ts', import.meta.url));
@@ -49,7 +49,7 @@ export class Workerd implements AsyncDisposable {
     endpoints: readonly string[],
     { timeoutMs = 30_000, authority, ...secrets }: WorkerOptions = {},
   ): Promise<Workerd> {
-    const [port] = await freePorts(1);
+    const port = await freePort();
     await mkdir(folder, { recursive: true });
     await writeFile(join(folder, 'worker.js'), await bundleWorker('esm'));
     await writeFile(

@@ -1,4 +1,5 @@
 import { join, resolve } from 'node:path';
+import { setTimeout as delay } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { groupsOf, type NodeAnswer } from '@flotilla/client';
 import { denoHere } from '@flotilla/node/internal';
@@ -6,10 +7,9 @@ import { Command } from 'commander';
 import { endpointsOf } from '../cli/endpoints.js';
 import { wholeNumber } from '../cli/flag-values.js';
 import { defaultFolder } from '../dev/cluster-file.js';
-import { firstSteps } from '../dev/first-steps.js';
+import { firstSteps, quoted, typedCommand } from '../dev/first-steps.js';
 import { fetchStatus, LocalServers } from '../dev/local-cluster.js';
 import { replaceLost } from '../dev/replace-lost.js';
-import { quoted, typedCommand } from '../dev/typed-command.js';
 import { ExitCode } from '../errors/exit-code.js';
 import { ignoreInProject } from '../files/ignore-files.js';
 import { clusterHealth, failures } from '../health/cluster-health.js';
@@ -20,6 +20,8 @@ import { table } from '../output/table.js';
 import type { ServerStatus } from '../serve/host-status.js';
 
 const PROGRAM = fileURLToPath(new URL('../bin/flotilla.js', import.meta.url));
+/** How long a server that died is watched for a manual restart. */
+const RESTART_WAIT_MS = 60_000;
 
 interface DevOptions {
   readonly folder?: string;
@@ -142,20 +144,19 @@ function endText(code: number | null, signal: string | null): string {
   return code === 0 ? 'was stopped' : `died with exit code ${code}`;
 }
 
-/** Waits while a server that died is up again because somebody started it by hand. */
+/** Reports a manual restart of a server that died, and waits for as long as that server runs. */
 async function whileRestarted(
   node: { readonly name: string; readonly http: string },
   stopping: AbortSignal,
 ): Promise<void> {
-  const others = 60_000;
-  const until = Date.now() + others;
+  const deadline = Date.now() + RESTART_WAIT_MS;
   let seen = false;
-  while (!stopping.aborted && (seen || Date.now() < until)) {
+  while (!stopping.aborted && (seen || Date.now() < deadline)) {
     const up = (await fetchStatus(node)) !== undefined;
     if (up && !seen) line(`${node.name} is back`);
     if (!up && seen) line(`${node.name} is gone again`);
     seen = up;
-    await new Promise((wake) => setTimeout(wake, 1_000));
+    await delay(1_000);
   }
 }
 

@@ -15,7 +15,7 @@ export interface LocalNode {
   readonly config: string;
 }
 
-/** What `flotilla dev` keeps of a local cluster, so that the other commands and the next start find it. */
+/** The description of a local cluster that `flotilla dev` stores, so that the other commands and the next start find it. */
 export interface ClusterFile {
   readonly version: 1;
   /** Data groups, fixed when the cluster was founded. */
@@ -23,9 +23,7 @@ export interface ClusterFile {
   /** Voters of each data group when the cluster was founded. */
   readonly replicationFactor: number;
   readonly nodes: readonly LocalNode[];
-  /**
-   * The cluster was ready once, and a server still has data: servers without any join it, and never found another one.
-   */
+  /** The cluster was ready once and a server still has data. Empty servers then join instead of bootstrapping. */
   readonly founded?: boolean;
   /** Process id of the `flotilla dev` that runs the servers, or ran them last. */
   readonly supervisor?: number;
@@ -79,8 +77,8 @@ function isCount(value: unknown): boolean {
 }
 
 /**
- * The local cluster that commands speak to when no endpoint is named: of this folder or one above, else the one started
- * last.
+ * Finds the local cluster for commands without an endpoint: the one in this folder or a parent, else the one that was
+ * started last.
  */
 export async function findLocalCluster(cwd: string): Promise<ClusterFile | undefined> {
   for (let folder = resolve(cwd); ; folder = dirname(folder)) {
@@ -93,7 +91,7 @@ export async function findLocalCluster(cwd: string): Promise<ClusterFile | undef
     return typeof folder === 'string' ? await readClusterFile(folder) : undefined;
   } catch (error) {
     if (isNotCapable(error)) throw error;
-    // No memory of a last cluster, or an unreadable one: then there is none.
+    // The record of the last cluster is missing or unreadable.
     return undefined;
   }
 }

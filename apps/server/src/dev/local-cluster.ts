@@ -1,13 +1,12 @@
-import { access, writeFile } from 'node:fs/promises';
-import { join, resolve } from 'node:path';
+import { access, rename, writeFile } from 'node:fs/promises';
+import { createServer } from 'node:net';
+import { dirname, join, resolve } from 'node:path';
+import { setTimeout as delay } from 'node:timers/promises';
 import { FlotillaError } from '@flotilla/errors';
 import { makeFolders } from '@flotilla/storage-node';
 import type { ServerStatus } from '../serve/host-status.js';
-import { type ClusterFile, type LocalNode, readClusterFile } from './cluster-file.js';
-import { endReason } from './end-reason.js';
-import { freePort, isPortFree } from './ports.js';
-import { adoptServer, isAlive, type ServerProcess, startServer } from './server-process.js';
-import { writeClusterFile } from './write-cluster-file.js';
+import { CLUSTER_FILE, type ClusterFile, lastClusterFile, type LocalNode, readClusterFile } from './cluster-file.js';
+import { adoptServer, endReason, isAlive, type ServerProcess, startServer } from './server-process.js';
 
 export interface LocalClusterOptions {
   /** All data stays below it. */
@@ -40,10 +39,10 @@ export class LocalServers {
     this.#file = file;
   }
 
-  /** Starts what is not already running. Data of an earlier start is used again. */
+  /** Starts the servers that are not running yet, with the data of an earlier start if there is any. */
   static async start(options: LocalClusterOptions): Promise<LocalServers> {
     const { file, running } = await plan(options);
-    if (running.size > 0) refuseSupervised(options.folder, file.supervisor);
+    if (running.size > 0) throwIfSupervised(options.folder, file.supervisor);
     const own = { ...file, supervisor: process.pid };
     await writeClusterFile(options.folder, own);
     const seeds = file.nodes.map((node) => node.listen);
@@ -63,15 +62,15 @@ export class LocalServers {
 
   /**
    * Waits until every server is ready, every group has a leader and its full number of voters, and leaders are spread
-   * evenly; `progress` is told how many groups are that far.
+   * evenly; `progress` receives the number of such groups.
    *
-   * @throws when a server ends before that, with the place of its log; or when `signal` aborts.
+   * @throws if a server exits before that, with the path of its log, or if `signal` aborts
    */
   async ready(signal: AbortSignal, progress: (done: number, total: number) => void): Promise<readonly ServerStatus[]> {
     const nodes = this.processes.length;
     for (;;) {
       signal.throwIfAborted();
-      await this.#refuseEnded();
+      await this.#throwIfExited();
       const states = await Promise.all(this.processes.map((server) => fetchStatus(server.node)));
       const known = states.filter((state) => state !== undefined);
       // Splits and a new replication factor change what the cluster was founded with.
@@ -85,11 +84,11 @@ export class LocalServers {
         await writeClusterFile(this.#folder, { ...this.#file, founded: true });
         return known;
       }
-      await new Promise((wake) => setTimeout(wake, POLL_MS));
+      await delay(POLL_MS);
     }
   }
 
-  async #refuseEnded(): Promise<void> {
+  async #throwIfExited(): Promise<void> {
     for (const server of this.processes) {
       if (server.isRunning()) continue;
       const { code, signal } = await server.ended;
@@ -107,15 +106,11 @@ export class LocalServers {
       this.processes.map(async (server) => {
         if (!server.isRunning()) return;
         server.kill('SIGTERM');
-        let timer: NodeJS.Timeout | undefined;
-        const late = new Promise<'late'>((resolve) => {
-          timer = setTimeout(() => resolve('late'), STOP_MS);
-        });
-        if ((await Promise.race([server.ended, late])) === 'late') {
+        const timer = setTimeout(() => {
           killed.push(server.node.name);
           server.kill('SIGKILL');
-          await server.ended;
-        }
+        }, STOP_MS);
+        await server.ended;
         clearTimeout(timer);
       }),
     );
@@ -163,7 +158,7 @@ async function plan(options: LocalClusterOptions): Promise<{ file: ClusterFile; 
   const nodes: LocalNode[] = [];
   const taken = new Set<number>();
   const { groups, replicationFactor } = stored ?? options;
-  if (stored !== undefined) sayDifferences(stored, options);
+  if (stored !== undefined) reportDifferences(stored, options);
   const count = stored?.nodes.length ?? options.nodes;
   for (let place = 0; place < count; place++) {
     const before = stored?.nodes[place];
@@ -179,8 +174,15 @@ async function plan(options: LocalClusterOptions): Promise<{ file: ClusterFile; 
     }
     const folder = resolve(options.folder, name);
     await makeFolders(folder);
-    const listen = await choose(before?.listen, options.basePort + place, taken, name, 'peers and clients', options);
-    const http = await choose(before?.http, options.httpBasePort + place, taken, name, 'HTTP', options);
+    const listen = await choosePort(
+      before?.listen,
+      options.basePort + place,
+      taken,
+      name,
+      'peers and clients',
+      options,
+    );
+    const http = await choosePort(before?.http, options.httpBasePort + place, taken, name, 'HTTP', options);
     nodes.push({
       name,
       listen: `ws://127.0.0.1:${listen}`,
@@ -194,8 +196,8 @@ async function plan(options: LocalClusterOptions): Promise<{ file: ClusterFile; 
   return { file: { version: 1, groups, replicationFactor, nodes, founded, ...supervisor }, running };
 }
 
-/** Servers are taken over from a `flotilla dev` that is gone only: two would stop each other's. */
-function refuseSupervised(folder: string, supervisor: number | undefined): void {
+/** Servers are taken over only from a `flotilla dev` that has exited. Two supervisors would stop each other's servers. */
+function throwIfSupervised(folder: string, supervisor: number | undefined): void {
   if (supervisor === undefined || supervisor === process.pid || !isAlive(supervisor)) return;
   throw new FlotillaError('StorageLocked', {
     message:
@@ -211,8 +213,8 @@ async function hasData(nodes: readonly LocalNode[]): Promise<boolean> {
   return found.some(({ status }) => status === 'fulfilled');
 }
 
-/** A cluster that exists keeps its shape, whatever this start asks for. */
-function sayDifferences(
+/** Tells the user that an existing cluster keeps its shape, if the flags ask for another. */
+function reportDifferences(
   stored: ClusterFile,
   { nodes, groups, replicationFactor, folder, say }: LocalClusterOptions,
 ): void {
@@ -224,7 +226,7 @@ function sayDifferences(
   );
 }
 
-async function choose(
+async function choosePort(
   before: string | undefined,
   usual: number,
   taken: Set<number>,
@@ -236,7 +238,7 @@ async function choose(
   const port =
     !taken.has(wanted) && (await isPortFree(wanted))
       ? wanted
-      : await freePort(Math.max(basePort, httpBasePort) + 100, taken);
+      : await nextFreePort(Math.max(basePort, httpBasePort) + 100, taken);
   if (port !== wanted) say(`port ${wanted} is taken: ${name} uses ${port} for ${what}`);
   taken.add(port);
   return port;
@@ -259,4 +261,41 @@ async function writeConfiguration(node: LocalNode, seeds: readonly string[], fil
     logFormat: 'json',
   };
   await writeFile(node.config, `${JSON.stringify(configuration, null, 2)}\n`);
+}
+
+/** Checks whether a loopback port is free by listening on it for a moment. */
+async function isPortFree(port: number): Promise<boolean> {
+  return await new Promise((resolve) => {
+    const server = createServer();
+    server.once('error', () => resolve(false));
+    server.listen({ port, host: '127.0.0.1', exclusive: true }, () => server.close(() => resolve(true)));
+  });
+}
+
+/**
+ * The wanted port if it is free, else the next free one above it that is not in `taken`.
+ *
+ * @throws {FlotillaError} AddressInUse when none of the next thousand is free.
+ */
+async function nextFreePort(wanted: number, taken: ReadonlySet<number>): Promise<number> {
+  for (let port = wanted; port < Math.min(wanted + 1000, 65_536); port++) {
+    if (!taken.has(port) && (await isPortFree(port))) return port;
+  }
+  throw new FlotillaError('AddressInUse', {
+    message: `no free port on 127.0.0.1 at or above ${wanted}; give another one with --base-port`,
+    details: { address: `127.0.0.1:${wanted}` },
+  });
+}
+
+/** Writes the file, and remembers the folder as the cluster that was started last. */
+async function writeClusterFile(folder: string, file: ClusterFile): Promise<void> {
+  await writeAtomically(join(folder, CLUSTER_FILE), `${JSON.stringify(file, null, 2)}\n`);
+  // Only a convenience for commands typed in another folder: a read-only home must not stop a start.
+  await writeAtomically(lastClusterFile(), `${JSON.stringify({ folder: resolve(folder) })}\n`).catch(() => undefined);
+}
+
+async function writeAtomically(path: string, text: string): Promise<void> {
+  await makeFolders(dirname(path));
+  await writeFile(`${path}.new`, text);
+  await rename(`${path}.new`, path);
 }

@@ -26,7 +26,7 @@ export async function replaceLost(endpoints: readonly string[], say: (line: stri
   return pairs.length > 0;
 }
 
-/** It serves, and has no data yet. */
+/** Whether a node is ready, but not yet a voter of any data group. */
 function isNew(answer: NodeAnswer): answer is Extract<NodeAnswer, { readonly reachable: true }> {
   if (!answer.reachable) return false;
   const { id, lifecycle, groups } = answer.report;

@@ -20,13 +20,13 @@ export interface ServerProcess {
   readonly ended: Promise<ProcessEnd>;
   isRunning(): boolean;
   kill(signal: NodeJS.Signals): void;
-  /** What it has logged since it was started here; empty for one that was found running. */
+  /** The log since this start. Empty for an adopted server. */
   log(): Promise<string>;
 }
 
-const LOOK_AT_ADOPTED_MS = 500;
+const ADOPTED_POLL_MS = 500;
 
-/** Starts the server of `node`; what it logs is appended to `server.log` in its folder. */
+/** Starts the server of `node`. Its log is appended to `server.log` in its folder. */
 export function startServer(node: LocalNode, program: string): ServerProcess {
   const path = join(node.folder, 'server.log');
   const log = openSync(path, 'a');
@@ -65,7 +65,7 @@ export function adoptServer(node: LocalNode, pid: number): ServerProcess {
       if (isRunning()) return;
       clearInterval(timer);
       resolve({ code: null, signal: null });
-    }, LOOK_AT_ADOPTED_MS);
+    }, ADOPTED_POLL_MS);
   });
   return {
     node,
@@ -86,7 +86,27 @@ export function isAlive(pid: number): boolean {
     process.kill(pid, 0);
     return true;
   } catch (error) {
-    // EPERM: it exists and belongs to somebody else.
+    // EPERM: it exists and belongs to another user.
     return (error as NodeJS.ErrnoException).code === 'EPERM';
   }
+}
+
+/** The error message that the flotilla command prints when it exits. */
+const PROGRAM_ERROR = /^flotilla[\w ]*: ./;
+/** How Node, V8 and Deno report a fatal error: `TypeError: …`, `FATAL ERROR: …`, `error: Uncaught …`. */
+const RUNTIME_ERROR = /^(Uncaught )?([A-Z]\w*(Error|Exception)\b.*|FATAL ERROR|error): ./;
+/** Frames of a stack, and what surrounds them. */
+const NOISE = /^(\s+at |\s*\^|\s*\d+: 0x|Node\.js v\d|-{3,}|[{}\s]*$)/;
+
+/**
+ * The line of a server's log that best explains its exit. The last line may belong to a stack trace. Returns '' for an
+ * empty log.
+ */
+export function endReason(log: string): string {
+  const lines = log.split('\n');
+  for (const pattern of [PROGRAM_ERROR, RUNTIME_ERROR]) {
+    const line = lines.findLast((candidate) => pattern.test(candidate));
+    if (line !== undefined) return line;
+  }
+  return lines.findLast((line) => !NOISE.test(line)) ?? '';
 }

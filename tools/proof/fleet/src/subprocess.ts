@@ -1,4 +1,5 @@
 import { type ChildProcess, spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { closeSync, openSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -13,6 +14,8 @@ export interface ProcessResult {
   readonly signal: NodeJS.Signals | null;
   readonly stdout: string;
   readonly stderr: string;
+  /** Both outputs, in the order of arrival. */
+  readonly output: string;
 }
 
 /** Options for `Subprocess`. */
@@ -41,7 +44,6 @@ export class Subprocess implements AsyncDisposable {
   readonly ended: Promise<ProcessResult>;
   stdout = '';
   stderr = '';
-  /** Both outputs, in the order of arrival. */
   output = '';
   readonly #isGroup: boolean;
   readonly #cleanup: Disposable | undefined;
@@ -80,7 +82,7 @@ export class Subprocess implements AsyncDisposable {
       this.child.once('close', (code, signal) => {
         // A group may have members that outlive its leader.
         if (!group) this.#cleanup?.[Symbol.dispose]();
-        resolve({ code, signal, stdout: this.stdout, stderr: this.stderr });
+        resolve({ code, signal, stdout: this.stdout, stderr: this.stderr, output: this.output });
       });
     });
   }
@@ -101,7 +103,7 @@ export class Subprocess implements AsyncDisposable {
   }
 
   signal(signal: NodeJS.Signals): void {
-    if (this.#isGroup) sendSignal(-this.pid, signal);
+    if (this.#isGroup && this.child.pid !== undefined) sendSignal(-this.child.pid, signal);
     else this.child.kill(signal);
   }
 
@@ -121,8 +123,10 @@ export class Subprocess implements AsyncDisposable {
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    await this.end('SIGKILL');
+    this.signal('SIGKILL');
     this.#cleanup?.[Symbol.dispose]();
+    // Not `ended`: a descendant in another session may keep the output open.
+    if (this.isRunning) await once(this.child, 'exit');
   }
 }
 

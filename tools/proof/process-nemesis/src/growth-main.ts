@@ -4,8 +4,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Command } from 'commander';
 import { playGrowth } from './growth/growth.js';
-import { judgeLatency } from './growth/latency-verdict.js';
-import { story } from './report/story.js';
+import { checkLatency } from './growth/latency.js';
+import { story } from './story.js';
 
 const QUIET_MS = 10_000;
 
@@ -14,7 +14,7 @@ const LIGHT_SLOWDOWN = 30;
 
 const { latency, light } = new Command('growth')
   .description('real servers grow, heal, split and shrink under load; checks the results and latency of their clients')
-  .option('--no-latency', 'do not measure or judge latency, as on a busy machine')
+  .option('--no-latency', 'do not measure or check latency, as on a busy machine')
   .option('--light', 'a few hundred requests per second instead of a few thousand', false)
   .showHelpAfterError()
   .parse()
@@ -36,7 +36,7 @@ async function play(): Promise<readonly string[]> {
   if (report.problems.length > 0) return report.problems;
   print(`${report.operations} operations: linearizable, none lost; ${report.events} events: the watches missed none`);
   if (!latency) return [];
-  const { lines, problems } = judgeLatency(report);
+  const { lines, problems } = checkLatency(report);
   for (const line of lines) print(line);
   return problems;
 }

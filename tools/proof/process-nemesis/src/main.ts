@@ -3,8 +3,7 @@ import { fileURLToPath } from 'node:url';
 import { program } from '@flotilla/fleet';
 import { Command, InvalidArgumentError } from 'commander';
 import { NEMESIS_KINDS, type NemesisKind } from './plan/plan.js';
-import { lastLine } from './report/last-line.js';
-import { torture } from './torture/torture.js';
+import { torture, type TortureReport } from './torture/torture.js';
 
 interface Flags {
   readonly minutes: number;
@@ -76,3 +75,21 @@ for (const problem of report.problems) process.stdout.write(`problem: ${problem}
 if (report.kept !== undefined) process.stdout.write(`data, logs and histories: ${report.kept}\n`);
 process.stdout.write(`${lastLine(report, flags.seed, (performance.now() - begun) / 60_000, flags.nemesis)}\n`);
 process.exitCode = report.problems.length === 0 ? 0 : 1;
+
+/** The last line of the output, which sums up the run. */
+function lastLine(report: TortureReport, seed: string, minutes: number, kinds: readonly NemesisKind[]): string {
+  const { operations, failed, indeterminate, events, compared, faults, skipped, problems, memoryPeak } = report;
+  const injected = faults.text(kinds.filter((kind) => !skipped.includes(kind)));
+  const notHere = skipped.length === 0 ? '' : `; skipped on this machine: ${skipped.join(', ')}`;
+  const verdict = problems.length === 0 ? 'PASSED' : `FAILED (${problems.length})`;
+  return [
+    `seed ${seed}`,
+    `${minutes.toFixed(1)} minutes`,
+    `${operations} operations (${failed} failed, ${indeterminate} indeterminate)`,
+    `${events} watch events`,
+    `${compared} replicas compared`,
+    `${Math.round(memoryPeak / 1_048_576)} MiB at most`,
+    `faults: ${injected}${notHere}`,
+    verdict,
+  ].join('; ');
+}

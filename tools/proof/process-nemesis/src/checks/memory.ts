@@ -4,7 +4,7 @@ import type { Testbed } from '../processes/testbed.js';
 const MIB = 1_048_576;
 /** Maximum memory of a server, in bytes. With a few groups and a few thousand keys it never needs more. */
 const MEMORY_MAX: number = 1_024 * MIB;
-const LOOK_MS = 1_000;
+const INTERVAL_MS = 1_000;
 
 /** Measures the memory of the servers. Without /proc it measures nothing. */
 export class MemoryWatch {
@@ -15,10 +15,10 @@ export class MemoryWatch {
 
   constructor(fleet: Testbed) {
     this.#fleet = fleet;
-    this.#timer = setInterval(() => void this.#look(), LOOK_MS);
+    this.#timer = setInterval(() => void this.#sample(), INTERVAL_MS);
   }
 
-  async #look(): Promise<void> {
+  async #sample(): Promise<void> {
     for (const { pid } of this.#fleet.up) {
       if (pid === undefined) continue;
       // The process or /proc may not exist.

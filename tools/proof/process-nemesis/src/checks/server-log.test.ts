@@ -8,7 +8,7 @@ test.each([
   '{"time":"t","level":"info","eve',
   'flotilla: StorageFull: no space left for ./log-0',
   'flotilla: UnknownIncarnation: node 3 was taken out of the cluster; its id is not used again',
-])('faults explain %s', (line) => {
+])('a log line that a fault explains is accepted: %s', (line) => {
   expect(problemOf(line)).toBeUndefined();
 });
 
@@ -20,6 +20,6 @@ test.each([
   'TypeError: undefined is not a function',
   'flotilla: UnknownIncarnation: node 3 is known with another disk',
   'flotilla: StorageCorrupt: a batch is damaged',
-])('nothing explains %s', (line) => {
+])('a log line that no fault explains is a problem: %s', (line) => {
   expect(problemOf(line)).toBe(line);
 });

@@ -3,7 +3,7 @@ import { sleep, until, type UntilOptions } from '@flotilla/fleet';
 import { vshardOfKey } from '@flotilla/routing';
 import type { Load } from '../load/load.js';
 import type { Testbed } from '../processes/testbed.js';
-import { PutProbe } from './put-probe.js';
+import { PutProbe } from './latency.js';
 
 /** Keys with this tag are in the hot vShard. */
 export const HOT_TAG = '{hot}';
@@ -13,7 +13,7 @@ export const PATIENCE_MS = 180_000;
 export const RETRYING: UntilOptions = { timeoutMs: PATIENCE_MS, retryErrors: true };
 
 /** The quiet cluster is not asked for its members at all, so these questions must add little load. */
-const LOOK_PAUSE_MS = 100;
+const POLL_PAUSE_MS = 100;
 
 /** What an act works with. */
 export interface Scene {
@@ -90,8 +90,8 @@ async function untilEven({ fleet, client }: Scene): Promise<string> {
   fleet.members = fleet.up.length;
   const groups = Array.from({ length: fleet.groups }, (_, at) => at + 1);
   let shortage: string | undefined;
-  const look = async (): Promise<string> => {
-    await sleep(LOOK_PAUSE_MS);
+  const check = async (): Promise<string> => {
+    await sleep(POLL_PAUSE_MS);
     const members = await client.admin.members.list();
     const up = living(fleet, members);
     for (const group of groups) {
@@ -106,7 +106,7 @@ async function untilEven({ fleet, client }: Scene): Promise<string> {
     if (shortage === undefined && isWhole && isEven && votersOf(up, 0) === votersOf(members, 0)) return state;
     throw new Error(shortage ?? state);
   };
-  return await until('spreading the groups', look, { ...RETRYING, isHopeless: () => shortage !== undefined });
+  return await until('spreading the groups', check, { ...RETRYING, isHopeless: () => shortage !== undefined });
 }
 
 function living(fleet: Testbed, members: readonly MemberReport[]): MemberReport[] {

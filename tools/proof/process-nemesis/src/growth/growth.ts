@@ -8,7 +8,7 @@ import { Load } from '../load/load.js';
 import { connect } from '../load/test-client.js';
 import { Testbed } from '../processes/testbed.js';
 import { ACTS, HOT_TAG, PATIENCE_MS, RETRYING, type Scene } from './acts.js';
-import { PutProbe } from './put-probe.js';
+import { type Latencies, PutProbe } from './latency.js';
 
 const PREFIX = 'growth/';
 
@@ -24,12 +24,6 @@ export interface GrowthOptions {
   /** Multiplies the clients' pauses between requests. */
   readonly slowdown: number;
   readonly say: (text: string) => void;
-}
-
-/** Latencies of puts, in ms. */
-export interface Latencies {
-  readonly quiet: readonly number[];
-  readonly byAct: ReadonlyMap<string, readonly number[]>;
 }
 
 /** The result of the story. */
@@ -66,7 +60,7 @@ export async function playGrowth(options: GrowthOptions): Promise<GrowthReport> 
     const latencies = await playActs({ fleet, client, load }, probe, options);
     working.abort();
     await within('finishing the requests in progress', Promise.all([ended, probed]), PATIENCE_MS);
-    await untilStill(client);
+    await untilNoMoves(client);
     return {
       ...latencies,
       problems: [...probe.failures, ...(await problemsOf(fleet, load, folder))],
@@ -94,7 +88,7 @@ async function playActs(scene: Scene, probe: PutProbe, { quietMs, say }: GrowthO
 }
 
 /** No replica may move while replicas are compared. Each sweep halves the load that the rebalancer remembers. */
-async function untilStill({ admin }: FlotillaClient): Promise<void> {
+async function untilNoMoves({ admin }: FlotillaClient): Promise<void> {
   for (let sweep = 0; sweep < STILL_SWEEPS; sweep++) {
     await until(
       'ending all moves',

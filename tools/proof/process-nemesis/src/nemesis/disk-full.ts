@@ -1,16 +1,15 @@
 import { readFile } from 'node:fs/promises';
 import { sleep, until } from '@flotilla/fleet';
-import type { Testbed } from '../processes/testbed.js';
 import type { Member } from '../processes/member.js';
-import type { Nemesis } from './nemesis.js';
-import { leaderOfSome, membersUp } from './victims.js';
+import type { Testbed } from '../processes/testbed.js';
+import { leaderOfSome, membersUp, type Nemesis } from './nemesis.js';
 
 /** How the server reports a full disk. */
-const SAID = /StorageFull|storage\.full|ENOSPC|no space left|EFBIG|file too large/i;
+const DISK_FULL = /StorageFull|storage\.full|ENOSPC|no space left|EFBIG|file too large/i;
 /** Time for a server with a full disk to exit or recover, in ms. */
 const END_MS = 20_000;
 /** Time for the server to notice its full disk, in ms. */
-const MEET_MS = 60_000;
+const NOTICE_MS = 60_000;
 
 /** Fills the disk of a member until the server notices and for some time after that. Then there is space again. */
 export const diskFull: Nemesis = async ({ fleet, operator, electionTimeoutMs, fillLogs, signal }, random) => {
@@ -31,27 +30,27 @@ export const diskFull: Nemesis = async ({ fleet, operator, electionTimeoutMs, fi
   const writing = fillLogs(filling.signal);
   try {
     await server.disk.fill(pid);
-    const met = async (): Promise<boolean> => !server.isRunning || (await hasSaid(fleet, server, before));
-    await until('noticing the full disk', met, { timeoutMs: MEET_MS }).catch(() => undefined);
-    const isMet = await met();
+    const hasNoticed = async (): Promise<boolean> => !server.isRunning || (await logsDiskFull(fleet, server, before));
+    await until('noticing the full disk', hasNoticed, { timeoutMs: NOTICE_MS }).catch(() => undefined);
+    const isNoticed = await hasNoticed();
     filling.abort();
     await writing;
     await sleep(random.integer(0, 4 * electionTimeoutMs), signal);
-    return isMet ? (server.disk.kind === 'file-system' ? 'file system' : 'file size limit') : undefined;
+    return isNoticed ? (server.disk.kind === 'file-system' ? 'file system' : 'file size limit') : undefined;
   } finally {
     filling.abort();
     await server.disk.free(server.pid);
     // As soon as there is space, the server may recover by itself, or exit and be restarted. Both are correct.
-    await until('recovering or exiting', () => hasChosen(server), { timeoutMs: END_MS, retryErrors: true }).catch(
-      () => undefined,
-    );
+    await until('recovering or exiting', () => hasRecoveredOrExited(server), {
+      timeoutMs: END_MS,
+      retryErrors: true,
+    }).catch(() => undefined);
     server.forbidExit();
     server.start({ seeds: operator.seeds });
   }
 };
 
-/** Whether a server has exited or is ready. */
-async function hasChosen(server: Member): Promise<boolean> {
+async function hasRecoveredOrExited(server: Member): Promise<boolean> {
   return !server.isRunning || (await server.status()).lifecycle === 'ready';
 }
 
@@ -64,11 +63,11 @@ async function sizes(fleet: Testbed): Promise<number[]> {
  * Whether a new log line reports a full disk of this member: in its own log, or in that of a peer that sent it a
  * snapshot.
  */
-async function hasSaid(fleet: Testbed, server: Member, before: readonly number[]): Promise<boolean> {
+async function logsDiskFull(fleet: Testbed, server: Member, before: readonly number[]): Promise<boolean> {
   for (const { place, log } of fleet.list) {
     const lines = new TextDecoder().decode(await read(log, before[place] ?? 0)).split('\n');
     const isOwn = place === server.place;
-    if (lines.some((line) => SAID.test(line) && (isOwn || line.includes(server.disk.data)))) return true;
+    if (lines.some((line) => DISK_FULL.test(line) && (isOwn || line.includes(server.disk.data)))) return true;
   }
   return false;
 }

@@ -1,13 +1,30 @@
 import { sleep } from '@flotilla/fleet';
-import { type Lane, laneOf, NEMESES, type NemesisKind, strikesOf } from '../plan/plan.js';
-import { NEMESIS_OF } from './nemeses.js';
-import type { Arena } from './nemesis.js';
+import { type Lane, laneOf, NEMESES, type NemesisKind, planFaults } from '../plan/plan.js';
+import { diskFull } from './disk-full.js';
+import { lossy, oneWay, partition, slow } from './links.js';
+import { members, transfer, wipe } from './members.js';
+import type { Arena, Nemesis } from './nemesis.js';
+import { kill, pause, restart } from './processes.js';
+
+const NEMESIS_OF: Readonly<Record<NemesisKind, Nemesis>> = {
+  kill,
+  pause,
+  restart,
+  transfer,
+  'disk-full': diskFull,
+  wipe,
+  members,
+  partition,
+  'one-way': oneWay,
+  slow,
+  lossy,
+};
 
 /** Counts the faults by kind and variant. */
 export class FaultTally {
   readonly #counts = new Map<NemesisKind, Map<string, number>>();
 
-  struck(kind: NemesisKind, what: string): void {
+  count(kind: NemesisKind, what: string): void {
     const counts = this.#counts.get(kind) ?? new Map<string, number>();
     this.#counts.set(kind, counts.set(what, (counts.get(what) ?? 0) + 1));
   }
@@ -47,12 +64,12 @@ export async function runLanes(options: LanesOptions): Promise<void> {
 
 async function runLane(lane: Lane, { arena, seed, kinds, isEnough, tally, say }: LanesOptions): Promise<void> {
   const own = kinds.filter((kind) => laneOf(kind) === lane);
-  for (const { kind, restMs, random } of strikesOf(seed, lane, own)) {
+  for (const { kind, restMs, random } of planFaults(seed, lane, own)) {
     await sleep(restMs, arena.signal);
     if (arena.signal.aborted || isEnough()) return;
     const begun = performance.now();
     const what = await NEMESIS_OF[kind](arena, random);
-    if (what !== undefined) tally.struck(kind, what);
-    say(`${kind}: ${what ?? 'met nothing'}, ${Math.round(performance.now() - begun)} ms`);
+    if (what !== undefined) tally.count(kind, what);
+    say(`${kind}: ${what ?? 'no effect'}, ${Math.round(performance.now() - begun)} ms`);
   }
 }

@@ -1,11 +1,9 @@
 import { sleep } from '@flotilla/fleet';
 import type { Prng } from '@flotilla/runtime/virtual';
-import type { TrafficTally } from '../network/direction.js';
+import type { Traffic, TrafficTally } from '../network/direction.js';
 import type { Network } from '../network/network.js';
 import { drawOneWay, drawPartition, type Shape } from '../network/shapes.js';
-import type { Traffic } from '../network/traffic.js';
-import type { Arena, Nemesis } from './nemesis.js';
-import { leaderOfSome } from './victims.js';
+import { type Arena, leaderOfSome, type Nemesis } from './nemesis.js';
 
 /** Cuts links in both directions. */
 export const partition: Nemesis = async (arena, random) => {

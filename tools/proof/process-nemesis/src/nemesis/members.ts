@@ -1,6 +1,5 @@
 import { leaderOf, sleep } from '@flotilla/fleet';
-import type { Nemesis } from './nemesis.js';
-import { membersUp } from './victims.js';
+import { membersUp, type Nemesis } from './nemesis.js';
 
 /** Deletes the disk of a member. The server joins as a new node, which replaces the old one. */
 export const wipe: Nemesis = async ({ fleet, operator, signal }, random) => {

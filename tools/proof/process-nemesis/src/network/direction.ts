@@ -1,6 +1,26 @@
 import type { Prng } from '@flotilla/runtime/virtual';
-import type { Pipe } from './pipe.js';
-import { OPEN, type Traffic } from './traffic.js';
+
+/**
+ * The conditions for the bytes from one member to another. TCP hides packet loss, so no bytes are lost in the middle of
+ * a connection: a bad network shows as delays, silence and resets.
+ */
+export type Traffic =
+  | { readonly kind: 'open' }
+  /** Buffered until the direction opens. Then everything arrives late, as after retransmissions. */
+  | { readonly kind: 'held' }
+  /** Lost, while the connection stays open. When the direction opens, connections that lost bytes are reset. */
+  | { readonly kind: 'swallowed' }
+  | { readonly kind: 'slow'; readonly latencyMs: number; readonly bytesPerSecond: number }
+  /** Each chunk waits for `stallMs` with probability `stalls`, and resets its connection with probability `resets`. */
+  | { readonly kind: 'lossy'; readonly stalls: number; readonly stallMs: number; readonly resets: number };
+
+/** Bytes are forwarded without delay. */
+export const OPEN: Traffic = { kind: 'open' };
+
+/** Whether bytes arrive at all. */
+export function carries(traffic: Traffic): boolean {
+  return traffic.kind !== 'held' && traffic.kind !== 'swallowed';
+}
 
 /** Counts the effects on traffic, to tell whether a fault had any. */
 export interface TrafficTally {
@@ -18,9 +38,9 @@ export function trafficTally(): TrafficTally {
   return { heldBytes: 0, swallowedBytes: 0, delayedPieces: 0, stalls: 0, resets: 0, unansweredDials: 0 };
 }
 
-/** All bytes from one member to another, over all connections, whoever opened them. */
+/** All bytes from one member to another, over all connections between them. */
 export class Direction {
-  readonly pipes: Set<Pipe> = new Set();
+  readonly pipes: Set<{ changed(): void }> = new Set();
   readonly tally: TrafficTally;
   readonly random: Prng;
   /** Called whenever the traffic conditions change. */

@@ -2,8 +2,8 @@ import { once } from 'node:events';
 import { connect, createServer, type Server, type Socket } from 'node:net';
 import { Prng } from '@flotilla/runtime/virtual';
 import { afterEach, beforeEach, expect, test } from 'vitest';
+import type { Traffic } from './direction.js';
 import { Network } from './network.js';
-import type { Traffic } from './traffic.js';
 
 let servers: Server[];
 let accepted: Socket[];
@@ -50,10 +50,10 @@ const pair = async (): Promise<[Socket, Socket]> => {
   const here = dial();
   return [here, await there];
 };
-/** The end of a connection, in good order or by a reset. */
+/** The end of a connection, graceful or by a reset. */
 const closeOf = async (socket: Socket): Promise<void> =>
   await new Promise((resolve) => socket.once('close', () => resolve()));
-/** The bytes that came, as text, once there are as many. */
+/** Waits for a number of bytes, and returns them as text. */
 const received = async (socket: Socket, length: number): Promise<string> => {
   let text = '';
   while (text.length < length) text += String((await once(socket, 'data'))[0]);
@@ -71,7 +71,7 @@ test('bytes go both ways, in order', async () => {
   expect(await received(here, 5)).toBe('three');
 });
 
-test('what is held arrives when the direction opens, all of it and in order; the other direction goes on', async () => {
+test('held bytes arrive in order when their direction opens, and the other direction is unaffected', async () => {
   const [here, far] = await pair();
   there({ kind: 'held' });
   here.write('late');
@@ -83,7 +83,7 @@ test('what is held arrives when the direction opens, all of it and in order; the
   expect(await received(far, 4)).toBe('late');
 });
 
-test('a connection that lost bytes lives as long as they are swallowed, and is reset when the direction opens', async () => {
+test('a connection stays open while its bytes are dropped, and is reset when the direction opens', async () => {
   const [here, far] = await pair();
   there({ kind: 'swallowed' });
   here.write('gone');
@@ -96,7 +96,7 @@ test('a connection that lost bytes lives as long as they are swallowed, and is r
   expect(far.bytesRead).toBe(0);
 });
 
-test('a dial is not answered while either direction is cut, and is once both are open', async () => {
+test('a dial is answered only when both directions are open', async () => {
   back({ kind: 'held' });
   const far = nextAccepted();
   const here = dial();
@@ -110,7 +110,7 @@ test('a dial is not answered while either direction is cut, and is once both are
   expect(await received(await far, 5)).toBe('hello');
 });
 
-test('the end of a connection is not heard of through a direction that is held', async () => {
+test('the close of a connection does not pass a held direction', async () => {
   const [here, far] = await pair();
   const [otherHere, otherFar] = await pair();
   back({ kind: 'held' });
@@ -127,7 +127,7 @@ test('the end of a connection is not heard of through a direction that is held',
   await closed;
 });
 
-test('behind what was sent before, the end is heard of', async () => {
+test('the close of a connection arrives after the bytes sent before it', async () => {
   const [here, far] = await pair();
   there({ kind: 'slow', latencyMs: 20, bytesPerSecond: 1_000_000 });
   const closed = closeOf(far);
@@ -137,7 +137,7 @@ test('behind what was sent before, the end is heard of', async () => {
   await closed;
 });
 
-test('slow bytes wait for the latency, and are delayed by what the room is too small for', async () => {
+test('a slow direction adds latency and limits bandwidth', async () => {
   const [here, far] = await pair();
   there({ kind: 'slow', latencyMs: 40, bytesPerSecond: 100_000 });
   const begun = performance.now();
@@ -147,7 +147,7 @@ test('slow bytes wait for the latency, and are delayed by what the room is too s
   expect(network.tally.delayedPieces).toBeGreaterThan(0);
 });
 
-test('a lossy direction stalls, and resets', async () => {
+test('a lossy direction stalls and resets connections', async () => {
   const [here, far] = await pair();
   there({ kind: 'lossy', stalls: 1, stallMs: 5, resets: 0 });
   here.write('slowly');
@@ -160,7 +160,7 @@ test('a lossy direction stalls, and resets', async () => {
   expect(network.tally.resets).toBe(1);
 });
 
-test('whoever dials a place where nobody listens is refused', async () => {
+test('a dial to a member that is not listening is refused', async () => {
   servers[1]?.close();
   const here = dial();
   await closeOf(here);

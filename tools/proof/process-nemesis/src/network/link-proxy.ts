@@ -1,7 +1,6 @@
 import { connect, createServer, type Server, type Socket } from 'node:net';
-import type { Direction } from './direction.js';
+import { carries, type Direction } from './direction.js';
 import { Pipe } from './pipe.js';
-import { carries } from './traffic.js';
 
 /** Options for `LinkProxy`. */
 export interface LinkProxyOptions {

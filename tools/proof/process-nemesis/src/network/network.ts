@@ -1,7 +1,6 @@
 import type { Prng } from '@flotilla/runtime/virtual';
-import { Direction, type TrafficTally, trafficTally } from './direction.js';
+import { Direction, OPEN, type Traffic, type TrafficTally, trafficTally } from './direction.js';
 import { LinkProxy } from './link-proxy.js';
-import { OPEN, type Traffic } from './traffic.js';
 
 /** From one place to another. */
 export type Edge = readonly [from: number, to: number];

@@ -15,7 +15,7 @@ describe.each([[[0, 1, 2]], [[0, 1, 2, 3, 4]], [[1, 2, 4, 5, 6, 7]]])('among the
     return shapes;
   };
 
-  test('a partition cuts both directions, between places that are there, and something', () => {
+  test('a partition cuts at least one link, in both directions, between existing places', () => {
     for (const { cut } of drawn(drawPartition).values()) {
       expect(cut.length).toBeGreaterThan(0);
       for (const [from, to] of cut) {
@@ -33,20 +33,20 @@ describe.each([[[0, 1, 2]], [[0, 1, 2, 3, 4]], [[1, 2, 4, 5, 6, 7]]])('among the
     expect([...drawn(drawOneWay).keys()].toSorted()).toEqual(['circle', 'deaf', 'mute', 'one-pair']);
   });
 
-  test('an isolated place hears nobody, the others all others', () => {
+  test('an isolated place reaches no other, and the rest stay connected', () => {
     const [first = 0, ...others] = places;
     const shape = isolate(places, first);
     expect(hears(shape, places, first)).toEqual([first]);
     for (const other of others) expect(hears(shape, places, other)).toEqual(others);
   });
 
-  test('over a bridge one place hears all, and the halves meet nowhere else', () => {
+  test('a bridge reaches all places and is the only link between the halves', () => {
     const shape = drawn(drawPartition).get('bridge') as Shape;
     const heard = places.map((place) => hears(shape, places, place).length);
     expect(heard.filter((count) => count === places.length)).toHaveLength(1);
   });
 
-  test('in a majority ring everybody hears a majority, and no two the same one', () => {
+  test('in a majority ring each place reaches a different majority', () => {
     const shape = drawn(drawPartition).get('majority-ring');
     if (shape === undefined) return;
     const heard = places.map((place) => hears(shape, places, place).join(' '));

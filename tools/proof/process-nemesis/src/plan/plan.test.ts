@@ -1,30 +1,30 @@
 import { expect, test } from 'vitest';
-import { laneOf, NEMESES, NEMESIS_KINDS, type NemesisKind, strikesOf } from './plan.js';
+import { laneOf, NEMESES, NEMESIS_KINDS, type NemesisKind, planFaults } from './plan.js';
 
 const first = (seed: string, lane: keyof typeof NEMESES, count: number, kinds = NEMESIS_KINDS): NemesisKind[] => {
   const drawn: NemesisKind[] = [];
-  for (const { kind } of strikesOf(seed, lane, kinds)) if (drawn.push(kind) === count) break;
+  for (const { kind } of planFaults(seed, lane, kinds)) if (drawn.push(kind) === count) break;
   return drawn;
 };
 
-test('the same seed gives the same strikes, another one others', () => {
+test('the seed determines the sequence of faults', () => {
   expect(first('7', 'processes', 40)).toEqual(first('7', 'processes', 40));
   expect(first('7', 'processes', 40)).not.toEqual(first('8', 'processes', 40));
 });
 
-test('every kind of a lane strikes before all of them have struck again', () => {
+test('a lane uses every kind of fault before it starts over', () => {
   expect(new Set(first('1', 'links', NEMESES.links.length))).toEqual(new Set(NEMESES.links));
   // Kills and pauses come twice.
   expect(new Set(first('1', 'processes', NEMESES.processes.length + 2))).toEqual(new Set(NEMESES.processes));
 });
 
-test('only what was asked for strikes; a lane of which nothing was asked for is empty', () => {
+test('only requested kinds are planned, so a lane without any is empty', () => {
   expect(new Set(first('1', 'links', 9, ['kill', 'slow']))).toEqual(new Set(['slow']));
   expect(first('1', 'links', 9, ['kill'])).toEqual([]);
 });
 
-test('strikes of a lane draw from sources of their own', () => {
-  const [one, other] = [...takeTwo(strikesOf('3', 'links', NEMESIS_KINDS))];
+test('each planned fault has its own random source', () => {
+  const [one, other] = [...takeTwo(planFaults('3', 'links', NEMESIS_KINDS))];
   expect(one?.random.u32()).not.toBe(other?.random.u32());
 });
 

@@ -15,7 +15,7 @@ export type NemesisKind = (typeof NEMESES)[Lane][number];
 export const NEMESIS_KINDS: readonly NemesisKind[] = [...NEMESES.processes, ...NEMESES.links];
 
 /** A planned fault. Its details are chosen at random, from its own seed, when it is injected. */
-export interface Strike {
+export interface PlannedFault {
   readonly kind: NemesisKind;
   /** Pause before it, in ms. */
   readonly restMs: number;
@@ -35,7 +35,7 @@ const TWICE: readonly NemesisKind[] = ['kill', 'pause'];
  * An endless sequence of faults for one lane: all kinds in random order, then again in another order. A seed determines
  * the kinds, pauses and choices, but not the exact times or the state of the cluster at these times.
  */
-export function* strikesOf(seed: string, lane: Lane, kinds: readonly NemesisKind[]): Generator<Strike, void> {
+export function* planFaults(seed: string, lane: Lane, kinds: readonly NemesisKind[]): Generator<PlannedFault, void> {
   const own = kinds.filter((kind) => laneOf(kind) === lane);
   const deck = [...own, ...own.filter((kind) => TWICE.includes(kind))];
   const random = new Prng(seed).fork(lane);

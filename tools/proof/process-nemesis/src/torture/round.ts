@@ -59,7 +59,7 @@ export async function runRound(options: RoundOptions): Promise<RoundResult> {
   try {
     const { ended, watched } = await within('starting the watches', load.start(), WATCH_MS);
     say(`round ${number}: the clients are working`);
-    await Promise.race([strike(options, load), ended]);
+    await Promise.race([injectFaults(options, load), ended]);
     say('the faults are over');
     await settle(fleet, options.operator, SETTLE_MS);
     const before = load.history.counts.ok;
@@ -83,7 +83,7 @@ export async function runRound(options: RoundOptions): Promise<RoundResult> {
   return { ...load.totals, compared, problems };
 }
 
-async function strike(options: RoundOptions, load: Load): Promise<void> {
+async function injectFaults(options: RoundOptions, load: Load): Promise<void> {
   const { faultsMs } = options;
   const over = new AbortController();
   const timer = setTimeout(() => over.abort(), faultsMs);

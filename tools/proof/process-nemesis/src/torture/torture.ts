@@ -9,11 +9,11 @@ import { Operator } from '../nemesis/operator.js';
 import type { NemesisKind } from '../plan/plan.js';
 import { diskKind } from '../processes/disk.js';
 import { Testbed } from '../processes/testbed.js';
-import { story } from '../report/story.js';
+import { story } from '../story.js';
 import { runRound } from './round.js';
 
 /** Time for the first members to create the cluster, in ms. */
-const FOUND_MS = 120_000;
+const BOOTSTRAP_MS = 120_000;
 /** Maximum duration of the faults of one round, in ms. */
 const ROUND_MS = 60_000;
 /** Number of additional rounds for kinds of fault that had no effect so far. After that the run fails. */
@@ -80,7 +80,7 @@ export async function torture(options: TortureOptions): Promise<TortureReport> {
   });
   using memory = new MemoryWatch(fleet);
   const run = new Run(options, { folder, say, kinds, fleet, memory });
-  await run.torment();
+  await run.runRounds();
   await run.end();
   const { problems, faults, totals, logs, operator } = run;
   for (const problem of problems) say(`PROBLEM  ${problem}`);
@@ -100,7 +100,7 @@ export async function torture(options: TortureOptions): Promise<TortureReport> {
   };
 }
 
-interface RunParts {
+interface RunContext {
   readonly folder: string;
   readonly say: (text: string) => void;
   readonly kinds: readonly NemesisKind[];
@@ -116,9 +116,9 @@ class Run {
   readonly operator: Operator;
   readonly totals = { operations: 0, failed: 0, indeterminate: 0, events: 0, compared: 0, rounds: 0 };
   readonly #options: TortureOptions;
-  readonly #parts: RunParts;
+  readonly #parts: RunContext;
 
-  constructor(options: TortureOptions, parts: RunParts) {
+  constructor(options: TortureOptions, parts: RunContext) {
     this.#options = options;
     this.#parts = parts;
     this.operator = new Operator(parts.fleet);
@@ -128,13 +128,13 @@ class Run {
    * Creates the cluster and runs rounds until the time is over and every kind of fault had an effect, or there is a
    * problem.
    */
-  async torment(): Promise<void> {
+  async runRounds(): Promise<void> {
     const { fleet, say } = this.#parts;
     const faultsMs = this.#options.minutes * 60_000;
     const rounds = Math.max(1, Math.ceil(faultsMs / ROUND_MS));
     try {
       fleet.bootstrap();
-      await fleet.healthy(FOUND_MS);
+      await fleet.healthy(BOOTSTRAP_MS);
       say(`${fleet.members} servers are ready`);
       for (let number = 1; number <= rounds + EXTRA_ROUNDS; number++) {
         const isExtra = number > rounds;

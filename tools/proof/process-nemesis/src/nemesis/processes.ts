@@ -2,8 +2,35 @@ import { sleep } from '@flotilla/fleet';
 import type { Prng } from '@flotilla/runtime/virtual';
 import { isolate } from '../network/shapes.js';
 import type { Member } from '../processes/member.js';
-import type { Arena, Nemesis } from './nemesis.js';
-import { leaderOfSome, membersUp, victims } from './victims.js';
+import { type Arena, leaderOfSome, membersUp, type Nemesis, victims } from './nemesis.js';
+
+/** Kills processes with SIGKILL, all at the same moment, and restarts them after a while. */
+export const kill: Nemesis = async ({ fleet, operator, electionTimeoutMs, signal }, random) => {
+  const members = membersUp(fleet, operator);
+  if (members.length === 0) return undefined;
+  const { name, chosen } = await victims(fleet, members, random);
+  await Promise.all(chosen.map(async (server) => await server.kill()));
+  await sleep(random.integer(0, 5 * electionTimeoutMs), signal);
+  for (const server of random.shuffled(chosen)) {
+    server.start({ seeds: operator.seeds });
+    await sleep(random.integer(0, electionTimeoutMs), signal);
+  }
+  return name;
+};
+
+/** Stops one process or all processes in turn gracefully and restarts them. */
+export const restart: Nemesis = async ({ fleet, operator, electionTimeoutMs, signal }, random) => {
+  const members = random.shuffled(membersUp(fleet, operator));
+  if (members.length === 0) return undefined;
+  const isRolling = random.chance(0.4);
+  for (const server of isRolling ? members : members.slice(0, 1)) {
+    await server.shutDown();
+    await sleep(random.integer(0, 2 * electionTimeoutMs), signal);
+    server.start({ seeds: operator.seeds });
+    await sleep(random.integer(0, 2 * electionTimeoutMs), signal);
+  }
+  return isRolling ? 'rolling' : 'one';
+};
 
 /** Stops processes with SIGSTOP, for times from below to far above the election timeout, and continues them. */
 export const pause: Nemesis = async (arena, random) => {
@@ -12,7 +39,7 @@ export const pause: Nemesis = async (arena, random) => {
   if (members.length === 0) return undefined;
   const leader = await leaderOfSome(fleet, random);
   const led = members.find((server) => server.place === leader);
-  if (led !== undefined && random.chance(0.5)) return await wakeAlone(arena, led, random);
+  if (led !== undefined && random.chance(0.5)) return await resumeIsolated(arena, led, random);
   const { name, chosen } = await victims(fleet, members, random);
   for (const server of chosen) server.pause();
   const timeouts = random.pick([0.2, 1, 2, 4, 8]);
@@ -26,7 +53,7 @@ export const pause: Nemesis = async (arena, random) => {
  * learn that it was deposed, and according to its own clock hardly any time has passed. Clients can reach it all the
  * time.
  */
-async function wakeAlone(arena: Arena, led: Member, random: Prng): Promise<string> {
+async function resumeIsolated(arena: Arena, led: Member, random: Prng): Promise<string> {
   const { fleet, electionTimeoutMs, signal } = arena;
   const places = fleet.up.map((server) => server.place);
   const { cut } = isolate(places, led.place);

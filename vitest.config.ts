@@ -3,6 +3,7 @@ import { playwright } from '@vitest/browser-playwright';
 import { defineConfig, type TestProjectInlineConfiguration } from 'vitest/config';
 import { parseCLI } from 'vitest/node';
 import { findChromium } from './tools/proof/fleet/src/chromium.ts';
+import { LongFilesFirst } from './tools/vitest/long-files-first.ts';
 import { SummaryReporter } from './tools/vitest/summary-reporter.ts';
 
 type Project = TestProjectInlineConfiguration;
@@ -155,7 +156,7 @@ export default defineConfig({
   test: {
     projects: projects(),
     maxWorkers: '100%',
-    sequence: { shuffle: { files: false, tests: true }, seed },
+    sequence: { shuffle: { files: false, tests: true }, seed, sequencer: LongFilesFirst },
     reporters: [process.stdout.isTTY ? 'default' : 'dot', new SummaryReporter(seed)],
   },
 });

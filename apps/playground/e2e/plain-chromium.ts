@@ -10,8 +10,8 @@ interface Answer {
 }
 
 /**
- * A Chromium that behaves as it does for users. Playwright keeps every tab visible and its timers unthrottled; here a tab behind
- * another is hidden, its timers fire once a second, and it can be frozen, workers and all.
+ * A Chromium that behaves as it does for users. Playwright keeps every tab visible and its timers unthrottled. Here a
+ * tab behind another is hidden, its timers fire once a second, and it can be frozen together with its workers.
  */
 export class PlainChromium implements AsyncDisposable {
   readonly #process: ChildProcess;

@@ -1,4 +1,3 @@
-import { spawn } from 'node:child_process';
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import {
@@ -6,6 +5,7 @@ import {
   Fleet,
   type ProcessResult,
   runtimeOfServer,
+  Subprocess,
   type TemporaryFolder,
   temporaryFolder,
   until,
@@ -34,14 +34,10 @@ describe('the command line', () => {
   /** Runs a script of the shell, in which `"$@"` is the program. */
   const shell = async (script: string): Promise<ProcessResult> => {
     const { command, args } = commandLine(runtimeOfServer(0));
-    const child = spawn('bash', ['-c', `set -o pipefail; ${script}`, 'bash', command, ...args], {
+    return await new Subprocess('bash', ['-c', `set -o pipefail; ${script}`, 'bash', command, ...args], {
       cwd: folder.path,
-      env: { ...process.env, FLOTILLA_ENDPOINTS: servers.endpoints.join() },
-    });
-    const said = { stdout: '', stderr: '' };
-    child.stdout.on('data', (text: Buffer) => (said.stdout += text.toString()));
-    child.stderr.on('data', (text: Buffer) => (said.stderr += text.toString()));
-    return await new Promise((resolve) => child.once('close', (code, signal) => resolve({ code, signal, ...said })));
+      env: { FLOTILLA_ENDPOINTS: servers.endpoints.join() },
+    }).ended;
   };
 
   test('binary values survive a round trip from a file or a pipe to a file', async () => {

@@ -69,7 +69,7 @@ class Desk {
 
   start(script: string): Subprocess {
     const running = new Subprocess('bash', ['-c', script], { cwd: this.path, env: this.env });
-    onTestFinished(() => void running.signal('SIGKILL'));
+    onTestFinished(() => running.signal('SIGKILL'));
     return running;
   }
 

@@ -29,7 +29,7 @@ export function withTarball(script, tarball) {
   return script.replace('npm pack "$clone"', `cp '${tarball}' .`);
 }
 
-/** Starts `npm start` or `flotilla dev` on free ports. Once ready, resolves to { output, address, consoleUrl, stop }. */
+/** Starts `npm start` or `flotilla dev` on free ports. Resolves to { output, address, consoleUrl, stop }. */
 export async function startCluster(block, options) {
   const [first] = await freePorts(6);
   const command = block.replace(/#.*/, '').trim().replace('npm start', 'npm start --');

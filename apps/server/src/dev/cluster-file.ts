@@ -15,7 +15,7 @@ export interface LocalNode {
   readonly config: string;
 }
 
-/** The description of a local cluster that `flotilla dev` stores, so that the other commands and the next start find it. */
+/** The file by which the other commands and the next `flotilla dev` find a local cluster. */
 export interface ClusterFile {
   readonly version: 1;
   /** Data groups, fixed when the cluster was founded. */

@@ -196,7 +196,7 @@ async function plan(options: LocalClusterOptions): Promise<{ file: ClusterFile; 
   return { file: { version: 1, groups, replicationFactor, nodes, founded, ...supervisor }, running };
 }
 
-/** Servers are taken over only from a `flotilla dev` that has exited. Two supervisors would stop each other's servers. */
+/** Servers are taken over only from a `flotilla dev` that has exited. Two would stop each other's servers. */
 function throwIfSupervised(folder: string, supervisor: number | undefined): void {
   if (supervisor === undefined || supervisor === process.pid || !isAlive(supervisor)) return;
   throw new FlotillaError('StorageLocked', {

@@ -119,7 +119,7 @@ export class Servers<S extends Server = Server> implements AsyncDisposable {
   }
 }
 
-/** A cluster on free loopback ports, with one subfolder per server. Disposal kills the servers and deletes the folder. */
+/** A cluster on free ports, with one subfolder per server. Disposal kills the servers and deletes the folder. */
 export class Fleet extends Servers {
   readonly #folder: string;
   readonly #options: FleetOptions;

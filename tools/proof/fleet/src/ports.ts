@@ -74,9 +74,15 @@ async function isFree(port: number): Promise<boolean> {
 
 /** Holds ports as another program would. */
 export async function occupy(ports: readonly number[]): Promise<AsyncDisposable> {
-  const held = new AsyncDisposableStack();
+  const held: Server[] = [];
   for (const port of ports) {
-    if (held.use(await listenOn(port)) === undefined) throw new Error(`port ${port} is taken already`);
+    const server = await listenOn(port);
+    if (server === undefined) throw new Error(`port ${port} is taken already`);
+    held.push(server);
   }
-  return held;
+  return {
+    [Symbol.asyncDispose]: async () => {
+      for (const server of held) await server[Symbol.asyncDispose]();
+    },
+  };
 }

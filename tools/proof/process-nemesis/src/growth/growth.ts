@@ -34,7 +34,7 @@ export interface GrowthReport extends Latencies {
   readonly problems: readonly string[];
 }
 
-/** Lets real servers grow, heal, split and shrink under load, and checks what their clients saw. Throws if an act fails. */
+/** Lets real servers grow, heal, split and shrink under load, and checks their clients. Throws if an act fails. */
 export async function playGrowth(options: GrowthOptions): Promise<GrowthReport> {
   const { folder, slowdown } = options;
   const random = new Prng('growth');

@@ -1,0 +1,16 @@
+import { BaseSequencer, type TestSpecification } from 'vitest/node';
+
+/** End-to-end tests that take far longer than the size of their files suggests. */
+const LONG = /\/e2e\/(playground|simulation|nemesis|growth|growing-documented|kubernetes|upgrade)\.test\.ts$/;
+
+/**
+ * Without the durations of an earlier run, Vitest starts the largest files first. A short file with a long test would
+ * start last, and run alone at the end.
+ */
+export class LongFilesFirst extends BaseSequencer {
+  override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
+    const byProject = Map.groupBy(await super.sort(files), ({ project }) => project);
+    const isLong = ({ moduleId }: TestSpecification): number => Number(LONG.test(moduleId));
+    return [...byProject.values()].flatMap((own) => own.toSorted((one, other) => isLong(other) - isLong(one)));
+  }
+}

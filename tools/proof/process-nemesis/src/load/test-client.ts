@@ -1,5 +1,6 @@
 import { type ClientOptions, FlotillaClient } from '@flotilla/client';
 import { FlotillaError } from '@flotilla/errors';
+import { unreachable } from '@flotilla/errors/internal';
 import { sleep } from '@flotilla/fleet';
 import { systemRuntime } from '@flotilla/runtime/system';
 import { webSocketTransport } from '@flotilla/transport-ws';
@@ -12,9 +13,7 @@ export interface TestClient extends AsyncDisposable {
 /** Options for a test client. */
 export interface TestClientOptions {
   readonly endpoints: () => readonly string[];
-  /**
-   * The only address that it ever connects to, whatever happens to that member. `undefined`: it can use all members.
-   */
+  /** The only address that the client ever connects to. `undefined`: it can use all members. */
   readonly pinnedTo: string | undefined;
   readonly options: Partial<ClientOptions>;
   /** Stops trying to connect. */
@@ -29,12 +28,12 @@ export async function connect({
   signal,
 }: TestClientOptions): Promise<TestClient | undefined> {
   const transport = webSocketTransport({ runtime: systemRuntime });
-  const carrier = pinnedTo === undefined ? transport : pinned(transport, pinnedTo);
+  const restricted = pinnedTo === undefined ? transport : pinned(transport, pinnedTo);
   while (!signal.aborted) {
     try {
       const client = await FlotillaClient.connect({
         endpoints: pinnedTo === undefined ? endpoints() : [pinnedTo],
-        transports: [carrier],
+        transports: [restricted],
         runtime: systemRuntime,
         connectTimeoutMs: 2_000,
         ...options,
@@ -64,12 +63,7 @@ function pinned(transport: WebSocketTransport, only: string): WebSocketTransport
     metrics: transport.metrics,
     listen: async (address, options) => await transport.listen(address, options),
     dial: async (address, options) => {
-      if (address !== only) {
-        throw new FlotillaError('Unreachable', {
-          message: `this client only connects to ${only}`,
-          details: { address },
-        });
-      }
+      if (address !== only) throw unreachable(address, `this client only connects to ${only}`);
       return await transport.dial(address, options);
     },
     reloadTls: (tls) => transport.reloadTls(tls),

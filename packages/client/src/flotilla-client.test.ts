@@ -124,7 +124,7 @@ describe('redirects', () => {
     cluster.node(2).script = ({ kind }) => (kind === 'read' ? notLeader(1, 1) : undefined);
     const error = await cluster.failure(client.get('a', { timeoutMs: 5_000 }));
     expect(error).toMatchObject({ code: 'Timeout', outcome: 'definite', cause: { code: 'NotLeader' } });
-    expect(cluster.heard('read')).toBeLessThan(100);
+    expect(cluster.received('read')).toBeLessThan(100);
   });
 
   test('a request waits for an election, and continues once there is a leader', async () => {
@@ -205,7 +205,7 @@ describe('a write in a session', () => {
     await cluster.settle(Promise.all(Array.from({ length: 50 }, (_, at) => client.put('{t}', String(at)))));
     expect(cluster.groupOf('{t}').registrations).toBe(1);
     expect(cluster.groupOf('{t}').applied.length).toBe(50);
-    expect(cluster.heard('propose')).toBe(51);
+    expect(cluster.received('propose')).toBe(51);
   });
 
   test('moves to a new session if the old one expired before the write was sent', async () => {
@@ -333,7 +333,7 @@ describe('a write without a session', () => {
     });
     await cluster.world.advance(20_000);
     expect(group.applied).toEqual(['a']);
-    expect(cluster.heard('propose')).toBe(1);
+    expect(cluster.received('propose')).toBe(1);
   });
 
   test('is repeated after definite refusals', async () => {
@@ -353,7 +353,7 @@ describe('a write without a session', () => {
     for (const node of cluster.nodes) node.script = ({ kind }) => (kind === 'propose' ? 'applySilently' : undefined);
     expect(await cluster.failure(client.put('a', '1'))).toMatchObject({ code: 'Timeout', outcome: 'unknown' });
     expect(cluster.groupOf('a').applied).toEqual(['a']);
-    expect(cluster.heard('propose')).toBe(1);
+    expect(cluster.received('propose')).toBe(1);
   });
 });
 
@@ -385,7 +385,7 @@ describe('a read', () => {
       code: 'FutureRevision',
       outcome: 'definite',
     });
-    expect(cluster.heard('read')).toBe(1);
+    expect(cluster.received('read')).toBe(1);
   });
 });
 
@@ -410,7 +410,7 @@ describe('client limits', () => {
     for (const { reason } of refused as PromiseRejectedResult[]) {
       expect(reason).toMatchObject({ code: 'Overloaded', outcome: 'definite' });
     }
-    expect(cluster.heard('propose')).toBe(10);
+    expect(cluster.received('propose')).toBe(10);
     await cluster.settle(client.put('again', 'v'));
   });
 
@@ -436,7 +436,7 @@ describe('client limits', () => {
     expect(await cluster.failure(client.put('k', 'v', { timeoutMs: 0 }))).toMatchObject({ code: 'InvalidArgument' });
     expect(await cluster.failure(client.put('k', 'v', { keyspace: 1.5 }))).toMatchObject({ code: 'InvalidArgument' });
     expect(await cluster.failure(client.get('k', { revision: -1 }))).toMatchObject({ code: 'InvalidArgument' });
-    expect(cluster.heard('propose') + cluster.heard('read')).toBe(0);
+    expect(cluster.received('propose') + cluster.received('read')).toBe(0);
   });
 
   test('a closed client rejects pending and later calls', async () => {

@@ -20,30 +20,30 @@ import { type ClientOptions, FlotillaClient } from '../src/index.js';
 import { FakeGroup } from './fake-group.js';
 
 /**
- * What a node does with a message instead of serving it: nothing, serve it and tell nobody, refuse it with an error, or serve it
- * and break the connection before the answer.
+ * How a node misbehaves for a message: it ignores it, applies it without a response, applies it and breaks the
+ * connection, only breaks the connection, or responds with an error. Undefined: it serves the message normally.
  */
-export type Deed = 'ignore' | 'applySilently' | 'applyAndBreak' | 'break' | FlotillaError | undefined;
+export type Misbehaviour = 'ignore' | 'applySilently' | 'applyAndBreak' | 'break' | FlotillaError | undefined;
 
 const CLUSTER_ID = 'ab'.repeat(16);
 
-/** A node that speaks the protocol and does what the test tells it to. */
+/** A scripted node that speaks the client protocol. */
 export class FakeNode {
   readonly id: number;
   readonly cluster: FakeCluster;
   readonly connections = new Set<Connection>();
-  readonly heard: ClientMessage[] = [];
-  /** Frames that came. */
+  readonly received: ClientMessage[] = [];
+  /** The number of frames received. */
   frames = 0;
   clusterId = CLUSTER_ID;
-  /** What the cluster's topology says of its address. */
+  /** Its addresses in the cluster's topology. */
   advertised: readonly string[];
   readonly runtime: VirtualRuntime;
-  /** Asked for each message before it is served. */
-  script: (message: ClientMessage) => Deed = () => undefined;
-  /** Answers requests of the request lane; undefined: as a node would. */
+  /** Called for each message before it is served. */
+  script: (message: ClientMessage) => Misbehaviour = () => undefined;
+  /** Handles requests on the request lane. Undefined: like a real node. */
   lane: ((request: LaneRequest) => unknown) | undefined;
-  /** Watches that were begun here and not ended. */
+  /** The watches that are open on this node. */
   readonly watches = new Map<number, { readonly message: WatchMessage; readonly connection: Connection }>();
 
   constructor(cluster: FakeCluster, id: number) {
@@ -116,7 +116,7 @@ export class FakeNode {
     for (const connection of this.connections) connection.destroy(new Error('broken by the test'));
   }
 
-  say(connection: Connection, write: (writer: ServerFrameWriter) => void): void {
+  send(connection: Connection, write: (writer: ServerFrameWriter) => void): void {
     const writer = new ServerFrameWriter();
     write(writer);
     const frame = writer.take();
@@ -124,19 +124,19 @@ export class FakeNode {
   }
 
   #serve(connection: Connection, message: ClientMessage): void {
-    this.heard.push(message);
-    const deed = this.script(message);
+    this.received.push(message);
+    const misbehaviour = this.script(message);
     const { id } = message;
-    if (deed === 'ignore') return;
-    if (deed instanceof FlotillaError) return this.say(connection, (writer) => writer.error(id, deed));
-    if (deed === 'break') return connection.destroy(new Error('broken by the test'));
+    if (misbehaviour === 'ignore') return;
+    if (misbehaviour instanceof FlotillaError) return this.send(connection, (writer) => writer.error(id, misbehaviour));
+    if (misbehaviour === 'break') return connection.destroy(new Error('broken by the test'));
     if (message.kind === 'watch') this.watches.set(id, { message, connection });
     if (message.kind === 'unwatch') this.watches.delete(id);
     if (message.kind !== 'propose' && message.kind !== 'read') return;
     const answer = this.#answer(message);
-    if (deed === 'applySilently') return;
-    if (deed === 'applyAndBreak') return connection.destroy(new Error('broken by the test'));
-    this.say(connection, answer);
+    if (misbehaviour === 'applySilently') return;
+    if (misbehaviour === 'applyAndBreak') return connection.destroy(new Error('broken by the test'));
+    this.send(connection, answer);
   }
 
   #answer(message: Extract<ClientMessage, { kind: 'propose' | 'read' }>): (writer: ServerFrameWriter) => void {
@@ -157,13 +157,13 @@ export class FakeNode {
     }
   }
 
-  /** Messages of a kind that came. */
+  /** The number of received messages of a kind. */
   count(kind: ClientMessage['kind']): number {
-    return this.heard.filter((message) => message.kind === kind).length;
+    return this.received.filter((message) => message.kind === kind).length;
   }
 }
 
-/** The error of a node that does not lead; 0: it does not know who does. */
+/** The error of a node that is not the leader. `leader` is 0 if the leader is unknown. */
 export function notLeader(group: number, leader: number): FlotillaError {
   return new FlotillaError('NotLeader', {
     message: 'not here',
@@ -171,13 +171,13 @@ export function notLeader(group: number, leader: number): FlotillaError {
   });
 }
 
-/** Fake nodes, the groups that they share, and clients of them, in one virtual time. */
+/** Fake nodes with shared groups, and their clients, in virtual time. */
 export class FakeCluster {
   readonly world: VirtualWorld;
   readonly network: MemoryNetwork;
   readonly nodes: FakeNode[];
   readonly groups: FakeGroup[];
-  /** What the next maps tell of leaders; undefined: the truth. */
+  /** The leaders that cluster maps report. Undefined: the real ones. */
   mappedLeaders: readonly { readonly group: number; readonly node: number }[] | undefined;
   #clients = 0;
 
@@ -275,8 +275,8 @@ export class FakeCluster {
     throw new Error(`no FlotillaError: ${String(outcome)}`);
   }
 
-  /** Messages of a kind that all nodes got. */
-  heard(kind: ClientMessage['kind']): number {
+  /** The number of messages of a kind that all nodes received together. */
+  received(kind: ClientMessage['kind']): number {
     return this.nodes.reduce((sum, node) => sum + node.count(kind), 0);
   }
 }

@@ -1,4 +1,4 @@
-import { toHex } from '@flotilla/bytes';
+import { compare, toHex } from '@flotilla/bytes';
 import { FlotillaError } from '@flotilla/errors';
 import {
   type Command,
@@ -11,7 +11,6 @@ import {
   type OperationAnswer,
   type RangeOperation,
 } from '@flotilla/kv/protocol';
-import { compare } from '@flotilla/bytes';
 import { decodeSessionEnvelope } from '@flotilla/wire';
 
 interface Session {
@@ -19,15 +18,15 @@ interface Session {
   readonly results: Map<number, Uint8Array>;
 }
 
-/** One group's state, shared by all fake nodes: as if replication took no time. Keeps what it applied, for the test to look at. */
+/** The state of one group, shared by all fake nodes as if replication took no time. Records what it applied. */
 export class FakeGroup {
   readonly group: number;
-  /** 0: nobody leads. */
+  /** 0 if there is no leader. */
   leader: number;
   revision = 1;
   readonly pairs = new Map<string, KeyValue>();
   readonly sessions = new Map<string, Session>();
-  /** Keys of puts, each time that one was applied. */
+  /** The key of each applied put, including repeats. */
   readonly applied: string[] = [];
   registrations = 0;
 
@@ -36,7 +35,7 @@ export class FakeGroup {
     this.leader = leader;
   }
 
-  /** Applies an envelope; the bytes of the result, with their leading byte. */
+  /** Applies an envelope. Returns the encoded result, with its leading byte. */
   apply(bytes: Uint8Array): Uint8Array {
     const envelope = decodeSessionEnvelope(bytes);
     switch (envelope.kind) {

@@ -33,7 +33,7 @@ test('a group export is consistent at one revision despite concurrent writes, co
   const value = new Uint8Array(VALUE_BYTES);
   const write = async (mark: number): Promise<void> => {
     value[0] = mark;
-    // One after the other, so that a revision in the middle shows some with this mark and some with the one before.
+    // Written in sequence, so that a revision in the middle has some keys with this mark and some with the previous.
     for (let key = 0; key < KEYS; key++) await client.put(`key ${key}`, value.slice(), { keyspace });
   };
   await cluster.settle(write(1));
@@ -48,7 +48,7 @@ test('a group export is consistent at one revision despite concurrent writes, co
     expect(modRevision).toBeLessThanOrEqual(revision);
     expect(version).toBe(found[0]);
   }
-  // Keys are written in turn: as of one revision, the marks never go up from one key to the next written.
+  // Keys are written in order, so at any one revision the marks never increase from one key to the next.
   const marks = pairs.toSorted((a, b) => number(a) - number(b)).map((pair) => pair.value[0]!);
   expect(marks).toEqual(marks.toSorted((a, b) => b - a));
   await cluster.settle(client.close());

@@ -41,7 +41,7 @@ export async function clientProcess(
   return { client: await cluster.connect({ runtime: counting, transports, ...options }), runtime, timers };
 }
 
-/** What a promise has come to so far. */
+/** The current state of a promise. */
 export interface Outcome<T> {
   state: 'pending' | 'resolved' | 'rejected';
   value?: T;

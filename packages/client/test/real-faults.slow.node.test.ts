@@ -7,11 +7,11 @@ import { RealCluster } from './real-cluster.js';
 interface Tally {
   acknowledged: number;
   unknown: number;
-  /** Value of the last put that was acknowledged, where no unknown one came after it. */
+  /** The value of the last acknowledged put, unless a put with an unknown outcome followed. */
   last: string | undefined;
 }
 
-/** Puts one after the other to a key of its own, until told to stop, and keeps count of what is known of each. */
+/** Writes its own key in a loop until it is stopped, and counts the outcomes. */
 async function writer(
   cluster: RealCluster,
   client: FlotillaClient,
@@ -96,7 +96,7 @@ describe('with real nodes that fail', () => {
         expect(version).toBeLessThanOrEqual(acknowledged + unknown);
         if (last !== undefined) expect(pairs[at]?.text()).toBe(last);
         await cluster.until(() => seen.get(key)?.at(-1) === version);
-        // From the first that the watch was there for, every version once and in order.
+        // From the first version that the watch saw, every version appears once and in order.
         const [first = 1] = seen.get(key) ?? [];
         const versions = Array.from({ length: version - first + 1 }, (_, step) => first + step);
         expect(seen.get(key)).toEqual(versions);

@@ -11,7 +11,7 @@ describe('with real nodes', () => {
     await cluster.settle(Promise.all(keys.map((key) => client.put(key, `${key}!`))));
     const page = await cluster.settle(client.range({ prefix: 'k' }, { limit: 25 }));
     expect(page.kvs.map((pair) => pair.text())).toEqual(keys.slice(0, 25).map((key) => `${key}!`));
-    // The next page is as of the first one's revisions, whatever was written since.
+    // The next page is read at the revisions of the first, regardless of later writes.
     await cluster.settle(client.delete({ prefix: 'k' }));
     const rest = await cluster.settle(client.range({ prefix: 'k' }, { limit: 100, cursor: page.cursor as string }));
     expect(rest.kvs.map((pair) => pair.keyText())).toEqual(keys.slice(25));

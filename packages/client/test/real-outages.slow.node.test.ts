@@ -7,7 +7,7 @@ test('without a quorum, errors name what is missing and stale reads still work, 
   const cluster = await RealCluster.start();
   const client = await cluster.connect();
   for (const key of KEYS) await cluster.settle(client.put(key, key));
-  // The groups fall asleep, and all replicas have all of it.
+  // The groups quiesce, and all replicas catch up.
   await cluster.virtual.advance(10_000);
   const [first, second, survivor] = cluster.all;
   first?.crash('none');
@@ -60,7 +60,7 @@ test('a full disk on any node delays a watch by only a few seconds', async () =>
   for (const [at, node] of cluster.all.entries()) {
     const isDiskFull = (): boolean => node.node.readiness().some(({ name, ok }) => name === 'storage' && !ok);
     node.files.capacityBytes = node.files.usedBytes;
-    // First it uses up the room that its log has set aside.
+    // The node first uses up the space that its log has preallocated.
     while (!isDiskFull()) await cluster.settle(client.put(`large${Math.floor(cluster.virtual.now()) % 8}`, large));
     const fullAt = cluster.virtual.now();
     await cluster.settle(client.put('key0', String(at)));

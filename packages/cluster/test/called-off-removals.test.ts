@@ -3,7 +3,7 @@ import { ClusterWorld, type ClusterWorldNode } from './world/cluster-world.js';
 
 const GROUPS = [1, 2, 3, 4];
 
-/** Five nodes at cluster level 2 with the fourth as first to be asked, which leaves nothing before it is told to. */
+/** Five nodes at cluster level 2. The fourth is the one to remove, and loses no replica until then. */
 async function grown(): Promise<{ world: ClusterWorld; nodes: ClusterWorldNode[]; leader: ClusterWorldNode }> {
   const world = new ClusterWorld({ config: { numGroups: GROUPS.length } });
   const nodes = await world.startCluster('a', 'b', 'c', 'd', 'e');
@@ -19,7 +19,7 @@ test('a cancelled removal leaves the node in its groups, and notifies the caller
   const [, , c, d, e] = nodes as [ClusterWorldNode, ClusterWorldNode, ...ClusterWorldNode[]];
   const leaving = [c, d, e].find((node) => node !== leader) as ClusterWorldNode;
   const { nodeId } = leaving.node;
-  // Nobody can take its place in group 0, so it cannot be out before it is called back.
+  // No node can replace it in group 0, so the removal cannot finish before it is cancelled.
   const others = nodes.filter((node) => node !== leaving && node !== leader);
   const removal = leader.node.members.remove(nodeId).then(
     () => 'out',
@@ -57,7 +57,7 @@ test('a node becomes ready even if the empty replica of group 0 that it waits fo
   await f.start({ seeds: [leader.address] });
   await world.allReady(f);
   const { nodeId } = (nodes.find((node) => node !== leader) as ClusterWorldNode).node;
-  // It rejects when it is called off below.
+  // The call rejects when the removal is cancelled below.
   leader.node.members.replace(nodeId, f.node.nodeId).catch(() => undefined);
   await world.until(() => f.eventsNamed('group.added').some(({ group }) => group === 0));
   f.crash();

@@ -31,7 +31,7 @@ test('a leader that crashes right after its election does not lead the same term
   first.log.stalled = true;
   first.groups.campaign(1);
   await world.virtual.runUntil(() => first.leads(1), { deadlineMs: 100 }).catch(() => undefined);
-  // Only the second hears what the first, if it was elected by the others, puts into its log.
+  // If the first node was elected, only the second receives its entries.
   world.network.cut(1, 3);
   if (first.leads(1)) void first.groups.proposeToGroup(1, utf8Encode('one')).catch(() => undefined);
   await world.virtual.advance(20);

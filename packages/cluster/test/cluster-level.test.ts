@@ -5,7 +5,7 @@ const EARLIER = { maxClusterLevel: 1 };
 
 const levels = (world: ClusterWorld) => world.running.map(({ node }) => node.status().clusterLevel);
 
-/** Three nodes that take part in the first level only, as those of the first release do. */
+/** Three nodes that support only cluster level 1, like those of the first release. */
 async function earlierCluster(): Promise<{ world: ClusterWorld; nodes: ClusterWorldNode[]; seeds: string[] }> {
   const world = new ClusterWorld();
   const nodes = ['a', 'b', 'c'].map((name) => world.node(name));

@@ -5,7 +5,7 @@ import { ClusterRecovery } from '../src/index.js';
 import { ClusterWorld, type ClusterWorldNode } from './world/cluster-world.js';
 import { RecordingMachine } from './world/recording-machine.js';
 
-/** Opens the recovery of a node that does not run, works with it, and closes its storage. */
+/** Opens the recovery of a stopped node, runs `work` with it, and closes its storage. */
 async function recovering<T>(
   { world, files }: ClusterWorldNode,
   work: (recovery: ClusterRecovery) => Promise<T> | T,
@@ -68,7 +68,7 @@ test('one of three nodes recovers alone with all its data; new nodes can join, a
   expect(textsOf(c)).toEqual(VALUES);
   await put(world, 1, 'after');
 
-  // Two of the former three would be a majority: they end as soon as they reach the one that went on.
+  // Two of the former three would form a quorum, but they fail as soon as they reach the recovered node.
   await a.launch();
   await b.launch();
   await world.until(() => [a, b].every(({ node }) => node.lifecycle.phase === 'failed'));
@@ -96,7 +96,7 @@ test('recovery keeps entries at the end of the log that are not known to be comm
   const [a, b, c] = nodes as [ClusterWorldNode, ClusterWorldNode, ClusterWorldNode];
   await world.until(() => world.leader(1) !== undefined);
   const leader = world.leader(1)!;
-  // The others get nothing any more: what the leader writes stays in its own log.
+  // The followers receive nothing from now on, so new entries stay in the leader's log.
   for (const node of nodes) if (node !== leader) node.crash();
   leader.node.proposeToGroup(1, utf8Encode('uncertain')).catch(() => undefined);
   await world.virtual.advance(20);

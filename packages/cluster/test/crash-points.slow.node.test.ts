@@ -35,7 +35,7 @@ async function startAndDie(
   return died;
 }
 
-/** Voters and learners of a group, in the eyes of its leader. */
+/** The number of voters and learners of a group, according to its leader. */
 function replicas(world: ClusterWorld, group: number): number | undefined {
   const status = world.leader(group)?.node.groupStatus(group);
   return status === undefined ? undefined : status.members.length + status.learners.length;

@@ -5,7 +5,7 @@ import { ClusterWorld, type ClusterWorldNode } from './world/cluster-world.js';
 
 type Nodes = [ClusterWorldNode, ClusterWorldNode, ClusterWorldNode];
 
-/** Three servers and a learner of groups 1 and 2 that listens nowhere, as a page does. */
+/** Three servers and a learner of groups 1 and 2 that does not listen, like a browser page. */
 async function withPage(
   options: ConstructorParameters<typeof ClusterWorld>[0] = {},
   learnerGroups?: number[],
@@ -30,7 +30,7 @@ async function write(world: ClusterWorld, group: number, text: string): Promise<
   await world.settle(leader.node.proposeToGroup(group, utf8Encode(text)));
 }
 
-/** What a page and the servers say to each other takes so long, each way. */
+/** The one-way latency between a page and the servers. */
 function slow(world: ClusterWorld, page: ClusterWorldNode, ms: number): void {
   for (const name of ['a', 'b', 'c']) {
     world.network.setLatency(ms, name, page.name);
@@ -60,7 +60,7 @@ describe('a dial-only node (no address of its own)', () => {
       const { members, learners } = (world.leader(group) as ClusterWorldNode).node.groupStatus(group);
       expect([members, learners]).toEqual([[1, 2, 3], [4]]);
     }
-    // Two of three servers are a quorum, whether the page is there or not; one and the page are none.
+    // Two of three servers are a quorum with or without the page; one server and the page are not.
     const [first] = servers.filter((server) => server !== world.leader(1)) as [ClusterWorldNode];
     first.crash();
     await write(world, 1, 'by two of three');
@@ -86,7 +86,7 @@ describe('a dial-only node (no address of its own)', () => {
     const { world, servers, page } = await withPage();
     await world.virtual.advance(5_000);
     page.crash();
-    // The page holds no level back: it may never come again.
+    // The page does not block the cluster level, since it may never return.
     await world.until(() => servers.every(({ node }) => node.mayUse(CLUSTER_LEVEL)));
     await world.virtual.advance(10_000);
     for (const { events } of servers) events.length = 0;

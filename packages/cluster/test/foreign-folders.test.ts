@@ -9,7 +9,7 @@ import { RecordingMachine } from './world/recording-machine.js';
 
 const ADDRESS = 'mem://a:1';
 
-/** One machine, whose folder is opened by one kind of node after the other. */
+/** One machine, whose folder is opened by different kinds of node in turn. */
 class Machine {
   readonly world = new VirtualWorld({ seed: 3 });
   readonly runtime = this.world.createRuntime();

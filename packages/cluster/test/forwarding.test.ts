@@ -9,8 +9,8 @@ interface Three {
 }
 
 /**
- * Three nodes: one leads group 0, one is linked with both others, and one is to have no way to the leader, nor the
- * leader to it.
+ * Three nodes: the leader of group 0, a node connected to both others, and a node that the test disconnects from the
+ * leader.
  */
 async function threeNodes(): Promise<Three> {
   const world = new ClusterWorld({ config: { numGroups: 2 } });
@@ -29,8 +29,8 @@ describe('forwarding to the leader of group 0 when a node has no direct connecti
     const { world, leader, between, apart } = await threeNodes();
     const id = apart.node.nodeId;
     await apart.stop();
-    // It cannot dial the leader, which goes on dialling where it was: as where the leader listens by a transport that
-    // it has no more.
+    // It cannot dial the leader, which keeps dialling its old address. This happens if it no longer has the leader's
+    // transport.
     apart.cannotDial = [leader];
     const address = `mem://${apart.name}:2`;
     await apart.start({ ...apart.config, listen: [address] });

@@ -4,7 +4,7 @@ import { ClusterWorld, type ClusterWorldNode } from './world/cluster-world.js';
 
 const SMALL = { config: { numGroups: 1 } };
 
-/** Machines a, b and c, each the seed of all, none of them started. */
+/** Machines a, b and c, which are each other's seeds. None is started. */
 function three(seed = 1): { world: ClusterWorld; nodes: ClusterWorldNode[]; seeds: string[] } {
   const world = new ClusterWorld({ ...SMALL, seed });
   const nodes = ['a', 'b', 'c'].map((name) => world.node(name));
@@ -84,7 +84,7 @@ describe('bootstrapping a cluster', () => {
   });
 });
 
-/** Three voters, none of them on its way in or out. */
+/** Three voters, with no conf change in progress. */
 const isWhole = ({ members, learners, confState }: GroupStatus): boolean =>
   members.length === 3 && learners.length === 0 && confState.votersOutgoing.length === 0;
 
@@ -92,7 +92,7 @@ describe('the smallest seed with a lost disk', () => {
   test('waits for the other seeds if it starts first, and joins their existing cluster', async () => {
     const world = new ClusterWorld(SMALL);
     const nodes = (await world.startCluster('a', 'b', 'c')) as [ClusterWorldNode, ClusterWorldNode, ClusterWorldNode];
-    // Also the followers must have heard that there are three voters.
+    // The followers must also know that there are three voters.
     await world.until(() => nodes.every(({ node }) => node.groupStatuses().every(isWhole)));
     const [a, b, c] = nodes;
     const { clusterId } = a.node;
@@ -114,7 +114,7 @@ describe('a member of another cluster at a known address', () => {
     await world.until(() => world.settled(3));
     const [a, b, c] = nodes;
     for (const node of nodes) node.crash();
-    // All disks are missing, and nobody said that there is a cluster: another one is founded. Then one disk is back.
+    // All disks are missing and existingCluster is not set, so a second cluster is bootstrapped. Then one disk returns.
     const disk = b.files;
     for (const node of nodes) node.wipe();
     for (const node of nodes) await node.start();
@@ -138,7 +138,7 @@ describe('a seed address with a different spelling', () => {
   test('is recognised by the identity of the node that answers', async () => {
     const { world, nodes } = three();
     const { transport } = world.network;
-    // Whoever dials mem://gate:1 comes to a, as through a host name or a forwarded port.
+    // Dialling mem://gate:1 reaches a, as with a host name or a forwarded port.
     world.network.transport = (name, options) => {
       const made = transport.call(world.network, name, options);
       const dial = made.dial.bind(made);

@@ -4,7 +4,7 @@ import { describe, expect, test } from 'vitest';
 import { ClusterWorld, type ClusterWorldNode } from './world/cluster-world.js';
 import { RaftWorld } from './world/raft-world.js';
 
-/** Outcome of a promise as a value, once somebody has driven the world so far. */
+/** The outcome of a promise as a value. The caller runs virtual time. */
 function outcomeOf(promise: Promise<unknown>): Promise<unknown> {
   return promise.catch((error: unknown) => error);
 }
@@ -19,7 +19,7 @@ describe('a full disk', () => {
     const owed = outcomeOf(full.groups.proposeToGroup(1, utf8Encode('owed')));
     await world.until(() => [1, 2].every((group) => [2, 3].some((id) => world.node(id).leads(group))), 5_000);
     await world.until(() => !full.leads(1) && !full.leads(2), 5_000);
-    // The others have it, by their own disks, or nobody has: the one who asked is not told that it is done.
+    // Either the followers made it durable or no node did. The caller is not told that it succeeded.
     expect(await owed).toMatchObject({ outcome: 'unknown' });
     const leader = world.leader(1)!;
     for (const text of ['a', 'b', 'c']) await world.settle(leader.groups.proposeToGroup(1, utf8Encode(text)));
@@ -27,7 +27,7 @@ describe('a full disk', () => {
     full.log.full = false;
     await world.until(() => full.machine(1).texts.includes('c'), 5_000);
     expect(full.machine(1).texts).toEqual(leader.machine(1).texts);
-    // Whatever was refused was written in the end, as it was, before all else.
+    // Every rejected batch was eventually written, unchanged and before all later ones.
     const [first] = full.log.refused;
     expect(full.log.refused.every((batch) => batch === first)).toBe(true);
     expect(full.log.batches).toContain(first);
@@ -92,7 +92,7 @@ describe('a full disk', () => {
     const full = nodes.find(({ node }) => node.groupStatus(1).role === 'leader') as ClusterWorldNode;
     const others = nodes.filter((node) => node !== full);
     full.files.capacityBytes = full.files.usedBytes;
-    // What was made ready before is filled up first.
+    // Preallocated space is used up first.
     const done: string[] = [];
     const big = 'x'.repeat(2 * 1024 * 1024);
     for (let at = 0; full.eventsNamed('storage.full').length === 0; at++) {

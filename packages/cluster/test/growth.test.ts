@@ -13,13 +13,13 @@ async function write(world: ClusterWorld, node: ClusterWorldNode): Promise<void>
   await world.settle(node.node.metadata.propose(utf8Encode('x')), 5_000);
 }
 
-/** Voters of a group; none while it is between two configurations. */
+/** The voters of a group; none during a joint configuration. */
 function votersOf({ node }: ClusterWorldNode, group: number): readonly number[] {
   const { voters, votersOutgoing } = node.groupStatus(group).confState;
   return votersOutgoing.length === 0 ? voters : [];
 }
 
-/** All numbers of voters that the groups of a node ever settled at. */
+/** All voter counts that the groups of a node have had outside joint configurations. */
 function voterCounts(node: ClusterWorldNode): Set<number> {
   const settled = node.eventsNamed('conf_change.applied').filter(({ type }) => type !== 'joint');
   return new Set(settled.map(({ peers }) => peers.length));

@@ -4,8 +4,8 @@ import { describe, expect, test } from 'vitest';
 import { ClusterWorld, type ClusterWorldNode } from './world/cluster-world.js';
 
 /**
- * As in a page in the background: timers fire at whole multiples of `everyMs` only, what arrives and turns come at
- * once.
+ * As in a background tab: timers fire only at multiples of `everyMs`, while messages and event loop turns are not
+ * delayed.
  */
 function inBackground(runtime: Runtime, everyMs: () => number): Runtime {
   const host: Runtime = {
@@ -22,7 +22,7 @@ function inBackground(runtime: Runtime, everyMs: () => number): Runtime {
   return promptTimers(host);
 }
 
-/** Three nodes, one of which is a page that comes to be in the background. */
+/** Three nodes, one of which is a page that can be moved to the background. */
 async function background(): Promise<{
   readonly world: ClusterWorld;
   readonly nodes: readonly ClusterWorldNode[];

@@ -24,8 +24,8 @@ import { VSHARD_SIZES } from '../src/manager/rebalancer/vshard-sizes.js';
 import { REPLICA_SURVEY } from '../src/manager/repair/replica-survey.js';
 
 /*
- * Whatever the bytes, a decoder gives a value or an error of its own: no other error, and nothing that grows beyond the bytes. The bytes are good
- * ones, changed: bits, lengths and counts that lie, parts gone or there twice.
+ * For any bytes, a decoder returns a value or throws its own error, and allocates no more than the input justifies.
+ * The inputs are mutated valid messages: flipped bits, false lengths and counts, missing or repeated parts.
  */
 
 const node = {
@@ -44,7 +44,7 @@ const metadata = foundCluster({
   replicationFactor: 3,
 });
 
-/** One change, by a fraction of the length. */
+/** One mutation. Its position is a fraction of the length. */
 const change = fc.record({
   kind: fc.constantFrom('flip', 'set', 'huge', 'cut', 'double', 'truncate'),
   at: fc.double({ min: 0, max: 1, maxExcluded: true, noNaN: true }),
@@ -66,7 +66,7 @@ function changed(bytes: Uint8Array, list: readonly { kind: string; at: number; v
   return Uint8Array.from(result);
 }
 
-/** Decodes; returns whether it was refused, and rethrows what is no refusal. */
+/** Decodes the bytes. Returns whether they were rejected, and rethrows any other error. */
 function isRefused(decode: () => unknown): boolean {
   try {
     decode();
@@ -83,7 +83,7 @@ function encoded<T>(codec: Codec<T>, value: NoInfer<T>): Uint8Array {
   return writer.copy();
 }
 
-/** The value has exactly these bytes, and its decoder survives changes of them. */
+/** Checks that the value encodes to exactly these bytes, and that its decoder survives their mutations. */
 function pinned<T>(codec: Codec<T>, value: NoInfer<T>, bytes: readonly number[]): void {
   expect([...encoded(codec, value)]).toEqual(bytes);
   expect(codec.read(new ByteReader(Uint8Array.from(bytes)))).toEqual(value);

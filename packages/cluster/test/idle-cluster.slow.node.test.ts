@@ -3,7 +3,7 @@ import { CLUSTER_LEVEL } from '../src/index.js';
 import { ClusterWorld, type ClusterWorldNode } from './world/cluster-world.js';
 
 /**
- * Longer than this no group may be without a leader: an election timeout of silence, and the random part of another.
+ * The longest time without a leader: an election timeout of silence, plus the random part of another.
  */
 const FAILOVER_MS = 1_500;
 
@@ -17,13 +17,13 @@ function allQuiescent(world: ClusterWorld): boolean {
   return world.running.every(({ node }) => node.groupStatuses().every(({ quiescent }) => quiescent));
 }
 
-/** Three nodes with three data groups and group 0, of which no clock runs. */
+/** Three nodes with three data groups and group 0, all quiescent. */
 async function idle(seed = 1): Promise<Idle> {
   const world = new ClusterWorld({ seed, config: { numGroups: 3 } });
   const nodes = await world.startCluster('a', 'b', 'c');
   await world.until(() => world.settled(3) && (world.leader(0)?.node.groupStatus(0).members.length ?? 0) === 3);
   await world.until(() => allQuiescent(world));
-  // The last that a new cluster does by itself.
+  // The last step that a new cluster takes by itself.
   await world.until(() => nodes.every(({ node }) => node.mayUse(CLUSTER_LEVEL)));
   await world.virtual.advance(10_000);
   await world.until(() => allQuiescent(world));
@@ -34,7 +34,7 @@ function terms({ world, groups }: Idle): number[] {
   return groups.map((group) => Math.max(...world.running.map(({ node }) => node.groupStatus(group).term)));
 }
 
-/** The leader of a group in the eyes of at least two of these nodes. */
+/** The leader of a group according to at least two of these nodes. */
 function followed(nodes: readonly ClusterWorldNode[], group: number): number | undefined {
   const counts = new Map<number, number>();
   for (const { node } of nodes) {

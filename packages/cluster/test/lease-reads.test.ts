@@ -36,7 +36,7 @@ describe('a read lease', () => {
 });
 
 describe('the lease clock', () => {
-  /** A machine whose clocks the test moves: the monotonic one, and the one on the wall. */
+  /** A machine whose monotonic clock and wall clock are set by the test. */
   function machine() {
     const clocks = { now: 100, wall: 1_700_000_000_000 };
     const clock = suspendAwareClock({ now: () => clocks.now, wallClock: () => clocks.wall });
@@ -118,7 +118,7 @@ describe('lease reads', () => {
       const leader = await world.elect(1, 1);
       await world.settle(leader.groups.proposeToGroup(1, utf8Encode('a')));
       await world.virtual.advance(1_000);
-      // Node 3 has not heard of the leader for long; node 2 promised it something a moment ago, and forgets.
+      // Node 3 has not heard from the leader for long. Node 2 has just supported its lease, and forgets that.
       world.network.cut(1, 3);
       await world.virtual.advance(450);
       await world.settle(leader.groups.readIndex(1));

@@ -20,7 +20,7 @@ async function grown(world: ClusterWorld, ...names: string[]): Promise<ClusterWo
   return nodes;
 }
 
-/** What every group's voters are, by group 0's table on a node. */
+/** The voters of each group, according to a node's routing table. */
 const votersOf = ({ node }: ClusterWorldNode) => [...node.routing().groups.values()].map(({ voters }) => voters);
 
 describe('membership', () => {
@@ -44,7 +44,7 @@ describe('membership', () => {
   });
 
   test('a node that is named as a replacement just as it becomes ready opens its replicas', async () => {
-    // Five voters everywhere: the newcomer enters no group by its join, and hears of none in the answer.
+    // Every group has five voters, so the join adds the new node to no group, and the response names none.
     const world = new ClusterWorld({ config: { numGroups: 2, replicationFactor: 5 } });
     const nodes = await world.startCluster('a', 'b', 'c', 'd', 'e');
     await world.until(() => world.settled(5));

@@ -48,7 +48,7 @@ test('the logs of all groups stay within the node’s budget, and no group block
 test('a proposal over the log budget fails definitely, and is accepted once a snapshot has compacted the logs', async () => {
   const world = await RaftWorld.of(1, [1, 2], {
     limits: { nodeLogBytesMax: 100_000 },
-    // No snapshot comes by itself.
+    // No automatic snapshot is taken.
     snapshotting: { policy: { entriesMax: 1e9, bytesMax: 1e9, keepEntries: 0, keepBytes: 0 }, nodeBytesMax: 1e12 },
   });
   const node = world.node(1);

@@ -50,7 +50,7 @@ class SizedCluster {
     return GROUPS.filter((group) => this.first.routing().groups.get(group)?.voters.includes(node)).length;
   }
 
-  /** Sweeps until nothing moves any more; resolves to the last report. */
+  /** Runs sweeps until no replica moves. Resolves to the last report. */
   async rest(): ReturnType<ClusterWorldNode['node']['rebalance']> {
     for (let sweeps = 0; sweeps < 100; sweeps++) {
       await this.world.virtual.advance(1_000);

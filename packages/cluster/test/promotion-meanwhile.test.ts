@@ -25,7 +25,7 @@ test('a rejected promotion, for example during a leadership transfer, is retried
   await world.node(4).start([{ group: 1, incarnation: 0, founders: undefined }]);
   await world.settle(leader.groups.proposeConfChange(1, change(ConfChangeType.AddLearnerNode, 4)));
   await world.virtual.advance(500);
-  // The target of the transfer can acknowledge nothing, so that the transfer stays under way until it times out.
+  // The transfer target cannot acknowledge anything, so the transfer stays in progress until it times out.
   world.node(2).log.stalled = true;
   await world.settle(leader.groups.proposeToGroup(1, utf8Encode('x')));
   const transfer = leader.groups.transferLeadership(1, 2).catch((error: unknown) => error);

@@ -11,7 +11,7 @@ async function idle(groups: readonly number[], options: RaftWorldOptions = {}): 
   return world;
 }
 
-/** The three idle, and node 4 as their learner, too. */
+/** Three idle voters, and node 4 as an idle learner. */
 async function withLearner(): Promise<RaftWorld> {
   const world = await idle([1]);
   await world.node(4).start([{ group: 1, incarnation: 0, founders: undefined }]);
@@ -63,7 +63,7 @@ describe('idle groups', () => {
     groups.observe({
       messageLeaves: (_, { type, reject }) => {
         if (type !== MessageType.Heartbeat || !reject || read !== undefined) return;
-        // Node 2 takes the question and the read's heartbeat in one turn, so its confirmation arrives last.
+        // Node 2 gets the quiesce request and the read's heartbeat in one turn, so its confirmation arrives last.
         world.node(2).runtime.pause();
         world.node(1).runtime.setTimer(10, () => world.node(2).runtime.resume());
         read = Promise.resolve().then(() => groups.readIndex(1));

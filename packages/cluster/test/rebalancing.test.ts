@@ -15,7 +15,7 @@ async function threeNodes(config = {}): Promise<{ world: ClusterWorld; seeds: st
   return { world, seeds: nodes.map(({ address }) => address) };
 }
 
-/** Looks twice a second: what is looked at takes longer than what happens between. */
+/** Checks only twice a second, because the check costs more than the simulation in between. */
 async function eventually(world: ClusterWorld, condition: () => boolean): Promise<void> {
   for (let looks = 0; !condition(); looks++) {
     expect(looks).toBeLessThan(1_200);
@@ -23,13 +23,13 @@ async function eventually(world: ClusterWorld, condition: () => boolean): Promis
   }
 }
 
-/** Voters of a data group, as its leader has them; none while it has none, or is between two configurations. */
+/** The voters of a data group according to its leader; none without a leader or during a joint configuration. */
 function votersOf(world: ClusterWorld, group: number): readonly number[] {
   const conf = world.leader(group)?.node.groupStatus(group).confState;
   return conf === undefined || conf.votersOutgoing.length > 0 ? [] : conf.voters;
 }
 
-/** Replicas of data groups that vote on each running node, ascending. */
+/** The number of data groups in which each running node votes, ascending. */
 function loads(world: ClusterWorld): number[] {
   const counts = world.running.map(
     ({ node }) => GROUPS.filter((group) => votersOf(world, group).includes(node.nodeId)).length,

@@ -44,7 +44,7 @@ test.each([
   { restarts: false, checkQuorum: false },
 ])('a node that rejoins a group does not reuse its earlier terms: %j', async ({ restarts, checkQuorum }) => {
   const { world, leader, stale, returning, substitute, move } = await fiveNodes({ preVote: false, checkQuorum });
-  // It campaigns in vain, and the group never hears of these terms.
+  // It campaigns without success, and the group never sees these terms.
   for (const { name } of [leader, stale, substitute]) world.network.disconnect(returning.name, name);
   await world.virtual.advance(10_000);
   const { term } = returning.node.groupStatus(1);

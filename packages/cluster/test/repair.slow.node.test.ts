@@ -59,7 +59,7 @@ describe('repairing a group that lost its quorum', () => {
     for (const node of lostNodes) await world.settle(d.node.members.remove(node));
     expect(world.leader(0)?.node.groupStatus(0).members).toHaveLength(3);
 
-    // Cut off at first, the two find only each other.
+    // They start partitioned from the rest, so the two find only each other.
     world.network.partition([
       ['a', 'b'],
       ['c', 'd', 'e'],
@@ -130,7 +130,7 @@ describe('repairing a group that lost its quorum', () => {
     await lose(world, a, b);
     const first = (await world.settle(e.node.repair({ dryRun: true }))).groups[0]?.node;
     const [chosen, other] = c.node.nodeId === first ? [c, d] : [d, c];
-    // The new history never reaches its disk, while it goes on voting in group 0.
+    // The new log never reaches its disk, while it keeps voting in group 0.
     (chosen.machines.get(1) as { snapshot(): unknown }).snapshot = () => expect.unreachable('no snapshot');
     const repairing = e.node.repair().catch((error: unknown) => error);
     await world.until(() => e.node.routing().groups.get(0)?.voters.length === 3);

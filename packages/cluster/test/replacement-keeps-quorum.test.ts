@@ -39,7 +39,7 @@ test('a promotion policy is told which nodes were recently active, and is asked 
   await world.settle(leader.groups.proposeToGroup(1, utf8Encode('x')));
   await world.until(() => leader.groups.matchIndex(1, 4) === leader.groups.status(1).lastIndex);
 
-  // The learner has caught up and dies, and so does one of the voters that are to stay: node 2 must not go now.
+  // The learner catches up and dies, as does one of the remaining voters. Node 2 must not be removed now.
   world.node(3).crash();
   world.node(4).crash();
   await world.virtual.advance(2_500);

@@ -180,7 +180,7 @@ describe('restarts', () => {
     const [a, b] = await settledThree(world);
     b.files.onCall = ({ path, operation }) =>
       path.includes('catalog') && operation === 'writeAt' ? { kind: 'fail' } : undefined;
-    // A change of the topology, which every node notes.
+    // A topology change, which every node records.
     await world.settle(a.node.members.add({ nodeId: 77 }));
     await world.until(() => b.node.lifecycle.phase === 'failed');
     await expect(b.node.whenReady()).rejects.toMatchObject({ code: 'StorageFailed' });

@@ -8,7 +8,7 @@ import { RecordingMachine } from './world/recording-machine.js';
 
 const LOST = 'ab'.repeat(16);
 
-/** Restores one cluster into the disks of the nodes. `voters` has those of each data group. */
+/** Restores one cluster onto the disks of the nodes. `voters` lists the voters of each data group. */
 async function restore(
   nodes: readonly ClusterWorldNode[],
   options: Pick<RestoreClusterOptions, 'nodeId' | 'replaces'> = {},
@@ -102,7 +102,7 @@ describe('nodes that were restored separately', () => {
     await world.virtual.advance(5_000);
     for (const { node } of nodes) {
       expect(node.readiness()[0]).toMatchObject({ ok: false, detail: expect.stringContaining('empty data folders') });
-      // A client would follow it, and never go back to the one that is kept.
+      // A client would follow this node, and never return to the one that is kept.
       expect(node.clusterId).toBeUndefined();
     }
     for (const node of nodes.slice(0, 2)) {

@@ -12,7 +12,7 @@ describe('stopping a node', () => {
       const { clusterId } = b.node;
       a.crash();
       a.wipe();
-      // The answer is on its way for longer than the node lives.
+      // The node is stopped before the response arrives.
       world.network.clog('b', 'a');
       await a.start();
       await world.virtual.advance(ms);
@@ -33,7 +33,7 @@ describe('stopping a node', () => {
     const timers = new Set<Timer>();
     d.wrapRuntime = (runtime) => counted(runtime, timers);
     for (let ms = 0; ms < 60; ms += 3) {
-      // Every other time it joins as a new node; else it goes on from wherever it was stopped.
+      // Every other time it joins as a new node; otherwise it resumes from where it was stopped.
       if (ms % 2 === 0) d.wipe();
       await d.start({ seeds: [a.address], voter: false, learnerGroups: [1, 2] });
       await world.virtual.advance(ms);
@@ -85,7 +85,7 @@ describe('stopping a node', () => {
   });
 });
 
-/** A runtime whose timers that are set, and neither cancelled nor fired, stand in a set. */
+/** A runtime that keeps its pending timers in a set. */
 function counted(runtime: Runtime, timers: Set<Timer>): Runtime {
   return {
     now: () => runtime.now(),

@@ -7,7 +7,7 @@ type Three = [ClusterWorldNode, ClusterWorldNode, ClusterWorldNode];
 
 const infoOf = ({ node }: ClusterWorldNode, id: number) => node.topology().nodes.get(id);
 
-/** Starts a node as a machine does whose disk is not mounted: over an empty folder. Gives its disk. */
+/** Starts a node with an empty folder, as if its disk were not mounted. Returns the real disk. */
 async function startedWithoutDisk(node: ClusterWorldNode, seeds: readonly string[]): Promise<MemoryFiles> {
   await node.stop();
   const disk = node.files;

@@ -3,7 +3,7 @@ import { type Message, MessageType, Role, type TraceEvent, TraceKind } from '@fl
 import { expect, test } from 'vitest';
 import { ClusterWorld, type ClusterWorldNode } from './world/cluster-world.js';
 
-/** What a listener makes of a replica's trace. */
+/** A replica's state, reconstructed from its trace. */
 interface Followed {
   term: number;
   vote: number;

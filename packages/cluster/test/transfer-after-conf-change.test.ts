@@ -2,7 +2,7 @@ import { ConfChangeType } from '@flotilla/raft-core';
 import { expect, test } from 'vitest';
 import { RaftWorld } from './world/raft-world.js';
 
-/** Node 1 hands over to node 2, which has a membership change in its log and needs `lagMs` to apply it. */
+/** Node 1 transfers leadership to node 2, which has a conf change in its log and needs `lagMs` to apply it. */
 async function transferToLaggingNode(lagMs: number) {
   const world = await RaftWorld.of(3, [1]);
   const leader = await world.elect(1, 1);

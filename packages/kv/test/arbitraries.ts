@@ -13,7 +13,7 @@ import {
 } from '../src/protocol.js';
 import { bytes } from './naive-store.js';
 
-/** Few keys, so that they meet: prefixes of each other, a NUL, a 255. */
+/** Few keys, so that they collide: prefixes of each other, a NUL, a 255. */
 const KEYS = ['a', 'a\0', 'aa', 'ab', 'b', 'b\xff', 'c', '\xff', '\xff\xff', '\0'];
 
 export const anyKey: fc.Arbitrary<Uint8Array> = fc.constantFrom(...KEYS).map(bytes);
@@ -24,7 +24,7 @@ const anyEnd: fc.Arbitrary<Uint8Array | undefined> = fc.oneof(
   { weight: 2, arbitrary: fc.constant(RANGE_END_OPEN) },
 );
 export const anyRange: fc.Arbitrary<KeyRange> = fc.record({ key: anyKey, end: anyEnd });
-/** Ranges as watches have them: a key, a prefix, all keys, or any. */
+/** The ranges of watches: a key, a prefix, all keys, or an arbitrary range. */
 export const anyWatchedRange: fc.Arbitrary<KeyRange> = fc.oneof(
   anyKey.map((key) => ({ key, end: undefined })),
   anyKey.map((key) => prefixRange(key)),

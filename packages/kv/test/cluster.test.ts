@@ -19,7 +19,7 @@ import { RawClient } from './raw-client.js';
 const utf8 = (text: string): Uint8Array => new TextEncoder().encode(text);
 const text = (bytes: Uint8Array): string => new TextDecoder().decode(bytes);
 const bare = (command: Uint8Array): Uint8Array => encodeSessionEnvelope({ kind: 'bare', command });
-/** Keyspace 1 is group 1's. */
+/** Keyspace 1 belongs to group 1. */
 const put = (key: string, value: string): Uint8Array =>
   encodeCommand({ keyspace: 1, operation: putOperation(utf8(key), utf8(value)) });
 const get = (key: string): Uint8Array =>
@@ -102,7 +102,7 @@ describe('three nodes', () => {
       await world.settle(client.propose(leader, 1, bare(put('k', `${round}`))));
       leader.crash('process');
       const others = world.running;
-      // Asks everyone at every step of the election: whoever answers must have the last write.
+      // Reads from every node at every step of the election. Any answer must include the last write.
       let read: string | undefined;
       while (read === undefined) {
         for (const node of others) {
@@ -143,7 +143,7 @@ describe('three nodes', () => {
   });
 });
 
-/** A key that one writer counts up. What it knows of each number: acknowledged, or maybe, or surely not applied. */
+/** A key that one writer increments. Each value was acknowledged, has an unknown outcome, or was rejected. */
 class Counter {
   readonly key: string;
   acknowledged = 0;
@@ -165,7 +165,7 @@ interface Load {
   running: number;
 }
 
-/** Writers and readers that go to any node, follow no hint but the next, and check what they read. */
+/** Writers and readers that pick any node, follow at most one redirect, and check what they read. */
 function startLoad(world: KvWorld, keys: number): Load {
   const load: Load = {
     counters: Array.from({ length: keys }, (_, i) => new Counter(`k${i}`)),
@@ -228,7 +228,7 @@ async function read(world: KvWorld, client: RawClient, counter: Counter, load: L
 type Fault = (world: KvWorld) => Promise<void>;
 
 const FAULTS: Readonly<Record<string, Fault>> = {
-  /** The leader's process dies with everything that was not on disk, and comes back. */
+  /** The leader loses power and restarts. */
   'leaders that are killed': async (world) => {
     const leader = world.leader(1);
     if (leader === undefined) return;
@@ -244,7 +244,7 @@ const FAULTS: Readonly<Record<string, Fault>> = {
     await world.virtual.advance(4 * ELECTION_MS);
     world.network.restore();
   },
-  /** The leader stands still, and then goes on as if nothing had happened. */
+  /** The leader is paused, and then resumes. */
   'leaders that are paused': async (world) => {
     const leader = world.leader(1);
     if (leader === undefined) return;
@@ -300,7 +300,7 @@ describe('under load', () => {
   );
 });
 
-/** All puts of group 1, as a watch from the beginning tells them. */
+/** All puts of group 1, as reported by a watch from the first revision. */
 async function history(world: KvWorld): Promise<{ key: string; value: number }[]> {
   const client = new RawClient(world);
   const events: { key: string; value: number }[] = [];
@@ -327,7 +327,7 @@ async function history(world: KvWorld): Promise<{ key: string; value: number }[]
   return events;
 }
 
-/** All replicas come to one state. */
+/** Checks that all replicas converge to the same state. */
 async function equalStates(world: KvWorld): Promise<void> {
   for (const group of world.dataGroups()) {
     const applied = (): number[] => world.all.map(({ node }) => node.groupStatus(group).appliedIndex);

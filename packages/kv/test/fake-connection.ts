@@ -1,14 +1,14 @@
 import type { CloseReason, Connection, ConnectionEvents, OutgoingStream, RemoteIdentity } from '@flotilla/transport';
 import { ClientFrameWriter, readServerFrame, type ServerMessage } from '../src/protocol.js';
 
-/** The server's end of a connection whose client is the test: frames go in by `say`, and come out in `heard`. */
+/** The server's end of a connection to the test: frames go in through `send`, and come out in `received`. */
 export class FakeConnection implements Connection {
   readonly remote: RemoteIdentity = { address: 'mem://client', tls: undefined, loopback: true };
   readonly remoteHello = new Uint8Array(0);
   readonly dialled = false;
-  readonly heard: ServerMessage[] = [];
+  readonly received: ServerMessage[] = [];
   frames = 0;
-  /** Refuses frames, as a full queue does. */
+  /** Rejects frames, as a full queue does. */
   full = false;
   destroyed: Error | undefined;
   #events: ConnectionEvents | undefined;
@@ -20,7 +20,7 @@ export class FakeConnection implements Connection {
   sendFrame(frame: Uint8Array): boolean {
     if (this.full) return false;
     this.frames++;
-    readServerFrame(frame, (message) => this.heard.push(message));
+    readServerFrame(frame, (message) => this.received.push(message));
     return true;
   }
 
@@ -48,14 +48,14 @@ export class FakeConnection implements Connection {
   }
 
   /** Sends the messages that `write` writes, as one frame. */
-  say(write: (writer: ClientFrameWriter) => void): void {
+  send(write: (writer: ClientFrameWriter) => void): void {
     const writer = new ClientFrameWriter();
     write(writer);
     this.#events?.frames([writer.take()!]);
   }
 
   /** Sends bytes as they are. */
-  sayBytes(frame: Uint8Array): void {
+  sendBytes(frame: Uint8Array): void {
     this.#events?.frames([frame]);
   }
 
@@ -63,7 +63,7 @@ export class FakeConnection implements Connection {
     return this.#events!.request(body, new AbortController().signal);
   }
 
-  /** Room again. */
+  /** Signals that the queue has drained. */
   drain(): void {
     this.full = false;
     this.#events?.drained();
@@ -73,8 +73,8 @@ export class FakeConnection implements Connection {
     this.#events?.closed(reason);
   }
 
-  /** What was heard about an id, in order. */
+  /** The messages received for an id, in order. */
   about(id: number): ServerMessage[] {
-    return this.heard.filter((message) => message.id === id);
+    return this.received.filter((message) => message.id === id);
   }
 }

@@ -16,8 +16,8 @@ import type { EndpointNode } from '../src/endpoint.js';
 import type { KvGroups } from '../src/index.js';
 
 /**
- * A cluster of one node without Raft: proposals are applied, and reads are ready, in the next turn. Leads what `leads`
- * says.
+ * A single-node cluster without Raft: proposals are applied, and reads are ready, in the next turn. It leads the
+ * groups in `leads`.
  */
 export class FakeNode implements EndpointNode {
   readonly nodeId = 1;
@@ -29,13 +29,13 @@ export class FakeNode implements EndpointNode {
   readonly #observers = new Set<GroupObserver>();
   #index = 0;
   accept: ((connection: Connection) => void) | undefined;
-  /** Holds reads back until the test lets them go. */
+  /** Blocks reads until the test releases them. */
   readsHeld: (() => void)[] | undefined;
   proposals = 0;
   reads = 0;
   applied = { commitIndex: 0, appliedIndex: 0 };
   isDiskStuck = false;
-  /** What `reachableVoters` says of every group. */
+  /** The result of `reachableVoters` for every group. */
   voters = { voters: 1, reachable: 1 };
 
   constructor(groups: KvGroups, runtime: Runtime, dataGroups: number) {
@@ -111,7 +111,7 @@ export class FakeNode implements EndpointNode {
     return () => this.#observers.delete(observer);
   }
 
-  /** Moves leadership; 0: nobody leads. */
+  /** Changes the leader; 0 for none. */
   elect(group: number, leader: number): void {
     this.leads.set(group, leader);
     for (const observer of this.#observers) {

@@ -96,7 +96,7 @@ class LeaseWorld {
     await this.world.until(() => this.leader !== undefined);
   }
 
-  /** Another node leads. */
+  /** Makes another node the leader. */
   async changeLeader(how: 'crash' | 'transfer'): Promise<void> {
     const old = this.leader;
     if (how === 'crash') old.crash('none');

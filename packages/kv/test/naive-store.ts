@@ -34,8 +34,8 @@ export const text = (bytes: Uint8Array): string => Array.from(bytes, (byte) => S
 export const bytes = (string: string): Uint8Array => Uint8Array.from(string, (char) => char.charCodeAt(0));
 
 /**
- * etcd's data model in the plainest form: a whole copy of the keys for every revision, one keyspace, no bounds. Slow,
- * and short enough to be held against the rules by eye.
+ * The simplest form of etcd's data model: a full copy of the keys for every revision, one keyspace, no limits. It is
+ * slow, but short enough to verify by reading.
  */
 export class NaiveStore {
   readonly states: State[] = [new Map(), new Map()];
@@ -204,7 +204,7 @@ function relates<T extends number | string>(relation: Compare['relation'], a: T,
   return { equal: a === b, notEqual: a !== b, greater: a > b, less: a < b }[relation];
 }
 
-/** The pairs in [key, end), ascending; `end` as etcd has it. */
+/** The pairs in [key, end), ascending. `end` has the same meaning as in etcd. */
 export function inRange(state: State, key: Uint8Array, end: Uint8Array | undefined): Pair[] {
   const low = text(key);
   const within = (candidate: string): boolean => {

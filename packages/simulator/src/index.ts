@@ -11,7 +11,6 @@ export { drawPlan, onlyActions, type PlanOverrides } from './plan/draw-plan.js';
 export type {
   PlannedConfig,
   PlannedDelay,
-  PlannedStart,
   SimulationMode,
   SimulationPlan,
   WorkloadPlan,
@@ -31,11 +30,15 @@ export { connectKvClient, kvEntry, kvRevisionOf } from './subjects/kv-access.js'
 export { kvSubject } from './subjects/kv-subject.js';
 export { stateMachineSubject, type StateMachineSubjectOptions } from './subjects/state-machine-subject.js';
 export type { Subject, Workload, WorkloadContext } from './subjects/subject.js';
-export type { Application, ApplicationInstance, ApplicationLife } from './world/application.js';
-export { SimulatedCluster, type SimulatedClusterOptions } from './world/simulated-cluster.js';
+export {
+  type Application,
+  type ApplicationInstance,
+  type ApplicationLife,
+  kvApplication,
+} from './world/application.js';
+export { type PlannedStart, SimulatedCluster, type SimulatedClusterOptions } from './world/simulated-cluster.js';
 export { SimulatedDisk, type SimulatedDiskOptions } from './world/simulated-disk.js';
 export { SimulatedNode, type SimulatedNodeOptions, type SimulatedNodeState } from './world/simulated-node.js';
-export { kvApplication } from './world/kv-application.js';
 export { unrest } from './liveness/rest.js';
 export { ElectionCluster, type ElectionTime } from './elections/election-cluster.js';
 export { type ElectionFigure, type ElectionSetup, THESIS_FIGURES } from './elections/election-setup.js';

@@ -7,12 +7,12 @@ import type { SimulatedNode } from '../src/world/simulated-node.js';
 import type { FaultAction } from '../src/faults/fault.js';
 import { faultOf } from '../src/faults/faults.js';
 import { activeFaults } from '../src/faults/active/active-faults.js';
-import { tally } from './fault-tally.js';
+import { countingApplication } from './counting-application.js';
 
 const PUT_EVERY_MS = 100;
 
 /** A cluster of real nodes, into which a test injects one fault. */
-export class TormentedCluster {
+export class FaultyCluster {
   readonly world: VirtualWorld;
   readonly cluster: SimulatedCluster;
   readonly crashes: Error[] = [];
@@ -33,7 +33,7 @@ export class TormentedCluster {
       latency: 1,
       diskLatencyMs: ({ operation }) => (operation === 'writeAt' || operation === 'sync' ? 1 : 0),
       clock: () => ({}),
-      application: tally,
+      application: countingApplication,
       observer: { observe: () => undefined },
       story: new Story({ now: () => this.world.now(), kept: true }),
       onCrash: (error) => this.crashes.push(error),
@@ -41,14 +41,14 @@ export class TormentedCluster {
   }
 
   /** A running cluster with a continuous writer. */
-  static async started(nodes: number, config: Partial<ClusterNodeConfig> = {}): Promise<TormentedCluster> {
-    const tormented = new TormentedCluster(nodes, config);
-    const { world, cluster } = tormented;
+  static async started(nodes: number, config: Partial<ClusterNodeConfig> = {}): Promise<FaultyCluster> {
+    const faulty = new FaultyCluster(nodes, config);
+    const { world, cluster } = faulty;
     await world.settle(cluster.start());
-    await tormented.until(() => tormented.isWhole());
-    tormented.write();
-    await tormented.run(1_000);
-    return tormented;
+    await faulty.until(() => faulty.isHealthy());
+    faulty.write();
+    await faulty.run(1_000);
+    return faulty;
   }
 
   /** Collects the distinct effects of network faults from now on, as `effect from>to`. */
@@ -56,10 +56,10 @@ export class TormentedCluster {
     const seen = new Set<string>();
     activeFaults(this.cluster);
     const { network } = this.cluster;
-    const tell = network.onInjected;
+    const previous = network.onInjected;
     network.onInjected = (effect, from, to) => {
       seen.add(`${effect} ${from}>${to}`);
-      tell?.(effect, from, to);
+      previous?.(effect, from, to);
     };
     return seen;
   }
@@ -119,7 +119,7 @@ export class TormentedCluster {
   }
 
   /** Waits until all machines run, and each group has a leader and its full, odd number of voters. */
-  isWhole(): boolean {
+  isHealthy(): boolean {
     const { cluster } = this;
     const nodes = [...cluster.nodes.values()];
     const voters = nodes.length % 2 === 0 ? nodes.length - 1 : nodes.length;

@@ -91,7 +91,7 @@ export class SyntheticCluster {
     return this;
   }
 
-  // Lives
+  // Processes
 
   /** Starts a process with an empty disk, or with the given recovered data. */
   starts(node: number, found: readonly Omit<RecoveredGroup, 'group'>[] = []): this {
@@ -199,7 +199,7 @@ export class SyntheticCluster {
     return this.observe({ kind: 'durable', node: `n${node}`, life: this.#lives.get(node) ?? 1, batch });
   }
 
-  /** A write is handed over, and is durable at once. */
+  /** Appends a write that is durable at once. */
   writes(node: number, write: Omit<GroupWrite, 'group'>): this {
     return this.lands(node, this.hands(node, write));
   }

@@ -70,7 +70,7 @@ describe('argument checks', () => {
       });
       expect(error.message, call.toString()).toMatch(/must .+, got /);
     }
-    expect(cluster.heard('propose') + cluster.heard('read') + cluster.heard('watch')).toBe(0);
+    expect(cluster.received('propose') + cluster.received('read') + cluster.received('watch')).toBe(0);
     await cluster.settle(client.close());
   });
 

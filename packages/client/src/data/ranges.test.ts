@@ -45,7 +45,7 @@ describe('a range over all groups', () => {
     }
     expect(seen).toEqual(Array.from({ length: 100 }, (_, at) => `k${String(at).padStart(4, '0')}`));
     expect(pages).toBe(15);
-    const reads = cluster.nodes.flatMap(({ heard }) => heard.filter(({ kind }) => kind === 'read'));
+    const reads = cluster.nodes.flatMap(({ received }) => received.filter(({ kind }) => kind === 'read'));
     expect(reads.length).toBe(15 * 3);
     const revisions = reads.map((message) => {
       if (message.kind !== 'read') return undefined;
@@ -178,7 +178,7 @@ describe('a transaction', () => {
     const cluster = await FakeCluster.start();
     const client = await cluster.connect();
     const builder = await client.txn().do(op.put('a', '1'));
-    expect(cluster.heard('propose')).toBe(0);
+    expect(cluster.received('propose')).toBe(0);
     await cluster.settle(builder.commit());
     expect(cluster.groupOf('a').applied).toEqual(['a']);
   });
@@ -193,7 +193,7 @@ describe('a transaction', () => {
     expect(await cluster.failure(client.txn({ success: [op.put('a', '1'), op.put('a', '2')] }))).toMatchObject({
       code: 'InvalidArgument',
     });
-    expect(cluster.heard('propose')).toBe(0);
+    expect(cluster.received('propose')).toBe(0);
   });
 
   test('of a pinned keyspace may touch any of its keys', async () => {

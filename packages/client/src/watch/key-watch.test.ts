@@ -91,12 +91,12 @@ async function scene(options: Partial<ClientOptions> = {}): Promise<Scene> {
     start: async (nextRevision) => {
       await until(() => find() !== undefined);
       const { node, id, connection } = serving();
-      node.say(connection, (writer) => writer.watchStarted(id, nextRevision));
+      node.send(connection, (writer) => writer.watchStarted(id, nextRevision));
       await cluster.world.advance(5);
     },
     events: async (through, events, partial = false) => {
       const { node, id, connection } = serving();
-      node.say(connection, (writer) => writer.watchEvents(id, through, partial, events.map(encoded)));
+      node.send(connection, (writer) => writer.watchEvents(id, through, partial, events.map(encoded)));
       await cluster.world.advance(5);
     },
   };
@@ -167,7 +167,7 @@ describe('a watch', () => {
     await start(5);
     const { node, id, connection } = serving();
     node.watches.clear();
-    node.say(connection, (writer) => writer.watchEnded(id, notLeader(1, 0)));
+    node.send(connection, (writer) => writer.watchEnded(id, notLeader(1, 0)));
     await until(() => safe(serving) !== undefined);
     await start(5);
     const second = serving();
@@ -175,7 +175,7 @@ describe('a watch', () => {
       message: 'gone',
       details: { revision: 5, compactRevision: 9 },
     });
-    second.node.say(second.connection, (writer) => writer.watchEnded(second.id, compacted));
+    second.node.send(second.connection, (writer) => writer.watchEnded(second.id, compacted));
     await until(() => follower.ended !== undefined);
     expect(follower.ended).toMatchObject({ code: 'Compacted', details: { compactRevision: 9 } });
   });
@@ -228,14 +228,14 @@ describe('a watch', () => {
     await start(5);
     const { node, id, connection } = serving();
     const before = silent.cursor;
-    node.say(connection, (writer) => writer.watchProgress(id, 90));
+    node.send(connection, (writer) => writer.watchProgress(id, 90));
     await cluster.world.advance(5);
     expect(follower.seen).toEqual([]);
     expect(silent.cursor).not.toBe(before);
     silent.requestProgress();
     await cluster.world.advance(5);
     expect(node.count('progress')).toBe(1);
-    node.say(connection, (writer) => writer.watchProgress(id, 91));
+    node.send(connection, (writer) => writer.watchProgress(id, 91));
     await cluster.world.advance(5);
     expect(follower.seen).toEqual(['..91']);
     node.watches.clear();
@@ -243,7 +243,7 @@ describe('a watch', () => {
     const heard = new Follower(loud);
     await start(5);
     const other = serving();
-    other.node.say(other.connection, (writer) => writer.watchProgress(other.id, 95));
+    other.node.send(other.connection, (writer) => writer.watchProgress(other.id, 95));
     await cluster.world.advance(5);
     expect(heard.seen).toEqual(['..95']);
   });
@@ -276,10 +276,10 @@ describe('a watch', () => {
   test('tries another node if the first does not start it', async () => {
     const { client, serving, start, until, cluster } = await scene();
     const watch = client.watch('k', { keyspace: KEYSPACE });
-    await until(() => cluster.heard('watch') === 1);
+    await until(() => cluster.received('watch') === 1);
     const { node: mute } = serving();
-    await until(() => cluster.heard('watch') === 2);
-    expect(cluster.heard('unwatch')).toBe(1);
+    await until(() => cluster.received('watch') === 2);
+    expect(cluster.received('unwatch')).toBe(1);
     expect(serving().node).not.toBe(mute);
     await start(1);
     expect(watch.connected).toBe(true);
@@ -294,7 +294,7 @@ describe('a watch', () => {
     const follower = new Follower(closed);
     await cluster.world.advance(5);
     expect([follower.seen, follower.ended]).toEqual([['k1@1'], 'done']);
-    expect(cluster.heard('unwatch')).toBe(1);
+    expect(cluster.received('unwatch')).toBe(1);
     const controller = new AbortController();
     const abortable = new Follower(client.watch('k', { keyspace: KEYSPACE, signal: controller.signal }));
     controller.abort('enough');
@@ -316,7 +316,7 @@ describe('a watch', () => {
     await cluster.world.runUntil(() => cluster.node(1).watches.size === 3);
     for (const [id, { connection }] of cluster.node(1).watches) {
       expect(watch.cursor).toBeUndefined();
-      cluster.node(1).say(connection, (writer) => writer.watchStarted(id, 1 + id));
+      cluster.node(1).send(connection, (writer) => writer.watchStarted(id, 1 + id));
     }
     await cluster.settle(watch.started);
     expect(watch.cursor).toBeDefined();

@@ -1,9 +1,9 @@
-import { FlotillaError } from '@flotilla/errors';
+import { connectionClosed, unreachable } from '@flotilla/errors/internal';
 import type { Runtime } from '@flotilla/runtime';
 import type { IncomingStream, OutgoingStream } from '@flotilla/transport';
 import type { PeerEvents, PeerNetwork } from '../../src/host/peers/peer-network.js';
 
-/** What the network does to frames, beside delaying them. */
+/** The faults that the network applies to frames. */
 export interface FrameFaults {
   /** Delay of one frame, ms. */
   delay: () => number;
@@ -13,7 +13,7 @@ export interface FrameFaults {
   doubled: () => boolean;
 }
 
-/** A frame that was sent, for tests that look at them. */
+/** A recorded frame. */
 export interface SentFrame {
   readonly from: number;
   readonly to: number;
@@ -28,23 +28,23 @@ export class DirectNetwork {
   readonly faults: FrameFaults = { delay: () => 1, lost: () => false, doubled: () => false };
   readonly sent: SentFrame[] = [];
   record = false;
-  /** What becomes of the pieces of byte streams. */
+  /** Corrupts the chunks of snapshot streams. */
   damage: (bytes: Uint8Array) => Uint8Array = (bytes) => bytes;
   readonly #runtime: Runtime;
   readonly #events = new Map<number, PeerEvents>();
   readonly #watchers = new Map<number, (other: number) => void>();
   readonly #cut = new Set<string>();
   readonly #streams = new Set<DirectStream>();
-  /** Raised when a node crashes, so that frames on their way to or from its former life are lost. */
-  readonly #lives = new Map<number, number>();
+  /** Increases when a node crashes, so that frames in flight to or from its former process are lost. */
+  readonly #incarnations = new Map<number, number>();
 
   constructor(runtime: Runtime) {
     this.#runtime = runtime;
   }
 
   peersOf(node: number): PeerNetwork {
-    const life = (this.#lives.get(node) ?? 0) + 1;
-    this.#lives.set(node, life);
+    const incarnation = (this.#incarnations.get(node) ?? 0) + 1;
+    this.#incarnations.set(node, incarnation);
     return {
       attach: (events) => {
         this.#events.set(node, events);
@@ -69,7 +69,7 @@ export class DirectNetwork {
     return this.#linked(a, b);
   }
 
-  /** Tells a node's liveness of hosts when a link breaks. */
+  /** Registers a node's callback for broken links. */
   onBroken(node: number, callback: (other: number) => void): void {
     this.#watchers.set(node, callback);
   }
@@ -86,10 +86,10 @@ export class DirectNetwork {
     if (!this.#linked(from, to)) return false;
     if (this.record) this.sent.push({ from, to, frame });
     if (this.faults.lost()) return true;
-    const lives = [this.#lives.get(from), this.#lives.get(to)];
+    const incarnations = [this.#incarnations.get(from), this.#incarnations.get(to)];
     const deliver = (): void => {
       if (!this.#linked(from, to)) return;
-      if (this.#lives.get(from) !== lives[0] || this.#lives.get(to) !== lives[1]) return;
+      if (this.#incarnations.get(from) !== incarnations[0] || this.#incarnations.get(to) !== incarnations[1]) return;
       this.#events.get(to)?.frames(from, [frame]);
     };
     this.#later(this.faults.delay(), deliver);
@@ -100,7 +100,7 @@ export class DirectNetwork {
   async #open(from: number, to: number, header: Uint8Array, signal: AbortSignal): Promise<OutgoingStream> {
     await new Promise<void>((resolve) => this.#later(1, resolve));
     if (signal.aborted || !this.#linked(from, to)) {
-      throw new FlotillaError('Unreachable', { message: `node ${to}`, details: { address: `${to}` } });
+      throw unreachable(`${to}`, `node ${to}`);
     }
     const stream = new DirectStream({ from, to, header, damage: (bytes) => this.damage(bytes) }, () =>
       this.#streams.delete(stream),
@@ -115,7 +115,7 @@ export class DirectNetwork {
     return (to, frame) => this.#later(1, () => this.#events.get(to)?.frames(from, [frame]));
   }
 
-  /** Cuts the link between two nodes, both ways; what is under way is lost. */
+  /** Cuts the link between two nodes in both directions. Frames in flight are lost. */
   cut(a: number, b: number): void {
     if (this.#cut.has(`${a}-${b}`)) return;
     this.#cut.add(`${a}-${b}`);
@@ -145,10 +145,10 @@ export class DirectNetwork {
     for (const other of this.#events.keys()) if (other !== node) this.cut(node, other);
   }
 
-  /** The node is gone: its connections break. */
+  /** The node is down: its connections break. */
   down(node: number): void {
     this.#events.delete(node);
-    this.#lives.set(node, (this.#lives.get(node) ?? 0) + 1);
+    this.#incarnations.set(node, (this.#incarnations.get(node) ?? 0) + 1);
     this.#break((a, b) => a === node || b === node);
     for (const other of this.#events.keys()) this.#brokenFor(other, node);
   }
@@ -164,19 +164,19 @@ export class DirectNetwork {
   }
 }
 
-/** One byte stream: a hand-over of one piece at a time. */
+/** One byte stream, which passes one chunk at a time. */
 class DirectStream implements IncomingStream {
   readonly from: number;
   readonly to: number;
   readonly header: Uint8Array;
   readonly sender: OutgoingStream;
-  readonly #gone: () => void;
-  #pieces: {
+  readonly #onClosed: () => void;
+  #chunks: {
     readonly bytes: Uint8Array | undefined;
     readonly taken: () => void;
     readonly failed: (error: Error) => void;
   }[] = [];
-  #wanting: (() => void) | undefined;
+  #wakeReader: (() => void) | undefined;
   #error: Error | undefined;
   #answered: ((bytes: Uint8Array) => void) | undefined;
   #answerFailed: ((error: Error) => void) | undefined;
@@ -189,12 +189,12 @@ class DirectStream implements IncomingStream {
       header,
       damage,
     }: { from: number; to: number; header: Uint8Array; damage: (bytes: Uint8Array) => Uint8Array },
-    gone: () => void,
+    onClosed: () => void,
   ) {
     this.from = from;
     this.to = to;
     this.header = header;
-    this.#gone = gone;
+    this.#onClosed = onClosed;
     this.sender = {
       write: (chunk) => this.#push(damage(chunk.slice())),
       finish: () => this.#finish(),
@@ -205,8 +205,8 @@ class DirectStream implements IncomingStream {
   #push(bytes: Uint8Array | undefined): Promise<void> {
     if (this.#error !== undefined) return Promise.reject(this.#error);
     return new Promise((taken, failed) => {
-      this.#pieces.push({ bytes, taken, failed });
-      this.#wanting?.();
+      this.#chunks.push({ bytes, taken, failed });
+      this.#wakeReader?.();
     });
   }
 
@@ -225,20 +225,20 @@ class DirectStream implements IncomingStream {
     if (this.#error !== undefined) return;
     this.#error = error;
     this.#answerFailed?.(error);
-    for (const piece of this.#pieces) piece.failed(error);
-    this.#pieces = [];
-    this.#wanting?.();
-    this.#gone();
+    for (const chunk of this.#chunks) chunk.failed(error);
+    this.#chunks = [];
+    this.#wakeReader?.();
+    this.#onClosed();
   }
 
   breakNow(): void {
-    this.#fail(new FlotillaError('ConnectionClosed', { message: 'cut', details: { address: 'peer' } }));
+    this.#fail(connectionClosed('peer', 'cut'));
   }
 
   answer(bytes: Uint8Array): void {
     this.#answer = bytes;
     this.#answered?.(bytes);
-    this.#gone();
+    this.#onClosed();
   }
 
   abort(error: Error): void {
@@ -247,17 +247,17 @@ class DirectStream implements IncomingStream {
 
   async *[Symbol.asyncIterator](): AsyncIterator<Uint8Array> {
     for (;;) {
-      while (this.#pieces.length === 0 && this.#error === undefined) {
+      while (this.#chunks.length === 0 && this.#error === undefined) {
         await new Promise<void>((resolve) => {
-          this.#wanting = resolve;
+          this.#wakeReader = resolve;
         });
       }
       if (this.#error !== undefined) throw this.#error;
-      const piece = this.#pieces.shift();
-      if (piece === undefined) continue;
-      piece.taken();
-      if (piece.bytes === undefined) return;
-      yield piece.bytes;
+      const chunk = this.#chunks.shift();
+      if (chunk === undefined) continue;
+      chunk.taken();
+      if (chunk.bytes === undefined) return;
+      yield chunk.bytes;
     }
   }
 }

@@ -1,5 +1,5 @@
 import { utf8Decode, utf8Encode } from '@flotilla/bytes';
-import { FlotillaError } from '@flotilla/errors';
+import type { FlotillaError } from '@flotilla/errors';
 import type { NodeInfo } from '@flotilla/routing';
 import { type VirtualRuntime, VirtualWorld } from '@flotilla/runtime/virtual';
 import type { Connection, TlsIdentity } from '@flotilla/transport';
@@ -14,7 +14,7 @@ const incarnationOf = (id: number): string => id.toString(16).padStart(16, '0');
 
 export const addressOf = (id: number): string => `mem://n${id}:1`;
 
-/** A node that has links and nothing else. */
+/** A node that has only its peer links. */
 export class LinkNode {
   readonly links: PeerLinks;
   readonly runtime: VirtualRuntime;
@@ -100,12 +100,12 @@ export class LinkNode {
   }
 }
 
-/** Nodes that have links and nothing else, over a memory network in virtual time. */
+/** Nodes that have only their peer links, on a memory network in virtual time. */
 export class LinkWorld {
   readonly virtual = new VirtualWorld({ seed: 7 });
   readonly network = new MemoryNetwork({ runtime: this.virtual.createRuntime(), latency: 2 });
   readonly directory = new Map<number, NodeInfo>();
-  /** What a node does once it asked a stranger. */
+  /** Called after a node has fetched the topology from an unknown peer. */
   learned: (() => void) | undefined;
 
   constructor(...ids: number[]) {
@@ -123,7 +123,7 @@ export class LinkWorld {
     return node;
   }
 
-  /** A node that listens nowhere, such as a page. */
+  /** A node that does not listen, such as a browser page. */
   startPage(id: number, hostEpoch = 1): LinkNode {
     this.know(id, { addresses: [], voter: false, state: 'learner' });
     return new LinkNode(this, id, hostEpoch, undefined, []);

@@ -9,7 +9,7 @@ export interface Applied {
 }
 
 /**
- * A state machine that remembers all it applied; the result of a command is its text and how many there were before it.
+ * A state machine that records all commands. The result of a command is its text and the number of earlier commands.
  */
 export class RecordingMachine implements StateMachine {
   applied: Applied[] = [];
@@ -18,7 +18,7 @@ export class RecordingMachine implements StateMachine {
   restores = 0;
   /** Throws on this text. */
   poison: string | undefined;
-  /** Bytes that are put in front of a snapshot, to make it long. */
+  /** The number of padding bytes that make a snapshot longer. */
   ballast = 0;
   /** Called within apply. */
   onApply: (() => void) | undefined;

@@ -93,29 +93,29 @@ function events(connection: FakeConnection, id: number): string[] {
 describe('requests', () => {
   test('a put is acknowledged after it was applied, and a linearizable read sees it', async () => {
     const client = start();
-    client.say((writer) => writer.propose(1, groupOf('a'), put('a', 'x')));
+    client.send((writer) => writer.propose(1, groupOf('a'), put('a', 'x')));
     expect(answer(client, 1)).toBeUndefined();
     await world.advance(0);
     expect(answer(client, 1)).toEqual({ revision: 2, answer: { kind: 'put', prevKv: undefined } });
-    client.say((writer) => writer.read(2, groupOf('a'), 'linearizable', get('a')));
+    client.send((writer) => writer.read(2, groupOf('a'), 'linearizable', get('a')));
     await world.advance(0);
     expect(answer(client, 2)).toMatchObject({ revision: 2, answer: { count: 1, kvs: [{ version: 1 }] } });
   });
 
   test('the answers of one turn are sent in one frame', async () => {
     const client = start();
-    client.say((writer) => {
+    client.send((writer) => {
       for (let id = 1; id <= 100; id++) writer.read(id, groupOf('a'), 'stale', get('a'));
     });
     await world.advance(0);
-    expect(client.heard.length).toBe(100);
+    expect(client.received.length).toBe(100);
     expect(client.frames).toBe(1);
   });
 
   test('a key of another group is refused with WrongOwner and a hint, and nothing is proposed', async () => {
     const client = start();
     const wrong = groupOf('a') === 1 ? 2 : 1;
-    client.say((writer) => {
+    client.send((writer) => {
       writer.propose(1, wrong, put('a', 'x'));
       writer.read(2, wrong, 'linearizable', get('a'));
       writer.read(3, 1, 'stale', get('a', 2));
@@ -130,7 +130,7 @@ describe('requests', () => {
   test('a follower redirects to the leader, but serves follower reads itself', async () => {
     const client = start();
     node.elect(1, 3);
-    client.say((writer) => {
+    client.send((writer) => {
       writer.read(1, 1, 'linearizable', get('k', 1));
       writer.read(2, 1, 'follower', get('k', 1));
       writer.read(3, 9, 'linearizable', get('k', 9));
@@ -147,9 +147,9 @@ describe('requests', () => {
   test('a stale read is refused until the log is replayed after a start', async () => {
     const client = start();
     node.applied = { commitIndex: 9, appliedIndex: 4 };
-    client.say((writer) => writer.read(1, 1, 'stale', get('k', 1)));
+    client.send((writer) => writer.read(1, 1, 'stale', get('k', 1)));
     node.applied = { commitIndex: 9, appliedIndex: 9 };
-    client.say((writer) => writer.read(2, 1, 'stale', get('k', 1)));
+    client.send((writer) => writer.read(2, 1, 'stale', get('k', 1)));
     await world.advance(0);
     expect(answer(client, 1)).toBe('NotReady');
     expect(answer(client, 2)).toMatchObject({ revision: 1 });
@@ -174,7 +174,7 @@ describe('requests', () => {
         success: [putOperation(utf8(a), utf8('')), putOperation(utf8(b), utf8(''))],
         failure: [],
       });
-    client.say((writer) => {
+    client.send((writer) => {
       writer.propose(1, 1, bare(putOperation(new Uint8Array(0), utf8('x')), 1));
       writer.propose(2, 1, bare(putOperation(utf8('a'), new Uint8Array(VALUE_BYTES_MAX + 1)), 1));
       writer.propose(3, 1, Uint8Array.of(0, 1, 77));
@@ -198,14 +198,14 @@ describe('requests', () => {
 
   test('requests above the in-flight limit are refused with a definite outcome', async () => {
     const client = start({ requestsInFlightMax: 3 });
-    client.say((writer) => {
+    client.send((writer) => {
       for (let id = 1; id <= 5; id++) writer.propose(id, groupOf('a'), put('a', 'x'));
     });
     await world.advance(0);
     expect([1, 2, 3].map((id) => typeof answer(client, id))).toEqual(['object', 'object', 'object']);
     expect([4, 5].map((id) => answer(client, id))).toEqual(['Overloaded', 'Overloaded']);
     expect(node.proposals).toBe(3);
-    client.say((writer) => writer.propose(6, groupOf('a'), put('a', 'x')));
+    client.send((writer) => writer.propose(6, groupOf('a'), put('a', 'x')));
     await world.advance(0);
     expect(typeof answer(client, 6)).toBe('object');
   });
@@ -215,12 +215,12 @@ describe('requests', () => {
     const noise = fc.sample(fc.uint8Array({ minLength: 1, maxLength: 50 }), { numRuns: 300, seed: 1 });
     for (const bytes of noise) {
       const hostile = connect();
-      hostile.sayBytes(Uint8Array.from([4, 1, ...bytes]));
-      hostile.sayBytes(bytes);
+      hostile.sendBytes(Uint8Array.from([4, 1, ...bytes]));
+      hostile.sendBytes(bytes);
       await world.advance(0);
       expect(isFlotillaError(hostile.destroyed, 'MalformedFrame')).toBe(true);
     }
-    client.say((writer) => writer.propose(1, groupOf('a'), put('a', 'x')));
+    client.send((writer) => writer.propose(1, groupOf('a'), put('a', 'x')));
     await world.advance(0);
     expect(answer(client, 1)).toMatchObject({ answer: { kind: 'put' } });
     expect(endpoint.stats.connections).toBe(1);
@@ -231,20 +231,20 @@ describe('a long range', () => {
   const KEYS = 500;
   async function fill(limits: Partial<EndpointLimits>): Promise<FakeConnection> {
     const client = start(limits);
-    client.say((writer) => {
+    client.send((writer) => {
       for (let id = 1; id <= KEYS; id++) {
         writer.propose(id, 1, bare(putOperation(utf8(`k${String(id).padStart(4, '0')}`), utf8('v')), 1));
       }
     });
     await world.advance(0);
-    client.heard.length = 0;
+    client.received.length = 0;
     return client;
   }
   const all = encodeCommand({ keyspace: 1, operation: rangeOperation(ALL_KEYS) });
 
   test('is read in steps at one revision, despite concurrent writes and compaction', async () => {
     const client = await fill({ scanStepKeys: 50 });
-    client.say((writer) => writer.read(9001, 1, 'linearizable', all));
+    client.send((writer) => writer.read(9001, 1, 'linearizable', all));
     await world.step();
     await world.step();
     expect(endpoint.stats.scans).toBe(1);
@@ -267,13 +267,13 @@ describe('a long range', () => {
   test('stops on cancellation or disconnect; scans above the limit are refused', async () => {
     const client = await fill({ scanStepKeys: 50, scansMax: 2 });
     const other = connect();
-    client.say((writer) => {
+    client.send((writer) => {
       writer.read(9001, 1, 'stale', all);
       writer.read(9003, 1, 'stale', all);
     });
-    other.say((writer) => writer.read(9002, 1, 'stale', all));
+    other.send((writer) => writer.read(9002, 1, 'stale', all));
     expect(endpoint.stats.scans).toBe(2);
-    client.say((writer) => writer.cancel(9001));
+    client.send((writer) => writer.cancel(9001));
     client.end({ by: 'remote', error: undefined });
     await world.advance(0);
     expect(endpoint.stats.scans).toBe(0);
@@ -283,12 +283,12 @@ describe('a long range', () => {
 
   test('is truncated at the page size, and sets `more`', async () => {
     const client = start();
-    client.say((writer) => {
+    client.send((writer) => {
       for (let id = 1; id <= 5; id++)
         writer.propose(id, 1, bare(putOperation(utf8(`k${id}`), new Uint8Array(400_000)), 1));
     });
     await world.advance(0);
-    client.say((writer) => writer.read(6, 1, 'linearizable', all));
+    client.send((writer) => writer.read(6, 1, 'linearizable', all));
     await world.advance(0);
     expect(answer(client, 6)).toMatchObject({ answer: { count: 5, more: true, kvs: { length: 2 } } });
   });
@@ -296,13 +296,13 @@ describe('a long range', () => {
 
 describe('a watch', () => {
   const write = (client: FakeConnection, id: number, key: string): void =>
-    client.say((writer) => writer.propose(id, 1, bare(putOperation(utf8(key), utf8('v')), 1)));
+    client.send((writer) => writer.propose(id, 1, bare(putOperation(utf8(key), utf8('v')), 1)));
 
   test('without a start revision begins after all acknowledged writes, and delivers later ones', async () => {
     const client = start();
     write(client, 1, 'a');
     await world.advance(0);
-    client.say((writer) => writer.watch(watch(50, ALL_KEYS)));
+    client.send((writer) => writer.watch(watch(50, ALL_KEYS)));
     await world.advance(0);
     expect(client.about(50)).toEqual([{ kind: 'watchStarted', id: 50, nextRevision: 3 }]);
     write(client, 2, 'b');
@@ -314,15 +314,15 @@ describe('a watch', () => {
     const client = start();
     for (let id = 1; id <= 5; id++) write(client, id, `k${id}`);
     await world.advance(0);
-    client.say((writer) => writer.watch(watch(50, ALL_KEYS, { startRevision: 4 })));
+    client.send((writer) => writer.watch(watch(50, ALL_KEYS, { startRevision: 4 })));
     await world.advance(0);
     expect(events(client, 50)).toEqual(['put k3 @4', 'put k4 @5', 'put k5 @6']);
-    client.say((writer) => writer.unwatch(50));
+    client.send((writer) => writer.unwatch(50));
     write(client, 6, 'k6');
     await world.advance(0);
     expect(events(client, 50).length).toBe(3);
     expect(endpoint.stats.watches).toBe(0);
-    client.say((writer) => writer.watch(watch(50, ALL_KEYS)));
+    client.send((writer) => writer.watch(watch(50, ALL_KEYS)));
     await world.advance(0);
     expect(client.about(50).at(-1)?.kind).toBe('watchStarted');
   });
@@ -330,7 +330,7 @@ describe('a watch', () => {
   test('below the compacted revision fails at once, and reports that revision', async () => {
     const client = start();
     for (let id = 1; id <= 5; id++) write(client, id, 'k');
-    client.say((writer) =>
+    client.send((writer) =>
       writer.propose(
         6,
         1,
@@ -341,7 +341,7 @@ describe('a watch', () => {
       ),
     );
     await world.advance(0);
-    client.say((writer) => writer.watch(watch(50, ALL_KEYS, { startRevision: 2 })));
+    client.send((writer) => writer.watch(watch(50, ALL_KEYS, { startRevision: 2 })));
     await world.advance(0);
     expect(client.about(50)).toMatchObject([
       { kind: 'watchEnded', error: { code: 'Compacted', details: { compactRevision: 4 } } },
@@ -351,7 +351,7 @@ describe('a watch', () => {
   test('pauses under backpressure without buffering events, losing them, or delaying other watches', async () => {
     const slow = start({ unsentBytesMax: 1000 });
     const quick = connect();
-    for (const client of [slow, quick]) client.say((writer) => writer.watch(watch(50, ALL_KEYS)));
+    for (const client of [slow, quick]) client.send((writer) => writer.watch(watch(50, ALL_KEYS)));
     await world.advance(0);
     slow.full = true;
     for (let id = 1; id <= 300; id++) {
@@ -371,7 +371,7 @@ describe('a watch', () => {
 
   test('reports progress periodically, and on request if it has caught up', async () => {
     const client = start({ progressIntervalMs: 1000 });
-    client.say((writer) => {
+    client.send((writer) => {
       writer.watch(watch(50, { key: utf8('quiet'), end: undefined }, { progress: true }));
       writer.watch(watch(51, { key: utf8('quiet'), end: undefined }));
     });
@@ -380,7 +380,7 @@ describe('a watch', () => {
     await world.advance(1000);
     expect(client.about(50).at(-1)).toEqual({ kind: 'watchProgress', id: 50, through: 2 });
     expect(client.about(51).length).toBe(1);
-    client.say((writer) => writer.progress(51));
+    client.send((writer) => writer.progress(51));
     await world.advance(0);
     expect(client.about(51).at(-1)).toEqual({ kind: 'watchProgress', id: 51, through: 2 });
   });
@@ -389,7 +389,7 @@ describe('a watch', () => {
     const client = start({ watchStepEvents: 10 });
     for (let id = 1; id <= 3000; id++) write(client, id, `k${id}`);
     await world.advance(0);
-    client.say((writer) => {
+    client.send((writer) => {
       writer.watch(watch(9000, ALL_KEYS, { startRevision: 2 }));
       writer.progress(9000);
     });
@@ -402,7 +402,7 @@ describe('a watch', () => {
 
   test('survives a short election, but ends if its group stays leaderless or leaves the node', async () => {
     const client = start({ leaderlessMs: 3000 });
-    client.say((writer) => writer.watch(watch(50, ALL_KEYS)));
+    client.send((writer) => writer.watch(watch(50, ALL_KEYS)));
     await world.advance(0);
     node.elect(1, 0);
     await world.advance(2000);
@@ -413,7 +413,7 @@ describe('a watch', () => {
     await world.advance(3000);
     expect(client.about(50).at(-1)).toMatchObject({ kind: 'watchEnded', error: { code: 'NotLeader' } });
     node.elect(1, 1);
-    client.say((writer) => writer.watch(watch(50, ALL_KEYS)));
+    client.send((writer) => writer.watch(watch(50, ALL_KEYS)));
     await world.advance(0);
     node.remove(1);
     await world.advance(0);
@@ -423,8 +423,8 @@ describe('a watch', () => {
   test('never starts if it is cancelled first', async () => {
     const client = start();
     node.readsHeld = [];
-    client.say((writer) => writer.watch(watch(50, ALL_KEYS)));
-    client.say((writer) => writer.unwatch(50));
+    client.send((writer) => writer.watch(watch(50, ALL_KEYS)));
+    client.send((writer) => writer.unwatch(50));
     for (const go of node.readsHeld) go();
     await world.advance(0);
     expect(client.about(50)).toEqual([]);
@@ -432,7 +432,7 @@ describe('a watch', () => {
 
   test('above the limit of the connection is refused', async () => {
     const client = start({ watchesMax: 1 });
-    client.say((writer) => {
+    client.send((writer) => {
       writer.watch(watch(50, ALL_KEYS));
       writer.watch(watch(51, ALL_KEYS));
     });
@@ -444,7 +444,7 @@ describe('a watch', () => {
 describe('a client that reads slowly', () => {
   test('receives its answers in order', async () => {
     const client = start();
-    const read = (id: number): void => client.say((writer) => writer.read(id, groupOf('a'), 'stale', get('a')));
+    const read = (id: number): void => client.send((writer) => writer.read(id, groupOf('a'), 'stale', get('a')));
     client.full = true;
     read(1);
     await world.advance(0);
@@ -453,11 +453,11 @@ describe('a client that reads slowly', () => {
     client.full = false;
     read(3);
     await world.advance(0);
-    expect(client.heard).toEqual([]);
+    expect(client.received).toEqual([]);
     client.drain();
     read(4);
     await world.advance(0);
-    expect(client.heard.map(({ id }) => id)).toEqual([1, 2, 3, 4]);
+    expect(client.received.map(({ id }) => id)).toEqual([1, 2, 3, 4]);
   });
 });
 
@@ -466,7 +466,7 @@ describe('a client that does not read', () => {
     const client = start({ unsentBytesMax: 10_000 });
     client.full = true;
     for (let id = 1; id <= 2000 && client.destroyed === undefined; id++) {
-      client.say((writer) => writer.read(id, groupOf('a'), 'stale', get('a')));
+      client.send((writer) => writer.read(id, groupOf('a'), 'stale', get('a')));
       await world.advance(0);
     }
     expect(isFlotillaError(client.destroyed, 'Overloaded')).toBe(true);
@@ -477,7 +477,7 @@ describe('history', () => {
   test('is kept within its policy by compactions that the leader proposes', async () => {
     const client = start({}, { versions: 100 });
     for (let id = 1; id <= 1000; id++) {
-      client.say((writer) => writer.propose(id, 1, bare(putOperation(utf8('k'), utf8('v')), 1)));
+      client.send((writer) => writer.propose(id, 1, bare(putOperation(utf8('k'), utf8('v')), 1)));
       if (id % 10 === 0) await world.advance(0);
     }
     await world.advance(0);
@@ -490,7 +490,7 @@ describe('history', () => {
   test('is also kept within its byte limit', async () => {
     const client = start({}, { bytes: 100_000 });
     for (let id = 1; id <= 300; id++) {
-      client.say((writer) => writer.propose(id, 1, bare(putOperation(utf8('k'), new Uint8Array(5000)), 1)));
+      client.send((writer) => writer.propose(id, 1, bare(putOperation(utf8('k'), new Uint8Array(5000)), 1)));
       await world.advance(0);
     }
     expect(groups.machine(1)!.store.stats.historyBytes).toBeLessThan(220_000);
@@ -503,7 +503,7 @@ describe('a quota', () => {
   let id = 0;
 
   async function propose(operation: Operation): Promise<CommandAnswer | string | undefined> {
-    client.say((writer) => writer.propose(++id, 1, bare(operation, 1)));
+    client.send((writer) => writer.propose(++id, 1, bare(operation, 1)));
     await world.advance(0);
     return answer(client, id);
   }
@@ -582,7 +582,7 @@ describe('the request lane', () => {
 describe('stop', () => {
   test('ends watches with Shutdown and closes connections; it may be called twice', async () => {
     const client = start();
-    client.say((writer) => writer.watch(watch(50, ALL_KEYS)));
+    client.send((writer) => writer.watch(watch(50, ALL_KEYS)));
     await world.advance(0);
     await endpoint.stop();
     await endpoint.stop();

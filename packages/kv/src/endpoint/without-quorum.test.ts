@@ -42,8 +42,8 @@ function serve(): void {
 }
 
 /** The code of the error that a request ends with, or the revision of its answer. */
-async function outcome(say: Parameters<FakeConnection['say']>[0]): Promise<{ code?: string; message?: string }> {
-  client.say(say);
+async function outcome(say: Parameters<FakeConnection['send']>[0]): Promise<{ code?: string; message?: string }> {
+  client.send(say);
   await world.advance(1);
   const [message] = client.about(lastId);
   if (message?.kind !== 'answer') throw new Error('no answer');
@@ -119,11 +119,11 @@ describe('a node whose disk is full or hangs', () => {
       noDelete: false,
       progress: false,
     });
-    client.say((writer) => writer.watch(watch(901)));
+    client.send((writer) => writer.watch(watch(901)));
     await world.advance(1);
     expect(client.about(901).map(({ kind }) => kind)).toEqual(['watchStarted']);
     node.isDiskStuck = true;
-    client.say((writer) => writer.watch(watch(902)));
+    client.send((writer) => writer.watch(watch(902)));
     await world.advance(3_000);
     for (const id of [901, 902]) expect(client.about(id).at(-1)).toMatchObject({ error: { code: 'NotReady' } });
     expect((await read('follower')).code).toBe('NotReady');

@@ -1,6 +1,6 @@
 import { Prng } from '@flotilla/runtime/virtual';
 import { describe, expect, test } from 'vitest';
-import { TormentedCluster } from '../../test/faulty-cluster.js';
+import { FaultyCluster } from '../../test/faulty-cluster.js';
 import { drawFaults } from './draw-faults.js';
 import type { FaultAction, FaultScope } from './fault.js';
 import { faultOf, FAULTS } from './faults.js';
@@ -76,19 +76,19 @@ test('fault kinds have unique names, and an unknown name is refused', () => {
 describe('a fault does nothing while no machine is running', () => {
   test.each(FAULTS.map(({ kind }) => kind))('%s', async (kind) => {
     // Machines exist, and nothing was ever started on them.
-    const tormented = new TormentedCluster(kind.length % 2 === 0 ? 1 : 3);
-    const { cluster } = tormented;
+    const faulty = new FaultyCluster(kind.length % 2 === 0 ? 1 : 3);
+    const { cluster } = faulty;
     const few = { nodes: cluster.names, groups: 2, durationMs: 1_000 };
     const prng = new Prng(kind);
     for (let number = 0; number < 5; number++) {
       const action = { number, atMs: 0, kind, ...faultOf(kind).draw(few, prng) };
       void faultOf(kind).inject(cluster, action);
-      await tormented.run(100);
+      await faulty.run(100);
       void faultOf(kind).heal?.(cluster, action);
       void faultOf(kind).heal?.(cluster, action);
     }
-    await tormented.run(1_000);
-    expect(tormented.crashes).toEqual([]);
+    await faulty.run(1_000);
+    expect(faulty.crashes).toEqual([]);
     expect(cluster.counts.get(kind)).toBeUndefined();
   });
 });

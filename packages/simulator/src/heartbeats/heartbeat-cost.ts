@@ -1,7 +1,7 @@
 import { VirtualWorld } from '@flotilla/runtime/virtual';
 import { unrest } from '../liveness/rest.js';
 import { Story } from '../story/story.js';
-import { kvApplication } from '../world/kv-application.js';
+import { kvApplication } from '../world/application.js';
 import { SimulatedCluster } from '../world/simulated-cluster.js';
 
 /** The total traffic of an idle cluster. Bytes do not include the headers of WebSocket, TLS and TCP. */

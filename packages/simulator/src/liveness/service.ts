@@ -4,7 +4,7 @@ import { delay } from '@flotilla/runtime';
 import type { Observer } from '../observation/observation.js';
 import type { SimulatedCluster } from '../world/simulated-cluster.js';
 import type { SimulatedNode } from '../world/simulated-node.js';
-import { stateDigest } from '../world/state-digest.js';
+import { stateDigest } from '../world/observed-state-machine.js';
 
 /** Pause before a refused request is retried (virtual ms). */
 const RETRY_MS = 200;

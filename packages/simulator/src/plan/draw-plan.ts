@@ -3,14 +3,8 @@ import { drawFaults } from '../faults/draw-faults.js';
 import type { Fault, FaultScope } from '../faults/fault.js';
 import type { MachineLayout } from '../world/machine-layout.js';
 import { burstTime, drawBursts, timeInBursts } from './bursts.js';
-import type {
-  PlannedConfig,
-  PlannedDelay,
-  PlannedStart,
-  SimulationMode,
-  SimulationPlan,
-  WorkloadPlan,
-} from './simulation-plan.js';
+import type { PlannedConfig, PlannedDelay, SimulationMode, SimulationPlan, WorkloadPlan } from './simulation-plan.js';
+import type { PlannedStart } from '../world/simulated-cluster.js';
 
 /** Parts of a plan that the caller sets instead of the seed. */
 export interface PlanOverrides {

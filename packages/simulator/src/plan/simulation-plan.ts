@@ -3,6 +3,7 @@ import type { Prng } from '@flotilla/runtime/virtual';
 import { type Delay, exponentialDelay, uniformDelay } from '@flotilla/transport/memory';
 import type { FaultAction } from '../faults/fault.js';
 import type { MachineLayout } from '../world/machine-layout.js';
+import type { PlannedStart } from '../world/simulated-cluster.js';
 
 /**
  * What a run checks. `safety`: faults affect all machines, and all are healed at the end. `liveness`: at first only a
@@ -26,16 +27,6 @@ export interface WorkloadPlan {
   readonly keys: number;
   /** Maximum size of a value, in bytes. */
   readonly valueBytes: number;
-}
-
-/** How a machine starts for the first time. */
-export interface PlannedStart {
-  /** Virtual ms after the beginning of the run. */
-  readonly atMs: number;
-  /**
-   * The machine loses its disk after this many virtual ms and restarts, unless the cluster has been founded by then.
-   */
-  readonly diskLostAfterMs?: number;
 }
 
 /** Parts of the configuration that plans decide. */

@@ -2,7 +2,7 @@ import { FlotillaClient } from '@flotilla/client';
 import { VirtualWorld } from '@flotilla/runtime/virtual';
 import { expect, test } from 'vitest';
 import { Story } from '../story/story.js';
-import { kvApplication } from '../world/kv-application.js';
+import { kvApplication } from '../world/application.js';
 import { SimulatedCluster } from '../world/simulated-cluster.js';
 import { KvIdleClient } from './kv-idle-client.js';
 

@@ -11,7 +11,7 @@ import { ClientLoop, type Mix } from '../workload/client-loop.js';
 import { fixedKeys, type Keys } from '../workload/keys.js';
 import { checkLinearizable } from '../workload/linearizable.js';
 import { Watcher } from '../workload/watcher.js';
-import { kvApplication } from '../world/kv-application.js';
+import { kvApplication } from '../world/application.js';
 import { KvIdleClient } from './kv-idle-client.js';
 import { KvLockClients, type LockClient } from './kv-lock-clients.js';
 import { KvOracle } from './kv-oracle.js';

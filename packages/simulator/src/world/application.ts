@@ -1,20 +1,21 @@
 import type { ClusterNode, ClusterNodeOptions, StateMachine } from '@flotilla/cluster';
+import { groupsWithSessions, KvEndpoint, startKvNode } from '@flotilla/kv/endpoint';
 import type { Runtime } from '@flotilla/runtime';
 
 /** What runs on the nodes of a simulated cluster. */
 export interface Application {
-  /** Creates the instance for one life of a process, before its node starts. */
+  /** Creates the instance for one process, before its node starts. */
   open(life: ApplicationLife): ApplicationInstance;
 }
 
-/** The life of a process that an instance is made for. */
+/** The process that an instance is created for. */
 export interface ApplicationLife {
   /** Name of the machine. */
   readonly node: string;
   readonly runtime: Runtime;
 }
 
-/** An application in one life of one node's process. */
+/** An application in one process of one node. */
 export interface ApplicationInstance {
   /** A fresh state machine for a group that the node opens. */
   stateMachine(group: number): StateMachine;
@@ -25,3 +26,24 @@ export interface ApplicationInstance {
   /** Called before a graceful stop, but not when the process dies. */
   stop?(): Promise<void>;
 }
+
+/** The key-value store with exactly-once sessions and its endpoint for clients, as a server runs it. */
+export const kvApplication: Application = {
+  open({ runtime }) {
+    const groups = groupsWithSessions();
+    let endpoint: KvEndpoint | undefined;
+    return {
+      stateMachine: groups.stateMachine,
+      startNode: async (options) => {
+        const started = await startKvNode({ ...options, groups });
+        endpoint = started.endpoint;
+        return started.node;
+      },
+      // An application that wraps this one may start the node itself.
+      started: (node) => {
+        endpoint ??= new KvEndpoint({ node, groups, runtime });
+      },
+      stop: async () => endpoint?.stop(),
+    };
+  },
+};

@@ -1,7 +1,7 @@
 import type { Durability, LogBatch, LogEngine, LogEngineStats, RecoveredGroup } from '@flotilla/storage';
 import type { Observer } from '../observation/observation.js';
 
-/** The log of one life of a node's process, with an observer of what goes into it and what is durable. */
+/** The log of one process. It reports each append, and when it becomes durable, to an observer. */
 export class ObservedLog implements LogEngine {
   readonly #engine: LogEngine;
   readonly #observer: Observer;

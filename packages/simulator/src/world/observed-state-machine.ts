@@ -1,8 +1,7 @@
 import type { Command, StateMachine } from '@flotilla/cluster';
 import type { Observer, ReplicaId } from '../observation/observation.js';
-import { stateDigest } from './state-digest.js';
 
-/** States are compared at every index that is a multiple of it: at the same ones on all replicas. */
+/** States are digested at every multiple of this index, which is the same on all replicas. */
 const DIGEST_EVERY = 64;
 
 /**
@@ -53,4 +52,24 @@ export function observeStateMachine(
     observer.observe({ kind: 'restored', replica: replica() });
   };
   return machine;
+}
+
+const FNV_OFFSET = 0x811c_9dc5;
+const FNV_PRIME = 0x0100_0193;
+
+/**
+ * Digests a snapshot of the current state, which is pinned synchronously. It uses FNV-1a, because a CRC is constant
+ * over bytes that end in their own CRC.
+ */
+export async function stateDigest(machine: StateMachine): Promise<number> {
+  const pinned = machine.snapshot();
+  try {
+    let digest = FNV_OFFSET;
+    for await (const chunk of pinned.read()) {
+      for (let at = 0; at < chunk.length; at++) digest = Math.imul(digest ^ (chunk[at] ?? 0), FNV_PRIME);
+    }
+    return digest >>> 0;
+  } finally {
+    pinned.release();
+  }
 }

@@ -1,13 +1,14 @@
 import { type FlotillaError, isFlotillaError, toFlotillaError } from '@flotilla/errors';
 import type { NodeInfo } from '@flotilla/routing';
-import { levelRaisedEarly } from '../invariants/control-plane-rules.js';
-import type { SimulatedCluster } from './simulated-cluster.js';
+import { InvariantViolation } from '../invariants/invariant.js';
+import type { Story } from '../story/story.js';
+import type { AdminTarget, ClusterAdmin } from './cluster-admin.js';
 import type { SimulatedNode } from './simulated-node.js';
 
 /** Delay before a supervisor restarts a process (virtual ms). */
 const RESTART_MS = 1_000;
 /** Interval between the operator's checks of a pending replacement, in virtual ms. */
-const LOOK_MS = 500;
+const CHECK_MS = 500;
 
 /** Errors after which the process is restarted with the same disk. */
 const RESTARTED: ReadonlySet<string> = new Set([
@@ -27,33 +28,51 @@ const RESTARTED: ReadonlySet<string> = new Set([
 /** Errors that report a damaged disk. They are violations unless a fault damaged it. */
 const CORRUPT: ReadonlySet<string> = new Set(['StorageCorrupt', 'IncompatibleVersion']);
 
+/** The members of `SimulatedCluster` that the operator uses. */
+export interface OperatedCluster extends AdminTarget {
+  readonly admin: ClusterAdmin;
+  readonly story: Story;
+  readonly nodes: ReadonlyMap<string, SimulatedNode>;
+  readonly groups: readonly number[];
+  readonly withoutDisk: ReadonlyMap<string, SimulatedNode>;
+  readonly visitors: ReadonlySet<string>;
+  readonly upgraded: ReadonlySet<string>;
+  readonly startedHeldBack: ReadonlySet<string>;
+  readonly heldBack: Set<string>;
+  readonly neverFounding: Set<string>;
+  node(name: string): SimulatedNode;
+  crashed(error: Error, place: { readonly node?: string }): void;
+  background(what: string, work: Promise<unknown>): void;
+  recovered(name: string): void;
+}
+
 /**
  * Acts as supervisor and operator. It restarts processes, replaces nodes with corrupt disks, and lets removed nodes
  * rejoin as new ones.
  */
-export class Operator {
-  readonly #cluster: SimulatedCluster;
-  /** Machines of which a former node may still be in some configuration. */
+export class Operator<Cluster extends OperatedCluster> {
+  readonly #cluster: Cluster;
+  /** Machines whose former node may still be in some configuration. */
   readonly #lost = new Set<string>();
   /** Machines that never come back, whose nodes may still be members. */
   readonly #abandoned = new Set<string>();
-  #looking = false;
+  #isCheckScheduled = false;
   #busy = false;
   #attempts = 0;
 
-  constructor(cluster: SimulatedCluster) {
+  constructor(cluster: Cluster) {
     this.#cluster = cluster;
   }
 
-  /** Machines of which a former node, whose disk is gone, may still be in some configuration. */
+  /** Machines that lost their disk, and whose former node may still be in some configuration. */
   get lost(): ReadonlySet<string> {
     return this.#lost;
   }
 
-  /** What the operator has still to do, in words; undefined: nothing. */
+  /** Describes the operator's pending work, if any. */
   get unfinished(): string | undefined {
     for (const name of this.#lost) return `${name} is still being replaced`;
-    for (const name of this.#abandoned) return `${name} is still being taken out`;
+    for (const name of this.#abandoned) return `${name} is still being removed`;
     return undefined;
   }
 
@@ -63,8 +82,8 @@ export class Operator {
   }
 
   /**
-   * Whether the disk of a machine may be lost now without going beyond what Raft promises: no disk is missing, not even
-   * a former one of the machine itself, and every group in which the node may vote has three voters or more.
+   * Whether a machine may lose its disk now within Raft's fault model: no other disk is lost or missing, including an
+   * earlier one of this machine, and every group in which the node may vote has at least three voters.
    */
   canLose(name: string): boolean {
     if (!this.isIdle || this.#cluster.withoutDisk.size + this.#cluster.visitors.size > 0) return false;
@@ -86,28 +105,28 @@ export class Operator {
   /** The process of a machine failed. */
   failed(node: SimulatedNode, error: FlotillaError): void {
     const { cluster } = this;
-    // The cluster rose to the next level in the very moment in which this machine went back to the first release.
+    // The cluster level rose just as this machine was downgraded to the first release.
     if (error.code === 'IncompatibleVersion' && cluster.startedHeldBack.has(node.name)) {
       cluster.heldBack.delete(node.name);
       const violation = levelRaisedEarly(cluster, node);
       if (violation !== undefined) return cluster.crashed(toFlotillaError(violation), { node: node.name });
-      return this.#unlessOver(node, () => this.#restart(node));
+      return this.#afterFailure(node, () => this.#restart(node));
     }
-    if (RESTARTED.has(error.code)) return this.#unlessOver(node, () => this.#restart(node));
+    if (RESTARTED.has(error.code)) return this.#afterFailure(node, () => this.#restart(node));
     if (error.code === 'UnknownIncarnation') {
       cluster.neverFounding.add(node.name);
-      return this.#unlessOver(node, () => this.rejoin(node.name));
+      return this.#afterFailure(node, () => this.rejoin(node.name));
     }
-    if (CORRUPT.has(error.code) && node.disk.isDamaged) return this.#unlessOver(node, () => this.replace(node.name));
+    if (CORRUPT.has(error.code) && node.disk.isDamaged) return this.#afterFailure(node, () => this.replace(node.name));
     cluster.crashed(error, { node: node.name });
   }
 
-  get cluster(): SimulatedCluster {
+  get cluster(): Cluster {
     return this.#cluster;
   }
 
   /** Acts after a delay, unless the failed process has ended by then. A later failure is handled separately. */
-  #unlessOver(node: SimulatedNode, then: () => void): void {
+  #afterFailure(node: SimulatedNode, then: () => void): void {
     const { life } = node;
     this.#later(RESTART_MS, () => {
       if (node.life === life && node.failure !== undefined) then();
@@ -119,11 +138,11 @@ export class Operator {
     this.#start(node);
   }
 
-  /** The machine gets an empty disk; its node joins under a new id and takes the place of what it was. */
+  /** The machine gets an empty disk. Its node joins with a new id and replaces the former node. */
   replace(name: string): void {
     this.#lost.add(name);
     this.rejoin(name);
-    this.#look();
+    this.#scheduleCheck();
   }
 
   /** The machine gets an empty disk, and its node joins under a new id. */
@@ -139,37 +158,37 @@ export class Operator {
     this.#start(node);
   }
 
-  /** The disk of a machine is back, and with it the node that it was: the one that ran there meanwhile is taken out. */
+  /** The disk of a machine is back with its original node. The node that ran there meanwhile is removed. */
   diskReturned(name: string): void {
     this.#lost.add(name);
-    this.#look();
+    this.#scheduleCheck();
   }
 
-  /** A machine never comes back: its node is taken out. */
+  /** A machine never returns, so its node is removed. */
   abandoned(name: string): void {
     this.#abandoned.add(name);
-    this.#look();
+    this.#scheduleCheck();
   }
 
   #start(node: SimulatedNode): void {
     this.#cluster.background(`start of ${node.name}`, node.start());
   }
 
-  #look(): void {
-    if (this.#looking) return;
-    this.#looking = true;
-    this.#later(LOOK_MS, () => {
-      this.#looking = false;
+  #scheduleCheck(): void {
+    if (this.#isCheckScheduled) return;
+    this.#isCheckScheduled = true;
+    this.#later(CHECK_MS, () => {
+      this.#isCheckScheduled = false;
       for (const name of this.#lost) this.#advance(name);
-      for (const name of this.#abandoned) this.#takeOut(name);
-      if (this.#lost.size + this.#abandoned.size > 0) this.#look();
+      for (const name of this.#abandoned) this.#removeAbandoned(name);
+      if (this.#lost.size + this.#abandoned.size > 0) this.#scheduleCheck();
     });
   }
 
   /** Advances the replacement of a wiped machine: once its new node is active, it replaces the former ones. */
   #advance(name: string): void {
     const { cluster } = this;
-    // The machine was abandoned meanwhile, and `#takeOut` removes all its nodes.
+    // The machine was abandoned meanwhile, and `#removeAbandoned` removes all its nodes.
     if (!cluster.nodes.has(name)) return void this.#lost.delete(name);
     const fresh = cluster.node(name).nodeId;
     const known = cluster.readyNode()?.topology();
@@ -186,26 +205,26 @@ export class Operator {
         former.map(({ id }) => id).sort((a, b) => b - a),
         fresh,
       );
-    else if (!this.#isNamed(name, fresh)) this.#recovered(name);
+    else if (!this.#hasFormerMember(name, fresh)) this.#recovered(name);
   }
 
   /** The admission of an abandoned machine may be committed, or become known, long after it died. */
-  #watchFor(name: string): void {
-    this.#later(10 * LOOK_MS, () => {
+  #watchForLateJoin(name: string): void {
+    this.#later(10 * CHECK_MS, () => {
       const nodes = this.cluster.readyNode()?.topology().nodes.values() ?? [];
       if ([...nodes].some((info) => isFormer(info, name, 0))) this.abandoned(name);
-      else this.#watchFor(name);
+      else this.#watchForLateJoin(name);
     });
   }
 
-  #takeOut(name: string): void {
+  #removeAbandoned(name: string): void {
     const { cluster } = this;
     const known = cluster.readyNode()?.topology();
     if (known === undefined || this.#busy) return;
     const left = [...known.nodes.values()].find((info) => isFormer(info, name, 0));
     if (left === undefined) {
       this.#abandoned.delete(name);
-      this.#watchFor(name);
+      this.#watchForLateJoin(name);
       return;
     }
     cluster.story.note(`operator: removes node ${left.id}, which never comes back`, { node: name });
@@ -217,8 +236,8 @@ export class Operator {
   }
 
   /**
-   * The newest of the former nodes never came far, and while the cluster waits for them no voter leaves: they go first.
-   * The oldest one gives its place to the new node, unless it is younger: then it ran while the disk was missing.
+   * The newest former nodes may never have caught up, and they block the removal of voters, so they are removed first.
+   * The new node replaces the oldest one, unless that has a higher id: then it ran while the disk was missing.
    */
   #retire(name: string, former: readonly number[], fresh: number): void {
     const { cluster } = this;
@@ -262,18 +281,18 @@ export class Operator {
   /** The admission of a node that ran without the disk may also become known late. */
   #watchForStray(name: string): void {
     const own = this.cluster.node(name).nodeId ?? 0;
-    const look = (): void => {
+    const check = (): void => {
       if (this.#lost.has(name) || this.cluster.nodes.get(name)?.nodeId !== own) return;
       const nodes = this.cluster.readyNode()?.topology().nodes.values() ?? [];
       const isStray = !this.cluster.withoutDisk.has(name) && [...nodes].some((info) => isFormer(info, name, own));
       if (isStray) this.diskReturned(name);
-      else this.#later(10 * LOOK_MS, look);
+      else this.#later(10 * CHECK_MS, check);
     };
-    this.#later(10 * LOOK_MS, look);
+    this.#later(10 * CHECK_MS, check);
   }
 
-  /** Whether a replica anywhere still has another node in its configuration than those that are members. */
-  #isNamed(name: string, fresh: number): boolean {
+  /** Whether any replica still has a former node of this machine in its configuration. */
+  #hasFormerMember(name: string, fresh: number): boolean {
     for (const { running } of this.#cluster.nodes.values()) {
       const nodes = running?.topology().nodes;
       for (const { confState } of running?.groupStatuses() ?? []) {
@@ -289,6 +308,20 @@ export class Operator {
   #later(ms: number, then: () => void): void {
     this.#cluster.director.setTimer(ms, then);
   }
+}
+
+/**
+ * The cluster level rises only when every member supports it. So a member that has never run this release must not be
+ * refused for its level, unless it is being removed. Returns the violation, if the refusal of `node` is one.
+ */
+function levelRaisedEarly(cluster: OperatedCluster, node: SimulatedNode): InvariantViolation | undefined {
+  const { name, nodeId = 0 } = node;
+  const isMember = cluster.readyNode()?.topology().nodes.get(nodeId)?.state === 'active';
+  if (!isMember || cluster.upgraded.has(name) || cluster.admin.dismissed.has(nodeId)) return undefined;
+  return new InvariantViolation(
+    'level-understood-by-all',
+    `the level rose, and ${name} has only run the first release`,
+  );
 }
 
 function isFormer(info: NodeInfo, name: string, fresh: number): boolean {

@@ -6,7 +6,6 @@ import type { FilesCall } from '@flotilla/storage/memory';
 import { addressOf, InProcessCluster } from '@flotilla/testing/internal';
 import { type Delay, MemoryNetwork } from '@flotilla/transport/memory';
 import type { Observer } from '../observation/observation.js';
-import type { PlannedStart } from '../plan/simulation-plan.js';
 import type { Story } from '../story/story.js';
 import type { Application } from './application.js';
 import { ClusterAdmin } from './cluster-admin.js';
@@ -14,6 +13,14 @@ import { type MachineLayout, measured, rackOf } from './machine-layout.js';
 import { Operator } from './operator.js';
 import { SimulatedDisk } from './simulated-disk.js';
 import { SimulatedNode } from './simulated-node.js';
+
+/** How a machine starts for the first time. */
+export interface PlannedStart {
+  /** Virtual ms after the beginning of the run. */
+  readonly atMs: number;
+  /** If it is still bootstrapping after this many virtual ms, it loses its disk and restarts with an empty one. */
+  readonly diskLostAfterMs?: number;
+}
 
 /** Options for `SimulatedCluster`. */
 export interface SimulatedClusterOptions {
@@ -40,7 +47,7 @@ export interface SimulatedClusterOptions {
   readonly onCrash: (error: Error, place: { readonly node?: string }) => void;
 }
 
-/** A whole cluster in virtual time: machines, a network, and what was done to them. */
+/** A whole cluster in virtual time: machines, a network, and the faults injected into them. */
 export class SimulatedCluster extends InProcessCluster<SimulatedNode> {
   readonly world: VirtualWorld;
   readonly network: MemoryNetwork;
@@ -50,21 +57,18 @@ export class SimulatedCluster extends InProcessCluster<SimulatedNode> {
   readonly story: Story;
   /** The runtime of external actors: faults and operators. */
   readonly director: VirtualRuntime;
-  /** Brings back what failed. */
-  readonly operator: Operator;
-  /** What an operator asks of the cluster. */
+  /** Restarts and replaces failed nodes. */
+  readonly operator: Operator<SimulatedCluster>;
+  /** Makes admin calls on the cluster. */
   readonly admin: ClusterAdmin;
   #groups: readonly number[];
   /** Machines that will be abandoned. They may become voters first, so their disks already count as lost. */
   readonly visitors: Set<string> = new Set();
   readonly #options: SimulatedClusterOptions;
   readonly #withoutDisk = new Map<string, SimulatedNode>();
-  #missed = 0;
+  #startsWithoutDisk = 0;
   readonly #counts = new Map<string, number>();
-  /**
-   * Machines that run the first release from their next start on, as far as others can tell: they take part in its
-   * cluster level only.
-   */
+  /** Machines that behave like the first release from their next start on: they support only its cluster level. */
   readonly heldBack: Set<string> = new Set();
   /** Machines that have run this release. */
   readonly upgraded: Set<string> = new Set();
@@ -72,7 +76,7 @@ export class SimulatedCluster extends InProcessCluster<SimulatedNode> {
   readonly startedHeldBack: Set<string> = new Set();
   /** Machines that the operator starts with `existingCluster`, as an error message or the manual advises. */
   readonly neverFounding: Set<string> = new Set();
-  readonly #founders: readonly string[];
+  readonly #seeds: readonly string[];
   readonly #recoveries: ((name: string) => void)[] = [];
 
   constructor(options: SimulatedClusterOptions) {
@@ -85,11 +89,11 @@ export class SimulatedCluster extends InProcessCluster<SimulatedNode> {
     this.prng = new Prng(`${seed}/cluster`);
     this.network = new MemoryNetwork({ runtime: world.createRuntime(), seed: `${seed}/network`, latency });
     this.director = world.createRuntime();
-    this.operator = new Operator(this);
+    this.operator = new Operator<SimulatedCluster>(this);
     this.admin = new ClusterAdmin(this);
     this.#groups = Array.from({ length: 1 + (options.config.numGroups ?? 1) }, (_, group) => group);
     const names = Array.from({ length: options.nodes }, (_, at) => `n${at + 1}`);
-    this.#founders = names.map(addressOf);
+    this.#seeds = names.map(addressOf);
     for (const name of names) this.addMachine(name);
   }
 
@@ -106,15 +110,12 @@ export class SimulatedCluster extends InProcessCluster<SimulatedNode> {
     return this.#groups;
   }
 
-  /** Addresses at which the cluster is known from its beginning. */
+  /** The addresses of the initial machines. */
   get endpoints(): readonly string[] {
-    return this.#founders;
+    return this.#seeds;
   }
 
-  /**
-   * One more machine, with an empty disk and nothing running; its name, unless given, is the next `n<k>`. A name must
-   * be new.
-   */
+  /** Adds a machine with an empty disk and no process. Its name must be new, and defaults to the next `n<k>`. */
   addMachine(name: string = this.#freeName()): SimulatedNode {
     if (this.machines.has(name)) throw new Error(`there is a machine ${name} already`);
     return this.#add(name, name, {});
@@ -154,13 +155,13 @@ export class SimulatedCluster extends InProcessCluster<SimulatedNode> {
    */
   startWithoutDisk(name: string, config: Partial<ClusterNodeConfig> = {}): SimulatedNode {
     if (this.node(name).isUp || this.#withoutDisk.has(name)) throw new Error(`${name} is up`);
-    const bare = this.#add(`${name}-without-disk-${++this.#missed}`, name, config);
+    const bare = this.#add(`${name}-without-disk-${++this.#startsWithoutDisk}`, name, config);
     this.#withoutDisk.set(name, bare);
     this.background(`start of ${bare.name}`, bare.start());
     return bare;
   }
 
-  /** The process of a machine whose disk is missing dies, and the disk is back; does nothing where none is missing. */
+  /** Kills the process of a machine whose disk is missing, and returns the disk. Does nothing if it is not missing. */
   returnDisk(name: string): void {
     const bare = this.#withoutDisk.get(name);
     if (bare === undefined) return;
@@ -175,7 +176,7 @@ export class SimulatedCluster extends InProcessCluster<SimulatedNode> {
     return this.#withoutDisk;
   }
 
-  /** Every machine is given the same seeds in every life, whatever became of its disk, as a configuration file does. */
+  /** A machine gets the same seeds at every start, whatever happened to its disk, as from a configuration file. */
   #configOf(name: string): ClusterNodeConfig {
     this.startedHeldBack.delete(name);
     (this.heldBack.has(name) ? this.startedHeldBack : this.upgraded).add(name);
@@ -193,16 +194,16 @@ export class SimulatedCluster extends InProcessCluster<SimulatedNode> {
 
   /**
    * A sole seed is its own majority. Once its cluster grows, it is configured as docs/operating.md says. So is a machine
-   * that was removed, since all founders may have been.
+   * that was removed, since all seeds may have been.
    */
   #seedsOf(name: string): Pick<ClusterNodeConfig, 'seeds' | 'existingCluster'> {
     const machines = this.names.filter((machine) => /^n\d+$/.test(machine));
-    const hasGrown = name === 'n1' && this.#founders.length === 1 && machines.length > 1;
+    const hasGrown = name === 'n1' && this.#seeds.length === 1 && machines.length > 1;
     if (hasGrown || this.neverFounding.has(name)) return { seeds: machines.map(addressOf), existingCluster: true };
-    return { seeds: this.#founders, existingCluster: false };
+    return { seeds: this.#seeds, existingCluster: false };
   }
 
-  /** A machine that is down is never started again: an operator takes its node out. */
+  /** The machine is never started again, and the operator removes its node. */
   abandon(name: string): void {
     this.node(name).wipe();
     this.machines.delete(name);
@@ -215,12 +216,12 @@ export class SimulatedCluster extends InProcessCluster<SimulatedNode> {
     this.operator.failed(node, error);
   }
 
-  /** Something went wrong that no fault explains: it ends the run as a violation. */
+  /** Reports an error that no fault explains. It ends the run as a violation. */
   crashed(error: Error, place: { readonly node?: string } = {}): void {
     this.#options.onCrash(error, place);
   }
 
-  /** Starts all machines that are down, each as `starts` says, or at once; resolves once those that could listen. */
+  /** Starts all machines that are down, at once or as `starts` says. Resolves when each listens or has failed. */
   async start(starts: readonly PlannedStart[] = []): Promise<void> {
     await Promise.all([...this.machines.values()].map((node, at) => this.#startAt(node, starts[at])));
   }
@@ -244,7 +245,7 @@ export class SimulatedCluster extends InProcessCluster<SimulatedNode> {
     return this.leader(group)?.name;
   }
 
-  /** A node that serves: the first one that is neither paused nor on its way. */
+  /** The first node that is ready and not paused. */
   readyNode(): ClusterNode | undefined {
     for (const { running, isPaused } of this.machines.values()) {
       if (running?.lifecycle.phase === 'ready' && !isPaused) return running;
@@ -258,7 +259,7 @@ export class SimulatedCluster extends InProcessCluster<SimulatedNode> {
     return undefined;
   }
 
-  /** Runs work in the background. Refusals go into the story, and other errors are violations. */
+  /** Runs work in the background. Expected errors are noted in the story, and others are violations. */
   background(what: string, work: Promise<unknown>): void {
     work.catch((error: unknown) => {
       if (isFlotillaError(error) && error.code !== 'Internal')

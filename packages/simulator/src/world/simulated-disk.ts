@@ -3,7 +3,7 @@ import type { Prng } from '@flotilla/runtime/virtual';
 import { type NodeStorage, openStorage } from '@flotilla/storage';
 import { type FilesCall, type FilesFault, MemoryFiles, type Survival } from '@flotilla/storage/memory';
 
-/** How the disk of one machine behaves while nothing is wrong with it. */
+/** How the disk of one machine behaves without faults. */
 export interface SimulatedDiskOptions {
   readonly prng: Prng;
   /** Size at which the log begins a new segment, in bytes. */
@@ -18,7 +18,7 @@ export interface DiskTrouble {
   readonly holder: number;
   /** The fault to apply to a call, if any. */
   fault?(call: FilesCall): FilesFault | undefined;
-  /** What all files together may take, in bytes. */
+  /** The capacity for all files together, in bytes. */
   readonly capacityBytes?: number;
   /** Every write takes new space, as on btrfs and ZFS. */
   readonly copiesOnWrite?: boolean;
@@ -28,7 +28,7 @@ export interface DiskTrouble {
   ended?(): void;
 }
 
-/** A write that a process made, and what stood in its place before. */
+/** A write, with the bytes that it replaced. */
 export interface OverwrittenRange {
   readonly path: string;
   /** In bytes. */
@@ -40,11 +40,11 @@ export interface OverwrittenRange {
 /** The number of recent writes that are kept, with the bytes that they replaced. */
 const REMEMBERED_WRITES_MAX = 64;
 
-/** The disk of one machine, through all lives of the process on it. */
+/** The disk of one machine. It outlives the machine's processes. */
 export class SimulatedDisk {
-  /** Consulted on every call, before any trouble. Survives restarts. */
+  /** Consulted on every call, before any other fault. Survives restarts. */
   onCall: ((call: FilesCall) => FilesFault | undefined) | undefined;
-  /** A fault changed what it holds, since it was last empty: only then may its process find it corrupt. */
+  /** Whether a fault has changed its data since it was last empty. Only then may a process find it corrupt. */
   isDamaged = false;
   readonly #options: SimulatedDiskOptions;
   #files = new MemoryFiles();
@@ -57,7 +57,7 @@ export class SimulatedDisk {
     this.#options = options;
   }
 
-  /** What is on it now: the files of the process that runs, or what the last one left. */
+  /** The files of the running process, or those that the last process left. */
   get files(): MemoryFiles {
     return this.#files;
   }
@@ -67,7 +67,7 @@ export class SimulatedDisk {
     return this.#writes;
   }
 
-  /** Opens it for one life of the process. */
+  /** Opens the storage for a new process. */
   async open(runtime: Runtime): Promise<NodeStorage> {
     const { prng, latencyMs, segmentBytes } = this.#options;
     const files = this.#files.crash('process', {
@@ -149,7 +149,7 @@ export class SimulatedDisk {
     this.#runtime = undefined;
   }
 
-  /** Closes what the process opened, gracefully. @throws {Error} for files that stay open: a leak */
+  /** Closes the storage of the process. @throws {Error} if the process leaked open files */
   async close(): Promise<void> {
     const files = this.#files;
     await this.#storage?.close();
@@ -159,13 +159,13 @@ export class SimulatedDisk {
     }
   }
 
-  /** Another disk is put in its place, as a backup would be. The machine must be down. */
+  /** Replaces its contents, as restoring a backup would. The machine must be down. */
   replaceBy(files: MemoryFiles): void {
     this.wipe();
     this.#files = files;
   }
 
-  /** It is replaced by an empty one. */
+  /** Empties the disk. */
   wipe(): void {
     this.crash('none');
     this.#files = new MemoryFiles();

@@ -1,10 +1,8 @@
 import { damageFiles, damageReplica, type DamagedReplica } from './flips/flips.js';
-import { nodeReplica } from './flips/node-replica.js';
-import { QUIET_MOMENTS, scriptReplica } from './flips/script-replica.js';
+import { nodeReplica, QUIET_MOMENTS, scriptReplica } from './flips/folders.js';
 import { damagedMembers } from './node/damaged-member.js';
 import { machineCrashes, powerCuts } from './node/node-crashes.js';
-import type { Scenario } from './node/scenario.js';
-import { SCENARIOS } from './node/scenarios.js';
+import { type Scenario, SCENARIOS } from './node/scenarios.js';
 import { rolledBackMembers } from './node/rolled-back-member.js';
 import type { Layer, Tally } from './report/tally.js';
 import type { Size } from './size.js';

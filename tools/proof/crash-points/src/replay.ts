@@ -21,7 +21,7 @@ export interface ReplayOptions {
   readonly event?: string;
   readonly when?: string;
   readonly choices?: string;
-  readonly second?: number;
+  readonly second?: number | undefined;
   readonly replica?: string;
   readonly damage?: string;
 }
@@ -60,7 +60,7 @@ function replayStorage({ seed, rounds, call, when, choices, second }: ReplayOpti
       call: Number(needed(call, 'call')),
       when: moment,
       survival: needed(choices, 'choices'),
-      ...(second === undefined ? {} : { second }),
+      second,
     },
     tally,
   );

@@ -1,29 +1,29 @@
 import { beforeEach, describe, expect, test } from 'vitest';
 import type { FaultAction, FaultTarget } from '../fault.js';
-import { TormentedCluster } from '../../../test/faulty-cluster.js';
+import { FaultyCluster } from '../../../test/faulty-cluster.js';
 
-let tormented: TormentedCluster;
+let faulty: FaultyCluster;
 
 beforeEach(async () => {
-  tormented = await TormentedCluster.started(3);
+  faulty = await FaultyCluster.started(3);
 }, 60_000);
 
 /** Injects a fault for some seconds and heals it. Returns its effects, and checks that they have ended. */
 async function effectsOf(action: FaultAction, ms: number): Promise<Set<string>> {
-  const effects = tormented.networkEffects();
-  const before = tormented.count(action.kind);
-  tormented.inject(action);
-  await tormented.run(ms);
-  tormented.heal(action);
+  const effects = faulty.networkEffects();
+  const before = faulty.count(action.kind);
+  faulty.inject(action);
+  await faulty.run(ms);
+  faulty.heal(action);
   const had = new Set(effects);
-  expect(tormented.count(action.kind)).toBe(before + 1);
-  await tormented.until(() => tormented.isWhole());
-  await tormented.run(3_000);
+  expect(faulty.count(action.kind)).toBe(before + 1);
+  await faulty.until(() => faulty.isHealthy());
+  await faulty.run(3_000);
   effects.clear();
-  await tormented.run(2_000);
+  await faulty.run(2_000);
   expect([...effects]).toEqual([]);
-  await tormented.serves();
-  expect(tormented.crashes).toEqual([]);
+  await faulty.serves();
+  expect(faulty.crashes).toEqual([]);
   return had;
 }
 
@@ -50,7 +50,7 @@ describe('a partition cuts exactly its own links until it is healed', () => {
     ['isolation', node('n3'), 0, ['n1>n3', 'n2>n3', 'n3>n1', 'n3>n2']],
   ];
   test.each(shapes)('%s', async (kind, target, amount, cut) => {
-    const effects = await effectsOf(tormented.action(kind, { target, amount }), 2_500);
+    const effects = await effectsOf(faulty.action(kind, { target, amount }), 2_500);
     const lost = directionsOf(effects, 'lost');
     // When a new connection fails, dials and refusals are lost in the reverse direction too, but nothing on an open
     // link is.
@@ -59,19 +59,19 @@ describe('a partition cuts exactly its own links until it is healed', () => {
   });
 
   test('a link that two faults cut stays cut until both are healed', async () => {
-    const effects = tormented.networkEffects();
-    const isolation = tormented.action('isolation', { target: node('n3') });
-    const cut = tormented.action('one-way-cut', { target: link('n3', 'n1') });
-    tormented.inject(cut);
-    tormented.inject(isolation);
-    await tormented.run(1_000);
-    tormented.heal(isolation);
-    await tormented.run(500);
+    const effects = faulty.networkEffects();
+    const isolation = faulty.action('isolation', { target: node('n3') });
+    const cut = faulty.action('one-way-cut', { target: link('n3', 'n1') });
+    faulty.inject(cut);
+    faulty.inject(isolation);
+    await faulty.run(1_000);
+    faulty.heal(isolation);
+    await faulty.run(500);
     effects.clear();
-    await tormented.run(12_000);
+    await faulty.run(12_000);
     const lost = directionsOf(effects, 'lost');
-    tormented.heal(cut);
-    await tormented.until(() => tormented.isWhole());
+    faulty.heal(cut);
+    await faulty.until(() => faulty.isHealthy());
     expect(lost).toEqual(['n3>n1']);
   });
 });
@@ -84,17 +84,17 @@ describe('a delay slows down puts until it is healed', () => {
     ['heavy-tailed-delay', 10, 20],
   ] as const;
   test.each(kinds)('%s', async (kind, amount, leastMs) => {
-    await tormented.until(() => tormented.isWhole());
-    const before = await tormented.putMs();
-    const action = tormented.action(kind, { amount });
-    const count = tormented.count(kind);
-    tormented.inject(action);
-    expect(await tormented.putMs(8)).toBeGreaterThan(leastMs);
-    expect(tormented.count(kind)).toBe(count + 1);
-    tormented.heal(action);
-    await tormented.run(12_000);
-    await tormented.until(() => tormented.isWhole());
-    expect(await tormented.putMs()).toBeLessThan(2 * before + 1);
+    await faulty.until(() => faulty.isHealthy());
+    const before = await faulty.putMs();
+    const action = faulty.action(kind, { amount });
+    const count = faulty.count(kind);
+    faulty.inject(action);
+    expect(await faulty.putMs(8)).toBeGreaterThan(leastMs);
+    expect(faulty.count(kind)).toBe(count + 1);
+    faulty.heal(action);
+    await faulty.run(12_000);
+    await faulty.until(() => faulty.isHealthy());
+    expect(await faulty.putMs()).toBeLessThan(2 * before + 1);
   });
 });
 
@@ -106,34 +106,34 @@ describe('a degraded link affects messages until it is healed', () => {
     ['low-bandwidth', cluster, 4_000, 'throttled'],
     ['clog', node('n1'), 0, 'held'],
   ] as const)('%s', async (kind, target, amount, effect) => {
-    const effects = await effectsOf(tormented.action(kind, { target, amount }), 3_000);
+    const effects = await effectsOf(faulty.action(kind, { target, amount }), 3_000);
     expect(directionsOf(effects, effect).length).toBeGreaterThan(0);
     expect(directionsOf(effects, 'lost')).toEqual([]);
   });
 
   test('swizzle-clog holds back each link for a different period, and loses no message', async () => {
-    const action = tormented.action('swizzle-clog', { target: split(['n1', 'n2']), durationMs: 4_000 });
+    const action = faulty.action('swizzle-clog', { target: split(['n1', 'n2']), durationMs: 4_000 });
     const effects = await effectsOf(action, 4_000);
     expect(directionsOf(effects, 'held')).toEqual(['n1>n2', 'n1>n3', 'n2>n1', 'n2>n3']);
     expect(directionsOf(effects, 'lost')).toEqual([]);
   });
 
   test('healing swizzle-clog early releases all links', async () => {
-    const action = tormented.action('swizzle-clog', { target: split(['n1']), durationMs: 60_000 });
-    tormented.inject(action);
-    await tormented.run(25_000);
-    tormented.heal(action);
-    await tormented.run(2_000);
-    const effects = tormented.networkEffects();
-    await tormented.run(40_000);
+    const action = faulty.action('swizzle-clog', { target: split(['n1']), durationMs: 60_000 });
+    faulty.inject(action);
+    await faulty.run(25_000);
+    faulty.heal(action);
+    await faulty.run(2_000);
+    const effects = faulty.networkEffects();
+    await faulty.run(40_000);
     expect([...effects]).toEqual([]);
-    await tormented.until(() => tormented.isWhole());
+    await faulty.until(() => faulty.isHealthy());
   });
 
   test.each(['connection-reset', 'reordering-reset'])(
     '%s breaks the connections of two machines, which connect again',
     async (kind) => {
-      const effects = await effectsOf(tormented.action(kind, { target: link('n1', 'n2') }), 100);
+      const effects = await effectsOf(faulty.action(kind, { target: link('n1', 'n2') }), 100);
       expect(directionsOf(effects, 'broken').every((direction) => ['n1>n2', 'n2>n1'].includes(direction))).toBe(true);
       expect(directionsOf(effects, 'broken').length).toBeGreaterThan(0);
     },

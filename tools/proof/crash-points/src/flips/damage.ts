@@ -1,3 +1,4 @@
+import { equals } from '@flotilla/bytes';
 import type { Prng } from '@flotilla/runtime/virtual';
 import { SECTOR_BYTES } from '@flotilla/storage';
 import type { MemoryFiles } from '@flotilla/storage/memory';
@@ -33,7 +34,7 @@ export type Damage =
 export type FileHistory = ReadonlyMap<string, readonly Uint8Array[]>;
 
 /** Applies a damage. Resolves with false if it would change nothing. */
-export async function inflict(files: MemoryFiles, damage: Damage, history: FileHistory): Promise<boolean> {
+export async function applyDamage(files: MemoryFiles, damage: Damage, history: FileHistory): Promise<boolean> {
   const bytes = files.peek(damage.path);
   if (bytes === undefined) return false;
   switch (damage.kind) {
@@ -50,7 +51,7 @@ export async function inflict(files: MemoryFiles, damage: Damage, history: FileH
       return moveSector(files, damage);
     case 'exchange': {
       const other = files.peek(damage.other);
-      if (other === undefined || isSame(bytes, other)) return false;
+      if (other === undefined || equals(bytes, other)) return false;
       await replaceFile(files, damage.path, other);
       await replaceFile(files, damage.other, bytes);
       return true;
@@ -66,7 +67,7 @@ export async function inflict(files: MemoryFiles, damage: Damage, history: FileH
       return true;
     case 'stale': {
       const version = history.get(damage.path)?.[damage.version];
-      if (version === undefined || isSame(version, bytes)) return false;
+      if (version === undefined || equals(version, bytes)) return false;
       await replaceFile(files, damage.path, version);
       return true;
     }
@@ -165,7 +166,7 @@ function moveSector(files: MemoryFiles, damage: Damage & { readonly kind: 'swap'
   const source = files.peek(damage.other)?.subarray(damage.from, damage.from + SECTOR_BYTES);
   if (target === undefined || source === undefined || target.length < SECTOR_BYTES || source.length < SECTOR_BYTES)
     return false;
-  if (isSame(target, source)) return false;
+  if (equals(target, source)) return false;
   files.tamper(damage.path, damage.at, source);
   if (damage.kind === 'swap') files.tamper(damage.other, damage.from, target);
   return true;
@@ -176,8 +177,4 @@ async function replaceFile(files: MemoryFiles, path: string, bytes: Uint8Array |
   await files.remove(path);
   await files.syncFolder(path.slice(0, path.lastIndexOf('/')));
   if (bytes !== undefined) files.tamper(path, 0, bytes);
-}
-
-function isSame(a: Uint8Array, b: Uint8Array): boolean {
-  return a.length === b.length && a.every((byte, at) => byte === b[at]);
 }

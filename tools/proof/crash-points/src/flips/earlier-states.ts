@@ -1,7 +1,7 @@
 import { type RecoveredGroup, SECTOR_BYTES } from '@flotilla/storage';
 import type { MemoryFiles } from '@flotilla/storage/memory';
-import { type FileHistory, inflict } from './damage.js';
-import { type OpenReplica, pictureOf, type ReplicaPicture } from './replica-picture.js';
+import { type FileHistory, applyDamage } from './damage.js';
+import { type OpenReplica, readReplica, type ReplicaState } from './replica-state.js';
 
 /**
  * The logs that recovery would find if the last writes to a segment had never happened: each segment is filled with
@@ -14,8 +14,8 @@ export async function earlierLogs(files: MemoryFiles, open: OpenReplica): Promis
     for (let at = SECTOR_BYTES; at < length; at += SECTOR_BYTES) {
       const cut = files.fork('process');
       cut.tamper(path, at, new Uint8Array(length - at));
-      const picture = await tryPicture(cut, open);
-      if (picture !== undefined) logs.push(picture.groups);
+      const state = await tryReadReplica(cut, open);
+      if (state !== undefined) logs.push(state.groups);
     }
   }
   return logs;
@@ -32,15 +32,15 @@ export async function earlierCatalogs(
     if (!path.endsWith('/catalog')) continue;
     for (const version of versions.keys()) {
       const old = files.fork('process');
-      await inflict(old, { kind: 'stale', path, version }, history);
-      const picture = await tryPicture(old, open);
-      if (picture !== undefined) catalogs.push(picture.catalog);
+      await applyDamage(old, { kind: 'stale', path, version }, history);
+      const state = await tryReadReplica(old, open);
+      if (state !== undefined) catalogs.push(state.catalog);
     }
   }
   return catalogs;
 }
 
 /** `undefined` if the folder is refused. */
-function tryPicture(files: MemoryFiles, open: OpenReplica): Promise<ReplicaPicture | undefined> {
-  return pictureOf(files, open).catch(() => undefined);
+function tryReadReplica(files: MemoryFiles, open: OpenReplica): Promise<ReplicaState | undefined> {
+  return readReplica(files, open).catch(() => undefined);
 }

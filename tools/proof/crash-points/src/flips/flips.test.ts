@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest';
 import { Tally } from '../report/tally.js';
 import { damageByName, type DamagedReplica } from './flips.js';
 import { damageNamed, fileDamages, nameOfDamage, sectorDamages } from './damage.js';
-import { scriptReplica } from './script-replica.js';
+import { scriptReplica } from './folders.js';
 import { Prng } from '@flotilla/runtime/virtual';
 
 const OPTIONS = { seed: 1, stride: 1, bits: 1, setEvery: 1, sectors: 1 };
@@ -21,7 +21,7 @@ function lastBatchOf({ files }: DamagedReplica): { path: string; at: number } {
   return last;
 }
 
-async function judged(replica: DamagedReplica, damage: string): Promise<Tally> {
+async function damageAndVerify(replica: DamagedReplica, damage: string): Promise<Tally> {
   const tally = new Tally();
   await damageByName(replica, damage, OPTIONS, tally);
   return tally;
@@ -41,7 +41,7 @@ describe('damage', () => {
     const replica = await scriptReplica(3);
     const { path, at } = lastBatchOf(replica);
     const flip = `flip:${path}:${at + 40}:1`;
-    const seen = await judged(replica, flip);
+    const seen = await damageAndVerify(replica, flip);
     expect(seen.report()).toEqual(['flips, flip: refused: 1']);
     // An engine that drops what it cannot read, as if it had never been acknowledged.
     const whole = replica.files.peek(path)?.[at + 40];
@@ -52,7 +52,7 @@ describe('damage', () => {
         return replica.open(files);
       },
     };
-    const cut = await judged(careless, flip);
+    const cut = await damageAndVerify(careless, flip);
     expect(cut.unrecovered).toMatchObject([
       {
         replay: `--only flips --seed 1 --replica script-3-15 --damage ${flip}`,
@@ -63,7 +63,7 @@ describe('damage', () => {
   test('a lost last write is distinguished from a bit flip, and counted as an earlier state of the disk', async () => {
     const replica = await scriptReplica(3);
     const { path, at } = lastBatchOf(replica);
-    const tally = await judged(replica, `misdirect:${path}:${at}:${path}:${at + 512}`);
+    const tally = await damageAndVerify(replica, `misdirect:${path}:${at}:${path}:${at + 512}`);
     expect(tally.report()).toEqual(['flips, misdirect: earlier: 1']);
   });
 });

@@ -6,12 +6,18 @@ import {
   damageNamed,
   fileDamages,
   type FileHistory,
-  inflict,
+  applyDamage,
   nameOfDamage,
   sectorDamages,
 } from './damage.js';
 import { earlierCatalogs, earlierLogs } from './earlier-states.js';
-import { judge, type KnownPartial, type OpenReplica, pictureOf, type ReplicaTruth } from './replica-picture.js';
+import {
+  verifyDamaged,
+  type KnownPartial,
+  type OpenReplica,
+  readReplica,
+  type ExpectedReplica,
+} from './replica-state.js';
 
 /** The folder of a replica and its expected content. */
 export interface DamagedReplica {
@@ -21,7 +27,7 @@ export interface DamagedReplica {
   readonly open: OpenReplica;
   readonly partials: readonly KnownPartial[];
   readonly history: FileHistory;
-  /** See {@link ReplicaTruth.marksAreStored}. */
+  /** See {@link ExpectedReplica.marksAreStored}. */
   readonly marksAreStored: boolean;
 }
 
@@ -39,8 +45,8 @@ export interface FlipOptions {
 
 /** Flips bytes of every file and applies all other kinds of damage. */
 export async function damageReplica(replica: DamagedReplica, options: FlipOptions, tally: Tally): Promise<void> {
-  const truth = await truthOf(replica);
-  const one = (damage: Damage): Promise<void> => damageOnce(replica, truth, damage, options, tally);
+  const expected = await expectedOf(replica);
+  const one = (damage: Damage): Promise<void> => damageOnce(replica, expected, damage, options, tally);
   for (const path of replica.files.paths()) {
     const prng = new Prng(`${options.seed}/flips/${path}`);
     const length = replica.files.peek(path)?.length ?? 0;
@@ -61,9 +67,9 @@ export async function damageReplica(replica: DamagedReplica, options: FlipOption
 
 /** Damages whole files only. */
 export async function damageFiles(replica: DamagedReplica, options: FlipOptions, tally: Tally): Promise<void> {
-  const truth = await truthOf(replica);
+  const expected = await expectedOf(replica);
   for (const damage of fileDamages(replica.files, replica.history)) {
-    await damageOnce(replica, truth, damage, options, tally);
+    await damageOnce(replica, expected, damage, options, tally);
   }
 }
 
@@ -74,23 +80,23 @@ export async function damageByName(
   options: FlipOptions,
   tally: Tally,
 ): Promise<void> {
-  const truth = await truthOf(replica);
-  await damageOnce(replica, truth, damageNamed(name), options, tally);
+  const expected = await expectedOf(replica);
+  await damageOnce(replica, expected, damageNamed(name), options, tally);
 }
 
 async function damageOnce(
   replica: DamagedReplica,
-  truth: ReplicaTruth,
+  expected: ExpectedReplica,
   damage: Damage,
   { seed }: FlipOptions,
   tally: Tally,
 ): Promise<void> {
   const files = replica.files.fork('process');
-  if (isPointless(damage, replica) || !(await inflict(files, damage, replica.history))) return;
+  if (isPointless(damage, replica) || !(await applyDamage(files, damage, replica.history))) return;
   const replay = `--only flips --seed ${seed} --replica ${replica.name} --damage ${nameOfDamage(damage)}`;
   await tally.flip(damage.kind, replay, async () => {
     const damaged = 'other' in damage ? [damage.path, damage.other] : [damage.path];
-    const verdict = await judge(files, replica.open, truth, damaged);
+    const verdict = await verifyDamaged(files, replica.open, expected, damaged);
     if (verdict === 'earlier' && !mayBeEarlier(damage))
       throw new Error('the last acknowledged write is missing, and no error was reported');
     return verdict;
@@ -110,9 +116,15 @@ function isPointless(damage: Damage, { marksAreStored }: DamagedReplica): boolea
   return !marksAreStored && damage.kind === 'delete' && damage.path.endsWith('.snapshot');
 }
 
-async function truthOf({ files, open, history, partials, marksAreStored }: DamagedReplica): Promise<ReplicaTruth> {
+async function expectedOf({
+  files,
+  open,
+  history,
+  partials,
+  marksAreStored,
+}: DamagedReplica): Promise<ExpectedReplica> {
   return {
-    picture: await pictureOf(files, open),
+    original: await readReplica(files, open),
     earlierLogs: await earlierLogs(files, open),
     earlierCatalogs: await earlierCatalogs(files, open, history),
     partials,

@@ -23,7 +23,7 @@ const RESTART_MS = 300;
 /** Time limit for the cluster to settle, including joins and their retries, in virtual ms. */
 const REST_MS = 180_000;
 /** Interval between checks of a condition, in virtual ms. */
-const LOOK_MS = 100;
+const POLL_MS = 100;
 
 /** The configuration shared by all scenarios. */
 const CONFIG: Partial<ClusterNodeConfig> = {
@@ -116,7 +116,7 @@ export class CrashCluster {
    * run.
    */
   #observe(observation: Observation): void {
-    this.#judge(() => this.#rules.observe(observation));
+    this.#recordViolation(() => this.#rules.observe(observation));
     switch (observation.kind) {
       case 'cluster-event':
         return this.#event(observation.node, textOf(observation.event));
@@ -136,7 +136,7 @@ export class CrashCluster {
     }
   }
 
-  #judge(rules: () => void): void {
+  #recordViolation(rules: () => void): void {
     if (this.#problems.length > 0) return;
     try {
       rules();
@@ -192,7 +192,7 @@ export class CrashCluster {
     const endMs = this.world.now() + withinMs;
     while (!condition()) {
       if (this.world.now() >= endMs) throw new Error(`${what} took longer than ${withinMs} virtual ms`);
-      await this.world.advance(LOOK_MS);
+      await this.world.advance(POLL_MS);
     }
   }
 
@@ -266,8 +266,8 @@ export class CrashCluster {
     if (members !== undefined && lastNodeId !== members)
       throw new Error(`expected ${members} admitted machines, but node ids go up to ${lastNodeId}`);
     await this.#checkStates();
-    this.#judge(() => this.#rules.check());
-    this.#judge(() => this.#rules.settled(this.machines.map(({ name }) => name)));
+    this.#recordViolation(() => this.#rules.check());
+    this.#recordViolation(() => this.#rules.settled(this.machines.map(({ name }) => name)));
     const text = this.#problemText();
     if (text !== '') throw new Error(text);
   }

@@ -68,7 +68,7 @@ export function armCrash(run: CrashCluster, point: CrashPoint): { readonly fired
     }
     if (step.kind !== point.step.kind || step.number !== point.step.number) return undefined;
     text = what;
-    return strike(point.when, crash);
+    return crashAt(point.when, crash);
   });
   return { fired: () => text };
 }
@@ -77,7 +77,7 @@ export function armCrash(run: CrashCluster, point: CrashPoint): { readonly fired
  * `before`: crashes now. `during`: the call takes effect, but nothing after it. `after`: the call completes, but the
  * node does not see its result.
  */
-function strike(when: Moment, crash: () => void): FilesFault | undefined {
+function crashAt(when: Moment, crash: () => void): FilesFault | undefined {
   if (when === 'before') {
     crash();
     return undefined;

@@ -1,8 +1,8 @@
 import { Prng } from '@flotilla/runtime/virtual';
-import { type Damage, damageNamed, fileDamages, inflict, nameOfDamage } from '../flips/damage.js';
+import { type Damage, damageNamed, fileDamages, applyDamage, nameOfDamage } from '../flips/damage.js';
 import type { Tally } from '../report/tally.js';
 import type { CrashCluster } from './crash-cluster.js';
-import { clusterOf, type Scenario } from './scenario.js';
+import { clusterOf, type Scenario } from './scenarios.js';
 
 /** The member that is damaged. */
 export const VICTIM = 'n3';
@@ -30,7 +30,7 @@ async function damagedMember(scenario: Scenario, seed: number, damage: Damage, t
       await scenario.body(run);
       const { disk } = run.cluster.node(VICTIM);
       run.cluster.node(VICTIM).kill();
-      await inflict(disk.files, damage, NO_HISTORY);
+      await applyDamage(disk.files, damage, NO_HISTORY);
       disk.isDamaged = true;
       const refused = watchRefusals(run);
       run.start(VICTIM);

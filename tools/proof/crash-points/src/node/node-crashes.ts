@@ -4,7 +4,7 @@ import type { Counters } from '@flotilla/simulator/internal';
 import type { Tally } from '../report/tally.js';
 import { survivalNamed, type SurvivalName } from '../survival/survivals.js';
 import { armCrash, type CrashPoint, type Moment, type Step, watchSteps } from './crash-point.js';
-import { clusterOf, type Scenario } from './scenario.js';
+import { clusterOf, type Scenario } from './scenarios.js';
 
 /** Added to the seed of a run for the run that continues with its disks. */
 const RECOVERY_SEED = 1_000_003;

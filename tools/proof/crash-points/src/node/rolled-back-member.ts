@@ -2,7 +2,7 @@ import type { MemoryFiles } from '@flotilla/storage/memory';
 import type { Tally } from '../report/tally.js';
 import { watchSteps } from './crash-point.js';
 import { VICTIM, watchRefusals } from './damaged-member.js';
-import { clusterOf, type Scenario } from './scenario.js';
+import { clusterOf, type Scenario } from './scenarios.js';
 
 /**
  * Replaces the whole folder of one member by an earlier copy, taken at its n-th step of a scenario, while the member is

@@ -4,8 +4,8 @@ import { type FilesCall, type FilesFault, MemoryFiles } from '@flotilla/storage/
 import { type Remains, survivalNamed, survivalsOf } from '../survival/survivals.js';
 import type { Tally } from '../report/tally.js';
 import { runScript, scriptOf, type StorageScript } from './storage-script.js';
-import { copyOfTruth, freshTruth, type StorageTruth } from './storage-truth.js';
-import { differenceOfFound, look, verifyStorage } from './verify-storage.js';
+import { copyOfExpected, emptyExpectedState, type ExpectedState } from './expected-state.js';
+import { differenceOfFound, recoverAndCheck, verifyStorage } from './verify-storage.js';
 
 export interface StorageCrashOptions {
   readonly seed: number;
@@ -30,7 +30,7 @@ export interface StorageCrashPoint {
 interface CrashState {
   readonly point: StorageCrashPoint;
   readonly files: MemoryFiles;
-  readonly truth: StorageTruth;
+  readonly expected: ExpectedState;
 }
 
 /** Number of calls whose states are held in memory at the same time. */
@@ -51,7 +51,7 @@ export async function storageCrashes(options: StorageCrashOptions, tally: Tally)
 /** Repeats one state of a crash point. */
 export async function storageCrash(
   options: StorageCrashOptions,
-  point: StorageCrashPoint & { readonly survival: string; readonly second?: number },
+  point: StorageCrashPoint & { readonly survival: string; readonly second?: number | undefined },
   tally: Tally,
 ): Promise<void> {
   const script = await scriptOf(options.rounds);
@@ -65,24 +65,25 @@ export async function storageCrash(
 
 async function callsOf(script: StorageScript): Promise<number> {
   const files = new MemoryFiles();
-  await runScript(script, files, freshTruth());
+  await runScript(script, files, emptyExpectedState());
   return files.calls;
 }
 
 /** The disk before and during the chosen calls. The number after the last call stands for the end of the script. */
 async function statesAt(script: StorageScript, isChosen: (call: number) => boolean): Promise<CrashState[]> {
   const states: CrashState[] = [];
-  const truth = freshTruth();
+  const expected = emptyExpectedState();
   const files = new MemoryFiles();
   const note = (call: number, when: 'before' | 'during'): void => {
-    if (isChosen(call)) states.push({ point: { call, when }, files: files.fork('process'), truth: copyOfTruth(truth) });
+    if (isChosen(call))
+      states.push({ point: { call, when }, files: files.fork('process'), expected: copyOfExpected(expected) });
   };
   files.onCall = ({ number }: FilesCall): FilesFault => {
     note(number, 'before');
     // The call takes effect when this function returns, and completes when the promise resolves.
     return { kind: 'wait', until: Promise.resolve().then(() => note(number, 'during')) };
   };
-  await runScript(script, files, truth);
+  await runScript(script, files, expected);
   note(files.calls + 1, 'before');
   return states;
 }
@@ -106,14 +107,14 @@ async function crashAt(
 }
 
 async function verifyOne(
-  { point, truth }: CrashState,
+  { point, expected }: CrashState,
   { survival, files }: Remains,
   script: StorageScript,
   options: StorageCrashOptions,
   tally: Tally,
 ): Promise<void> {
   const replay = `${commandOf(options, point)} --choices ${survival}`;
-  await tally.crashState('storage', replay, () => verifyStorage(files.fork('process'), script, truth));
+  await tally.crashState('storage', replay, () => verifyStorage(files.fork('process'), script, expected));
 }
 
 /**
@@ -121,7 +122,7 @@ async function verifyOne(
  * After the death of a process the machine may still lose what the process had in flight, as it was never acknowledged.
  */
 async function secondCrash(
-  { point, truth }: CrashState,
+  { point, expected }: CrashState,
   { survival, files }: Remains,
   script: StorageScript,
   options: StorageCrashOptions,
@@ -131,14 +132,14 @@ async function secondCrash(
   const replay = `${commandOf(options, point)} --choices ${survival} --second ${second}`;
   for (const when of ['before', 'during', 'after'] as const) {
     await tally.crashState('storage', replay, async () => {
-      const straight = await look(files.fork('process'), script, truth);
+      const straight = await recoverAndCheck(files.fork('process'), script, expected);
       const cut = files.fork('process');
       cut.onCall = ({ number }) => (number === second ? { kind: 'crash', when } : undefined);
-      await look(cut, script, truth).catch((error: unknown) => {
+      await recoverAndCheck(cut, script, expected).catch((error: unknown) => {
         if (!isFlotillaError(error, 'StorageFailed')) throw error;
       });
       for (const { files: left } of survivalsOf(cut, 4, new Prng(replay)).remains) {
-        const difference = differenceOfFound(straight, await look(left, script, truth));
+        const difference = differenceOfFound(straight, await recoverAndCheck(left, script, expected));
         if (difference !== undefined && survival !== 'process')
           throw new Error(`a crash ${when} call ${second} of the recovery changed ${difference}`);
       }

@@ -8,7 +8,7 @@ import {
 import { type LogWorkload, scriptedBatches, workloadOf } from '@flotilla/storage/conformance';
 import type { MemoryFiles } from '@flotilla/storage/memory';
 import { Prng } from '@flotilla/runtime/virtual';
-import { MARKED_GROUP, type StorageTruth, type WrittenSnapshot } from './storage-truth.js';
+import { MARKED_GROUP, type ExpectedState, type WrittenSnapshot } from './expected-state.js';
 
 /** Small, so that the script fills, reuses and compacts segments. */
 const SEGMENT_BYTES = 4096;
@@ -56,14 +56,14 @@ export function openEngines(files: MemoryFiles): Promise<NodeStorage> {
 }
 
 /**
- * Runs the whole script on a disk. Records in `truth` which operations were started and which were acknowledged, and
+ * Runs the whole script on a disk. Records in `expected` which operations were started and which were acknowledged, and
  * calls `quiet` whenever none is in progress. The logs, the catalog and the snapshots are used concurrently. Halfway
  * through, everything is closed and opened again.
  */
 export async function runScript(
   script: StorageScript,
   files: MemoryFiles,
-  truth: StorageTruth,
+  expected: ExpectedState,
   quiet: () => void = () => undefined,
 ): Promise<void> {
   const half = Math.ceil(script.rounds / 2);
@@ -73,7 +73,7 @@ export async function runScript(
   ] as const) {
     const storage = await openEngines(files);
     try {
-      const run = await ScriptRun.begin(script, storage, truth);
+      const run = await ScriptRun.begin(script, storage, expected);
       for (let round = from; round < until; round++) await run.round(round, quiet);
     } finally {
       await storage.close();
@@ -81,29 +81,29 @@ export async function runScript(
   }
 }
 
-/** Runs parts of the script on open storage engines, starting at the position in `truth`. */
+/** Runs parts of the script on open storage engines, starting at the position in `expected`. */
 export class ScriptRun {
   readonly #script: StorageScript;
   readonly #storage: NodeStorage;
-  readonly #truth: StorageTruth;
+  readonly #expected: ExpectedState;
   readonly #append: (batch: LogBatch) => Promise<void>;
 
   private constructor(
     script: StorageScript,
     storage: NodeStorage,
-    truth: StorageTruth,
+    expected: ExpectedState,
     append: (batch: LogBatch) => Promise<void>,
   ) {
     this.#script = script;
     this.#storage = storage;
-    this.#truth = truth;
+    this.#expected = expected;
     this.#append = append;
   }
 
-  static async begin(script: StorageScript, storage: NodeStorage, truth: StorageTruth): Promise<ScriptRun> {
+  static async begin(script: StorageScript, storage: NodeStorage, expected: ExpectedState): Promise<ScriptRun> {
     const log = await storage.log(0);
     await log.recover();
-    return new ScriptRun(script, storage, truth, (batch) => log.append(batch));
+    return new ScriptRun(script, storage, expected, (batch) => log.append(batch));
   }
 
   /** One round: several concurrent batches and saves, while a snapshot is written, committed and deleted. */
@@ -128,7 +128,7 @@ export class ScriptRun {
 
   /** Appends the next `count` batches of the script concurrently. */
   async append(count: number): Promise<void> {
-    const { batches } = this.#truth;
+    const { batches } = this.#expected;
     const flight = this.#script.workload.batches.slice(batches.begun, batches.begun + count);
     batches.begun += flight.length;
     await Promise.all(
@@ -145,11 +145,11 @@ export class ScriptRun {
    */
   async mark(): Promise<void> {
     await this.#append([{ group: MARKED_GROUP, hardState: { term: 1, vote: 1, commit: 0 } }]);
-    this.#truth.isMarked = true;
+    this.#expected.isMarked = true;
   }
 
   async save(): Promise<void> {
-    const { saves } = this.#truth;
+    const { saves } = this.#expected;
     const encoder = new TextEncoder();
     const changes = new Map<string, Uint8Array | undefined>();
     for (const [name, value] of changesOf(++saves.begun)) {
@@ -161,7 +161,7 @@ export class ScriptRun {
 
   /** Completes the partial snapshot of a group, if there is one. */
   async resume(group: number): Promise<void> {
-    const partial = this.#truth.partials.get(group);
+    const partial = this.#expected.partials.get(group);
     if (partial === undefined) return;
     const writer = await this.#storage.snapshots.create(group, partial.mark, { resume: true });
     if (writer.offset > partial.written)
@@ -178,14 +178,14 @@ export class ScriptRun {
       confState: { voters: [1, 2, group], learners: [9], votersOutgoing: [], learnersNext: [], autoLeave: false },
     };
     const snapshot = { group, mark, content };
-    this.#truth.partials.set(group, { ...snapshot, written: 0 });
+    this.#expected.partials.set(group, { ...snapshot, written: 0 });
     const writer = await this.#storage.snapshots.create(group, mark);
     await this.#fill(writer, snapshot, Math.ceil(chunks / 2) * CHUNK_BYTES);
     return { ...snapshot, writer };
   }
 
   async #fill(writer: SnapshotWriter, { group, content }: WrittenSnapshot, until: number): Promise<void> {
-    const partial = this.#truth.partials.get(group);
+    const partial = this.#expected.partials.get(group);
     while (writer.offset < until) {
       const end = Math.min(until, writer.offset + CHUNK_BYTES);
       if (partial !== undefined) partial.written = Math.max(partial.written, end);
@@ -204,7 +204,7 @@ export class ScriptRun {
     newest.reached.begun++;
     await writer.commit();
     newest.reached.acknowledged++;
-    this.#truth.partials.delete(snapshot.group);
+    this.#expected.partials.delete(snapshot.group);
   }
 
   async #pruneAll(group: number): Promise<void> {
@@ -218,15 +218,15 @@ export class ScriptRun {
   }
 
   async #sweep(): Promise<void> {
-    this.#truth.partials.clear();
+    this.#expected.partials.clear();
     await this.#storage.snapshots.sweepPartials(0);
   }
 
   #newestOf(group: number) {
-    let newest = this.#truth.newest.get(group);
+    let newest = this.#expected.newest.get(group);
     if (newest === undefined) {
       newest = { reached: { acknowledged: 0, begun: 0 }, states: [undefined] };
-      this.#truth.newest.set(group, newest);
+      this.#expected.newest.set(group, newest);
     }
     return newest;
   }

@@ -3,7 +3,13 @@ import type { NodeStorage, RecoveredGroup, StoredSnapshot } from '@flotilla/stor
 import { prefixOf } from '@flotilla/storage/conformance';
 import type { MemoryFiles } from '@flotilla/storage/memory';
 import { catalogAfter, openEngines, ScriptRun, type StorageScript } from './storage-script.js';
-import { copyOfTruth, MARKED_GROUP, type Reached, type StorageTruth, type WrittenSnapshot } from './storage-truth.js';
+import {
+  copyOfExpected,
+  MARKED_GROUP,
+  type Reached,
+  type ExpectedState,
+  type WrittenSnapshot,
+} from './expected-state.js';
 
 /** The progress of the script according to the content of a disk. */
 interface Found {
@@ -20,24 +26,28 @@ interface Found {
  *
  * @throws {Error} naming the violated rule
  */
-export async function verifyStorage(files: MemoryFiles, script: StorageScript, truth: StorageTruth): Promise<void> {
-  const first = await look(files, script, truth);
+export async function verifyStorage(files: MemoryFiles, script: StorageScript, expected: ExpectedState): Promise<void> {
+  const first = await recoverAndCheck(files, script, expected);
   const cut = files.crash('none');
-  const second = await look(cut, script, truth);
+  const second = await recoverAndCheck(cut, script, expected);
   const difference = differenceOfFound(first, second);
   if (difference !== undefined) throw new Error(`a power cut right after the recovery changed ${difference}`);
-  const goneOn = await goOn(cut, script, truth, second);
-  const third = await look(cut.crash('none'), script, goneOn);
-  const lost = differenceOfFound(endOf(goneOn), third);
+  const continued = await goOn(cut, script, expected, second);
+  const third = await recoverAndCheck(cut.crash('none'), script, continued);
+  const lost = differenceOfFound(endOf(continued), third);
   if (lost !== undefined) throw new Error(`a power cut lost a write acknowledged after the recovery: ${lost}`);
 }
 
-/** Recovers the disk, compares it with the truth and closes it. A second crash may happen at any point. */
-export async function look(files: MemoryFiles, script: StorageScript, truth: StorageTruth): Promise<Found> {
+/** Recovers the disk, compares it with the expected state and closes it. A second crash may happen at any point. */
+export async function recoverAndCheck(
+  files: MemoryFiles,
+  script: StorageScript,
+  expected: ExpectedState,
+): Promise<Found> {
   const storage = await openEngines(files);
   try {
     const log = await storage.log(0);
-    return await compare(await log.recover(), storage, script, truth);
+    return await compare(await log.recover(), storage, script, expected);
   } finally {
     await storage.close();
   }
@@ -57,11 +67,11 @@ async function compare(
   groups: readonly RecoveredGroup[],
   storage: NodeStorage,
   script: StorageScript,
-  truth: StorageTruth,
+  expected: ExpectedState,
 ): Promise<Found> {
-  const { batches, saves } = truth;
-  if (groups.some(({ group }) => group === MARKED_GROUP) !== truth.isMarked) {
-    throw new Error(truth.isMarked ? 'a batch appended after the recovery is missing' : 'there is an unknown group');
+  const { batches, saves } = expected;
+  if (groups.some(({ group }) => group === MARKED_GROUP) !== expected.isMarked) {
+    throw new Error(expected.isMarked ? 'a batch appended after the recovery is missing' : 'there is an unknown group');
   }
   const written = groups.filter(({ group }) => group !== MARKED_GROUP);
   const foundBatches = prefixOf(written, script.workload, {
@@ -72,9 +82,10 @@ async function compare(
   const newest = new Map<number, number>();
   const listed = await storage.snapshots.list();
   for (const snapshot of listed) {
-    if (!truth.newest.has(snapshot.group)) throw new Error(`a snapshot of group ${snapshot.group} was never committed`);
+    if (!expected.newest.has(snapshot.group))
+      throw new Error(`a snapshot of group ${snapshot.group} was never committed`);
   }
-  for (const [group, { reached, states }] of truth.newest) {
+  for (const [group, { reached, states }] of expected.newest) {
     const found = listed.find((snapshot) => snapshot.group === group);
     newest.set(group, await stateOf(storage, found, states, reached, group));
   }
@@ -86,8 +97,8 @@ async function savesIn(storage: NodeStorage, { acknowledged, begun }: Reached): 
   const record = [...(await storage.catalog.load())].map(([name, value]) => `${name}=${decoder.decode(value)}`);
   const text = record.sort().join('\n');
   for (let saves = begun; saves >= acknowledged; saves--) {
-    const expected = [...catalogAfter(saves)].map(([name, value]) => `${name}=${value}`);
-    if (expected.sort().join('\n') === text) return saves;
+    const allowed = [...catalogAfter(saves)].map(([name, value]) => `${name}=${value}`);
+    if (allowed.sort().join('\n') === text) return saves;
   }
   throw new Error(`the catalog matches none of the states after ${acknowledged} to ${begun} saves`);
 }
@@ -103,8 +114,8 @@ async function stateOf(
     if (await isSame(storage, found, states[state])) return state;
   }
   const what = found === undefined ? 'none' : `one at ${found.index}`;
-  const expected = states.slice(acknowledged, begun + 1).map((state) => state?.mark.index ?? 'none');
-  throw new Error(`expected the newest snapshot of group ${group} at ${expected.join(' or ')}, got ${what}`);
+  const allowed = states.slice(acknowledged, begun + 1).map((state) => state?.mark.index ?? 'none');
+  throw new Error(`expected the newest snapshot of group ${group} at ${allowed.join(' or ')}, got ${what}`);
 }
 
 async function isSame(
@@ -128,18 +139,18 @@ async function isSame(
 async function goOn(
   files: MemoryFiles,
   script: StorageScript,
-  truth: StorageTruth,
+  expected: ExpectedState,
   found: Found,
-): Promise<StorageTruth> {
-  const next = settledAt(truth, found);
+): Promise<ExpectedState> {
+  const next = settledAt(expected, found);
   const storage = await openEngines(files);
   try {
     const run = await ScriptRun.begin(script, storage, next);
     await run.mark();
     const early = files.fork('none');
-    await look(early, script, copyOfTruth(next));
+    await recoverAndCheck(early, script, copyOfExpected(next));
     await Promise.all([run.append(2), run.save()]);
-    for (const group of truth.partials.keys()) await run.resume(group);
+    for (const group of expected.partials.keys()) await run.resume(group);
     await storage.snapshots.sweepPartials(0);
     const stray = files.paths().filter((path) => path.endsWith('.partial'));
     if (stray.length > 0) throw new Error(`a sweep did not delete ${stray.join(', ')}`);
@@ -149,9 +160,9 @@ async function goOn(
   return next;
 }
 
-/** The truth after a recovery has decided which unacknowledged operations took effect. */
-function settledAt(truth: StorageTruth, found: Found): StorageTruth {
-  const settled = copyOfTruth(truth);
+/** The expected state after a recovery has decided which unacknowledged operations took effect. */
+function settledAt(expected: ExpectedState, found: Found): ExpectedState {
+  const settled = copyOfExpected(expected);
   settled.batches.acknowledged = settled.batches.begun = found.batches;
   settled.saves.acknowledged = settled.saves.begun = found.saves;
   for (const [group, newest] of settled.newest) {
@@ -166,7 +177,7 @@ function settledAt(truth: StorageTruth, found: Found): StorageTruth {
   return settled;
 }
 
-function endOf(truth: StorageTruth): Found {
-  const newest = new Map([...truth.newest].map(([group, { reached }]) => [group, reached.acknowledged]));
-  return { batches: truth.batches.acknowledged, saves: truth.saves.acknowledged, newest };
+function endOf(expected: ExpectedState): Found {
+  const newest = new Map([...expected.newest].map(([group, { reached }]) => [group, reached.acknowledged]));
+  return { batches: expected.batches.acknowledged, saves: expected.saves.acknowledged, newest };
 }

@@ -5,7 +5,7 @@ import type { Application } from '../src/world/application.js';
 const SNAPSHOT_BYTES = 4_096;
 
 /** Counts the commands that it applied. */
-class Tally implements StateMachine {
+class CommandCounter implements StateMachine {
   #count = 0;
 
   apply(commands: readonly Command[]): readonly Uint8Array[] {
@@ -34,4 +34,4 @@ class Tally implements StateMachine {
 }
 
 /** An application that only counts its commands. */
-export const tally: Application = { open: () => ({ stateMachine: () => new Tally() }) };
+export const countingApplication: Application = { open: () => ({ stateMachine: () => new CommandCounter() }) };

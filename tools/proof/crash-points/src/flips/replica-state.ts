@@ -15,15 +15,15 @@ export interface KnownPartial {
 }
 
 /** Everything that a node reads when it starts. */
-export interface ReplicaPicture {
+export interface ReplicaState {
   readonly groups: readonly RecoveredGroup[];
   readonly catalog: ReadonlyMap<string, Uint8Array>;
   readonly snapshots: readonly StoredSnapshot[];
 }
 
 /** The expected content of a replica's folder. */
-export interface ReplicaTruth {
-  readonly picture: ReplicaPicture;
+export interface ExpectedReplica {
+  readonly original: ReplicaState;
   /** Earlier states of the log, including those that it would have if its last writes had never happened. */
   readonly earlierLogs: readonly (readonly RecoveredGroup[])[];
   /** Earlier versions of the catalog. */
@@ -33,11 +33,11 @@ export interface ReplicaTruth {
   readonly marksAreStored: boolean;
 }
 
-/** The result of a damage; see {@link judge}. */
+/** The result of a damage; see {@link verifyDamaged}. */
 export type Verdict = 'same' | 'refused' | 'earlier';
 
 /** Reads an undamaged disk without changing it. */
-export async function pictureOf(files: MemoryFiles, open: OpenReplica): Promise<ReplicaPicture> {
+export async function readReplica(files: MemoryFiles, open: OpenReplica): Promise<ReplicaState> {
   const storage = await open(files.fork('process'));
   try {
     const log = await storage.log(0);
@@ -50,30 +50,30 @@ export async function pictureOf(files: MemoryFiles, open: OpenReplica): Promise<
 
 /**
  * Opens a damaged disk as a node would, reads everything that the node could serve from it, and compares that with the
- * truth.
+ * expected content.
  *
  * @param damaged Paths of the damaged files. Parts of the folder that do not depend on them are not read completely.
  * @returns `refused` if the folder or a snapshot in it was refused with StorageCorrupt or IncompatibleVersion; `same`
  * if nothing has changed; `earlier` if the whole log or the whole catalog is in the state before its last writes
  * @throws {Error} for any other result: wrong data, missing data or another error
  */
-export async function judge(
+export async function verifyDamaged(
   files: MemoryFiles,
   open: OpenReplica,
-  truth: ReplicaTruth,
+  expected: ExpectedReplica,
   damaged: readonly string[],
 ): Promise<Verdict> {
   let storage: NodeStorage | undefined;
   try {
     storage = await open(files);
     const isLogWhole = damaged.every((path) => path.includes('snapshots/'));
-    const groups = isLogWhole ? truth.picture.groups : await (await storage.log(0)).recover();
-    const verdicts = [judgeLog(groups, truth), judgeCatalog(await storage.catalog.load(), truth)];
-    if (await missesSnapshot(groups, storage, truth)) return 'refused';
-    compareListed(await storage.snapshots.list(), truth.picture.snapshots);
+    const groups = isLogWhole ? expected.original.groups : await (await storage.log(0)).recover();
+    const verdicts = [verifyLog(groups, expected), verifyCatalog(await storage.catalog.load(), expected)];
+    if (await missesSnapshot(groups, storage, expected)) return 'refused';
+    compareListed(await storage.snapshots.list(), expected.original.snapshots);
     if (damaged.some((path) => path.includes('snapshots/'))) {
       await readSnapshots(storage);
-      for (const partial of truth.partials) await finishPartial(storage, partial);
+      for (const partial of expected.partials) await finishPartial(storage, partial);
     }
     return verdicts.includes('earlier') ? 'earlier' : 'same';
   } catch (error) {
@@ -87,15 +87,18 @@ export async function judge(
   }
 }
 
-function judgeLog(groups: readonly RecoveredGroup[], { picture, earlierLogs }: ReplicaTruth): Verdict {
-  const difference = differenceOf(groups, picture.groups);
+function verifyLog(groups: readonly RecoveredGroup[], { original, earlierLogs }: ExpectedReplica): Verdict {
+  const difference = differenceOf(groups, original.groups);
   if (difference === undefined) return 'same';
   if (earlierLogs.some((earlier) => differenceOf(groups, earlier) === undefined)) return 'earlier';
   throw new Error(`the recovered log is wrong: ${difference}`);
 }
 
-function judgeCatalog(found: ReadonlyMap<string, Uint8Array>, { picture, earlierCatalogs }: ReplicaTruth): Verdict {
-  const name = differenceOfCatalogs(found, picture.catalog);
+function verifyCatalog(
+  found: ReadonlyMap<string, Uint8Array>,
+  { original, earlierCatalogs }: ExpectedReplica,
+): Verdict {
+  const name = differenceOfCatalogs(found, original.catalog);
   if (name === undefined) return 'same';
   if (earlierCatalogs.some((earlier) => differenceOfCatalogs(found, earlier) === undefined)) return 'earlier';
   throw new Error(`the value '${name}' of the catalog is wrong`);
@@ -104,11 +107,11 @@ function judgeCatalog(found: ReadonlyMap<string, Uint8Array>, { picture, earlier
 /** The first name whose values differ; `undefined` if the catalogs are equal. */
 function differenceOfCatalogs(
   found: ReadonlyMap<string, Uint8Array>,
-  truth: ReadonlyMap<string, Uint8Array>,
+  expected: ReadonlyMap<string, Uint8Array>,
 ): string | undefined {
-  for (const name of new Set([...found.keys(), ...truth.keys()])) {
+  for (const name of new Set([...found.keys(), ...expected.keys()])) {
     const ours = found.get(name);
-    const theirs = truth.get(name);
+    const theirs = expected.get(name);
     if (ours === undefined || theirs === undefined || !equals(ours, theirs)) return name;
   }
   return undefined;
@@ -118,18 +121,18 @@ function differenceOfCatalogs(
 async function missesSnapshot(
   groups: readonly RecoveredGroup[],
   storage: NodeStorage,
-  { marksAreStored }: ReplicaTruth,
+  { marksAreStored }: ExpectedReplica,
 ): Promise<boolean> {
   if (!marksAreStored) return false;
   const stored = new Map((await storage.snapshots.list()).map(({ group, index }) => [group, index]));
   return groups.some(({ group, snapshotMark }) => (snapshotMark?.index ?? 0) > (stored.get(group) ?? 0));
 }
 
-function compareListed(listed: readonly StoredSnapshot[], truth: readonly StoredSnapshot[]): void {
+function compareListed(listed: readonly StoredSnapshot[], expected: readonly StoredSnapshot[]): void {
   const outline = ({ group, index, term, confState, size, checksum }: StoredSnapshot): string =>
     JSON.stringify([group, index, term, confState, size, checksum]);
-  if (listed.map(outline).join() !== truth.map(outline).join()) {
-    throw new Error(`expected the snapshots ${truth.map(outline).join()}, got ${listed.map(outline).join()}`);
+  if (listed.map(outline).join() !== expected.map(outline).join()) {
+    throw new Error(`expected the snapshots ${expected.map(outline).join()}, got ${listed.map(outline).join()}`);
   }
 }
 

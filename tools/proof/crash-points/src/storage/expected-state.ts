@@ -22,7 +22,7 @@ export interface OpenPartial extends WrittenSnapshot {
 }
 
 /** Everything that a run has done to its disk, with what was acknowledged. */
-export interface StorageTruth {
+export interface ExpectedState {
   readonly batches: Reached;
   readonly saves: Reached;
   /**
@@ -38,7 +38,7 @@ export interface StorageTruth {
 /** A group that the script does not use. */
 export const MARKED_GROUP = 1_000_000;
 
-export function freshTruth(): StorageTruth {
+export function emptyExpectedState(): ExpectedState {
   return {
     batches: { acknowledged: 0, begun: 0 },
     saves: { acknowledged: 0, begun: 0 },
@@ -48,12 +48,18 @@ export function freshTruth(): StorageTruth {
   };
 }
 
-/** A copy of the truth, as the run changes the original. */
-export function copyOfTruth(truth: StorageTruth): StorageTruth {
-  const newest: StorageTruth['newest'] = new Map();
-  for (const [group, { reached, states }] of truth.newest) {
+/** A copy of the expected state, as the run changes the original. */
+export function copyOfExpected(expected: ExpectedState): ExpectedState {
+  const newest: ExpectedState['newest'] = new Map();
+  for (const [group, { reached, states }] of expected.newest) {
     newest.set(group, { reached: { ...reached }, states: [...states] });
   }
-  const partials = new Map([...truth.partials].map(([group, partial]) => [group, { ...partial }]));
-  return { batches: { ...truth.batches }, saves: { ...truth.saves }, newest, partials, isMarked: truth.isMarked };
+  const partials = new Map([...expected.partials].map(([group, partial]) => [group, { ...partial }]));
+  return {
+    batches: { ...expected.batches },
+    saves: { ...expected.saves },
+    newest,
+    partials,
+    isMarked: expected.isMarked,
+  };
 }

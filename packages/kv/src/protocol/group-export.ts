@@ -1,4 +1,4 @@
-import { ByteReader, ByteWriter } from '@flotilla/bytes';
+import { ByteReader, type ByteWriter } from '@flotilla/bytes';
 import { blob, decode, encode, flag, rest, struct, varint } from '@flotilla/bytes/internal';
 import { unreadable } from './command-codec.js';
 import { KEY_BYTES_MAX, VALUE_BYTES_MAX } from './limits.js';

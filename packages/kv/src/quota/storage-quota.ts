@@ -182,7 +182,7 @@ function mebibytes(bytes: number): string {
 }
 
 /** Whether a command may add data: a put, a new lease, or a transaction with one in either branch. */
-export function addsData(group: number, command: Uint8Array): boolean {
+function addsData(group: number, command: Uint8Array): boolean {
   try {
     const { keyspace, operation } = decodeCommand(command);
     return keyspace !== upkeepKeyspace(group) && hasPut(operation);

@@ -111,9 +111,32 @@ const HOST_ORDER = [
   'multi-raft',
 ];
 
-test("the host's folders import only earlier ones", () => {
-  const host = 'packages/cluster/src/host/';
-  const rank = (path) => HOST_ORDER.indexOf(path.slice(host.length).split(/[/.]/)[0]);
-  const inner = importsOf(host).filter(({ target }) => target.startsWith(host));
+/** The same for the manager. */
+const MANAGER_ORDER = [
+  'metadata',
+  'config',
+  'events',
+  'control',
+  'placement',
+  'leaders',
+  'members',
+  'bootstrap',
+  'recovery',
+  'split',
+  'rebalancer',
+  'repair',
+  'admin',
+  'node',
+  'observability',
+  'cluster-node',
+];
+
+test.each([
+  ['host', HOST_ORDER],
+  ['manager', MANAGER_ORDER],
+])('the folders of the %s import only earlier ones', (name, order) => {
+  const top = `packages/cluster/src/${name}/`;
+  const rank = (path) => order.indexOf(path.slice(top.length).split(/[/.]/)[0]);
+  const inner = importsOf(top).filter(({ target }) => target.startsWith(top));
   expect(inner.filter(({ file, target }) => rank(target) === -1 || rank(target) > rank(file))).toEqual([]);
 });

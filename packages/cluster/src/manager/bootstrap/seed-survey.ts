@@ -1,4 +1,5 @@
-import { type ErrorCode, FlotillaError, toFlotillaError } from '@flotilla/errors';
+import type { FlotillaError } from '@flotilla/errors';
+import { type ErrorCode, toFlotillaError } from '@flotilla/errors';
 import { timedOut } from '@flotilla/errors/internal';
 import { parseAddress } from '@flotilla/routing';
 import { type Runtime, withDeadline } from '@flotilla/runtime';

@@ -75,7 +75,7 @@ export class ReconcileLoop {
   run(steps: readonly Step[], stopping: AbortSignal): void {
     this.#steps = steps.map((step) => ({ step, dueMs: -Infinity, running: new Set(), paused: new Map() }));
     this.#stopping = stopping;
-    onAbort(stopping, () => this.#timer?.handle.cancel());
+    onAbort(stopping, () => this.#cancelTimer());
     this.#runSteps(this.#runtime.now());
   }
 
@@ -130,11 +130,15 @@ export class ReconcileLoop {
     if (this.#isRunning) this.#setTimer();
   }
 
+  #cancelTimer(): void {
+    this.#timer?.handle.cancel();
+    this.#timer = undefined;
+  }
+
   #setTimer(): void {
     const dueMs = Math.min(...this.#steps.map((state) => state.dueMs));
     if (dueMs === this.#timer?.dueMs) return;
-    this.#timer?.handle.cancel();
-    this.#timer = undefined;
+    this.#cancelTimer();
     if (!Number.isFinite(dueMs)) return;
     const handle = this.#runtime.setTimer(dueMs - this.#runtime.now(), () => {
       this.#timer = undefined;

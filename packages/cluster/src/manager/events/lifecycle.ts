@@ -1,4 +1,4 @@
-import { FlotillaError } from '@flotilla/errors';
+import type { FlotillaError } from '@flotilla/errors';
 import { internalError } from '@flotilla/errors/internal';
 import { waitUntil } from '../../host/async/waits.js';
 import { abortedByCaller, nodeStops } from '../../host/errors.js';

@@ -24,8 +24,9 @@ function stateOf(dataGroups: number, states: readonly NodeState[]): MetadataStat
 }
 
 /** A running balancer whose transfers change `leaders` at once; 0: the group has no leader. */
-function startBalancer(world: VirtualWorld, state: MetadataState, leaders: Map<number, number>): LeaderBalancer {
+function startBalancer(world: VirtualWorld, state: MetadataState, leaders: Map<number, number>) {
   const runtime = world.createRuntime();
+  const loop = new ReconcileLoop(runtime);
   const balancer = new LeaderBalancer({
     runtime,
     nodeId: 1,
@@ -39,8 +40,8 @@ function startBalancer(world: VirtualWorld, state: MetadataState, leaders: Map<n
       },
     },
   });
-  new ReconcileLoop(runtime).run([(pass) => balancer.reconcile(pass)], new AbortController().signal);
-  return balancer;
+  loop.run([(pass) => balancer.reconcile(pass)], new AbortController().signal);
+  return { balancer, loop };
 }
 
 /** Returns the leaders after balancing. At first node 1 leads all groups except the leaderless one. */
@@ -66,7 +67,7 @@ test('a group without a leader does not keep other leaders on a draining node', 
 test('with even counts, a busy and a quiet group swap leaders, once for each load report', async () => {
   const world = new VirtualWorld({ seed: 1 });
   const leaders = new Map([1, 2, 3, 4].map((group) => [group, group <= 2 ? 1 : 2]));
-  const balancer = startBalancer(world, stateOf(4, ['active', 'active']), leaders);
+  const { balancer } = startBalancer(world, stateOf(4, ['active', 'active']), leaders);
   await world.advance(5_000);
   expect([...leaders.values()]).toEqual([1, 1, 2, 2]);
   const loads = new Map([
@@ -89,10 +90,23 @@ test('a leader that was chosen by load hands over at once when it must leave its
   const state = stateOf(4, ['active', 'active', 'active']);
   const targets = new Map(state.routing.groups);
   const leaders = new Map([1, 1, 1, 2, 3].entries());
-  startBalancer(world, { ...state, targets }, leaders).weigh(new Map([1, 2].map((group) => [group, 500])));
+  startBalancer(world, { ...state, targets }, leaders).balancer.weigh(new Map([1, 2].map((group) => [group, 500])));
   await world.advance(2_500);
   expect(leaders.get(1)).toBe(3);
   targets.set(1, { ...targets.get(1)!, voters: [1, 2] });
   await world.advance(2_500);
   expect(leaders.get(1)).not.toBe(3);
+});
+
+test('balancing pauses after a peer is suspected, so that a connection reset moves no leader', async () => {
+  const world = new VirtualWorld();
+  const leaders = new Map([1, 1, 2].entries());
+  const { loop } = startBalancer(world, stateOf(2, ['active', 'active']), leaders);
+  await world.advance(5_100);
+  leaders.set(2, 1);
+  loop.wake({ kind: 'peer-suspected', node: 2 });
+  await world.advance(900);
+  expect([...leaders.values()]).toEqual([1, 1, 1]);
+  await world.advance(200);
+  expect([...leaders.values()]).toContain(2);
 });

@@ -1,4 +1,5 @@
-import { FlotillaError, isFlotillaError } from '@flotilla/errors';
+import type { FlotillaError } from '@flotilla/errors';
+import { isFlotillaError } from '@flotilla/errors';
 import { type GroupTarget, METADATA_GROUP, planDeparture } from '@flotilla/routing';
 import type { WaitOptions } from '../../host/group-set/hosted-groups.js';
 import type { MemberCommand, MemberDecision } from '../control/member-requests.js';

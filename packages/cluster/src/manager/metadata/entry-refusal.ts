@@ -1,4 +1,4 @@
-import { FlotillaError } from '@flotilla/errors';
+import type { FlotillaError } from '@flotilla/errors';
 import { invalidArgument } from '@flotilla/errors/internal';
 import type { ClusterChange } from './cluster-change.js';
 import { levelMismatch } from './cluster-errors.js';

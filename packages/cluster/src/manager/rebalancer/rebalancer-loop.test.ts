@@ -165,6 +165,18 @@ describe('the rebalancer sweeps', () => {
     expect(sweeps.loop.metrics).toMatchObject({ up: 0, sweeps: 0 });
   });
 
+  test('again after a stop and a new start', async () => {
+    const sweeps = new Sweeps();
+    sweeps.run();
+    sweeps.stopping.abort();
+    await sweeps.world.advance(INTERVAL_MS / 2);
+    void sweeps.loop.run(new AbortController().signal);
+    await sweeps.world.advance(INTERVAL_MS - 1);
+    expect(sweeps.reports.length).toBe(0);
+    await sweeps.world.advance(2);
+    expect(sweeps.reports.length).toBe(1);
+  });
+
   test('only while its node leads group 0', async () => {
     const sweeps = new Sweeps();
     sweeps.acting = false;

@@ -16,6 +16,7 @@ export class SweepSchedule {
   #request: 'none' | 'new' | 'scheduled' = 'none';
   #joinsEndMs = 0;
   #joinWaits = 0;
+  #lastSweep: Promise<unknown> = Promise.resolve();
 
   constructor(options: RebalancerLoopOptions, sweeper: Sweeper) {
     this.#options = options;
@@ -49,7 +50,14 @@ export class SweepSchedule {
     this.#joinWaits = 0;
     this.#request = 'none';
     this.#dueMs = undefined;
-    pass.start('sweep', async () => metadata.acting && this.#sweeper.sweepOnce());
+    if (metadata.acting) pass.start('sweep', () => (this.#lastSweep = this.#sweeper.sweepOnce()));
+    else pass.runAt((this.#dueMs = pass.nowMs + intervalMs));
+  }
+
+  /** Forgets the time of the next sweep, and waits for a running one. */
+  async reset(): Promise<void> {
+    this.#dueMs = undefined;
+    await this.#lastSweep;
   }
 }
 
@@ -70,6 +78,7 @@ export class RebalancerLoop extends Sweeper {
     this.metrics.up = 1;
     this.#loop.run([(pass) => this.#schedule.reconcile(pass)], signal);
     await new Promise((resolve) => onAbort(signal, () => resolve(undefined)));
+    await this.#schedule.reset();
     this.metrics.up = 0;
   }
 

@@ -1,4 +1,4 @@
-import { FlotillaError } from '@flotilla/errors';
+import type { FlotillaError } from '@flotilla/errors';
 import { invalidArgument } from '@flotilla/errors/internal';
 import { hasQuorum, isSettled, METADATA_GROUP, nodesInState, planReplicaCount } from '@flotilla/routing';
 import { quorumLost, unsafeChange } from '../metadata/cluster-errors.js';

@@ -1,4 +1,5 @@
-import { FlotillaError, toFlotillaError } from '@flotilla/errors';
+import type { FlotillaError } from '@flotilla/errors';
+import { toFlotillaError } from '@flotilla/errors';
 import { delay, type Runtime } from '@flotilla/runtime';
 import type { MetadataAuthority } from '../control/metadata-group.js';
 import type { LeaderFinder } from '../control/through-leader.js';

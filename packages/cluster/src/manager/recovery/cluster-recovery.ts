@@ -1,4 +1,4 @@
-import { FlotillaError } from '@flotilla/errors';
+import type { FlotillaError } from '@flotilla/errors';
 import { invalidArgument } from '@flotilla/errors/internal';
 import { METADATA_GROUP, type NodeInfo, type RoutingTable } from '@flotilla/routing';
 import type { Runtime } from '@flotilla/runtime';

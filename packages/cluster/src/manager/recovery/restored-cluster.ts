@@ -1,5 +1,5 @@
 import { toHex } from '@flotilla/bytes';
-import { FlotillaError } from '@flotilla/errors';
+import type { FlotillaError } from '@flotilla/errors';
 import { invalidArgument } from '@flotilla/errors/internal';
 import {
   createRoutingTable,

@@ -1,4 +1,4 @@
-import { FlotillaError } from '@flotilla/errors';
+import type { FlotillaError } from '@flotilla/errors';
 import { invalidArgument } from '@flotilla/errors/internal';
 import { type GroupPlacement, METADATA_GROUP, parentOf, vshardCounts, withSplitRouted } from '@flotilla/routing';
 import { unsafeChange } from '../metadata/cluster-errors.js';

@@ -1,3 +1,5 @@
+import { utf8Encode } from '@flotilla/bytes';
+import { vshardOfKey } from '@flotilla/routing';
 import { describe, expect, test } from 'vitest';
 import { RealCluster } from './real-cluster.js';
 
@@ -57,4 +59,43 @@ describe('with real nodes', () => {
     expect((await cluster.settle(admin.nodeStatus('mem://n1:1'))).id).toBe(1);
     await cluster.settle(admin.close());
   });
+});
+
+test.each(['can no longer reach the others', 'is cut off from everyone'])(
+  'a follower read tries another replica within a second if its replica %s',
+  async (fault) => {
+    const cluster = await RealCluster.start({ config: { numGroups: 1 } });
+    const client = await cluster.connect();
+    await cluster.settle(client.put('key', 'value'));
+    const cutOff = cluster.all.find((node) => !node.leads(1))!;
+    const read = () => client.get('key', { consistency: 'follower', timeoutMs: 800 });
+    await cluster.settle(Promise.all([read(), read(), read()]));
+    if (fault === 'is cut off from everyone') cluster.network.isolate(cutOff.name);
+    else for (const { name } of cluster.all) if (name !== cutOff.name) cluster.network.cut(cutOff.name, name);
+    for (let round = 0; round < 24; round++) {
+      const pairs = await cluster.settle(Promise.all([read(), read(), read()]));
+      expect(pairs.map((pair) => pair?.text())).toEqual(['value', 'value', 'value']);
+      await cluster.virtual.advance(300);
+    }
+  },
+);
+
+test('nodes count requests by vShard, and measure the live keys of the sharded keyspace', async () => {
+  const cluster = await RealCluster.start();
+  const client = await cluster.connect();
+  const keys = Array.from({ length: 300 }, (_, at) => `{tag}${String(at).padStart(95, '0')}`);
+  await cluster.settle(Promise.all(keys.map((key) => client.put(key, 'value'))));
+  await cluster.settle(client.delete(keys[0] ?? ''));
+  const vshard = vshardOfKey(utf8Encode('tag'));
+  const group = client.layout.vshards[vshard] ?? 0;
+  await cluster.settle(client.put('{tag}pinned', 'value', { keyspace: group }));
+
+  const { leader } = (await cluster.settle(client.admin.groups())).find((one) => one.group === group) ?? {};
+  const answers = await cluster.settle(client.admin.statuses());
+  const endpoint = answers.find((one) => one.reachable && one.report.id === leader)?.endpoint ?? '';
+  expect(await cluster.settle(client.admin.vshards(endpoint))).toEqual([{ vshard, requests: 301, keys: 0, bytes: 0 }]);
+  expect(await cluster.settle(client.admin.vshards(endpoint, { groups: [group, group] }))).toMatchObject([
+    { vshard, keys: 299, bytes: expect.toSatisfy((bytes: number) => bytes > 299 * 100 && bytes < 299 * 500) },
+  ]);
+  await expect(cluster.settle(client.admin.vshards(endpoint, { groups: [99] }))).rejects.toThrow('GroupNotFound');
 });

@@ -77,8 +77,8 @@ test('one of three nodes recovers alone with all its data; new nodes can join, a
       code: 'WrongCluster',
       message: expect.stringMatching(/recovered without it.*remove its data folder/),
     });
-    await world.settle(node.stop());
   }
+  for (const machine of [a, b]) await machine.stop();
   expect(c.node.lifecycle.phase).toBe('ready');
 
   a.wipe();

@@ -63,7 +63,8 @@ export class VirtualNode<Node extends { stop(): Promise<void> }> extends InProce
 
   /** Peers see its connections reset. By default all writes survive; with `none`, only the synced ones do. */
   crash(survival: Survival = 'process'): void {
-    this.powerCut(survival, { peers: 'reset' });
+    if (this.isUp) this.powerCut(survival, { peers: 'reset' });
+    else this.disk.crash(survival);
   }
 
   /** Empties the disk. */

@@ -142,3 +142,18 @@ describe('removing a node', () => {
     await world.settle(one.node.members.replace(out, other.node.nodeId));
   });
 });
+
+test('cluster changes reject an unsupported or misspelt dry-run option', async () => {
+  const world = new ClusterWorld({ config: { numGroups: 1 } });
+  const [first] = await world.startCluster('a');
+  const { node } = first!;
+  const dryRun = { dryRun: true } as never;
+  const calls = [
+    () => node.split(1, dryRun),
+    () => node.migrate(0, 1, dryRun),
+    () => node.transfer(1, 1, dryRun),
+    () => node.setReplicationFactor(1, dryRun),
+    () => node.rebalance({ dry_run: true } as never),
+  ];
+  for (const call of calls) await expect(call()).rejects.toThrow('would do something else without it');
+});

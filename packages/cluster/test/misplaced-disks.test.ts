@@ -84,3 +84,18 @@ test('two nodes that advertise the same address do not take it from each other f
   expect(a.node.topology().version).toBeLessThanOrEqual(version + 1);
   expect(infoOf(a, 2)?.state).toBe('active');
 });
+
+test('when a second server starts with a copy of a running server’s data folder, the first one stops and says why', async () => {
+  const world = new ClusterWorld({ config: { numGroups: 1 } });
+  const [, b] = (await world.startCluster('a', 'b', 'c')) as [ClusterWorldNode, ClusterWorldNode, ClusterWorldNode];
+  await world.until(() => world.settled(3));
+  const copy = world.node('copy');
+  copy.files = b.files.fork('process');
+  await copy.start({ seeds: ['mem://a:1'] });
+  await world.until(() => b.node.lifecycle.phase === 'failed');
+  await expect(b.node.whenReady()).rejects.toMatchObject({
+    code: 'UnknownIncarnation',
+    message: expect.stringContaining('reached at mem://copy:1'),
+  });
+  await world.until(() => world.leader(1) !== undefined);
+});

@@ -1,5 +1,5 @@
 import { toHex } from '@flotilla/bytes';
-import type { Runtime, Timer } from '@flotilla/runtime';
+import type { Runtime } from '@flotilla/runtime';
 import { systemRuntime } from '@flotilla/runtime/system';
 import { abortError, shutdown } from '@flotilla/transport/multiplex';
 import { type BroadcastMessage, broadcastMessage } from './broadcast-message.js';
@@ -40,11 +40,6 @@ export function broadcastRendezvous(options: BroadcastOptions = {}): PortRendezv
   return new BroadcastRendezvous(options);
 }
 
-interface Claim {
-  readonly timer: Timer;
-  settle(won: boolean): void;
-}
-
 class BroadcastRendezvous implements PortRendezvous {
   readonly #runtime: Runtime;
   readonly #channel: ChannelLike;
@@ -52,7 +47,8 @@ class BroadcastRendezvous implements PortRendezvous {
   readonly #claimMs: number;
   readonly #answerMs: number;
   readonly #listeners = new Map<string, (port: PortLike, from: string) => void>();
-  readonly #claims = new Map<string, Claim>();
+  /** By name: settles a claim that is in progress. */
+  readonly #claims = new Map<string, (won: boolean) => void>();
   readonly #dials = new Map<string, (to: string) => void>();
   readonly #ports = new Map<string, BroadcastPort>();
   #connections = 0;
@@ -67,7 +63,7 @@ class BroadcastRendezvous implements PortRendezvous {
     this.#channel = new BroadcastChannel(channel);
     this.#channel.onmessage = ({ data }) => {
       const message = broadcastMessage(data);
-      if (message !== undefined && (!('to' in message) || message.to === this.#id)) this.#take(message);
+      if (message !== undefined && (!('to' in message) || message.to === this.#id)) this.#receive(message);
     };
   }
 
@@ -81,7 +77,7 @@ class BroadcastRendezvous implements PortRendezvous {
         resolve(result);
       };
       const timer = this.#runtime.setTimer(this.#claimMs, () => settle(true));
-      this.#claims.set(name, { timer, settle });
+      this.#claims.set(name, settle);
       this.#post({ kind: 'claim', from: this.#id, name });
     });
     if (!this.#open) throw shutdown(`listening on port://${name}`);
@@ -122,7 +118,7 @@ class BroadcastRendezvous implements PortRendezvous {
 
   close(): void {
     if (!this.#open) return;
-    for (const { settle } of this.#claims.values()) settle(false);
+    for (const settle of this.#claims.values()) settle(false);
     for (const port of this.#ports.values()) port.close();
     this.#open = false;
     this.#listeners.clear();
@@ -135,12 +131,12 @@ class BroadcastRendezvous implements PortRendezvous {
     this.#channel.postMessage(message);
   }
 
-  #take(message: BroadcastMessage): void {
+  #receive(message: BroadcastMessage): void {
     switch (message.kind) {
       case 'claim':
         return this.#denyClaim(message.name, message.from);
       case 'taken':
-        return this.#claims.get(message.name)?.settle(false);
+        return this.#claims.get(message.name)?.(false);
       case 'connect': {
         const accept = this.#listeners.get(message.name);
         if (accept === undefined) return;
@@ -162,7 +158,7 @@ class BroadcastRendezvous implements PortRendezvous {
     if (this.#listeners.has(name) || (claim !== undefined && this.#id < from)) {
       this.#post({ kind: 'taken', from: this.#id, to: from, name });
     } else {
-      claim?.settle(false);
+      claim?.(false);
     }
   }
 

@@ -11,7 +11,7 @@ export function hubRendezvous(port: PortLike): PortRendezvous {
 class HubRendezvous implements PortRendezvous {
   readonly #port: PortLike;
   readonly #listeners = new Map<string, (port: PortLike, from: string) => void>();
-  readonly #questions = new Map<number, (done: boolean) => void>();
+  readonly #requests = new Map<number, (done: boolean) => void>();
   #ids = 0;
   #open = true;
 
@@ -19,7 +19,7 @@ class HubRendezvous implements PortRendezvous {
     this.#port = port;
     port.onmessage = ({ data }: PortMessage) => {
       const message = controlMessage(data);
-      if (message !== undefined) this.#take(message);
+      if (message !== undefined) this.#receive(message);
     };
     port.addEventListener?.('close', () => this.close());
   }
@@ -27,7 +27,7 @@ class HubRendezvous implements PortRendezvous {
   async listen(name: string, accept: (port: PortLike, from: string) => void): Promise<PortListening> {
     if (this.#listeners.has(name)) throw nameInUse(name);
     this.#listeners.set(name, accept);
-    const done = await this.#ask((id) => this.#port.postMessage({ kind: 'listen', id, name }));
+    const done = await this.#request((id) => this.#port.postMessage({ kind: 'listen', id, name }));
     if (!done) {
       this.#listeners.delete(name);
       throw this.#open ? nameInUse(name) : shutdown(`listening on port://${name}`);
@@ -37,7 +37,7 @@ class HubRendezvous implements PortRendezvous {
 
   async connect(name: string, signal: AbortSignal): Promise<PortLike> {
     const [ours, theirs] = newPortPair();
-    const asked = this.#ask((id) => this.#port.postMessage({ kind: 'connect', id, name, port: theirs }, [theirs]));
+    const asked = this.#request((id) => this.#port.postMessage({ kind: 'connect', id, name, port: theirs }, [theirs]));
     const aborted = new Promise<never>((_, reject) => {
       signal.addEventListener('abort', () => reject(abortError(`dialling port://${name}`, signal)), { once: true });
     });
@@ -56,8 +56,8 @@ class HubRendezvous implements PortRendezvous {
     for (const name of this.#listeners.keys()) this.#port.postMessage({ kind: 'unlisten', name });
     this.#listeners.clear();
     this.#port.close();
-    for (const told of this.#questions.values()) told(false);
-    this.#questions.clear();
+    for (const resolve of this.#requests.values()) resolve(false);
+    this.#requests.clear();
   }
 
   #unlisten(name: string, accept: (port: PortLike, from: string) => void): void {
@@ -66,21 +66,21 @@ class HubRendezvous implements PortRendezvous {
     if (this.#open) this.#port.postMessage({ kind: 'unlisten', name });
   }
 
-  #ask(post: (id: number) => void): Promise<boolean> {
+  #request(post: (id: number) => void): Promise<boolean> {
     if (!this.#open) return Promise.resolve(false);
     const id = ++this.#ids;
     return new Promise((resolve) => {
-      this.#questions.set(id, resolve);
+      this.#requests.set(id, resolve);
       post(id);
     });
   }
 
-  #take(message: ControlMessage): void {
+  #receive(message: ControlMessage): void {
     if (message.kind === 'ping') return this.#port.postMessage({ kind: 'pong' });
     if (message.kind === 'answer') {
-      const told = this.#questions.get(message.id);
-      this.#questions.delete(message.id);
-      return told?.(message.done);
+      const resolve = this.#requests.get(message.id);
+      this.#requests.delete(message.id);
+      return resolve?.(message.done);
     }
     if (message.kind !== 'dialled') return;
     const accept = this.#listeners.get(message.name);

@@ -19,7 +19,7 @@ export interface HubLink {
 /**
  * The holder of a name counts as gone if it does not answer within this time (ms). Hidden pages still answer in time.
  */
-const HOLDER_PATIENCE_MS = 2_000;
+const PING_TIMEOUT_MS = 2_000;
 
 /**
  * Connects contexts of one browser, or threads of one process, by name: it passes a port from the dialler to the
@@ -48,7 +48,7 @@ export class PortHub {
     const side: LinkSide = new LinkSide(
       name ?? `link-${++this.#attached}`,
       port,
-      (message) => this.#take(side, message),
+      (message) => this.#receive(side, message),
       () => this.#gone(side),
     );
     this.#links.add(side);
@@ -65,7 +65,7 @@ export class PortHub {
     for (const side of this.#links) side.close();
   }
 
-  #take(side: LinkSide, message: ControlMessage): void {
+  #receive(side: LinkSide, message: ControlMessage): void {
     switch (message.kind) {
       case 'listen':
         return this.#listen(side, message.id, message.name);
@@ -93,7 +93,7 @@ export class PortHub {
       return side.post({ kind: 'answer', id, done: true });
     }
     if (holder === side) return side.post({ kind: 'answer', id, done: false });
-    holder.ask(this.#runtime, (alive) => {
+    holder.ping(this.#runtime, (alive) => {
       if (!alive) {
         holder.close();
         return this.#listen(side, id, name);
@@ -112,16 +112,16 @@ class LinkSide {
   readonly name: string;
   readonly #port: PortLike;
   readonly #gone: () => void;
-  #questions: { readonly told: (alive: boolean) => void; readonly timer: Timer }[] = [];
+  #pings: { readonly settle: (alive: boolean) => void; readonly timer: Timer }[] = [];
   #open = true;
 
-  constructor(name: string, port: PortLike, take: (message: ControlMessage) => void, gone: () => void) {
+  constructor(name: string, port: PortLike, receive: (message: ControlMessage) => void, gone: () => void) {
     this.name = name;
     this.#port = port;
     this.#gone = gone;
     port.onmessage = ({ data }: PortMessage) => {
       const message = controlMessage(data);
-      if (message !== undefined && this.#open) take(message);
+      if (message !== undefined && this.#open) receive(message);
     };
     port.addEventListener?.('close', () => this.close());
   }
@@ -130,15 +130,15 @@ class LinkSide {
     if (this.#open) this.#port.postMessage(message, transfer);
   }
 
-  ask(runtime: Runtime, told: (alive: boolean) => void): void {
-    const question = {
-      told,
-      timer: runtime.setTimer(HOLDER_PATIENCE_MS, () => {
-        this.#questions = this.#questions.filter((each) => each !== question);
-        told(false);
+  ping(runtime: Runtime, settle: (alive: boolean) => void): void {
+    const ping = {
+      settle,
+      timer: runtime.setTimer(PING_TIMEOUT_MS, () => {
+        this.#pings = this.#pings.filter((each) => each !== ping);
+        settle(false);
       }),
     };
-    this.#questions.push(question);
+    this.#pings.push(ping);
     this.post({ kind: 'ping' });
   }
 
@@ -155,9 +155,9 @@ class LinkSide {
   }
 
   #notifyAll(alive: boolean): void {
-    for (const { told, timer } of this.#questions.splice(0)) {
+    for (const { settle, timer } of this.#pings.splice(0)) {
       timer.cancel();
-      told(alive);
+      settle(alive);
     }
   }
 }

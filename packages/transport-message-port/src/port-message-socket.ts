@@ -1,17 +1,13 @@
 import { connectionClosed } from '@flotilla/errors/internal';
 import type { CloseReason, RemoteIdentity, TransportMetrics } from '@flotilla/transport';
+import { WAITED_FOR_BYTES } from '@flotilla/transport/internal';
 import {
-  LANE_ROOM_BYTES,
   malformedFrame,
   MESSAGE_BYTES_MAX,
   type MessageSocket,
   type MessageSocketEvents,
-  UNSENT_BYTES_MAX,
 } from '@flotilla/transport/multiplex';
 import { isArrayBuffer, type PortLike, type PortMessage } from './port.js';
-
-/** With more unsent bytes than this, a sender may be waiting for `sent`. */
-const WAITED_FOR_BYTES = UNSENT_BYTES_MAX - LANE_ROOM_BYTES;
 
 /**
  * What is sent over a port in addition to messages, which are ArrayBuffers. A number acknowledges the bytes read since

@@ -26,11 +26,6 @@ export function quicAddress(text: string): QuicAddress {
   };
 }
 
-/** The same address with another port. */
-export function withPort(address: QuicAddress, port: number): string {
-  return formatAddress({ ...address.parsed, port });
-}
-
 /** The path of a WebTransport session. Its number is the version of how messages are sent over streams. */
 export const WEB_TRANSPORT_PATH = '/flotilla/1';
 /** The protocol of raw QUIC (RFC 7301), with the same version number. */

@@ -25,7 +25,7 @@ class BrowserTransport extends PageTransport implements QuicTransport {
   readonly #options: CheckedOptions;
 
   constructor(options: CheckedOptions) {
-    super(options.multiplex, new ConnectionSet(options.multiplex));
+    super(options, new ConnectionSet(options));
     this.#options = options;
   }
 

@@ -61,7 +61,7 @@ export class MessageSplitter {
   #held = 0;
   #state: 'length' | 'body' | 'end' | 'over' = 'length';
   /** Number of bytes needed next. */
-  #due = LENGTH_BYTES;
+  #needed = LENGTH_BYTES;
 
   /** @param address The other side's address, for errors. */
   constructor(address: string, sink: MessageSink) {
@@ -77,8 +77,8 @@ export class MessageSplitter {
    */
   push(bytes: Uint8Array, bytesMax: number): void {
     let at = 0;
-    while (this.#state !== 'over' && this.#held + bytes.length - at >= this.#due) {
-      const next = bytes.subarray(at, at + this.#due - this.#held);
+    while (this.#state !== 'over' && this.#held + bytes.length - at >= this.#needed) {
+      const next = bytes.subarray(at, at + this.#needed - this.#held);
       at += next.length;
       this.#take(this.#held === 0 ? next : this.#joined(next), bytesMax);
     }
@@ -119,8 +119,8 @@ export class MessageSplitter {
     }
   }
 
-  #expect(state: 'length' | 'body' | 'end', due: number): void {
+  #expect(state: 'length' | 'body' | 'end', needed: number): void {
     this.#state = state;
-    this.#due = due;
+    this.#needed = needed;
   }
 }

@@ -2,7 +2,7 @@ import type { FlotillaError } from '@flotilla/errors';
 import { unreachable } from '@flotilla/errors/internal';
 import { connect, type ConnectTlsOptions, type QuicSession } from '@flotilla/quic-transport-ponyfill';
 import { isLoopbackAddress, type RemoteIdentity, type TlsIdentity } from '@flotilla/transport';
-import { abortError, invalidConfig, type MessageSocket } from '@flotilla/transport/multiplex';
+import { abortError, type MessageSocket } from '@flotilla/transport/multiplex';
 import { ALPN, type QuicAddress, sessionUrl } from './address.js';
 import { type CheckedOptions, sessionLimits } from './options.js';
 import { dialError } from './session-errors.js';
@@ -58,16 +58,14 @@ export async function connectSession(
       ...(identity === undefined ? { tlsUnseen: true as const } : {}),
       loopback: isLoopbackAddress(session.remoteAddress?.hostname ?? address.parsed.host),
     };
-    const { runtime, metrics } = checked.multiplex;
+    const { runtime, metrics } = checked;
     const { hostname = address.parsed.host, port = address.port } = session.remoteAddress ?? {};
     return new SessionSocket(session, {
       side: 'dialled',
       remote,
       runtime,
       metrics,
-      ...(probePort === undefined
-        ? {}
-        : { probePort: (until, closed) => probePort(hostname, port, until, () => closed(portClosed(address.url))) }),
+      probePort: (until, closed) => probePort?.(hostname, port, until, () => closed(portClosed(address.url))),
     });
   } catch (error) {
     throw signal.aborted ? abortError(`dialling ${address.url}`, signal) : dialError(address.url, error);
@@ -96,10 +94,4 @@ async function unlessAborted<T>(
 
 function portClosed(url: string): FlotillaError<'Unreachable'> {
   return unreachable(url, `${url} cannot be reached: nothing is listening on this port`);
-}
-
-/** @throws {FlotillaError} InvalidConfig if the address needs certificates and there are none */
-export function requireTls<T>(address: QuicAddress, tls: T | undefined): T {
-  if (tls === undefined) throw invalidConfig('tls', `${address.url} needs ca, cert and key`);
-  return tls;
 }

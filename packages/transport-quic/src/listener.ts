@@ -1,26 +1,25 @@
-import { unauthorized } from '@flotilla/errors/internal';
 import {
   listen,
   type PeerAddress,
   type QuicListener as SessionListener,
   type QuicSession,
 } from '@flotilla/quic-transport-ponyfill';
+import { isLoopbackAddress, type Listener, type ProofVerifier, type RemoteIdentity } from '@flotilla/transport';
 import {
-  type Connection,
-  type Handshake,
-  isLoopbackAddress,
-  type Listener,
-  type ProofVerifier,
-  type RemoteIdentity,
-} from '@flotilla/transport';
-import { asError, ConnectionSet } from '@flotilla/transport/multiplex';
-import { ALPN, type QuicAddress, WEB_TRANSPORT_PATH, withPort } from './address.js';
+  Acceptor,
+  type ListenOptions,
+  peerAddress,
+  reportRefusal,
+  unprovenMax,
+  withPort,
+} from '@flotilla/transport/internal';
+import { asError } from '@flotilla/transport/multiplex';
+import { ALPN, type QuicAddress, WEB_TRANSPORT_PATH } from './address.js';
 import { CloseCode } from './close-codes.js';
 import { type CheckedOptions, sessionLimits } from './options.js';
 import { sessionError } from './session-errors.js';
 import { SessionSocket } from './session-socket.js';
-import { certificateIdentity, type TlsMaterial } from './tls.js';
-import { UnprovenSessions } from './unproven-sessions.js';
+import { peerIdentity, type TlsMaterial } from './tls.js';
 
 /** Time between attempts to bind a port again, in ms. */
 const REBIND_MS = 200;
@@ -29,8 +28,7 @@ const REBIND_MS = 200;
 export interface ListenerOptions {
   readonly checked: CheckedOptions;
   readonly tls: TlsMaterial;
-  readonly handshake: Handshake;
-  accept(connection: Connection): void;
+  readonly listening: ListenOptions;
   /** Called once, when it has stopped. */
   stopped(listener: QuicListener): void;
 }
@@ -39,8 +37,9 @@ export interface ListenerOptions {
 export class QuicListener implements Listener {
   readonly #address: QuicAddress;
   readonly #options: ListenerOptions;
-  #connections: ConnectionSet;
-  readonly #unproven: UnprovenSessions;
+  #connections: Acceptor;
+  /** Sessions whose hello is not verified yet, in order of arrival. */
+  readonly #unproven = new Set<QuicSession>();
   #sessions: SessionListener;
   readonly #boundAddress: string;
   #tls: TlsMaterial;
@@ -53,11 +52,8 @@ export class QuicListener implements Listener {
     this.#options = options;
     this.#tls = options.tls;
     this.#sessions = sessions;
-    this.#boundAddress = withPort(address, sessions.address.port);
-    this.#connections = new ConnectionSet(options.checked.multiplex);
-    this.#unproven = new UnprovenSessions(unprovenMax(options.checked), (session) => {
-      this.#refuse(session, CloseCode.BROKEN, 'the handshake took too long');
-    });
+    this.#boundAddress = withPort(address.parsed, sessions.address.port);
+    this.#connections = new Acceptor(options.checked, options.listening);
     void this.#acceptEach(sessions);
   }
 
@@ -82,29 +78,32 @@ export class QuicListener implements Listener {
         }
       }
     } catch (error) {
-      const { observe } = this.#options.checked.multiplex;
-      observe({ type: 'listener-failed', address: this.#boundAddress, error: asError(error) });
+      this.#reportFailure(error);
     }
   }
 
   #accept(session: QuicSession): void {
-    const { checked, handshake } = this.#options;
-    const { runtime, metrics, limits } = checked.multiplex;
-    if (this.#connections.size >= limits.connectionsMax) {
-      checked.metrics.connectionsRefused++;
-      return this.#refuse(session, CloseCode.FULL, 'full');
-    }
-    const remote = this.#remote(session);
+    if (!this.#connections.admits()) return this.#refuse(session, CloseCode.FULL, 'full');
+    const { runtime, metrics } = this.#options.checked;
+    const remote: RemoteIdentity = {
+      address: addressOf(this.#address, session.remoteAddress),
+      tls: peerIdentity(session),
+      loopback: isLoopbackAddress(session.remoteAddress?.hostname ?? ''),
+    };
+    const forget = (): void => void this.#unproven.delete(session);
     this.#unproven.add(session);
-    this.#connections.accept(new SessionSocket(session, { side: 'accepted', remote, runtime, metrics }), {
-      handshake,
-      timeoutMs: limits.handshakeTimeoutMs,
-      proofs: this.#proofs,
-      accept: (connection) => {
-        this.#unproven.remove(session);
-        this.#options.accept(connection);
-      },
-    });
+    session.closed.then(forget, forget);
+    this.#evictOldest();
+    const socket = new SessionSocket(session, { side: 'accepted', remote, runtime, metrics });
+    this.#connections.add(socket, this.#proofs, forget);
+  }
+
+  /** Closes the oldest unproven session if there are too many, so that silent peers cannot keep others out. */
+  #evictOldest(): void {
+    const [oldest] = this.#unproven;
+    if (oldest === undefined || this.#unproven.size <= unprovenMax(this.#options.checked.limits)) return;
+    this.#unproven.delete(oldest);
+    this.#refuse(oldest, CloseCode.BROKEN, 'the handshake took too long');
   }
 
   /** Browsers have no client certificates, so diallers must prove that they have one. */
@@ -113,17 +112,12 @@ export class QuicListener implements Listener {
     return isPages ? this.#options.checked.proofs : undefined;
   }
 
-  #remote({ peerCertificate, remoteAddress }: QuicSession): RemoteIdentity {
-    return {
-      address: addressOf(this.#address.parsed.scheme, remoteAddress),
-      tls: peerCertificate === undefined ? undefined : certificateIdentity(peerCertificate),
-      loopback: isLoopbackAddress(remoteAddress?.hostname ?? ''),
-    };
+  #reportFailure(error: unknown): void {
+    this.#options.checked.observe({ type: 'listener-failed', address: this.#boundAddress, error: asError(error) });
   }
 
   #refuse(session: QuicSession, closeCode: number, reason: string): void {
-    const { scheme } = this.#address.parsed;
-    reportRefusal(this.#options.checked, addressOf(scheme, session.remoteAddress), reason);
+    reportRefusal(this.#options.checked, addressOf(this.#address, session.remoteAddress), reason);
     session.close({ closeCode, reason });
   }
 
@@ -139,10 +133,11 @@ export class QuicListener implements Listener {
 
   async #rebind(tls: TlsMaterial): Promise<void> {
     if (this.#closing !== undefined || tls !== this.#tls) return;
-    const { checked } = this.#options;
+    const { checked, listening } = this.#options;
     const port = this.#sessions.address.port;
-    await this.#leavePort();
-    this.#connections = new ConnectionSet(checked.multiplex);
+    // If the old endpoint fails to close, binding is still retried until it succeeds.
+    await this.#leavePort().catch((error: unknown) => this.#reportFailure(error));
+    this.#connections = new Acceptor(checked, listening);
     let reported = '';
     while (this.#closing === undefined) {
       try {
@@ -152,23 +147,16 @@ export class QuicListener implements Listener {
       } catch (thrown) {
         const error = asError(thrown);
         // Retry until it succeeds, but report the same error only once.
-        if (error.message !== reported) {
-          checked.multiplex.observe({ type: 'listener-failed', address: this.#boundAddress, error });
-        }
+        if (error.message !== reported) this.#reportFailure(error);
         reported = error.message;
-        await new Promise<void>((resolve) => checked.multiplex.runtime.setTimer(REBIND_MS, resolve));
+        await new Promise<void>((resolve) => checked.runtime.setTimer(REBIND_MS, resolve));
       }
     }
   }
-  /** Releases the port. If the old endpoint fails to close, binding is still retried until it succeeds. */
+
   async #leavePort(): Promise<void> {
-    try {
-      await this.#connections.close();
-      await this.#sessions.close({ closeCode: CloseCode.NORMAL, reason: '' });
-    } catch (thrown) {
-      const error = asError(thrown);
-      this.#options.checked.multiplex.observe({ type: 'listener-failed', address: this.#boundAddress, error });
-    }
+    await this.#connections.close();
+    await this.#sessions.close({ closeCode: CloseCode.NORMAL, reason: '' });
   }
 
   close(): Promise<void> {
@@ -178,8 +166,7 @@ export class QuicListener implements Listener {
 
   async #close(): Promise<void> {
     await this.#rebinding;
-    await this.#connections.close();
-    await this.#sessions.close({ closeCode: CloseCode.NORMAL, reason: '' });
+    await this.#leavePort();
     this.#options.stopped(this);
   }
 
@@ -192,22 +179,6 @@ function sameMaterial(a: TlsMaterial, b: TlsMaterial): boolean {
   return a.ca === b.ca && a.cert === b.cert && a.key === b.key;
 }
 
-/** Reports a peer that was refused before a handshake. */
-function reportRefusal({ multiplex, metrics }: CheckedOptions, address: string, reason: string): void {
-  metrics.handshakesFailed++;
-  multiplex.observe({
-    type: 'handshake-failed',
-    side: 'accepted',
-    address,
-    error: unauthorized(reason, { message: `${address}: ${reason}` }),
-  });
-}
-
-/** Maximum number of sessions with an unfinished handshake. */
-function unprovenMax({ multiplex }: CheckedOptions): number {
-  return Math.max(64, Math.ceil(multiplex.limits.connectionsMax / 4));
-}
-
 async function bind(
   address: QuicAddress,
   port: number,
@@ -215,12 +186,11 @@ async function bind(
   tls: TlsMaterial,
 ): Promise<SessionListener> {
   const clientAuth = address.mode === 'quic' && tls.clientCertificatesRequired ? 'require' : 'none';
-  const { scheme, host } = address.parsed;
   try {
     return await listen({
       ...sessionLimits(checked),
       mode: address.mode,
-      hostname: host,
+      hostname: address.parsed.host,
       port,
       ...(address.mode === 'quic'
         ? { alpn: ALPN }
@@ -228,15 +198,14 @@ async function bind(
       tls: { ca: tls.ca, cert: tls.cert, key: tls.key, clientAuth },
       ...(checked.backend === undefined ? {} : { backend: checked.backend }),
       onRefused: ({ remoteAddress, error }) =>
-        reportRefusal(checked, addressOf(scheme, remoteAddress), asError(error).message),
-      maxSessions: checked.multiplex.limits.connectionsMax + unprovenMax(checked),
+        reportRefusal(checked, addressOf(address, remoteAddress), asError(error).message),
+      maxSessions: checked.limits.connectionsMax + unprovenMax(checked.limits),
     });
   } catch (error) {
     throw sessionError(address.url, error);
   }
 }
 
-function addressOf(scheme: string, { hostname, port }: PeerAddress = { hostname: 'unknown', port: 0 }): string {
-  const ip = hostname.replace(/^::ffff:(?=\d+\.)/i, '');
-  return `${scheme}//${ip.includes(':') ? `[${ip}]` : ip}:${port}`;
+function addressOf(listener: QuicAddress, peer: PeerAddress | undefined): string {
+  return peerAddress(listener.parsed.scheme, peer?.hostname, peer?.port);
 }

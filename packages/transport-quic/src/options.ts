@@ -1,16 +1,10 @@
 import { checkUnknownOptions } from '@flotilla/errors';
 import type { BackendChoice, SessionLimits } from '@flotilla/quic-transport-ponyfill';
-import type { Runtime } from '@flotilla/runtime';
-import type {
-  PeerProof,
-  ProofVerifier,
-  Transport,
-  TransportEvent,
-  TransportLimits,
-  TransportMetrics,
-} from '@flotilla/transport';
+import type { PeerProof, ProofVerifier, Transport, TransportMetrics } from '@flotilla/transport';
+import type { TlsCredentials } from '@flotilla/transport/internal';
 import {
   canonicalOrigin,
+  type CarrierOptions,
   invalidConfig,
   type KeepAlive,
   type MultiplexOptions,
@@ -19,13 +13,7 @@ import {
 } from '@flotilla/transport/multiplex';
 
 /** TLS certificates of this side and trusted authorities, all as PEM text, not as file names. */
-export interface QuicTls {
-  /** Certificates of the authorities that sign the other sides' certificates. No others are trusted. */
-  readonly ca: string | readonly string[];
-  /** This side's certificate, followed by any intermediate certificates up to the authority. */
-  readonly cert: string;
-  /** The certificate's private key. */
-  readonly key: string;
+export interface QuicTls extends TlsCredentials {
   /**
    * The DNS name required in the certificates of dialled sides (default `node.flotilla`, which every node's certificate
    * has).
@@ -46,10 +34,7 @@ export interface QuicTls {
 export type CertificateHashes = readonly Uint8Array[];
 
 /** Options for `quicTransport`. */
-export interface QuicTransportOptions {
-  /** Default: the system's runtime. */
-  readonly runtime?: Runtime;
-  readonly limits?: Partial<TransportLimits>;
+export interface QuicTransportOptions extends CarrierOptions {
   /**
    * How half-open connections are detected (default: probed after 1 s of silence, broken after three more intervals).
    */
@@ -78,17 +63,13 @@ export interface QuicTransportOptions {
    * The QUIC implementation (default `auto`: the runtime's own if it supports the request, else the native library).
    */
   readonly backend?: BackendChoice;
-  /** Called for events worth logging: refused and broken connections. */
-  readonly observe?: (event: TransportEvent) => void;
 }
 
 const KEEP_ALIVE_DEFAULT: KeepAlive = { intervalMs: 1_000, missedMax: 3 };
 /** QUIC's idle timeout in ms. It is only a last resort and must not fire before keep-alive has decided. */
 const IDLE_TIMEOUT_MIN_MS = 10_000;
 
-export interface CheckedOptions {
-  readonly multiplex: MultiplexOptions;
-  readonly metrics: TransportMetrics;
+export interface CheckedOptions extends MultiplexOptions {
   readonly allowedOrigins: readonly string[];
   readonly proof: PeerProof | undefined;
   readonly proofs: ProofVerifier | undefined;
@@ -118,8 +99,7 @@ export function checkedOptions(options: QuicTransportOptions): CheckedOptions {
   const { keepAlive } = multiplex;
   const silenceMs = keepAlive === undefined ? 0 : keepAlive.intervalMs * (keepAlive.missedMax + 1);
   return {
-    multiplex,
-    metrics: multiplex.metrics,
+    ...multiplex,
     allowedOrigins: (options.allowedOrigins ?? []).map(canonicalOrigin),
     proof: options.proof,
     proofs: options.proofs,
@@ -148,11 +128,10 @@ const LANE_STREAMS = 3;
  */
 const SESSION_WINDOW_BYTES = 4 * 1024 * 1024;
 
-export function sessionLimits({ multiplex, idleTimeoutMs }: CheckedOptions): SessionLimits {
-  const { handshakeTimeoutMs } = multiplex.limits;
+export function sessionLimits({ limits, idleTimeoutMs }: CheckedOptions): SessionLimits {
   return {
     // If the handshake timeout is shorter than what QUIC needs, it fires first with its own error.
-    connectTimeoutMs: Math.max(CONNECT_TIMEOUT_MIN_MS, CONNECT_TIMEOUT_PART * handshakeTimeoutMs),
+    connectTimeoutMs: Math.max(CONNECT_TIMEOUT_MIN_MS, CONNECT_TIMEOUT_PART * limits.handshakeTimeoutMs),
     idleTimeoutMs,
     // Twice the number of streams that may be open, since streams that have ended here may not have ended on the other
     // side.

@@ -1,12 +1,6 @@
 import type { Datagrams } from '@flotilla/quic-transport-ponyfill';
 import { Datagram } from './channel-format.js';
 
-/** The results of a probe. */
-export interface ProbesOwner {
-  /** A datagram from the other side arrived. */
-  heard(): void;
-}
-
 /**
  * Keep-alive through datagrams. A liveness probe is only useful immediately. On a stream, it would wait behind other
  * data, and QUIC would keep resending it to a dead peer. Frames are not sent as datagrams, because their order is
@@ -14,16 +8,17 @@ export interface ProbesOwner {
  */
 export class Probes {
   readonly #datagrams: Datagrams;
-  readonly #owner: ProbesOwner;
+  readonly #heard: () => void;
   readonly #reader: ReadableStreamDefaultReader<Uint8Array>;
   readonly #writer: WritableStreamDefaultWriter<Uint8Array>;
   /** A datagram is waiting to be sent; a second one would add nothing. */
   #sending = false;
   #stopped = false;
 
-  constructor(datagrams: Datagrams, owner: ProbesOwner) {
+  /** @param heard Called for each datagram from the other side. */
+  constructor(datagrams: Datagrams, heard: () => void) {
     this.#datagrams = datagrams;
-    this.#owner = owner;
+    this.#heard = heard;
     this.#reader = datagrams.readable.getReader();
     this.#writer = datagrams.createWritable().getWriter();
     void this.#read().catch(() => this.stop());
@@ -51,7 +46,7 @@ export class Probes {
     for (;;) {
       const { done, value } = await this.#reader.read();
       if (done || this.#stopped) return;
-      this.#owner.heard();
+      this.#heard();
       if (value[0] === Datagram.PING) this.#send(Datagram.PONG);
     }
   }

@@ -1,9 +1,10 @@
-import type { ConnectTlsOptions, QuicSession } from '@flotilla/quic-transport-ponyfill';
-import type { Connection, Handshake, Listener, PeerProof, TlsIdentity, TransportMetrics } from '@flotilla/transport';
-import { Endpoints, type DialOptions, invalidConfig } from '@flotilla/transport/multiplex';
+import type { ConnectTlsOptions } from '@flotilla/quic-transport-ponyfill';
+import type { Connection, Listener, PeerProof } from '@flotilla/transport';
+import { ListeningTransport, type ListenOptions, requireTls } from '@flotilla/transport/internal';
+import { type DialOptions, invalidConfig } from '@flotilla/transport/multiplex';
 import { certificateProof } from '@flotilla/transport/proof';
 import { type QuicAddress, quicAddress } from './address.js';
-import { connectSession, requireTls } from './dial.js';
+import { connectSession } from './dial.js';
 import { QuicListener } from './listener.js';
 import {
   type CheckedOptions,
@@ -13,7 +14,7 @@ import {
   type QuicTransportOptions,
 } from './options.js';
 import { type PortProbe, portProbe } from './port-probe.js';
-import { certificateIdentity, type TlsMaterial, tlsMaterial } from './tls.js';
+import { peerIdentity, type TlsMaterial, tlsMaterial } from './tls.js';
 
 /**
  * Creates a transport over QUIC for Node and Deno: `quic:` between nodes and for clients, with certificates on both
@@ -25,51 +26,42 @@ export function quicTransport(options: QuicTransportOptions = {}): QuicTransport
   return new NodeTransport(checkedOptions(options), options.tls);
 }
 
-class NodeTransport implements QuicTransport {
+class NodeTransport extends ListeningTransport<QuicListener> implements QuicTransport {
   readonly schemes: readonly string[] = ['quic:', 'wt:'];
   readonly #options: CheckedOptions;
-  readonly #endpoints: Endpoints<QuicListener>;
   /** Deno does not report ICMP errors. */
   readonly #probePort: PortProbe | undefined;
   #tls: TlsMaterial | undefined;
 
   constructor(options: CheckedOptions, tls: QuicTls | undefined) {
+    super(options);
     this.#options = options;
-    this.#endpoints = new Endpoints(options.multiplex);
-    this.#probePort = 'Deno' in globalThis ? undefined : portProbe(options.multiplex.runtime);
+    this.#probePort = 'Deno' in globalThis ? undefined : portProbe(options.runtime);
     if (tls !== undefined) this.#tls = tlsMaterial(tls);
-  }
-
-  get metrics(): Readonly<TransportMetrics> {
-    return this.#options.metrics;
   }
 
   get certificateHash(): Uint8Array | undefined {
     return this.#tls?.leafSha256;
   }
 
-  async listen(
-    text: string,
-    options: { readonly handshake: Handshake; accept(connection: Connection): void },
-  ): Promise<Listener> {
+  async listen(text: string, options: ListenOptions): Promise<Listener> {
     const address = quicAddress(text);
-    return this.#endpoints.listen(address.url, () =>
+    return this.endpoints.listen(address.url, () =>
       QuicListener.listen(address, {
         checked: this.#options,
-        tls: requireTls(address, this.#tls),
-        handshake: options.handshake,
-        accept: (connection) => options.accept(connection),
-        stopped: (stopped) => this.#endpoints.listeners.delete(stopped),
+        tls: requireTls(address.url, this.#tls),
+        listening: options,
+        stopped: (stopped) => this.endpoints.listeners.delete(stopped),
       }),
     );
   }
 
   async dial(text: string, options: DialOptions): Promise<Connection> {
     const address = quicAddress(text);
-    return this.#endpoints.dialled.dial(address.url, { ...options, proof: this.#proofFor(address) }, (signal) =>
+    return this.endpoints.dialled.dial(address.url, { ...options, proof: this.#proofFor(address) }, (signal) =>
       connectSession(
         address,
-        { checked: this.#options, tls: this.#dialTls(address), identity: identityOf, probePort: this.#probePort },
+        { checked: this.#options, tls: this.#dialTls(address), identity: peerIdentity, probePort: this.#probePort },
         signal,
       ),
     );
@@ -89,7 +81,7 @@ class NodeTransport implements QuicTransport {
   }
 
   #dialTls(address: QuicAddress): ConnectTlsOptions | undefined {
-    const tls = address.mode === 'quic' ? requireTls(address, this.#tls) : this.#tls;
+    const tls = address.mode === 'quic' ? requireTls(address.url, this.#tls) : this.#tls;
     if (tls === undefined) return undefined;
     const { ca, cert, key, serverName } = tls;
     if (address.mode === 'webtransport') return { ca, serverName };
@@ -99,18 +91,6 @@ class NodeTransport implements QuicTransport {
   reloadTls(tls: QuicTls): void {
     if (this.#tls === undefined) throw invalidConfig('tls', 'this transport was created without certificates');
     this.#tls = tlsMaterial(tls);
-    for (const listener of this.#endpoints.listeners) listener.reloadTls(this.#tls);
+    for (const listener of this.endpoints.listeners) listener.reloadTls(this.#tls);
   }
-
-  close(): Promise<void> {
-    return this.#endpoints.close();
-  }
-
-  [Symbol.asyncDispose](): Promise<void> {
-    return this.close();
-  }
-}
-
-function identityOf({ peerCertificate }: QuicSession): TlsIdentity | undefined {
-  return peerCertificate === undefined ? undefined : certificateIdentity(peerCertificate);
 }

@@ -1,6 +1,7 @@
 import { type FlotillaError, toFlotillaError } from '@flotilla/errors';
-import { addressInUse, connectionClosed, unauthorized, unreachable } from '@flotilla/errors/internal';
+import { connectionClosed, unauthorized, unreachable } from '@flotilla/errors/internal';
 import { isQuicError, type QuicError } from '@flotilla/quic-transport-ponyfill';
+import { bindFailed } from '@flotilla/transport/internal';
 import { asError, invalidConfig, malformedFrame } from '@flotilla/transport/multiplex';
 
 /** @returns the typed error for a session that failed to open, or ended. @param url The address of the other side. */
@@ -65,10 +66,5 @@ function quicError(url: string, error: QuicError): Error {
 function listenError(url: string, error: QuicError): Error {
   const { cause } = error;
   const code = cause instanceof Error && 'code' in cause ? cause.code : undefined;
-  if (code === 'EADDRINUSE' || /EADDRINUSE|address (already )?in use/i.test(error.message)) {
-    return addressInUse(url, `${url} is in use by another process; choose another port, or 0 for a free one`, {
-      cause: error,
-    });
-  }
-  return invalidConfig('listen', `cannot bind ${url}: ${error.message}`, error);
+  return bindFailed(url, error, code === 'EADDRINUSE' || /EADDRINUSE|address (already )?in use/i.test(error.message));
 }

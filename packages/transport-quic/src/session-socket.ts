@@ -67,14 +67,14 @@ export class SessionSocket implements MessageSocket {
   #portProbe: AbortController | undefined;
   #accepted: ((channel: MessageChannel) => void) | undefined;
   /** Channels that arrived before `accept`. */
-  #untaken: StreamChannel[] = [];
+  #unaccepted: StreamChannel[] = [];
   #events: MessageSocketEvents | undefined;
   #messageBytesMax = HANDSHAKE_BYTES_MAX;
   /** Number of channels, without control, whose ends this side has sent or read. */
   #endsSent = 0;
   #endsRead = 0;
   /** Number of ends that the other side has sent, once it has ended. */
-  #endsDue: number | undefined;
+  #endsExpected: number | undefined;
   #ended = false;
   #closeTimer: Timer | undefined;
   #over = false;
@@ -134,16 +134,14 @@ export class SessionSocket implements MessageSocket {
   ): MessageChannels {
     this.#messageBytesMax = MESSAGE_BYTES_MAX;
     this.#incoming.takeAll();
-    this.#probes = new Probes(this.#session.datagrams, {
-      heard: () => this.#heard(),
-    });
+    this.#probes = new Probes(this.#session.datagrams, () => this.#heard());
     return {
       frames: expectedFrames ?? this.#openChannel(StreamKind.FRAMES),
       requests: expectedRequests ?? this.#openChannel(StreamKind.REQUESTS),
       open: () => this.#openChannel(StreamKind.BYTES),
       accept: (accepted) => {
         this.#accepted = accepted;
-        for (const channel of this.#untaken.splice(0)) accepted(channel);
+        for (const channel of this.#unaccepted.splice(0)) accepted(channel);
       },
       probe: () => this.#probe(),
     };
@@ -202,7 +200,7 @@ export class SessionSocket implements MessageSocket {
       return this.#malformed(malformedFrame(this.remote.address, `unexpected QUIC stream of kind ${kind}`));
     }
     const channel = this.#addChannel(Promise.resolve(stream), kind, 'there');
-    if (this.#accepted === undefined) this.#untaken.push(channel);
+    if (this.#accepted === undefined) this.#unaccepted.push(channel);
     else this.#accepted(channel);
   }
 
@@ -228,12 +226,12 @@ export class SessionSocket implements MessageSocket {
   }
 
   #otherEnded(count: number): void {
-    this.#endsDue = count;
+    this.#endsExpected = count;
     this.#closeIfAllRead();
   }
 
   #closeIfAllRead(): void {
-    if (this.#endsDue === undefined || this.#endsRead < this.#endsDue) return;
+    if (this.#endsExpected === undefined || this.#endsRead < this.#endsExpected) return;
     this.#close(CloseCode.NORMAL);
     this.#report({ by: this.#ended ? 'local' : 'remote', error: undefined });
   }

@@ -1,15 +1,7 @@
 import type { BidirectionalStream } from '@flotilla/quic-transport-ponyfill';
-import {
-  asError,
-  type ChannelEvents,
-  LANE_ROOM_BYTES,
-  type MessageChannel,
-  UNSENT_BYTES_MAX,
-} from '@flotilla/transport/multiplex';
+import { WAITED_FOR_BYTES } from '@flotilla/transport/internal';
+import { asError, type ChannelEvents, type MessageChannel } from '@flotilla/transport/multiplex';
 import { joinMessages, MessageSplitter } from './channel-format.js';
-
-/** With more unsent bytes than this, a sender may be waiting for `sent`. */
-const WAITED_FOR_BYTES = UNSENT_BYTES_MAX - LANE_ROOM_BYTES;
 
 /** An open QUIC stream with the data that was already read from it. */
 export interface OpenStream {

@@ -1,5 +1,5 @@
 import { createHash, createPrivateKey, X509Certificate } from 'node:crypto';
-import type { PeerCertificate } from '@flotilla/quic-transport-ponyfill';
+import type { QuicSession } from '@flotilla/quic-transport-ponyfill';
 import { NODE_CERTIFICATE_NAME, type TlsIdentity } from '@flotilla/transport';
 import { checkCredentials } from '@flotilla/transport/multiplex';
 import type { QuicTls } from './options.js';
@@ -32,8 +32,10 @@ function sha256(bytes: Uint8Array): Uint8Array {
   return Uint8Array.from(createHash('sha256').update(bytes).digest());
 }
 
-/** The identity in a certificate that TLS or the session's hello has verified. */
-export function certificateIdentity({ der, spkiSha256, dnsNames }: PeerCertificate): TlsIdentity {
+/** The identity in the certificate that TLS or the session's hello has verified, if the peer presented one. */
+export function peerIdentity({ peerCertificate }: QuicSession): TlsIdentity | undefined {
+  if (peerCertificate === undefined) return undefined;
+  const { der, spkiSha256, dnsNames } = peerCertificate;
   const certificate = new X509Certificate(der);
   const { CN: commonName } = certificate.toLegacyObject().subject;
   const names = (Array.isArray(commonName) ? commonName : [commonName]).filter((name) => typeof name === 'string');

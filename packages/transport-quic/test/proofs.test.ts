@@ -23,11 +23,11 @@ test('a quic: dialler answers no challenge, since an intermediary could relay th
     tls: { ...tls, clientAuth: 'require' },
   });
   const proofs: Uint8Array[] = [];
-  const connections = new ConnectionSet(checked.multiplex);
+  const connections = new ConnectionSet(checked);
   const accepting = (async () => {
     for await (const session of inTheWay) {
       const remote = { address: 'quic://127.0.0.1:1', tls: undefined, loopback: true };
-      const { runtime, metrics } = checked.multiplex;
+      const { runtime, metrics } = checked;
       connections.accept(new SessionSocket(session, { side: 'accepted', remote, runtime, metrics }), {
         handshake: new TestHandshake('listener'),
         timeoutMs: 5_000,

@@ -26,11 +26,6 @@ export function webSocketAddress(text: string): WebSocketAddress {
   };
 }
 
-/** The same address with another port. */
-export function withPort(address: WebSocketAddress, port: number): string {
-  return formatAddress({ ...address.parsed, port });
-}
-
 /**
  * Refuses unencrypted connections to other machines unless the option explicitly allows them, and then warns.
  *
@@ -38,7 +33,7 @@ export function withPort(address: WebSocketAddress, port: number): string {
  */
 export function requirePlainAllowed(options: CheckedOptions, address: string, reason: string): void {
   if (!options.plainAllowed) throw plainRefused(address, reason);
-  options.multiplex.observe({ type: 'insecure-plain', address });
+  options.observe({ type: 'insecure-plain', address });
   options.warn(
     `INSECURE: ${address} sends unencrypted data to other machines (${reason}); anyone on the path can read and forge it. Use wss: with certificates.`,
   );

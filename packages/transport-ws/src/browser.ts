@@ -12,12 +12,22 @@ import {
   type MessageSocket,
 } from '@flotilla/transport/multiplex';
 import { requirePlainAllowed, type WebSocketAddress, webSocketAddress } from './address.js';
-import { type CheckedOptions, checkedOptions, SUBPROTOCOL, type WebSocketTransportOptions } from './options.js';
-import type { WebSocketTransport } from './transport.js';
+import {
+  type CheckedOptions,
+  checkedOptions,
+  SUBPROTOCOL,
+  type WebSocketTransport,
+  type WebSocketTransportOptions,
+} from './options.js';
 import { type WebSocketLike, WebSocketMessageSocket } from './web-socket-message-socket.js';
 
-export type { PlainOffLoopback, ResolvedAddress, WebSocketTls, WebSocketTransportOptions } from './options.js';
-export type { WebSocketTransport } from './transport.js';
+export type {
+  PlainOffLoopback,
+  ResolvedAddress,
+  WebSocketTls,
+  WebSocketTransport,
+  WebSocketTransportOptions,
+} from './options.js';
 
 declare const WebSocket: new (url: string, protocols: readonly string[]) => WebSocketLike;
 
@@ -32,13 +42,13 @@ declare const WebSocket: new (url: string, protocols: readonly string[]) => WebS
  */
 export function webSocketTransport(options: WebSocketTransportOptions = {}): WebSocketTransport {
   const checked = pageOptions(options);
-  return new BrowserTransport(checked, new ConnectionSet(checked.multiplex));
+  return new BrowserTransport(checked, new ConnectionSet(checked));
 }
 
 /** Like `webSocketTransport`, but smaller in a bundle. It is for clients: it has no streams and answers no requests. */
 export function webSocketClientTransport(options: WebSocketTransportOptions = {}): WebSocketTransport {
   const checked = pageOptions(options);
-  return new BrowserTransport(checked, new DialledConnections({ ...checked.multiplex, parts: undefined }));
+  return new BrowserTransport(checked, new DialledConnections({ ...checked, parts: undefined }));
 }
 
 function pageOptions(options: WebSocketTransportOptions): CheckedOptions {
@@ -53,7 +63,7 @@ class BrowserTransport extends PageTransport implements WebSocketTransport {
   readonly #options: CheckedOptions;
 
   constructor(options: CheckedOptions, connections: DialledConnections) {
-    super(options.multiplex, connections);
+    super(options, connections);
     this.#options = options;
   }
 
@@ -87,7 +97,7 @@ class BrowserTransport extends PageTransport implements WebSocketTransport {
         signal.removeEventListener('abort', onAbort);
         const unseen = address.secure ? { tlsUnseen: true as const } : {};
         const remote = { address: address.url, tls: undefined, ...unseen, loopback };
-        const { runtime, metrics } = this.#options.multiplex;
+        const { runtime, metrics } = this.#options;
         resolve(new WebSocketMessageSocket(socket, remote, runtime, metrics));
       };
     });

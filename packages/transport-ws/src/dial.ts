@@ -4,20 +4,15 @@ import type { TLSSocket } from 'node:tls';
 import { FlotillaError, toFlotillaError } from '@flotilla/errors';
 import { unauthorized, unreachable } from '@flotilla/errors/internal';
 import { isLoopbackAddress, type RemoteIdentity } from '@flotilla/transport';
-import { abortError, invalidConfig, type MessageSocket } from '@flotilla/transport/multiplex';
+import { requireTls, unauthorizedPeer } from '@flotilla/transport/internal';
+import { abortError, type MessageSocket } from '@flotilla/transport/multiplex';
 import type { Runtime } from '@flotilla/runtime';
 import { WebSocket } from 'ws';
 import { plainRefused, type WebSocketAddress } from './address.js';
 import { type CheckedOptions, type ResolvedAddress, SUBPROTOCOL } from './options.js';
 import { resolveHost } from './resolve.js';
-import { showedAuthority, tlsIdentity, type TlsMaterial } from './tls.js';
+import { showedAuthority, tlsIdentity, type CheckedTls } from './tls.js';
 import { WsMessageSocket, wsOptions } from './ws-message-socket.js';
-
-/** Options for a dial. */
-export interface DialContext {
-  readonly checked: CheckedOptions;
-  readonly tls: (TlsMaterial & { readonly serverName: string | undefined }) | undefined;
-}
 
 /**
  * Opens a WebSocket.
@@ -26,21 +21,20 @@ export interface DialContext {
  */
 export async function connect(
   address: WebSocketAddress,
-  context: DialContext,
+  checked: CheckedOptions,
+  tls: CheckedTls | undefined,
   signal: AbortSignal,
 ): Promise<MessageSocket> {
-  if (address.secure && context.tls === undefined) {
-    throw invalidConfig('tls', `${address.url} needs ca, cert and key`);
-  }
-  const resolved = anyFirst(await resolveHost(address, context.checked), context.checked.multiplex.runtime);
+  const secureOptions = address.secure ? tlsOptions(address, requireTls(address.url, tls)) : {};
+  const resolved = anyFirst(await resolveHost(address, checked), checked.runtime);
   if (signal.aborted) throw abortError(`dialling ${address.url}`, signal);
   return new Promise((resolve, reject) => {
     const webSocket = new WebSocket(address.url, [SUBPROTOCOL], {
       ...wsOptions,
-      ...tlsOptions(address, context),
+      ...secureOptions,
       lookup: lookupOf(resolved),
       // Masks protect old proxies from scripts in pages. Between nodes they only cost a copy, and zero is a valid mask.
-      ...(context.checked.plainAllowed ? {} : { generateMask: (mask: Buffer): void => void mask.fill(0) }),
+      ...(checked.plainAllowed ? {} : { generateMask: (mask: Buffer): void => void mask.fill(0) }),
     });
     let remote: RemoteIdentity | undefined;
     const fail = (error: Error): void => {
@@ -63,18 +57,16 @@ export async function connect(
       signal.removeEventListener('abort', onAbort);
       if (remote === undefined)
         return fail(connectError(address.url, new Error('the WebSocket opened without a socket')));
-      if (!address.secure && !remote.loopback && !context.checked.plainAllowed) {
+      if (!address.secure && !remote.loopback && !checked.plainAllowed) {
         return fail(plainRefused(address.url, 'the remote address is not loopback'));
       }
       webSocket.removeAllListeners('error');
-      resolve(new WsMessageSocket(webSocket, remote, context.checked.metrics));
+      resolve(new WsMessageSocket(webSocket, remote, checked.metrics));
     });
   });
 }
 
-function tlsOptions(address: WebSocketAddress, { tls }: DialContext): object {
-  if (!address.secure || tls === undefined) return {};
-  const { serverName, ...material } = tls;
+function tlsOptions(address: WebSocketAddress, { given: { serverName }, material }: CheckedTls): object {
   const name = serverName ?? address.parsed.host;
   const isName = serverName !== undefined || address.parsed.kind === 'name';
   return { ...material, rejectUnauthorized: true, ...(isName ? { servername: name } : {}) };
@@ -110,14 +102,13 @@ function remoteIdentity(address: WebSocketAddress, socket: Socket): RemoteIdenti
 }
 
 function shownAuthority(url: string): Error {
-  const reason = 'uses the certificate of an authority (CA:TRUE) as its own';
-  return unauthorized(reason, { message: `${url}: ${reason}` });
+  return unauthorizedPeer(url, 'uses the certificate of an authority (CA:TRUE) as its own');
 }
 
 function refusedBy(url: string, status: number): Error {
   if (status === 401 || status === 403) {
     const reason = `refused by the listener with HTTP status ${status} because of the certificate or the origin; see its log`;
-    return unauthorized(reason, { message: `${url}: ${reason}` });
+    return unauthorizedPeer(url, reason);
   }
   if (status === 503) {
     return new FlotillaError('Overloaded', {

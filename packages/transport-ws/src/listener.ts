@@ -3,24 +3,20 @@ import type { Server as SecureServer } from 'node:https';
 import type { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import type { TLSSocket } from 'node:tls';
-import { addressInUse, limitExceeded, unauthorized } from '@flotilla/errors/internal';
+import { limitExceeded } from '@flotilla/errors/internal';
+import { isLoopbackAddress, type Listener, type RemoteIdentity } from '@flotilla/transport';
 import {
-  type Connection,
-  type Handshake,
-  isLoopbackAddress,
-  type Listener,
-  type ProofVerifier,
-  type RemoteIdentity,
-} from '@flotilla/transport';
-import {
-  asError,
-  ConnectionSet,
-  HANDSHAKE_BYTES_MAX,
-  invalidConfig,
-  PROOF_BYTES_MAX,
-} from '@flotilla/transport/multiplex';
+  Acceptor,
+  bindFailed,
+  type ListenOptions,
+  peerAddress,
+  reportRefusal,
+  unprovenMax,
+  withPort,
+} from '@flotilla/transport/internal';
+import { HANDSHAKE_BYTES_MAX, PROOF_BYTES_MAX } from '@flotilla/transport/multiplex';
 import { WebSocketServer } from 'ws';
-import { plainRefused, type WebSocketAddress, withPort } from './address.js';
+import { plainRefused, type WebSocketAddress } from './address.js';
 import { requireNetPermission } from './resolve.js';
 import { hasLastDescriptor } from './descriptors.js';
 import { type CheckedOptions, type ResolvedAddress, SUBPROTOCOL } from './options.js';
@@ -47,8 +43,7 @@ export interface ListenerOptions {
   readonly clientCertificatesRequired: boolean;
   /** Diallers need a proof instead of a TLS certificate. */
   readonly challenging: boolean;
-  readonly handshake: Handshake;
-  accept(connection: Connection): void;
+  readonly listening: ListenOptions;
   /** Called once, when it has stopped. */
   stopped(listener: WebSocketListener): void;
 }
@@ -59,7 +54,7 @@ export class WebSocketListener implements Listener {
   readonly #options: ListenerOptions;
   readonly #server: Server | SecureServer;
   readonly #webSockets: WebSocketServer;
-  readonly #connections: ConnectionSet;
+  readonly #connections: Acceptor;
   readonly #pending: PendingSockets;
   readonly #sockets = new Set<Socket>();
   #boundAddress = '';
@@ -68,13 +63,10 @@ export class WebSocketListener implements Listener {
   private constructor(address: WebSocketAddress, options: ListenerOptions) {
     this.#address = address;
     this.#options = options;
-    const { runtime, limits } = options.checked.multiplex;
-    const pendingMax = Math.max(64, Math.ceil(limits.connectionsMax / 4));
-    this.#connections = new ConnectionSet(options.checked.multiplex);
-    this.#pending = new PendingSockets(
-      runtime,
-      { countMax: pendingMax, deadlineMs: limits.handshakeTimeoutMs },
-      (socket) => this.#refusedBeforeHello(socket, 'the handshake took too long'),
+    const { limits } = options.checked;
+    this.#connections = new Acceptor(options.checked, options.listening);
+    this.#pending = new PendingSockets(options.checked, (socket) =>
+      this.#refusedBeforeHello(socket, 'the handshake took too long'),
     );
     this.#webSockets = new WebSocketServer({
       ...wsOptions,
@@ -93,7 +85,7 @@ export class WebSocketListener implements Listener {
       options.tls === undefined
         ? createHttpServer(http)
         : createHttpsServer({ ...http, ...options.tls, requestCert: !options.challenging, rejectUnauthorized: false });
-    this.#server.maxConnections = limits.connectionsMax + pendingMax;
+    this.#server.maxConnections = limits.connectionsMax + unprovenMax(limits);
     this.#server.on('connection', (socket: Socket) => this.#connected(socket));
     this.#server.on('request', (_request, response) => {
       response.writeHead(426, { connection: 'close', upgrade: 'websocket', 'content-type': 'text/plain' });
@@ -120,16 +112,17 @@ export class WebSocketListener implements Listener {
 
   #bind(bind: ResolvedAddress): Promise<void> {
     return new Promise((resolve, reject) => {
-      const onError = (error: NodeJS.ErrnoException): void => reject(bindError(this.#address.url, error));
+      const onError = (error: NodeJS.ErrnoException): void =>
+        reject(bindFailed(this.#address.url, error, error.code === 'EADDRINUSE'));
       this.#server.once('error', onError);
       this.#server.listen({ host: bind.address, port: this.#address.port }, () => {
         this.#server.off('error', onError);
         this.#server.on('error', (error) => {
-          this.#options.checked.multiplex.observe({ type: 'listener-failed', address: this.#boundAddress, error });
+          this.#options.checked.observe({ type: 'listener-failed', address: this.#boundAddress, error });
         });
         const bound = this.#server.address();
         const { address: ip, port } = typeof bound === 'object' && bound !== null ? bound : { address: '', port: 0 };
-        this.#boundAddress = withPort(this.#address, port);
+        this.#boundAddress = withPort(this.#address.parsed, port);
         if (!this.#address.secure && !this.#options.checked.plainAllowed && !isLoopbackAddress(ip)) {
           this.#server.close();
           reject(plainRefused(this.#boundAddress, `bound to ${ip}`));
@@ -180,16 +173,12 @@ export class WebSocketListener implements Listener {
     socket.end(`HTTP/1.1 ${status}\r\nConnection: close\r\nContent-Length: 0\r\n\r\n`);
   }
 
-  #refusedBeforeHello(socket: Pick<Socket, 'remoteAddress' | 'remotePort'>, reason: string): void {
-    const { multiplex, metrics } = this.#options.checked;
-    const address = remoteAddress(this.#address.parsed.scheme, socket);
-    metrics.handshakesFailed++;
-    multiplex.observe({
-      type: 'handshake-failed',
-      side: 'accepted',
-      address,
-      error: unauthorized(reason, { message: `${address}: ${reason}` }),
-    });
+  #refusedBeforeHello(socket: Socket, reason: string): void {
+    reportRefusal(this.#options.checked, this.#addressOf(socket), reason);
+  }
+
+  #addressOf({ remoteAddress, remotePort }: Socket): string {
+    return peerAddress(this.#address.parsed.scheme, remoteAddress, remotePort);
   }
 
   #upgrade(request: IncomingMessage, socket: Socket): void {
@@ -205,21 +194,12 @@ export class WebSocketListener implements Listener {
       const remote = this.#remote(socket);
       const messages = new WsMessageSocket(webSocket, remote, this.#options.checked.metrics);
       const stopCounting = this.#countUnproven(socket, remote.address);
-      this.#connections.accept(messages, {
-        handshake: this.#options.handshake,
-        timeoutMs: this.#options.checked.multiplex.limits.handshakeTimeoutMs,
-        proofs: this.#proofs,
-        accept: (connection) => {
-          stopCounting();
-          this.#pending.remove(socket);
-          this.#options.accept(connection);
-        },
+      const proofs = this.#options.challenging ? this.#options.checked.proofs : undefined;
+      this.#connections.add(messages, proofs, () => {
+        stopCounting();
+        this.#pending.remove(socket);
       });
     });
-  }
-
-  get #proofs(): ProofVerifier | undefined {
-    return this.#options.challenging ? this.#options.checked.proofs : undefined;
   }
 
   /** Why an upgrade request is refused. The answer must not reveal anything to outsiders. */
@@ -248,16 +228,12 @@ export class WebSocketListener implements Listener {
     const protocols = (request.headers['sec-websocket-protocol'] ?? '').split(',').map((name) => name.trim());
     if (!protocols.includes(SUBPROTOCOL))
       return { status: '400 Bad Request', reason: `the subprotocol must be ${SUBPROTOCOL}` };
-    if (this.#connections.size >= checked.multiplex.limits.connectionsMax) {
-      checked.metrics.connectionsRefused++;
-      return { status: '503 Service Unavailable', reason: 'full' };
-    }
-    return undefined;
+    return this.#connections.admits() ? undefined : { status: '503 Service Unavailable', reason: 'full' };
   }
 
   #remote(socket: Socket): RemoteIdentity {
     return {
-      address: remoteAddress(this.#address.parsed.scheme, socket),
+      address: this.#addressOf(socket),
       tls: this.#address.secure ? tlsIdentity(socket as TLSSocket) : undefined,
       loopback: isLoopbackAddress(socket.remoteAddress ?? ''),
     };
@@ -315,18 +291,4 @@ export class WebSocketListener implements Listener {
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
   }
-}
-
-function remoteAddress(scheme: string, socket: Pick<Socket, 'remoteAddress' | 'remotePort'>): string {
-  const ip = (socket.remoteAddress ?? 'unknown').replace(/^::ffff:(?=\d+\.)/i, '');
-  return `${scheme}//${ip.includes(':') ? `[${ip}]` : ip}:${socket.remotePort ?? 0}`;
-}
-
-function bindError(url: string, error: NodeJS.ErrnoException): Error {
-  if (error.code === 'EADDRINUSE') {
-    return addressInUse(url, `${url} is in use by another process; choose another port, or 0 for a free one`, {
-      cause: error,
-    });
-  }
-  return invalidConfig('listen', `cannot bind ${url}: ${asError(error).message}`, error);
 }

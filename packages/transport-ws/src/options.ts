@@ -1,22 +1,17 @@
 import { checkUnknownOptions } from '@flotilla/errors';
-import type { Runtime } from '@flotilla/runtime';
-import type { PeerProof, ProofVerifier, TransportEvent, TransportLimits, TransportMetrics } from '@flotilla/transport';
+import type { PeerProof, ProofVerifier, Transport, TransportMetrics } from '@flotilla/transport';
+import type { TlsCredentials } from '@flotilla/transport/internal';
 import {
   canonicalOrigin,
+  type CarrierOptions,
   invalidConfig,
   type KeepAlive,
-  multiplexOptions,
   type MultiplexOptions,
+  multiplexOptions,
 } from '@flotilla/transport/multiplex';
 
 /** TLS certificates of this side and trusted authorities, all as PEM text, not as file names. */
-export interface WebSocketTls {
-  /** Certificates of the authorities that sign the other sides' certificates. No others are trusted. */
-  readonly ca: string | readonly string[];
-  /** This side's certificate, followed by any intermediate certificates up to the authority. */
-  readonly cert: string;
-  /** The certificate's private key. */
-  readonly key: string;
+export interface WebSocketTls extends TlsCredentials {
   /** The name required in the certificates of dialled sides (default: the host of the address). */
   readonly serverName?: string;
   /**
@@ -37,10 +32,7 @@ export interface ResolvedAddress {
 export type PlainOffLoopback = 'i-know-this-is-insecure';
 
 /** Options for `webSocketTransport`. */
-export interface WebSocketTransportOptions {
-  /** Default: the system's runtime. */
-  readonly runtime?: Runtime;
-  readonly limits?: Partial<TransportLimits>;
+export interface WebSocketTransportOptions extends CarrierOptions {
   /**
    * How half-open connections are detected (default: probed after 5 s of silence, broken after three more intervals).
    */
@@ -74,10 +66,20 @@ export interface WebSocketTransportOptions {
    * are connected to. Not used in pages.
    */
   readonly resolve?: (host: string) => Promise<readonly ResolvedAddress[]>;
-  /** Called for events worth logging: refused, broken and insecure connections. */
-  readonly observe?: (event: TransportEvent) => void;
   /** Called once per address for unencrypted connections to other machines (default: a console warning). */
   readonly warn?: (text: string) => void;
+}
+
+/** A Transport for `ws:` and `wss:`. */
+export interface WebSocketTransport extends Transport {
+  /** Counters over all connections. */
+  readonly metrics: Readonly<TransportMetrics>;
+  /**
+   * Uses new certificates for new connections; open ones stay. Invalid certificates change nothing.
+   *
+   * @throws {FlotillaError} InvalidConfig
+   */
+  reloadTls(tls: WebSocketTls): void;
 }
 
 /** The subprotocol that both sides must use. Its number is the version of how messages are sent over WebSockets. */
@@ -100,9 +102,7 @@ const OPTION_NAMES: readonly (keyof WebSocketTransportOptions)[] = [
 const KEEP_ALIVE_DEFAULT: KeepAlive = { intervalMs: 5_000, missedMax: 3 };
 const INSECURE = 'i-know-this-is-insecure';
 
-export interface CheckedOptions {
-  readonly multiplex: MultiplexOptions;
-  readonly metrics: TransportMetrics;
+export interface CheckedOptions extends MultiplexOptions {
   readonly plainAllowed: boolean;
   readonly allowedOrigins: ReadonlySet<string>;
   readonly proof: PeerProof | undefined;
@@ -118,10 +118,8 @@ export function checkedOptions(options: WebSocketTransportOptions): CheckedOptio
   if (plainOffLoopback !== undefined && plainOffLoopback !== INSECURE) {
     throw invalidConfig('plainOffLoopback', "must be 'i-know-this-is-insecure' or omitted");
   }
-  const multiplex = multiplexOptions(options, KEEP_ALIVE_DEFAULT);
   return {
-    multiplex,
-    metrics: multiplex.metrics,
+    ...multiplexOptions(options, KEEP_ALIVE_DEFAULT),
     plainAllowed: plainOffLoopback === INSECURE,
     allowedOrigins: new Set((options.allowedOrigins ?? []).map(canonicalOrigin)),
     proof: options.proof,

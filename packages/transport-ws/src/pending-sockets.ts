@@ -1,5 +1,7 @@
 import type { Socket } from 'node:net';
-import type { Runtime, Timer } from '@flotilla/runtime';
+import type { Timer } from '@flotilla/runtime';
+import { unprovenMax } from '@flotilla/transport/internal';
+import type { MultiplexOptions } from '@flotilla/transport/multiplex';
 
 interface PendingSocket {
   readonly socket: Socket;
@@ -12,31 +14,24 @@ interface PendingSocket {
  * others out.
  */
 export class PendingSockets {
-  readonly #runtime: Runtime;
-  readonly #countMax: number;
-  readonly #deadlineMs: number;
+  readonly #options: MultiplexOptions;
   readonly #expired: (socket: Socket) => void;
   /** By remote address and port, in order of arrival: TLS uses another object for the same socket. */
   readonly #pending = new Map<string, PendingSocket>();
 
-  constructor(
-    runtime: Runtime,
-    limits: { readonly countMax: number; readonly deadlineMs: number },
-    expired: (socket: Socket) => void,
-  ) {
-    this.#runtime = runtime;
-    this.#countMax = limits.countMax;
-    this.#deadlineMs = limits.deadlineMs;
+  constructor(options: MultiplexOptions, expired: (socket: Socket) => void) {
+    this.#options = options;
     this.#expired = expired;
   }
 
   /** Adds an accepted socket. */
   add(socket: Socket): void {
     const key = keyOf(socket);
-    const deadline = this.#runtime.setTimer(this.#deadlineMs, () => this.#drop(key));
+    const { runtime, limits } = this.#options;
+    const deadline = runtime.setTimer(limits.handshakeTimeoutMs, () => this.#drop(key));
     this.#pending.set(key, { socket, deadline });
     socket.once('close', () => this.remove(socket, key));
-    if (this.#pending.size > this.#countMax) this.dropOldest();
+    if (this.#pending.size > unprovenMax(limits)) this.dropOldest();
   }
 
   /** Destroys the oldest socket. Returns false if there is none. */

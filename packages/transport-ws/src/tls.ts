@@ -1,7 +1,7 @@
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { createSecureContext, type PeerCertificate, type TLSSocket } from 'node:tls';
 import type { TlsIdentity } from '@flotilla/transport';
-import { checkCredentials, invalidConfig } from '@flotilla/transport/multiplex';
+import { asError, checkCredentials, invalidConfig } from '@flotilla/transport/multiplex';
 import { certificateIdentity } from './certificate-identity.js';
 import type { WebSocketTls } from './options.js';
 
@@ -13,6 +13,12 @@ export interface TlsMaterial {
   readonly minVersion: 'TLSv1.3';
 }
 
+/** The certificates as they were configured, and as TLS takes them. */
+export interface CheckedTls {
+  readonly given: WebSocketTls;
+  readonly material: TlsMaterial;
+}
+
 /** Checks the certificates, and that only their authority is trusted. @throws {FlotillaError} InvalidConfig */
 export function tlsMaterial(tls: WebSocketTls): TlsMaterial {
   const { ca } = checkCredentials(tls, { X509Certificate, createPrivateKey });
@@ -20,11 +26,7 @@ export function tlsMaterial(tls: WebSocketTls): TlsMaterial {
   try {
     createSecureContext(material);
   } catch (error) {
-    throw invalidConfig(
-      'tls',
-      `invalid certificates: ${error instanceof Error ? error.message : String(error)}`,
-      error,
-    );
+    throw invalidConfig('tls', `invalid certificates: ${asError(error).message}`, error);
   }
   return material;
 }

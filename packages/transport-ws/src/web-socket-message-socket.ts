@@ -1,12 +1,7 @@
 import type { Runtime, Timer } from '@flotilla/runtime';
 import type { CloseReason, RemoteIdentity, TransportMetrics } from '@flotilla/transport';
-import {
-  LANE_ROOM_BYTES,
-  malformedFrame,
-  type MessageSocket,
-  type MessageSocketEvents,
-  UNSENT_BYTES_MAX,
-} from '@flotilla/transport/multiplex';
+import { WAITED_FOR_BYTES } from '@flotilla/transport/internal';
+import { malformedFrame, type MessageSocket, type MessageSocketEvents } from '@flotilla/transport/multiplex';
 import { CLOSE_BROKEN, CLOSE_NORMAL, closeReason } from './close-codes.js';
 
 /** Polling interval for a full socket, in ms: the web's WebSocket has no event for free space. */
@@ -59,13 +54,13 @@ export class WebSocketMessageSocket implements MessageSocket {
   send(message: Uint8Array): void {
     if (this.#over || this.#ended) return;
     this.#socket.send(message);
-    if (this.#pollTimer === undefined && this.unsentBytes > UNSENT_BYTES_MAX - LANE_ROOM_BYTES) this.#schedulePoll();
+    if (this.#pollTimer === undefined && this.unsentBytes > WAITED_FOR_BYTES) this.#schedulePoll();
   }
 
   #schedulePoll(): void {
     this.#pollTimer = this.#runtime.setTimer(POLL_MS, () => {
       this.#pollTimer = undefined;
-      if (this.unsentBytes > UNSENT_BYTES_MAX - LANE_ROOM_BYTES) this.#schedulePoll();
+      if (this.unsentBytes > WAITED_FOR_BYTES) this.#schedulePoll();
       else this.#events?.sent();
     });
   }

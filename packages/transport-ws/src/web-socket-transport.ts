@@ -1,13 +1,19 @@
-import type { Connection, Handshake, Listener, PeerProof, TransportMetrics } from '@flotilla/transport';
-import { Endpoints, type DialOptions, invalidConfig } from '@flotilla/transport/multiplex';
+import type { Connection, Listener, PeerProof } from '@flotilla/transport';
+import { ListeningTransport, type ListenOptions, requireTls } from '@flotilla/transport/internal';
+import { type DialOptions, invalidConfig } from '@flotilla/transport/multiplex';
 import { certificateProof } from '@flotilla/transport/proof';
 import { type WebSocketAddress, webSocketAddress } from './address.js';
 import { connect } from './dial.js';
 import { WebSocketListener } from './listener.js';
-import { type CheckedOptions, checkedOptions, type WebSocketTls, type WebSocketTransportOptions } from './options.js';
+import {
+  type CheckedOptions,
+  checkedOptions,
+  type WebSocketTls,
+  type WebSocketTransport,
+  type WebSocketTransportOptions,
+} from './options.js';
 import { resolveHost } from './resolve.js';
-import { type TlsMaterial, tlsMaterial } from './tls.js';
-import type { WebSocketTransport } from './transport.js';
+import { type CheckedTls, tlsMaterial } from './tls.js';
 
 /**
  * Creates a transport over WebSocket for Node and Deno: `ws:` on loopback, and `wss:` with certificates on both sides
@@ -19,16 +25,15 @@ export function webSocketTransport(options: WebSocketTransportOptions = {}): Web
   return new NodeTransport(checkedOptions(options), options);
 }
 
-class NodeTransport implements WebSocketTransport {
+class NodeTransport extends ListeningTransport<WebSocketListener> implements WebSocketTransport {
   readonly schemes: readonly string[] = ['ws:', 'wss:'];
   readonly #options: CheckedOptions;
-  readonly #endpoints: Endpoints<WebSocketListener>;
   readonly #challenging: ReadonlySet<string>;
-  #tls: { readonly given: WebSocketTls; readonly material: TlsMaterial } | undefined;
+  #tls: CheckedTls | undefined;
 
   constructor(options: CheckedOptions, { tls, challenging = [] }: WebSocketTransportOptions) {
+    super(options);
     this.#options = options;
-    this.#endpoints = new Endpoints(options.multiplex);
     this.#challenging = new Set(challenging.map((address) => webSocketAddress(address).url));
     if (challenging.length > 0 && options.proofs === undefined) {
       throw invalidConfig('challenging', 'needs the option proofs, which verifies the diallers');
@@ -36,44 +41,27 @@ class NodeTransport implements WebSocketTransport {
     if (tls !== undefined) this.#tls = { given: tls, material: tlsMaterial(tls) };
   }
 
-  get metrics(): Readonly<TransportMetrics> {
-    return this.#options.metrics;
-  }
-
-  async listen(
-    text: string,
-    options: { readonly handshake: Handshake; accept(connection: Connection): void },
-  ): Promise<Listener> {
+  async listen(text: string, options: ListenOptions): Promise<Listener> {
     const address = webSocketAddress(text);
-    if (address.secure && this.#tls === undefined) {
-      throw invalidConfig('tls', `${address.url} needs ca, cert and key`);
-    }
+    if (address.secure) requireTls(address.url, this.#tls);
     const challenging = this.#challenging.has(address.url);
-    return this.#endpoints.listen(address.url, async () => {
+    return this.endpoints.listen(address.url, async () => {
       const [bind] = await resolveHost(address, this.#options);
       return WebSocketListener.listen(address, bind, {
         checked: this.#options,
         tls: address.secure ? this.#tls?.material : undefined,
         clientCertificatesRequired: this.#tls?.given.clientCertificates !== 'optional' && !challenging,
         challenging,
-        handshake: options.handshake,
-        accept: (connection) => options.accept(connection),
-        stopped: (stopped) => this.#endpoints.listeners.delete(stopped),
+        listening: options,
+        stopped: (stopped) => this.endpoints.listeners.delete(stopped),
       });
     });
   }
 
   async dial(text: string, options: DialOptions): Promise<Connection> {
     const address = webSocketAddress(text);
-    return this.#endpoints.dialled.dial(address.url, { ...options, proof: this.#proofFor(address) }, (signal) =>
-      connect(
-        address,
-        {
-          checked: this.#options,
-          tls: this.#tls === undefined ? undefined : { ...this.#tls.material, serverName: this.#tls.given.serverName },
-        },
-        signal,
-      ),
+    return this.endpoints.dialled.dial(address.url, { ...options, proof: this.#proofFor(address) }, (signal) =>
+      connect(address, this.#options, this.#tls, signal),
     );
   }
 
@@ -96,14 +84,6 @@ class NodeTransport implements WebSocketTransport {
     if (this.#tls === undefined) throw invalidConfig('tls', 'this transport was created without certificates');
     const material = tlsMaterial(tls);
     this.#tls = { given: tls, material };
-    for (const listener of this.#endpoints.listeners) listener.reloadTls(material);
-  }
-
-  close(): Promise<void> {
-    return this.#endpoints.close();
-  }
-
-  [Symbol.asyncDispose](): Promise<void> {
-    return this.close();
+    for (const listener of this.endpoints.listeners) listener.reloadTls(material);
   }
 }

@@ -1,22 +1,17 @@
 import { ByteWriter } from '@flotilla/bytes';
 import type { CloseReason, RemoteIdentity, TransportMetrics } from '@flotilla/transport';
+import { Queue, WAITED_FOR_BYTES } from '@flotilla/transport/internal';
 import {
-  LANE_ROOM_BYTES,
   malformedFrame,
   MESSAGE_BYTES_MAX,
   type MessageSocket,
   type MessageSocketEvents,
-  UNSENT_BYTES_MAX,
 } from '@flotilla/transport/multiplex';
 import type { ClientOptions, RawData, ServerOptions, WebSocket } from 'ws';
 import { CLOSE_NORMAL, closeReason } from './close-codes.js';
 
-/** With more unsent bytes than this, a sender may be waiting for `sent`. */
-const WAITED_FOR_BYTES = UNSENT_BYTES_MAX - LANE_ROOM_BYTES;
 /** While more bytes than this are unsent, pongs are delayed, and only the last ping is answered (RFC 6455, 5.5.3). */
 const PONG_UNSENT_BYTES_MAX = 16 * 1024;
-/** The list of sent message lengths is cleaned up once it has this many outdated entries. */
-const SENT_LENGTHS_MAX = 1_024;
 /** Messages from this size reuse one array. A new one for each would cause full garbage collections. */
 const LENT_BYTES_MIN = 8_192;
 /** That array is released after this many smaller messages in a row. */
@@ -47,9 +42,8 @@ export class WsMessageSocket implements MessageSocket {
   #events: MessageSocketEvents | undefined;
   #early: (() => void)[] = [];
   #unsentBytes = 0;
-  /** Lengths of the messages that the system has not accepted yet, in order, starting at `#unsentHead`. */
-  #unsent: number[] = [];
-  #unsentHead = 0;
+  /** Lengths of the messages that the system has not accepted yet. */
+  readonly #unsent = new Queue<number>();
   #lent: ByteWriter | undefined;
   #smallInARow = 0;
   /** The lent writer is free again when the system has accepted this many more messages. */
@@ -96,7 +90,7 @@ export class WsMessageSocket implements MessageSocket {
     if (this.#smallInARow === RELEASE_AFTER_MESSAGES) this.#lent = undefined;
     if (this.#smallInARow > 0 || this.#lentFor > 0) return undefined;
     const writer = (this.#lent ??= new ByteWriter(bytes));
-    this.#lentFor = this.#unsent.length - this.#unsentHead + 1;
+    this.#lentFor = this.#unsent.length + 1;
     writer.reset();
     return writer;
   }
@@ -119,12 +113,7 @@ export class WsMessageSocket implements MessageSocket {
   #sent(): void {
     if (this.#lentFor > 0) this.#lentFor--;
     const waited = this.#unsentBytes > WAITED_FOR_BYTES;
-    this.#unsentBytes -= this.#unsent[this.#unsentHead++] ?? 0;
-    // Also clean up while messages are always pending: otherwise the list would grow forever.
-    if (this.#unsentHead === this.#unsent.length || this.#unsentHead >= SENT_LENGTHS_MAX) {
-      this.#unsent.splice(0, this.#unsentHead);
-      this.#unsentHead = 0;
-    }
+    this.#unsentBytes -= this.#unsent.shift() ?? 0;
     this.#answerPing();
     if (waited && !this.#over) this.#events?.sent();
   }

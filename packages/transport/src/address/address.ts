@@ -93,3 +93,8 @@ export function isLoopbackAddress(ip: string): boolean {
   if (isIpv4Mapped(groups)) return mappedIpv4(groups)[0] === 127;
   return groups.slice(0, 7).every((group) => group === 0) && groups[7] === 1;
 }
+
+/** The same address with another port. */
+export function withPort(address: ParsedAddress, port: number): string {
+  return formatAddress({ ...address, port });
+}

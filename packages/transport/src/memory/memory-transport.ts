@@ -1,11 +1,13 @@
 import { invalidConfig } from '@flotilla/errors/internal';
 import { formatAddress, parseAddress, type ParsedAddress } from '../address/address.js';
+import { Acceptor, type ListenOptions } from '../multiplex/acceptor.js';
 import { ConnectionSet } from '../multiplex/connection-set.js';
+import type { DialOptions } from '../multiplex/dialled-connections.js';
 import { shutdown } from '../multiplex/errors.js';
 import type { MessageSocket } from '../multiplex/message-socket.js';
 import type { MultiplexOptions } from '../multiplex/options.js';
 import type { TransportMetrics } from '../observe.js';
-import type { Connection, Handshake, Listener, Transport } from '../transport.js';
+import type { Connection, Listener, Transport } from '../transport.js';
 import type { MemoryNode } from './memory-node.js';
 
 /** What a transport needs from its network. */
@@ -20,10 +22,9 @@ export interface MemoryNetworkSide {
 export class MemoryListener implements Listener {
   readonly node: MemoryNode;
   readonly address: string;
+  readonly connectionsMax: number;
   readonly #network: MemoryNetworkSide;
-  readonly #options: MultiplexOptions;
-  readonly #accepting: { readonly handshake: Handshake; accept(connection: Connection): void };
-  readonly #connections: ConnectionSet;
+  readonly #connections: Acceptor;
   readonly #closed: () => void;
   #open = true;
 
@@ -32,36 +33,24 @@ export class MemoryListener implements Listener {
     address: ParsedAddress,
     network: MemoryNetworkSide,
     options: MultiplexOptions,
-    accepting: { readonly handshake: Handshake; accept(connection: Connection): void },
+    accepting: ListenOptions,
     closed: (listener: MemoryListener) => void,
   ) {
     this.node = node;
     this.#network = network;
-    this.#options = options;
-    this.#accepting = accepting;
-    this.#connections = new ConnectionSet(options);
+    this.connectionsMax = options.limits.connectionsMax;
+    this.#connections = new Acceptor(options, accepting);
     this.#closed = () => closed(this);
     this.address = network.bind(this, address);
   }
 
-  /** Maximum number of connections. */
-  get connectionsMax(): number {
-    return this.#options.limits.connectionsMax;
-  }
-
   /** Whether it accepts another connection. Counts those it refuses. */
   admits(): boolean {
-    if (this.#connections.size < this.connectionsMax) return true;
-    this.#options.metrics.connectionsRefused++;
-    return false;
+    return this.#connections.admits();
   }
 
   accept(socket: MessageSocket): void {
-    this.#connections.accept(socket, {
-      handshake: this.#accepting.handshake,
-      timeoutMs: this.#options.limits.handshakeTimeoutMs,
-      accept: (connection) => this.#accepting.accept(connection),
-    });
+    this.#connections.add(socket);
   }
 
   close(): Promise<void> {
@@ -110,10 +99,7 @@ export class MemoryTransport implements Transport {
     return this.#options.metrics;
   }
 
-  async listen(
-    address: string,
-    options: { readonly handshake: Handshake; accept(connection: Connection): void },
-  ): Promise<Listener> {
+  async listen(address: string, options: ListenOptions): Promise<Listener> {
     const parsed = memoryAddress(address);
     if (!this.#open) throw shutdown(`listening on ${address}`);
     if (parsed.host !== this.#node.name) {
@@ -128,10 +114,7 @@ export class MemoryTransport implements Transport {
     return listener;
   }
 
-  async dial(
-    address: string,
-    options: { readonly handshake: Handshake; readonly signal?: AbortSignal },
-  ): Promise<Connection> {
+  async dial(address: string, options: DialOptions): Promise<Connection> {
     const parsed = memoryAddress(address);
     return this.#dialled.dial(formatAddress(parsed), options, (signal) =>
       this.#network.connect(this.#node, parsed, signal),

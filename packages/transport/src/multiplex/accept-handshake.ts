@@ -1,4 +1,4 @@
-import { ByteReader, ByteWriter } from '@flotilla/bytes';
+import { ByteReader } from '@flotilla/bytes';
 import type { Timer } from '@flotilla/runtime';
 import { NONCE_BYTES, type ProofVerifier } from '../proof/peer-proof.js';
 import type { Handshake } from '../transport.js';
@@ -9,7 +9,7 @@ import type { MessageSocket } from './message-socket.js';
 import type { ConnectionOptions } from './options.js';
 import { Piece, PROOF_BYTES_MAX } from './pieces.js';
 
-/** Options for `acceptHandshake`. */
+/** Options for `AcceptedHello`. */
 export interface Accepting {
   readonly timeoutMs: number;
   /** Challenges the dialler, whose identity is otherwise unknown. Undefined: no challenge. */
@@ -19,7 +19,11 @@ export interface Accepting {
   ended(): void;
 }
 
-class AcceptedHello extends HelloExchange {
+/**
+ * The accepting side of the handshake: verifies the hello, answers with its own, and delivers the connection once the
+ * dialler is ready.
+ */
+export class AcceptedHello extends HelloExchange {
   readonly #accepting: Accepting;
   readonly #timer: Timer;
   /** The nonce sent to the dialler, and its hello, which is verified after the proof. */
@@ -63,10 +67,7 @@ class AcceptedHello extends HelloExchange {
   #challengeFor(hello: Uint8Array): void {
     const nonce = this.options.runtime.randomBytes(NONCE_BYTES);
     this.#challenge = { nonce, hello };
-    const writer = new ByteWriter(1 + NONCE_BYTES);
-    writer.u8(Piece.CHALLENGE);
-    writer.raw(nonce);
-    this.socket.send(writer.take());
+    this.sendPiece(Piece.CHALLENGE, nonce);
   }
 
   /** Verifies a proof. The identity in it counts like that of a TLS certificate. */
@@ -86,15 +87,7 @@ class AcceptedHello extends HelloExchange {
 
   #verifyHello(reader: ByteReader): void {
     this.#remoteHello = this.verifyHello(reader);
-    if (this.#remoteHello !== undefined) this.#answer();
-  }
-
-  #answer(): void {
-    try {
-      this.sendHello();
-    } catch (error) {
-      this.abandon(asError(error));
-    }
+    if (this.#remoteHello !== undefined) this.sendHello();
   }
 
   #accept(remote: RemoteHello): void {
@@ -110,23 +103,4 @@ class AcceptedHello extends HelloExchange {
   protected override failed(): void {
     this.#accepting.ended();
   }
-}
-
-/** A handshake in progress on the accepting side. */
-export interface PendingHandshake {
-  /** Aborts the handshake and breaks its socket. Does nothing once it is finished. */
-  abandon(error: Error): void;
-}
-
-/**
- * Runs the accepting side of the handshake: verifies the hello, answers with its own, and delivers the connection once
- * the dialler is ready.
- */
-export function acceptHandshake(
-  socket: MessageSocket,
-  handshake: Handshake,
-  options: ConnectionOptions,
-  accepting: Accepting,
-): PendingHandshake {
-  return new AcceptedHello(socket, handshake, options, accepting);
 }

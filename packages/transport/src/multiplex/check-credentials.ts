@@ -1,5 +1,21 @@
 import { invalidConfig } from './carrier-options.js';
 
+/** TLS certificates of this side and trusted authorities, all as PEM text, not as file names. */
+export interface TlsCredentials {
+  /** Certificates of the authorities that sign the other sides' certificates. No others are trusted. */
+  readonly ca: string | readonly string[];
+  /** This side's certificate, followed by any intermediate certificates up to the authority. */
+  readonly cert: string;
+  /** The certificate's private key. */
+  readonly key: string;
+}
+
+/** @throws {FlotillaError} InvalidConfig if there are no certificates */
+export function requireTls<T>(url: string, tls: T | undefined): T {
+  if (tls === undefined) throw invalidConfig('tls', `${url} needs ca, cert and key`);
+  return tls;
+}
+
 /** The parsers of `node:crypto`, which a portable package cannot import. */
 interface PemParsers<Certificate, Key> {
   readonly X509Certificate: new (pem: string) => Certificate;
@@ -12,7 +28,7 @@ interface PemParsers<Certificate, Key> {
  * @throws {FlotillaError} InvalidConfig
  */
 export function checkCredentials<Key, Certificate extends { checkPrivateKey(key: Key): boolean }>(
-  tls: { readonly ca: string | readonly string[]; readonly cert: string; readonly key: string },
+  tls: TlsCredentials,
   { X509Certificate, createPrivateKey }: PemParsers<Certificate, Key>,
 ): { readonly ca: string[]; readonly certificate: Certificate } {
   const parse = (option: string, pem: string): Certificate => {

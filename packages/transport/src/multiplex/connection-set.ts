@@ -1,6 +1,6 @@
 import type { ProofVerifier } from '../proof/peer-proof.js';
 import type { Connection, Handshake } from '../transport.js';
-import { acceptHandshake, type PendingHandshake } from './accept-handshake.js';
+import { AcceptedHello } from './accept-handshake.js';
 import type { MultiplexedConnection } from './connection.js';
 import { DialledConnections } from './dialled-connections.js';
 import { shutdown } from './errors.js';
@@ -21,7 +21,7 @@ export interface AcceptOptions {
 
 /** The connections of a listener or a transport, with all lanes, including handshakes in progress. */
 export class ConnectionSet extends DialledConnections {
-  readonly #pending = new Set<PendingHandshake>();
+  readonly #pending = new Set<AcceptedHello>();
 
   constructor(options: MultiplexOptions) {
     super({ ...options, parts: { StreamLane, IncomingRequests } });
@@ -35,7 +35,7 @@ export class ConnectionSet extends DialledConnections {
   accept(socket: MessageSocket, accepting: AcceptOptions): void {
     if (this.closed) return socket.destroy(shutdown('accepting'));
     let connection: MultiplexedConnection | undefined;
-    const pending = acceptHandshake(socket, accepting.handshake, this.options, {
+    const pending = new AcceptedHello(socket, accepting.handshake, this.options, {
       timeoutMs: accepting.timeoutMs,
       proofs: accepting.proofs,
       accept: (accepted) => {

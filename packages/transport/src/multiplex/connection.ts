@@ -15,11 +15,11 @@ import { asError, connectionClosed, limitExceeded, malformedBy, malformedFrame }
 import { FrameLane } from './frame-lane.js';
 import { IncomingChannels } from './incoming-channels.js';
 import type { IncomingRequests } from './incoming-requests.js';
-import { type Inlet, MessageReader, type MessageReaderHost, PieceLane } from './message-reader.js';
+import { MessageReader, type MessageReaderHost, PieceLane } from './message-reader.js';
 import { Liveness } from './liveness.js';
 import type { MessageChannel, MessageChannels, MessageSocket } from './message-socket.js';
 import type { ConnectionOptions } from './options.js';
-import type { Outlet } from './outlet.js';
+import type { Inlet, Outlet } from './outlet.js';
 import { Outlets } from './outlets.js';
 import { Piece } from './pieces.js';
 import { RequestLane } from './request-lane.js';
@@ -316,9 +316,7 @@ export class MultiplexedConnection implements Connection, MessageReaderHost {
   }
 
   #break(error: Error): void {
-    if (this.#state !== 'open') return;
-    this.#socket.destroy(error);
-    this.#finish({ by: 'broken', error });
+    if (this.#state === 'open') this.destroy(error);
   }
 
   #endWhenSent(): void {

@@ -1,6 +1,7 @@
 import { ByteWriter } from '@flotilla/bytes';
 import { overloaded } from './errors.js';
 import { ABORT_TEXT_BYTES_MAX, Piece } from './pieces.js';
+import { Queue } from './queue.js';
 
 /** Approximate memory of a queued piece in addition to its bytes. */
 const PIECE_OVERHEAD_BYTES = 128;
@@ -12,8 +13,7 @@ const CONTROL_BYTES_MAX = 10 * 1024 * 1024;
 
 /** Short pieces with priority: credits, cancellations, failures, ends of streams, pings. */
 export class ControlLane {
-  readonly #pieces: Uint8Array[] = [];
-  #head = 0;
+  readonly #pieces = new Queue<Uint8Array>();
   #bytes = 0;
   #pongDue = false;
   readonly #writer = new ByteWriter(64);
@@ -52,7 +52,7 @@ export class ControlLane {
   #add(): void {
     const piece = this.#writer.copy();
     this.#writer.reset();
-    const held = this.#bytes + (this.#pieces.length - this.#head) * PIECE_OVERHEAD_BYTES;
+    const held = this.#bytes + this.#pieces.length * PIECE_OVERHEAD_BYTES;
     if (held + piece.length > CONTROL_BYTES_MAX) {
       this.#overflow(overloaded('unread control bytes', CONTROL_BYTES_MAX));
       return;
@@ -69,18 +69,11 @@ export class ControlLane {
       this.#pongDue = false;
     }
     for (;;) {
-      const piece = this.#pieces[this.#head];
+      const piece = this.#pieces.first;
       if (piece === undefined || writer.length + piece.length > end) break;
       writer.raw(piece);
       this.#bytes -= piece.length;
-      this.#head++;
-    }
-    if (this.#head === this.#pieces.length) {
-      this.#pieces.length = 0;
-      this.#head = 0;
-    } else if (this.#head > 1024) {
-      this.#pieces.splice(0, this.#head);
-      this.#head = 0;
+      this.#pieces.shift();
     }
   }
 }

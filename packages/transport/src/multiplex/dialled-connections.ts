@@ -1,7 +1,7 @@
 import type { Connection, Handshake } from '../transport.js';
 import type { PeerProof } from '../proof/peer-proof.js';
 import type { MultiplexedConnection } from './connection.js';
-import { dialHandshake } from './dial-handshake.js';
+import { DialledHello } from './dial-handshake.js';
 import { abortError, OwnAbort, shutdown } from './errors.js';
 import { handshakeTimeout } from './hello-exchange.js';
 import type { MessageSocket } from './message-socket.js';
@@ -55,20 +55,15 @@ export class DialledConnections {
     this.#dials.add(dial);
     try {
       const socket = await connectOrAbort(address, dial.signal, connect);
-      const life: { ended: boolean; connection: MultiplexedConnection | undefined } = {
-        ended: false,
-        connection: undefined,
+      let connection: MultiplexedConnection | undefined = undefined;
+      let hasEnded = false;
+      const ended = (): void => {
+        hasEnded = true;
+        if (connection !== undefined) this.open.delete(connection);
       };
-      const connection = await dialHandshake(socket, handshake, this.options, {
-        signal: dial.signal,
-        proof,
-        ended: () => {
-          life.ended = true;
-          if (life.connection !== undefined) this.open.delete(life.connection);
-        },
-      });
-      life.connection = connection;
-      if (!life.ended) this.open.add(connection);
+      connection = await new DialledHello(socket, handshake, this.options, { signal: dial.signal, proof, ended })
+        .connection;
+      if (!hasEnded) this.open.add(connection);
       return connection;
     } finally {
       timer.cancel();

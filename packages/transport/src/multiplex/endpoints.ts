@@ -1,3 +1,4 @@
+import type { TransportMetrics } from '../observe.js';
 import type { Listener } from '../transport.js';
 import { ConnectionSet } from './connection-set.js';
 import { shutdown } from './errors.js';
@@ -32,5 +33,24 @@ export class Endpoints<L extends Listener> {
   async close(): Promise<void> {
     this.#isOpen = false;
     await Promise.all([this.dialled.close(), ...[...this.listeners].map((listener) => listener.close())]);
+  }
+}
+
+/** What transports that can both listen and dial have in common. */
+export abstract class ListeningTransport<L extends Listener> {
+  readonly metrics: TransportMetrics;
+  protected readonly endpoints: Endpoints<L>;
+
+  constructor(options: MultiplexOptions) {
+    this.metrics = options.metrics;
+    this.endpoints = new Endpoints(options);
+  }
+
+  close(): Promise<void> {
+    return this.endpoints.close();
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
   }
 }

@@ -1,6 +1,6 @@
 import { MalformedBytes } from '@flotilla/bytes';
-import { FlotillaError, isFlotillaError, type Outcome } from '@flotilla/errors';
-import { aborted, invalidArgument } from '@flotilla/errors/internal';
+import { FlotillaError, type Outcome } from '@flotilla/errors';
+import { aborted, invalidArgument, unauthorized } from '@flotilla/errors/internal';
 import type { CloseReason } from '../transport.js';
 
 /** @returns the error for operations that were pending when the connection ended. */
@@ -59,7 +59,6 @@ export function malformedFrame(address: string, reason: string, cause?: unknown)
 /** @returns the error for an exception thrown while reading a message. */
 export function malformedBy(address: string, error: unknown): Error {
   if (error instanceof MalformedBytes) return malformedFrame(address, error.message, error);
-  if (isFlotillaError(error)) return error;
   return asError(error);
 }
 
@@ -75,6 +74,11 @@ export function limitExceeded(
     details: { limit, maximum, actual },
     outcome,
   });
+}
+
+/** @returns the error for a peer that was refused, or that refused this side. */
+export function unauthorizedPeer(address: string, reason: string): FlotillaError<'Unauthorized'> {
+  return unauthorized(reason, { message: `${address}: ${reason}` });
 }
 
 /** @returns the error for a full queue. */

@@ -3,6 +3,7 @@ import type { TransportMetrics } from '../observe.js';
 import type { TransportLimits } from '../transport.js';
 import { Assembly } from './assembly.js';
 import { PART_BYTES_MIN, Piece, PIECE_BYTES_MAX } from './pieces.js';
+import { Queue } from './queue.js';
 
 /** A kind and a length. */
 const HEADER_BYTES = 5;
@@ -13,11 +14,9 @@ export class FrameLane {
   readonly #framesMax: number;
   readonly #bytesMax: number;
   readonly #assembly: Assembly;
-  #queue: Uint8Array[] = [];
-  #head = 0;
+  readonly #queue = new Queue<Uint8Array>();
   /** Number of bytes of the first frame that were already sent as parts. */
   #offset = 0;
-  #frames = 0;
   #bytes = 0;
   #refused = false;
 
@@ -30,7 +29,7 @@ export class FrameLane {
 
   /** Number of queued frames, including one that is partly sent. */
   get frames(): number {
-    return this.#frames;
+    return this.#queue.length;
   }
 
   /** Size of the queued frames, in bytes. */
@@ -40,33 +39,32 @@ export class FrameLane {
 
   /** Queues a frame. Returns false if the queue is full. */
   push(frame: Uint8Array): boolean {
-    if (this.#frames >= this.#framesMax || (this.#frames > 0 && this.#bytes + frame.length > this.#bytesMax)) {
+    if (this.frames >= this.#framesMax || (this.frames > 0 && this.#bytes + frame.length > this.#bytesMax)) {
       this.#refused = true;
       return false;
     }
     this.#queue.push(frame);
-    this.#frames++;
     this.#bytes += frame.length;
     return true;
   }
 
   /** Returns true once when the queue is half empty again after it refused a frame. */
   takeDrained(): boolean {
-    if (!this.#refused || this.#frames > this.#framesMax / 2 || this.#bytes > this.#bytesMax / 2) return false;
+    if (!this.#refused || this.frames > this.#framesMax / 2 || this.#bytes > this.#bytesMax / 2) return false;
     this.#refused = false;
     return true;
   }
 
   /** The most that `write` would write now, in bytes. */
   get pendingBytes(): number {
-    return this.#frames === 0 ? 0 : this.#bytes - this.#offset + this.#frames * HEADER_BYTES + 64;
+    return this.frames === 0 ? 0 : this.#bytes - this.#offset + this.frames * HEADER_BYTES + 64;
   }
 
   /** Writes frames or a part of one, at most `room` bytes. */
   write(writer: ByteWriter, room: number): void {
     const end = writer.length + room;
     let finished = 0;
-    for (let frame = this.#queue[this.#head]; frame !== undefined; frame = this.#queue[this.#head]) {
+    for (let frame = this.#queue.first; frame !== undefined; frame = this.#queue.first) {
       const rest = this.#offset === 0 ? frame : frame.subarray(this.#offset);
       const space = Math.min(end - writer.length - HEADER_BYTES, PIECE_BYTES_MAX);
       if (rest.length > space) {
@@ -79,31 +77,17 @@ export class FrameLane {
       writer.u8(Piece.FRAME);
       writer.bytes(rest);
       this.#offset = 0;
-      this.#head++;
-      this.#frames--;
+      this.#queue.shift();
       this.#bytes -= frame.length;
       finished++;
     }
-    this.#forgetSent();
     this.#metrics.framesSent += finished;
-  }
-
-  #forgetSent(): void {
-    if (this.#head === this.#queue.length) {
-      this.#queue = [];
-      this.#head = 0;
-    } else if (this.#head > 1024) {
-      this.#queue.splice(0, this.#head);
-      this.#head = 0;
-    }
   }
 
   /** Drops all queued frames. */
   clear(): void {
-    this.#queue = [];
-    this.#head = 0;
+    this.#queue.clear();
     this.#offset = 0;
-    this.#frames = 0;
     this.#bytes = 0;
   }
 

@@ -81,16 +81,25 @@ export abstract class HelloExchange {
     // The carrier's own error says more than that the connection closed.
     const { error } = reason;
     if (isFlotillaError(error, 'Unauthorized') || isFlotillaError(error, 'Overloaded')) return this.#fail(error);
-    this.#fail(
-      unreachable(
-        address,
-        `${address} closed the connection before it was open${reason.error === undefined ? '' : `: ${reason.error.message}`}`,
-        { cause: reason.error },
-      ),
-    );
+    const why = error === undefined ? '' : `: ${error.message}`;
+    this.#fail(unreachable(address, `${address} closed the connection before it was open${why}`, { cause: error }));
   }
 
+  /** Sends a piece whose bytes fill the rest of the message. */
+  protected sendPiece(kind: number, bytes: Uint8Array): void {
+    this.socket.send(Uint8Array.of(kind, ...bytes));
+  }
+
+  /** Abandons the handshake if the hello cannot be made. */
   protected sendHello(): void {
+    try {
+      this.socket.send(this.#encodeHello());
+    } catch (error) {
+      this.abandon(asError(error));
+    }
+  }
+
+  #encodeHello(): Uint8Array {
     const hello = this.handshake.hello();
     if (hello.length > HELLO_BYTES_MAX) throw limitExceeded('a hello', HELLO_BYTES_MAX, hello.length);
     const writer = new ByteWriter(HELLO_HEADER_BYTES + hello.length);
@@ -101,7 +110,7 @@ export abstract class HelloExchange {
     writer.u32(this.options.limits.frameBytesMax);
     writer.u32(Math.min(this.options.limits.requestsInFlightMax, 0xffff_ffff));
     writer.raw(hello);
-    this.socket.send(writer.take());
+    return writer.take();
   }
 
   /** Reads and verifies the other side's hello. Returns undefined after sending a refusal. */

@@ -1,12 +1,12 @@
 import type { ByteWriter } from '@flotilla/bytes';
 import type { CloseReason, RemoteIdentity } from '../transport.js';
+import { LANE_ROOM_BYTES, UNSENT_BYTES_MAX } from './pieces.js';
+
+/** With more unsent bytes than this, a sender may be waiting for `sent`. */
+export const WAITED_FOR_BYTES: number = UNSENT_BYTES_MAX - LANE_ROOM_BYTES;
 
 /** The callbacks of a MessageSocket. They come in order of arrival, never during a call. */
-export interface MessageSocketEvents {
-  /** A whole message. The receiver may keep the bytes. */
-  message(bytes: Uint8Array): void;
-  /** `unsentBytes` decreased. */
-  sent(): void;
+export interface MessageSocketEvents extends ChannelEvents {
   /** Called exactly once, also after `end` and `destroy`. No other callback follows. */
   closed(reason: CloseReason): void;
   /** The other side is alive: something arrived that is not a message, such as the answer to a probe. */

@@ -17,8 +17,18 @@ export interface Lane {
 }
 
 /** The sending side of a channel, or of a socket with only one. */
-export type OutletWay = Pick<MessageChannel, 'send' | 'unsentBytes' | 'messageBytesWanted' | 'end'> &
+export type OutletChannel = Pick<MessageChannel, 'send' | 'unsentBytes' | 'messageBytesWanted' | 'end'> &
   Pick<MessageSocket, 'takesViews' | 'lendWriter'>;
+
+/** A channel for incoming messages, with what it may contain. */
+export interface Inlet {
+  /** Where answers are sent: back on the same channel. */
+  readonly outlet: Outlet;
+  /** The only lane allowed on this channel; undefined if all lanes share it. */
+  readonly lane: number | undefined;
+  /** On a stream's channel: the only stream allowed, once its number is known. */
+  stream: number | undefined;
+}
 
 /** What an outlet needs from its connection. */
 export interface OutletOwner {
@@ -39,15 +49,15 @@ export interface OutletOwner {
 export class Outlet implements LaneOutlet {
   readonly control: ControlLane;
   readonly #owner: OutletOwner;
-  readonly #way: OutletWay;
+  readonly #channel: OutletChannel;
   readonly #lanes: Lane[];
   readonly #writer = new ByteWriter(0);
   /** Whether it is in the connection's list of outlets that send at the end of the turn. */
   due = false;
   #retired = false;
 
-  constructor(way: OutletWay, owner: OutletOwner) {
-    this.#way = way;
+  constructor(channel: OutletChannel, owner: OutletOwner) {
+    this.#channel = channel;
     this.#owner = owner;
     this.control = new ControlLane((error) => owner.overflowed(error));
     this.#lanes = [this.control];
@@ -80,18 +90,18 @@ export class Outlet implements LaneOutlet {
     while (this.#sendMessage());
     if (!this.#retired || this.pendingBytes > 0) return;
     this.#retired = false;
-    this.#way.end();
+    this.#channel.end();
     this.#owner.emptied(this);
   }
 
   #sendMessage(): boolean {
     const pending = this.pendingBytes;
-    const free = UNSENT_BYTES_MAX - this.#way.unsentBytes;
+    const free = UNSENT_BYTES_MAX - this.#channel.unsentBytes;
     if (pending === 0 || (free < LANE_ROOM_BYTES && pending > free)) return false;
-    const room = Math.min(free, this.#way.messageBytesWanted ?? free);
-    const isShared = this.#way.takesViews === true;
+    const room = Math.min(free, this.#channel.messageBytesWanted ?? free);
+    const isShared = this.#channel.takesViews === true;
     const bytes = Math.min(pending, room) + WRITER_SLACK_BYTES;
-    const lent = this.#way.lendWriter?.(bytes);
+    const lent = this.#channel.lendWriter?.(bytes);
     const writer = lent ?? this.#writer;
     if (isShared) writer.reserveShared(bytes);
     else writer.reserve(bytes);
@@ -104,7 +114,7 @@ export class Outlet implements LaneOutlet {
     const { metrics } = this.#owner;
     metrics.messagesSent++;
     metrics.bytesSent += writer.length;
-    this.#way.send(lent?.view() ?? (isShared ? writer.cut() : writer.take()));
+    this.#channel.send(lent?.view() ?? (isShared ? writer.cut() : writer.take()));
     return true;
   }
 }

@@ -1,5 +1,5 @@
 import type { TransportMetrics } from '../observe.js';
-import { Outlet, type OutletOwner, type OutletWay } from './outlet.js';
+import { Outlet, type OutletOwner, type OutletChannel } from './outlet.js';
 import { UNSENT_BYTES_MAX } from './pieces.js';
 import { TurnEnd } from './turn-end.js';
 
@@ -34,8 +34,8 @@ export class Outlets implements OutletOwner {
   }
 
   /** Creates an outlet for a socket or channel. */
-  add(way: OutletWay): Outlet {
-    const outlet = new Outlet(way, this);
+  add(channel: OutletChannel): Outlet {
+    const outlet = new Outlet(channel, this);
     this.#outlets.add(outlet);
     return outlet;
   }

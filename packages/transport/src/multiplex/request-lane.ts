@@ -5,6 +5,7 @@ import { Assembly } from './assembly.js';
 import { operationAborted, connectionClosed, limitExceeded, malformedFrame, overloaded } from './errors.js';
 import type { LaneHost, LaneOutlet } from './lane-host.js';
 import { Failure, PART_BYTES_MIN, Piece, PIECE_BYTES_MAX } from './pieces.js';
+import { Queue } from './queue.js';
 
 /** A kind, a number, a length. */
 const HEADER_BYTES = 14;
@@ -33,11 +34,9 @@ export class RequestLane {
   readonly #host: LaneHost;
   readonly #outlet: LaneOutlet;
   readonly #assembly: Assembly;
-  #queue: QueuedBody[] = [];
-  #head = 0;
+  readonly #queue = new Queue<QueuedBody>();
   /** Number of bytes of the first body that were already sent as parts. */
   #offset = 0;
-  #queuedCount = 0;
   #requestBytes = 0;
   #replyBytes = 0;
 
@@ -101,7 +100,6 @@ export class RequestLane {
 
   #enqueue(item: QueuedBody): void {
     this.#queue.push(item);
-    this.#queuedCount++;
     this.#outlet.wake();
   }
 
@@ -126,14 +124,14 @@ export class RequestLane {
 
   /** The most that `write` would write now, in bytes. */
   get pendingBytes(): number {
-    if (this.#queuedCount === 0) return 0;
-    return this.#requestBytes + this.#replyBytes - this.#offset + this.#queuedCount * HEADER_BYTES + 64;
+    if (this.#queue.length === 0) return 0;
+    return this.#requestBytes + this.#replyBytes - this.#offset + this.#queue.length * HEADER_BYTES + 64;
   }
 
   /** Writes bodies or a part of one, at most `room` bytes. */
   write(writer: ByteWriter, room: number): void {
     const end = writer.length + room;
-    for (let item = this.#queue[this.#head]; item !== undefined; item = this.#queue[this.#head]) {
+    for (let item = this.#queue.first; item !== undefined; item = this.#queue.first) {
       const { pending, body } = item;
       if (pending !== undefined && pending.abandoned && pending.state === 'queued') {
         this.#dequeue(item);
@@ -158,25 +156,13 @@ export class RequestLane {
         if (pending.abandoned) this.#cancel(pending);
       }
     }
-    this.#forgetSent();
   }
 
   #dequeue(item: QueuedBody): void {
-    this.#head++;
-    this.#queuedCount--;
+    this.#queue.shift();
     this.#offset = 0;
     if (item.pending === undefined) this.#replyBytes -= item.body.length;
     else this.#requestBytes -= item.body.length;
-  }
-
-  #forgetSent(): void {
-    if (this.#head === this.#queue.length) {
-      this.#queue = [];
-      this.#head = 0;
-    } else if (this.#head > 1024) {
-      this.#queue.splice(0, this.#head);
-      this.#head = 0;
-    }
   }
 
   /** Adds a received part. @throws {FlotillaError} LimitExceeded */
@@ -215,10 +201,10 @@ export class RequestLane {
         return overloaded(`requests handled by ${address}`, maximum);
       case Failure.REPLY_TOO_LARGE:
         return limitExceeded('frameBytesMax (of a reply)', maximum, actual, 'unknown');
-      default:
-        throw malformedFrame(address, `unexpected failure reason ${reason}`);
       case Failure.CANCELLED:
         return operationAborted('the request', undefined, 'unknown');
+      default:
+        throw malformedFrame(address, `unexpected failure reason ${reason}`);
     }
   }
 
@@ -247,10 +233,8 @@ export class RequestLane {
 
   /** Drops all queued bodies. */
   clear(): void {
-    this.#queue = [];
-    this.#head = 0;
+    this.#queue.clear();
     this.#offset = 0;
-    this.#queuedCount = 0;
     this.#requestBytes = 0;
     this.#replyBytes = 0;
   }

@@ -1,18 +1,17 @@
 import type { ByteReader, ByteWriter } from '@flotilla/bytes';
+import { onAbort } from '@flotilla/runtime';
 import type { CloseReason, OutgoingStream } from '../transport.js';
 import { readAbortText } from './control-lane.js';
 import { operationAborted, connectionClosed, limitExceeded, malformedFrame } from './errors.js';
 import { MultiplexedIncomingStream } from './incoming-stream.js';
-import type { Inlet } from './message-reader.js';
 import type { LaneHost, LaneOutlet } from './lane-host.js';
 import { MultiplexedOutgoingStream } from './outgoing-stream.js';
-import type { Outlet } from './outlet.js';
+import type { Inlet, Outlet } from './outlet.js';
 import { Piece, PIECE_BYTES_MAX, STREAM_HEADER_BYTES_MAX, STREAMS_MAX } from './pieces.js';
 
 interface WaitingOpen {
   readonly header: Uint8Array;
-  readonly signal: AbortSignal | undefined;
-  onAbort: (() => void) | undefined;
+  readonly ignoreSignal: (() => void) | undefined;
   readonly resolve: (stream: OutgoingStream) => void;
   readonly reject: (error: Error) => void;
 }
@@ -31,7 +30,7 @@ export interface StreamChannels {
  */
 export class StreamLane {
   readonly host: LaneHost;
-  readonly #ways: LaneOutlet | StreamChannels;
+  readonly #outlets: LaneOutlet | StreamChannels;
   readonly #outgoing = new Map<number, MultiplexedOutgoingStream>();
   readonly #incoming = new Map<number, MultiplexedIncomingStream>();
   readonly #waiting: WaitingOpen[] = [];
@@ -40,10 +39,10 @@ export class StreamLane {
   #lastOpened = 0;
   #lastReceived = 0;
 
-  /** @param ways The outlet shared by all streams, or a factory for separate ones. */
-  constructor(host: LaneHost, ways: LaneOutlet | StreamChannels) {
+  /** @param outlets The outlet shared by all streams, or a factory for separate ones. */
+  constructor(host: LaneHost, outlets: LaneOutlet | StreamChannels) {
     this.host = host;
-    this.#ways = ways;
+    this.#outlets = outlets;
   }
 
   /** Opens a stream; see `Connection.openStream`. */
@@ -55,15 +54,11 @@ export class StreamLane {
     }
     if (this.#outgoing.size < STREAMS_MAX && this.#waiting.length === 0) return Promise.resolve(this.#start(header));
     return new Promise((resolve, reject) => {
-      const waiting: WaitingOpen = { header, signal, onAbort: undefined, resolve, reject };
-      if (signal !== undefined) {
-        waiting.onAbort = () => {
-          this.#waiting.splice(this.#waiting.indexOf(waiting), 1);
-          this.#stopWaiting(waiting);
-          reject(operationAborted('opening a stream', signal.reason, 'definite'));
-        };
-        signal.addEventListener('abort', waiting.onAbort);
-      }
+      const abort = (): void => {
+        this.#waiting.splice(this.#waiting.indexOf(waiting), 1);
+        reject(operationAborted('opening a stream', signal?.reason, 'definite'));
+      };
+      const waiting: WaitingOpen = { header, ignoreSignal: signal && onAbort(signal, abort), resolve, reject };
       this.#waiting.push(waiting);
     });
   }
@@ -71,7 +66,7 @@ export class StreamLane {
   #start(header: Uint8Array): OutgoingStream {
     const number = ++this.#lastOpened;
     const stream =
-      'open' in this.#ways ? this.#startOnChannel(number, this.#ways) : this.#startShared(number, this.#ways);
+      'open' in this.#outlets ? this.#startOnChannel(number, this.#outlets) : this.#startShared(number, this.#outlets);
     this.#outgoing.set(number, stream);
     this.host.metrics.streamsOpened++;
     stream.outlet.control.pushBytes(Piece.STREAM_OPEN, number, header);
@@ -108,10 +103,6 @@ export class StreamLane {
     return stream;
   }
 
-  #stopWaiting(waiting: WaitingOpen): void {
-    if (waiting.onAbort !== undefined) waiting.signal?.removeEventListener('abort', waiting.onAbort);
-  }
-
   #enterRing(stream: MultiplexedOutgoingStream, outlet: LaneOutlet): void {
     if (!stream.inRing) {
       stream.inRing = true;
@@ -124,7 +115,7 @@ export class StreamLane {
     this.#outgoing.delete(stream.number);
     const next = this.#waiting.shift();
     if (next === undefined) return;
-    this.#stopWaiting(next);
+    next.ignoreSignal?.();
     next.resolve(this.#start(next.header));
   }
 
@@ -137,7 +128,7 @@ export class StreamLane {
 
   /** Writes all pending stream openings, then data of the next stream in turn, at most `room` bytes. */
   write(writer: ByteWriter, room: number): void {
-    if ('control' in this.#ways && this.#ways.control.pendingBytes > 0) return;
+    if ('control' in this.#outlets && this.#outlets.control.pendingBytes > 0) return;
     for (let stream = this.#ring.shift(); stream !== undefined; stream = this.#ring.shift()) {
       stream.inRing = false;
       const before = writer.length;
@@ -172,9 +163,9 @@ export class StreamLane {
       outlet,
       over: (over) => {
         this.#incoming.delete(over.number);
-        if ('open' in this.#ways) {
+        if ('open' in this.#outlets) {
           outlet.retire();
-          this.#ways.released();
+          this.#outlets.released();
         }
       },
     });
@@ -221,7 +212,7 @@ export class StreamLane {
   end(reason: CloseReason): void {
     const error = connectionClosed(this.host.address, reason, 'unknown');
     for (const waiting of this.#waiting.splice(0)) {
-      this.#stopWaiting(waiting);
+      waiting.ignoreSignal?.();
       waiting.reject(connectionClosed(this.host.address, reason, 'definite'));
     }
     this.#ring.length = 0;

@@ -68,5 +68,5 @@ function pemBytes(pem: string, label: string): Uint8Array {
 }
 
 function invalid(reason: string, cause?: unknown): FlotillaError<'InvalidConfig'> {
-  return invalidConfig('proof', reason, { ...(cause === undefined ? {} : { cause }) });
+  return invalidConfig('proof', reason, { cause });
 }

@@ -1,0 +1,8 @@
+// For the other packages of Flotilla only. These names may change in any release.
+export { withPort } from './address/address.js';
+export * from './multiplex/acceptor.js';
+export { requireTls, type TlsCredentials } from './multiplex/check-credentials.js';
+export { ListeningTransport } from './multiplex/endpoints.js';
+export { unauthorizedPeer } from './multiplex/errors.js';
+export { WAITED_FOR_BYTES } from './multiplex/message-socket.js';
+export { Queue } from './multiplex/queue.js';

@@ -43,6 +43,8 @@ export interface WatcherOptions {
 export class Watcher {
   /** The number of events received. */
   events = 0;
+  /** Set after a violation. The watcher then stops, so later events are missing. */
+  hasFailed = false;
   readonly #options: WatcherOptions;
   readonly #started = Promise.withResolvers<void>();
   #watch: Watch | undefined;
@@ -62,13 +64,13 @@ export class Watcher {
 
   /** Watches until it is closed or has found a violation. */
   async run(): Promise<void> {
-    const { runtime, chain, report } = this.#options;
+    const { runtime, chain } = this.#options;
     while (!this.#isClosed) {
       try {
         await this.#follow();
       } catch (error) {
         if (!isFlotillaError(error)) return this.#fail(error);
-        if (chain === undefined) report(new InvariantViolation('watch', `the watch ended: ${error.message}`));
+        if (chain === undefined) this.#fail(new InvariantViolation('watch', `the watch ended: ${error.message}`));
         if (error.code === 'Compacted') [this.#cursor, this.#start] = [undefined, 'now'];
       }
       if (chain === undefined) return;
@@ -95,6 +97,7 @@ export class Watcher {
   }
 
   #fail(error: unknown): void {
+    this.hasFailed = true;
     this.#options.report(error);
     this.close();
   }

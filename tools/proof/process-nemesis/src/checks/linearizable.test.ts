@@ -23,3 +23,13 @@ test('a history that the checker cannot decide in time is a problem', async () =
     expect.stringContaining('the history is unknown for a'),
   ]);
 });
+
+test('a stale read is a problem', async () => {
+  const folder = await mkdtemp(join(tmpdir(), 'flotilla-history-'));
+  onTestFinished(async () => await rm(folder, { recursive: true }));
+  const stale: History<ClientInput, ClientOutput> = [
+    { process: 'writer', input: { type: 'put', key: 'a', value: '1' }, output: null, callAt: 0, returnAt: 1 },
+    { process: 'reader', input: { type: 'get', key: 'a' }, output: null, callAt: 2, returnAt: 3 },
+  ];
+  expect(await checkHistory(stale, folder, 'stale')).toEqual([expect.stringContaining('is not linearizable')]);
+});

@@ -118,10 +118,12 @@ export class Load {
   async finishWatches(final: ReadonlyMap<string, KeyValuePair | undefined>): Promise<void> {
     for (const { watcher, check, report } of this.#watches) {
       check.final = final;
-      await watcher
-        .finish()
-        .then(() => check.checkWrites(this.history))
-        .catch(report);
+      try {
+        await watcher.finish();
+        if (!watcher.hasFailed) check.checkWrites(this.history);
+      } catch (error) {
+        report(error);
+      }
     }
   }
 

@@ -1,8 +1,8 @@
 import { utf8Encode } from '@flotilla/bytes';
-import { ConfChangeType } from '@flotilla/raft-core';
-import { RaftWorld, type RaftWorldNode } from './raft-world.js';
+import type { ConfChangeType } from '@flotilla/raft-core';
+import type { RaftWorld, RaftWorldNode } from './raft-world.js';
 
-export const NO_BYTES = new Uint8Array(0);
+const NO_BYTES = new Uint8Array(0);
 
 export function change(type: ConfChangeType, nodeId: number) {
   return { kind: 'v1', type, nodeId, context: NO_BYTES } as const;

@@ -100,6 +100,7 @@ export class NodeLink {
     this.#monitor = new LinkMonitor(runtime, {
       waiting: () =>
         this.#inFlight.size + this.#laneRequests.size > 0 ? 'answers' : this.#watches.size > 0 ? 'events' : undefined,
+      // A failed ping counts as silence, which the monitor's timer handles.
       ping: () => void this.#connection?.request(encodePing()).then(this.#heard, () => undefined),
       becameSilent: () => this.#becameSilent(),
       recovered: () => this.#options.changed(this),

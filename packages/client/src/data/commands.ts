@@ -37,7 +37,7 @@ const TARGET = oneOf('version', 'create', 'mod', 'value');
 /** Converts range options to the operation that each group runs. */
 export function rangeOperationOf(
   range: KeyRange,
-  options: Partial<RangeOptions>,
+  options: { readonly [Name in keyof RangeOptions]?: RangeOptions[Name] | undefined },
   overrides: Partial<RangeOperation> = {},
 ): RangeOperation {
   return rangeOperation(range, {

@@ -130,12 +130,7 @@ export class RangeReader {
     const fetch = async (to: Destination, range: KeyRange, revision: number): Promise<ScanPage> => {
       const operation = rangeOperationOf(
         range,
-        {
-          ...(options.sortOrder === undefined ? {} : { sortOrder: options.sortOrder }),
-          ...(options.keysOnly === undefined ? {} : { keysOnly: options.keysOnly }),
-          revision,
-          limit,
-        },
+        { sortOrder: options.sortOrder, keysOnly: options.keysOnly, revision, limit },
         { count: 'returned' },
       );
       const part = await this.#read(

@@ -28,7 +28,7 @@ interface HeapModule {
 }
 
 interface HostDeno {
-  readonly permissions: { querySync(permission: Readonly<Record<string, string>>): { readonly state: string } };
+  readonly permissions: { querySync(permission: object): { readonly state: string } };
 }
 
 /** Facts that are read only once. */

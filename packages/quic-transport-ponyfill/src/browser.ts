@@ -24,7 +24,11 @@ export function listen(_options: ListenOptions): Promise<QuicListener> {
 }
 
 const open: OpenSession = async (request, signal) => {
-  const hashes = request.hashes === undefined ? {} : { serverCertificateHashes: request.hashes };
-  const native = await connectBrowser({ url: request.target, framed: isFramed(request), signal, ...hashes });
+  const native = await connectBrowser({
+    url: request.target,
+    framed: isFramed(request),
+    signal,
+    serverCertificateHashes: request.hashes,
+  });
   return startWebTransport(native, request, signal);
 };

@@ -1,6 +1,6 @@
 import { withDeadline } from './native/cancellation.js';
 import { checkedAlpn, DEFAULT_ALPN, type WholeLimits, wholeLimits } from './defaults.js';
-import { QuicError } from './errors.js';
+import { invalidArgument, QuicError } from './errors.js';
 import type { NativeSession } from './native/native-session.js';
 import type { ConnectOptions } from './options.js';
 import type { PeerCertificate, QuicSession } from './session.js';
@@ -40,12 +40,12 @@ export function connectBy(url: string | URL, options: ConnectOptions, openers: O
   const limits = wholeLimits(options);
   const hashes = options.serverCertificateHashes?.map(({ algorithm, value }) => {
     if (algorithm !== 'sha-256' || value.length !== 32) {
-      throw new QuicError('InvalidArgument', 'a server certificate hash must be a sha-256 hash of 32 bytes');
+      throw invalidArgument('a server certificate hash must be a sha-256 hash of 32 bytes');
     }
     return value;
   });
   if ((options.tls?.cert === undefined) !== (options.tls?.key === undefined)) {
-    throw new QuicError('InvalidArgument', 'tls.cert and tls.key must be given together');
+    throw invalidArgument('tls.cert and tls.key must be given together');
   }
   const mode = target.protocol === 'quic:' ? 'quic' : 'webtransport';
   const open = mode === 'quic' ? openers.quic : openers.webTransport;
@@ -86,9 +86,7 @@ export function startWebTransport(
   const core = new FramedCore(native, {
     // In browsers, TLS has already verified the server.
     hello: { side: 'client', check: () => undefined },
-    granted: limits.granted,
-    idleTimeoutMs: limits.idleTimeoutMs,
-    keepAliveMs: limits.keepAliveMs,
+    limits,
     carrier: 'webtransport',
   });
   return started(core, signal);
@@ -108,10 +106,10 @@ function parseUrl(url: string | URL): URL {
   const text = String(url);
   const parsed = URL.canParse(text) ? new URL(text) : undefined;
   if (parsed === undefined || !['quic:', 'https:'].includes(parsed.protocol) || parsed.hostname === '') {
-    throw new QuicError('InvalidArgument', `the URL must be quic://host:port or https://host:port/path, got ${text}`);
+    throw invalidArgument(`the URL must be quic://host:port or https://host:port/path, got ${text}`);
   }
   if (parsed.protocol === 'quic:' && parsed.port === '') {
-    throw new QuicError('InvalidArgument', `the URL needs a port, got ${text}`);
+    throw invalidArgument(`the URL needs a port, got ${text}`);
   }
   return parsed;
 }

@@ -1,4 +1,4 @@
-import { QuicError } from './errors.js';
+import { invalidArgument } from './errors.js';
 import type { SessionLimits } from './options.js';
 import type { GrantedLimits } from './session/framed-streams.js';
 import type { WindowBounds } from './session/receive-window.js';
@@ -17,13 +17,13 @@ export interface WholeLimits {
 
 /** Fills in the defaults. @throws QuicError `InvalidArgument` */
 export function wholeLimits(limits: SessionLimits): WholeLimits {
-  const idleTimeoutMs = positive('idleTimeoutMs', limits.idleTimeoutMs ?? 10_000, 24 * 3_600_000);
+  const idleTimeoutMs = inRange('idleTimeoutMs', limits.idleTimeoutMs ?? 10_000, 1, 24 * 3_600_000);
   const keepAliveMs = limits.keepAliveMs ?? Math.max(1, Math.floor(idleTimeoutMs / 3));
   return {
-    connectTimeoutMs: positive('connectTimeoutMs', limits.connectTimeoutMs ?? 3_000, 3_600_000),
+    connectTimeoutMs: inRange('connectTimeoutMs', limits.connectTimeoutMs ?? 3_000, 1, 3_600_000),
     idleTimeoutMs,
-    keepAliveMs: positive('keepAliveMs', keepAliveMs, idleTimeoutMs),
-    incomingDatagrams: positive('incomingDatagrams', limits.incomingDatagrams ?? 256, 1_000_000),
+    keepAliveMs: inRange('keepAliveMs', keepAliveMs, 1, idleTimeoutMs),
+    incomingDatagrams: inRange('incomingDatagrams', limits.incomingDatagrams ?? 256, 1, 1_000_000),
     granted: grantedLimits(limits),
   };
 }
@@ -37,11 +37,22 @@ const FIRST_BYTES_MAX = 16_384;
 const FIRST_BYTES_MIN = 1_024;
 const FIRST_BYTES_SHARE = 4;
 const SESSION_WINDOW_BYTES = 33_554_432;
+const STREAMS_MAX = 100_000;
 
 function grantedLimits(limits: SessionLimits): GrantedLimits {
-  const maxBidirectional = count('maxIncomingBidirectionalStreams', limits.maxIncomingBidirectionalStreams ?? 256);
-  const maxUnidirectional = count('maxIncomingUnidirectionalStreams', limits.maxIncomingUnidirectionalStreams ?? 256);
-  const streamBytes = positive('streamWindowBytes', limits.streamWindowBytes ?? 1_048_576, 1_073_741_824);
+  const maxBidirectional = inRange(
+    'maxIncomingBidirectionalStreams',
+    limits.maxIncomingBidirectionalStreams ?? 256,
+    0,
+    STREAMS_MAX,
+  );
+  const maxUnidirectional = inRange(
+    'maxIncomingUnidirectionalStreams',
+    limits.maxIncomingUnidirectionalStreams ?? 256,
+    0,
+    STREAMS_MAX,
+  );
+  const streamBytes = inRange('streamWindowBytes', limits.streamWindowBytes ?? 1_048_576, 1, 1_073_741_824);
   const windows = windowBounds(streamBytes, limits.sessionWindowBytes, maxBidirectional + maxUnidirectional);
   return { maxBidirectional, maxUnidirectional, windows };
 }
@@ -53,12 +64,9 @@ function grantedLimits(limits: SessionLimits): GrantedLimits {
 function windowBounds(streamBytes: number, sessionBytes: number | undefined, streams: number): WindowBounds {
   const leastBytes = FIRST_BYTES_SHARE * streams * Math.min(FIRST_BYTES_MIN, streamBytes);
   const wholeBytes = sessionBytes ?? Math.max(SESSION_WINDOW_BYTES, leastBytes);
-  positive('sessionWindowBytes', wholeBytes, Number.MAX_SAFE_INTEGER);
+  inRange('sessionWindowBytes', wholeBytes, 1, Number.MAX_SAFE_INTEGER);
   if (wholeBytes < leastBytes) {
-    throw new QuicError(
-      'InvalidArgument',
-      `sessionWindowBytes must be ≥ ${leastBytes} for ${streams} streams, got ${wholeBytes}`,
-    );
+    throw invalidArgument(`sessionWindowBytes must be ≥ ${leastBytes} for ${streams} streams, got ${wholeBytes}`);
   }
   const part = streams === 0 ? FIRST_BYTES_MAX : Math.floor(wholeBytes / FIRST_BYTES_SHARE / streams);
   const firstBytes = Math.min(streamBytes, FIRST_BYTES_MAX, part);
@@ -80,24 +88,16 @@ export function stackStreams(granted: GrantedLimits): {
 export function checkedAlpn(alpn: string): string {
   const { length } = new TextEncoder().encode(alpn);
   if (length === 0 || length > 255 || alpn === 'h3') {
-    throw new QuicError(
-      'InvalidArgument',
+    throw invalidArgument(
       `alpn must have 1 to 255 bytes and must not be h3 (use mode webtransport), got ${JSON.stringify(alpn)}`,
     );
   }
   return alpn;
 }
 
-function positive(name: string, value: number, max: number): number {
-  if (!Number.isInteger(value) || value < 1 || value > max) {
-    throw new QuicError('InvalidArgument', `${name} must be from 1 to ${max}, got ${value}`);
-  }
-  return value;
-}
-
-function count(name: string, value: number): number {
-  if (!Number.isInteger(value) || value < 0 || value > 100_000) {
-    throw new QuicError('InvalidArgument', `${name} must be from 0 to 100000, got ${value}`);
+function inRange(name: string, value: number, min: number, max: number): number {
+  if (!Number.isInteger(value) || value < min || value > max) {
+    throw invalidArgument(`${name} must be from ${min} to ${max}, got ${value}`);
   }
   return value;
 }

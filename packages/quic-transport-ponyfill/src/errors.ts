@@ -56,7 +56,7 @@ export interface QuicErrorOptions {
   /** Defaults to `session`. */
   readonly source?: 'stream' | 'session';
   /** The application code, an unsigned 32-bit integer. Only for `StreamReset` and `StreamStopped`. */
-  readonly streamErrorCode?: number;
+  readonly streamErrorCode?: number | undefined;
 }
 
 /** The error class of this package: the fields of the W3C's WebTransportError, plus a code for the cause. */
@@ -79,4 +79,34 @@ export class QuicError extends Error {
 /** @returns whether the value is a `QuicError`, with one of these codes if any are given. */
 export function isQuicError(value: unknown, ...codes: readonly QuicErrorCode[]): value is QuicError {
   return value instanceof QuicError && (codes.length === 0 || codes.includes(value.code));
+}
+
+export function invalidArgument(message: string, cause?: unknown): QuicError {
+  return new QuicError('InvalidArgument', message, { cause });
+}
+
+/** The peer violated the protocol. */
+export function violation(what: string): QuicError {
+  return new QuicError('ProtocolViolation', `the peer sent ${what}`);
+}
+
+/** An error of one stream, which leaves its session open. */
+export function streamError(
+  code: QuicErrorCode,
+  message: string,
+  streamErrorCode?: number,
+  cause?: unknown,
+): QuicError {
+  return new QuicError(code, message, { source: 'stream', streamErrorCode, cause });
+}
+
+/** An implementation should only throw `QuicError`s. Other errors end the stream too. */
+export function asStreamError(error: unknown): QuicError {
+  return isQuicError(error)
+    ? error
+    : streamError('ConnectionLost', `the stream failed: ${String(error)}`, undefined, error);
+}
+
+export function messageOf(error: unknown): string {
+  return error instanceof Error ? error.message : String(error);
 }

@@ -1,6 +1,6 @@
 import { checkedAlpn, DEFAULT_ALPN, stackStreams, type WholeLimits, wholeLimits } from './defaults.js';
-import { reasonOf, withDeadline } from './native/cancellation.js';
-import { QuicError } from './errors.js';
+import { reasonOf, whenAborted, withDeadline } from './native/cancellation.js';
+import { invalidArgument, QuicError } from './errors.js';
 import type { ProofContext } from './framing/proof.js';
 import type { Http3Server } from './http3/index.js';
 import type { QuicListener } from './listener.js';
@@ -38,16 +38,16 @@ export async function listen(options: ListenOptions): Promise<QuicListener> {
   const alpn = mode === 'quic' ? checkedAlpn(options.alpn ?? DEFAULT_ALPN) : 'h3';
   const clientAuth = tls.clientAuth ?? (tls.ca === undefined ? 'none' : 'require');
   if (clientAuth === 'require' && tls.ca === undefined) {
-    throw new QuicError('InvalidArgument', 'client certificates cannot be required without tls.ca');
+    throw invalidArgument('client certificates cannot be required without tls.ca');
   }
   const { maxSessions = 1024 } = options;
   if (!Number.isInteger(maxSessions) || maxSessions < 1) {
-    throw new QuicError('InvalidArgument', `maxSessions must be an integer ≥ 1, got ${maxSessions}`);
+    throw invalidArgument(`maxSessions must be an integer ≥ 1, got ${maxSessions}`);
   }
   if (mode === 'webtransport') {
     // Check the policy now, not when the first peer connects.
-    const { requestJudge } = await import('./http3/index.js');
-    requestJudge(options);
+    const { requestValidator } = await import('./http3/index.js');
+    requestValidator(options);
   }
   const proof = await import('./framing/proof.js');
   const { readPeerCertificate } = await import('./framing/peer-certificate.js');
@@ -60,7 +60,7 @@ export async function listen(options: ListenOptions): Promise<QuicListener> {
     cert: tls.cert,
     key: tls.key,
     clientAuth,
-    ...(tls.ca === undefined ? {} : { ca: tls.ca }),
+    ca: tls.ca,
     idleTimeoutMs: limits.idleTimeoutMs,
     maxStreams: stackStreams(limits.granted),
     maxSessions,
@@ -70,7 +70,7 @@ export async function listen(options: ListenOptions): Promise<QuicListener> {
     await native.close();
     throw reasonOf(options.signal);
   }
-  return new Listening(native, {
+  return new SessionListener(native, {
     mode,
     alpn,
     limits,
@@ -83,7 +83,7 @@ export async function listen(options: ListenOptions): Promise<QuicListener> {
   });
 }
 
-interface ListeningOptions {
+interface ListenerOptions {
   readonly mode: 'quic' | 'webtransport';
   readonly alpn: string;
   readonly limits: WholeLimits;
@@ -97,10 +97,10 @@ interface ListeningOptions {
   readonly listen: ListenOptions;
 }
 
-class Listening implements QuicListener {
+class SessionListener implements QuicListener {
   readonly address: PeerAddress;
   readonly #native: NativeListener;
-  readonly #options: ListeningOptions;
+  readonly #options: ListenerOptions;
   readonly #ready = new Mailbox<QuicSession>();
   /** All open sessions, including those that are not ready yet. */
   readonly #sessions = new Set<WebSession>();
@@ -108,11 +108,11 @@ class Listening implements QuicListener {
   #closing: Promise<void> | undefined;
   readonly #unlisten: () => void;
 
-  constructor(native: NativeListener, options: ListeningOptions) {
+  constructor(native: NativeListener, options: ListenerOptions) {
     this.#native = native;
     this.#options = options;
     this.address = native.address;
-    this.#unlisten = this.#listenTo(options.listen.signal);
+    this.#unlisten = whenAborted(options.listen.signal, () => void this.close());
     void this.#serve();
   }
 
@@ -137,13 +137,6 @@ class Listening implements QuicListener {
 
   async [Symbol.asyncDispose](): Promise<void> {
     await this.close();
-  }
-
-  #listenTo(signal: AbortSignal | undefined): () => void {
-    if (signal === undefined) return () => undefined;
-    const abort = (): void => void this.close();
-    signal.addEventListener('abort', abort, { once: true });
-    return () => signal.removeEventListener('abort', abort);
   }
 
   async #close(info: CloseInfo): Promise<void> {
@@ -177,11 +170,7 @@ class Listening implements QuicListener {
     const { H3_EXCESSIVE_LOAD, serveHttp3 } = await import('./http3/index.js');
     this.#options.unproven.add(connection, () => connection.close(H3_EXCESSIVE_LOAD, TOO_MANY_UNPROVEN));
     const { allowedOrigins, paths, accept } = this.#options.listen;
-    const server = serveHttp3(connection, {
-      ...(allowedOrigins === undefined ? {} : { allowedOrigins }),
-      ...(paths === undefined ? {} : { paths }),
-      ...(accept === undefined ? {} : { accept }),
-    });
+    const server = serveHttp3(connection, { allowedOrigins, paths, accept });
     this.#http3.add(server);
     void server.closed.then(() => this.#http3.delete(server));
     for (let accepted = await server.accept(); accepted !== undefined; accepted = await server.accept()) {
@@ -210,13 +199,7 @@ class Listening implements QuicListener {
         return { chain, signature: sign({ nonce, clientLeaf }) };
       },
     };
-    return new FramedCore(native, {
-      hello,
-      granted: limits.granted,
-      idleTimeoutMs: limits.idleTimeoutMs,
-      keepAliveMs: limits.keepAliveMs,
-      carrier,
-    });
+    return new FramedCore(native, { hello, limits, carrier });
   }
 
   /** Creates a session for a connection, and delivers it once it is ready. */

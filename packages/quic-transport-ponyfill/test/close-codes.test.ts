@@ -10,9 +10,7 @@ const { granted, idleTimeoutMs, keepAliveMs } = wholeLimits({});
 const framed = (native: MemorySession, carrier: 'quic' | 'webtransport'): FramedCore =>
   new FramedCore(native, {
     hello: { side: 'server', prove: () => ({ chain: [], signature: new Uint8Array(0) }) },
-    granted,
-    idleTimeoutMs,
-    keepAliveMs,
+    limits: { granted, idleTimeoutMs, keepAliveMs },
     carrier,
   });
 

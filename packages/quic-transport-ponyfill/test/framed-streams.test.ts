@@ -32,9 +32,7 @@ class Scene implements AsyncDisposable {
     const { granted, idleTimeoutMs, keepAliveMs } = this.limits;
     this.core = new FramedCore(server, {
       hello: { side: 'server', prove: () => ({ chain: [], signature: new Uint8Array(0) }) },
-      granted,
-      idleTimeoutMs,
-      keepAliveMs,
+      limits: { granted, idleTimeoutMs, keepAliveMs },
       carrier: 'quic',
     });
   }

@@ -23,5 +23,5 @@ export {
   type SnapshotStoreConformanceOptions,
   type SnapshotStoreUnderTest,
 } from './conformance/snapshot-store-suite.js';
-export type { ConformanceRunner } from './conformance/suite.js';
+export type { ConformanceRunner } from '@flotilla/runtime/conformance';
 export { differenceOf } from './log/tee-log-engine.js';

@@ -1,5 +1,5 @@
-import { chunks, patternBytes, readText, RunningSum } from './bytes.js';
-import { ask, check, checkEqual, command, progressOf, within } from './check.js';
+import { chunks, patternBytes, readSum, readText, RunningSum, writeLast } from './bytes.js';
+import { ask, check, checkEqual, command, progressOf, sleep, within } from './check.js';
 import type { SuiteTest } from './suite.js';
 
 /** Allowance beyond the window: what the sender may have copied, and what its stream buffers. */
@@ -34,12 +34,7 @@ export function backPressureTests(test: SuiteTest): void {
     await writer.close();
     const written = await quiet(async () => (await progressOf(session, 'fill', 'progress')).bytes);
     check(written <= WINDOW_BYTES + SLACK_BYTES, `the peer wrote ${written} bytes although this side does not read`);
-    const sum = new RunningSum();
-    const reading = (async (): Promise<void> => {
-      for await (const piece of chunks(readable)) sum.add(piece);
-    })();
-    await within(reading, 'the rest', 60_000);
-    checkEqual(sum.text, RunningSum.ofPattern(bytes, 5), 'what was read');
+    checkEqual(await within(readSum(readable), 'the rest', 60_000), RunningSum.ofPattern(bytes, 5), 'what was read');
     checkEqual((await progressOf(session, 'fill', 'outcome')).end, 'well', 'how the peer ended');
   });
 
@@ -55,7 +50,7 @@ export function backPressureTests(test: SuiteTest): void {
       const { readable, writer } = await command(session, { do: 'echo' });
       const bytes = patternBytes(20_000, at);
       const [echo] = await within(
-        Promise.all([new Response(readable).arrayBuffer(), writer.write(bytes).then(() => writer.close())]),
+        Promise.all([new Response(readable).arrayBuffer(), writeLast(writer, bytes)]),
         `echo ${at} beside sleeping streams`,
       );
       checkEqual(echo.byteLength, bytes.length, 'the echo');
@@ -63,9 +58,7 @@ export function backPressureTests(test: SuiteTest): void {
     await within(
       Promise.all(
         sleepers.map(async (readable, at) => {
-          const sum = new RunningSum();
-          for await (const piece of chunks(readable)) sum.add(piece);
-          checkEqual(sum.text, RunningSum.ofPattern(1_000_000, at), `sleeper ${at}`);
+          checkEqual(await readSum(readable), RunningSum.ofPattern(1_000_000, at), `sleeper ${at}`);
         }),
       ),
       'the sleepers',
@@ -90,7 +83,7 @@ export function backPressureTests(test: SuiteTest): void {
           const sum = new RunningSum();
           for await (const piece of chunks(readable)) {
             sum.add(piece);
-            await turn();
+            await sleep(0);
           }
           await sending;
           checkEqual(sum.text, RunningSum.ofPattern(bytes, stream), `stream ${stream}`);
@@ -106,18 +99,10 @@ export function backPressureTests(test: SuiteTest): void {
 async function quiet(value: () => Promise<number>): Promise<number> {
   let last = 0;
   for (let same = 0; same < 10;) {
-    await new Promise((resolve) => {
-      setTimeout(resolve, 20);
-    });
+    await sleep(20);
     const now = await value();
     same = now === last && now > 0 ? same + 1 : 0;
     last = now;
   }
   return last;
-}
-
-function turn(): Promise<void> {
-  return new Promise((resolve) => {
-    setTimeout(resolve, 0);
-  });
 }

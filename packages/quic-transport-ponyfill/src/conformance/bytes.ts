@@ -32,6 +32,24 @@ export class RunningSum {
   }
 }
 
+/** Reads a stream to its end. @returns its checksum */
+export async function readSum(readable: ReadableStream<Uint8Array>): Promise<string> {
+  const sum = new RunningSum();
+  for await (const bytes of chunks(readable)) sum.add(bytes);
+  return sum.text;
+}
+
+/** Writes the last bytes of a stream and ends it. */
+export async function writeLast(writer: WritableStreamDefaultWriter<Uint8Array>, bytes: Uint8Array): Promise<void> {
+  await writer.write(bytes);
+  await writer.close();
+}
+
+/** The reason for an abort or a cancel with an application code. */
+export function coded(streamErrorCode: number): Error {
+  return Object.assign(new Error('as the suite asked'), { streamErrorCode });
+}
+
 /** Text as bytes. */
 export function encodeText(text: string): Uint8Array<ArrayBuffer> {
   return new Uint8Array(new TextEncoder().encode(text));
@@ -46,7 +64,7 @@ export async function readText(readable: ReadableStream<Uint8Array>): Promise<st
 }
 
 /** The chunks of a stream, since not every browser can iterate one. Leaving the loop does not cancel the stream. */
-export async function* chunks(readable: ReadableStream<Uint8Array>): AsyncGenerator<Uint8Array, void, undefined> {
+export async function* chunks<T>(readable: ReadableStream<T>): AsyncGenerator<T, void, undefined> {
   const reader = readable.getReader();
   try {
     for (;;) {

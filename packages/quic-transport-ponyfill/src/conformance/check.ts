@@ -31,6 +31,19 @@ export async function within<T>(promise: Promise<T>, what: string, ms: number = 
   }
 }
 
+export function sleep(ms: number): Promise<undefined> {
+  return new Promise((resolve) => void setTimeout(() => resolve(undefined), ms));
+}
+
+/** Fails the test unless the promise rejects in time. @returns the reason */
+export function rejection(promise: Promise<unknown>, what: string): Promise<unknown> {
+  const resolved = (value: unknown): never => {
+    throw new Error(`${what}: resolved with ${String(value)}, expected a rejection`);
+  };
+  const reason = promise.then(resolved, (error: unknown) => error);
+  return within(reason, what);
+}
+
 /** Fails the test unless the promise rejects with a `QuicError` with this code and application code. */
 export async function checkRejects(
   promise: Promise<unknown>,
@@ -38,15 +51,9 @@ export async function checkRejects(
   what: string,
   streamErrorCode?: number,
 ): Promise<void> {
-  let value: unknown;
-  try {
-    value = await within(promise, what);
-  } catch (error) {
-    check(isQuicError(error, code), `${what}: rejected with ${String(error)}, expected ${code}`);
-    if (streamErrorCode !== undefined) checkEqual(error.streamErrorCode, streamErrorCode, `${what}: streamErrorCode`);
-    return;
-  }
-  throw new Error(`${what}: resolved with ${String(value)}, expected ${code}`);
+  const error = await rejection(promise, what);
+  check(isQuicError(error, code), `${what}: rejected with ${String(error)}, expected ${code}`);
+  if (streamErrorCode !== undefined) checkEqual(error.streamErrorCode, streamErrorCode, `${what}: streamErrorCode`);
 }
 
 /** Opens a stream with a command for the peer. */
@@ -56,7 +63,7 @@ export async function command(
 ): Promise<BidirectionalStream & { readonly writer: WritableStreamDefaultWriter<Uint8Array> }> {
   const stream = await within(session.createBidirectionalStream(), `a stream to ${what.do}`);
   const writer = stream.writable.getWriter();
-  writer.closed.catch(() => undefined); // whoever writes hears of it
+  writer.closed.catch(() => undefined); // a failed write reports it
   await within(writer.write(encodeText(`${JSON.stringify(what)}\n`)), `the command to ${what.do}`);
   return { readable: stream.readable, writable: stream.writable, writer };
 }

@@ -1,5 +1,5 @@
 import { patternBytes, readText } from './bytes.js';
-import { ask, check, checkEqual, checkRejects, command, within } from './check.js';
+import { ask, check, checkEqual, checkRejects, command, sleep, within } from './check.js';
 import type { SuiteTest } from './suite.js';
 
 /** Sessions end, and both sides learn how. */
@@ -9,33 +9,27 @@ export function closingTests(test: SuiteTest): void {
     [7, 'bye'],
     [0xffff_ffff, 'é'.repeat(512)],
   ] as const) {
-    test(
-      `a close carries code ${closeCode} and a reason of ${reason.length} characters`,
-      {},
-      async (session, { peerEnded }) => {
-        session.close({ closeCode, reason });
-        checkEqual(await within(session.closed, 'closed here'), { closeCode, reason }, 'closed here');
-        checkEqual(await within(peerEnded(), 'closed there'), { closeCode, reason }, 'closed there');
-      },
-    );
+    test(`a close carries code ${closeCode} and a reason of ${reason.length} characters`, async (session, {
+      peerEnded,
+    }) => {
+      session.close({ closeCode, reason });
+      checkEqual(await within(session.closed, 'closed here'), { closeCode, reason }, 'closed here');
+      checkEqual(await within(peerEnded(), 'closed there'), { closeCode, reason }, 'closed there');
+    });
 
-    test(
-      `the peer's close carries code ${closeCode} and a reason of ${reason.length} characters`,
-      {},
-      async (session) => {
-        await command(session, { do: 'close', closeCode, reason });
-        checkEqual(await within(session.closed, 'closed here'), { closeCode, reason }, 'closed here');
-      },
-    );
+    test(`the peer's close carries code ${closeCode} and a reason of ${reason.length} characters`, async (session) => {
+      await command(session, { do: 'close', closeCode, reason });
+      checkEqual(await within(session.closed, 'closed here'), { closeCode, reason }, 'closed here');
+    });
   }
 
-  test('a reason is cut to 1,024 bytes, between characters', {}, async (session, { peerEnded }) => {
+  test('a reason is cut to 1,024 bytes, between characters', async (session, { peerEnded }) => {
     session.close({ closeCode: 1, reason: `a${'é'.repeat(1_000)}` });
     const ended = await within(peerEnded(), 'closed there');
     checkEqual(ended, { closeCode: 1, reason: `a${'é'.repeat(511)}` }, 'the reason');
   });
 
-  test('a code that is not an unsigned 32-bit integer is refused without effect', {}, async (session) => {
+  test('a code that is not an unsigned 32-bit integer is refused without effect', async (session) => {
     for (const closeCode of [-1, 1.5, 0x1_0000_0000, Number.NaN]) {
       let refused = false;
       try {
@@ -48,7 +42,7 @@ export function closingTests(test: SuiteTest): void {
     checkEqual(await ask(session, { do: 'sum' }), '0 bytes 811c9dc5', 'the session lives');
   });
 
-  test('a close ends everything in progress', {}, async (session) => {
+  test('a close ends everything in progress', async (session) => {
     const { readable, writer } = await command(session, { do: 'hold', tag: 'held' });
     const reading = readText(readable);
     const writing = writer.write(patternBytes(20_000_000, 1));
@@ -65,19 +59,19 @@ export function closingTests(test: SuiteTest): void {
     checkEqual(await session.closed, { closeCode: 3, reason: 'enough' }, 'the first close counts');
   });
 
-  test("the peer's close ends everything in progress", {}, async (session) => {
+  test("the peer's close ends everything in progress", async (session) => {
     const { readable, writer } = await command(session, { do: 'hold', tag: 'held' });
     const reading = readText(readable);
     const writing = writer.write(patternBytes(20_000_000, 1));
-    writing.catch(() => undefined); // looked at below
-    reading.catch(() => undefined); // looked at below
+    writing.catch(() => undefined); // checked below
+    reading.catch(() => undefined); // checked below
     await command(session, { do: 'close', closeCode: 9, reason: 'no more' });
     await checkRejects(reading, 'SessionClosed', 'a read under way');
     await checkRejects(writing, 'SessionClosed', 'a write under way');
     await checkRejects(session.createBidirectionalStream(), 'SessionClosed', 'a new stream');
   });
 
-  test('await using closes', {}, async (session, { peerEnded }) => {
+  test('await using closes', async (session, { peerEnded }) => {
     await within(Promise.resolve(session[Symbol.asyncDispose]()), 'the disposal');
     checkEqual(await session.closed, { closeCode: 0, reason: '' }, 'closed here');
     checkEqual(await within(peerEnded(), 'closed there'), { closeCode: 0, reason: '' }, 'closed there');
@@ -91,7 +85,7 @@ export function closingTests(test: SuiteTest): void {
       if (kill === undefined) return;
       const { readable, writer } = await command(session, { do: 'hold', tag: 'held' });
       const reading = readText(readable);
-      reading.catch(() => undefined); // looked at below
+      reading.catch(() => undefined); // checked below
       await kill();
       await checkRejects(session.closed, 'IdleTimeout', 'closed');
       await checkRejects(reading, 'IdleTimeout', 'a read under way');
@@ -100,9 +94,7 @@ export function closingTests(test: SuiteTest): void {
   );
 
   test('a quiet session stays open', { idleTimeoutMs: 400, keepAliveMs: 100 }, async (session) => {
-    await new Promise((resolve) => {
-      setTimeout(resolve, 1_500);
-    });
+    await sleep(1_500);
     checkEqual(await ask(session, { do: 'sum' }), '0 bytes 811c9dc5', 'the session lives');
   });
 }

@@ -1,39 +1,28 @@
 import { encodeText, patternBytes } from './bytes.js';
-import { ask, check, checkEqual, within } from './check.js';
+import { ask, check, checkEqual, sleep, within } from './check.js';
 import type { SuiteTest } from './suite.js';
 
 /** Datagrams work in both directions and arrive complete or not at all. */
 export function datagramTests(test: SuiteTest): void {
-  test('a datagram comes back', {}, async (session) => {
+  test('a datagram comes back', async (session) => {
     const reader = session.datagrams.readable.getReader();
     const writer = session.datagrams.writable.getWriter();
-    // Datagrams can be lost, so send it until it arrives.
-    const saying = setInterval(() => {
-      writer.write(encodeText('echo me')).catch(() => undefined); // the read below says so
-    }, 20);
-    try {
-      const { value } = await within(reader.read(), 'the echo of a datagram');
-      checkEqual(new TextDecoder().decode(value), 'echo me', 'the datagram');
-    } finally {
-      clearInterval(saying);
-    }
+    using _sending = keepSending(() => writer.write(encodeText('echo me')));
+    const { value } = await within(reader.read(), 'the echo of a datagram');
+    checkEqual(new TextDecoder().decode(value), 'echo me', 'the datagram');
   });
 
-  test('a long datagram fits, and one that is too long is dropped without harm', {}, async (session) => {
+  test('a long datagram fits, and one that is too long is dropped without harm', async (session) => {
     const { maxDatagramSize } = session.datagrams;
     check(maxDatagramSize >= 1_000 && maxDatagramSize < 65_536, `maxDatagramSize is ${maxDatagramSize}`);
     const reader = session.datagrams.readable.getReader();
     const writer = session.datagrams.writable.getWriter();
-    const saying = setInterval(() => {
-      // The maximum may increase while the path is probed, but data larger than a UDP packet never fits.
-      Promise.all([writer.write(patternBytes(70_000, 1)), writer.write(patternBytes(1_000, 2))]).catch(() => undefined); // the read below says so
-    }, 20);
-    try {
-      const { value } = await within(reader.read(), 'the echo of a long datagram');
-      checkEqual([...(value ?? [])], [...patternBytes(1_000, 2)], 'its bytes');
-    } finally {
-      clearInterval(saying);
-    }
+    // The maximum may increase while the path is probed, but data larger than a UDP packet never fits.
+    using _sending = keepSending(() =>
+      Promise.all([writer.write(patternBytes(70_000, 1)), writer.write(patternBytes(1_000, 2))]),
+    );
+    const { value } = await within(reader.read(), 'the echo of a long datagram');
+    checkEqual([...(value ?? [])], [...patternBytes(1_000, 2)], 'its bytes');
   });
 
   test('the oldest unread datagrams are dropped', { incomingDatagrams: 4 }, async (session) => {
@@ -46,7 +35,7 @@ export function datagramTests(test: SuiteTest): void {
       // After another round trip, each has arrived or is lost.
       await ask(session, { do: 'sum' });
       for (;;) {
-        const next = await Promise.race([reader.read(), soon()]);
+        const next = await Promise.race([reader.read(), sleep(200)]);
         if (next === undefined || next.done) break;
         seen.push(numberOf(next.value));
       }
@@ -57,24 +46,20 @@ export function datagramTests(test: SuiteTest): void {
     check(Math.max(...seen) >= 20, `only the oldest were kept: ${seen.join(' ')}`);
   });
 
-  test('every writable for datagrams can send', {}, async (session) => {
+  test('every writable for datagrams can send', async (session) => {
     const reader = session.datagrams.readable.getReader();
     const first = session.datagrams.createWritable().getWriter();
     const second = session.datagrams.createWritable().getWriter();
-    const saying = setInterval(() => {
-      Promise.all([first.write(encodeText('first')), second.write(encodeText('second'))]).catch(() => undefined); // as above
-    }, 20);
-    try {
-      const heard = new Set<string>();
-      while (heard.size < 2) {
-        const { value } = await within(reader.read(), 'the echoes');
-        heard.add(new TextDecoder().decode(value));
-      }
-      checkEqual([...heard].toSorted(), ['first', 'second'], 'what came back');
-      await within(first.close(), 'the end of one of them');
-    } finally {
-      clearInterval(saying);
+    using _sending = keepSending(() =>
+      Promise.all([first.write(encodeText('first')), second.write(encodeText('second'))]),
+    );
+    const heard = new Set<string>();
+    while (heard.size < 2) {
+      const { value } = await within(reader.read(), 'the echoes');
+      heard.add(new TextDecoder().decode(value));
     }
+    checkEqual([...heard].toSorted(), ['first', 'second'], 'what came back');
+    await within(first.close(), 'the end of one of them');
   });
 }
 
@@ -82,8 +67,8 @@ function numberOf(datagram: Uint8Array): number {
   return Number(/^datagram (\d+)$/u.exec(new TextDecoder().decode(datagram))?.[1] ?? -1);
 }
 
-function soon(): Promise<undefined> {
-  return new Promise((resolve) => {
-    setTimeout(() => resolve(undefined), 200);
-  });
+/** Datagrams can be lost, so they are sent again until the result is disposed of. A failed write shows as no echo. */
+function keepSending(send: () => Promise<unknown>): Disposable {
+  const timer = setInterval(() => void send().catch(() => undefined), 20);
+  return { [Symbol.dispose]: () => clearInterval(timer) };
 }

@@ -1,5 +1,5 @@
 import { readText } from './bytes.js';
-import { check, checkEqual, command, within } from './check.js';
+import { check, checkEqual, command, rejection, within } from './check.js';
 import type { SuiteTest } from './suite.js';
 
 /** A side opens only as many streams as the other allows, and waits for more. */
@@ -29,18 +29,9 @@ export function limitTests(test: SuiteTest): void {
     const waiting = session.createBidirectionalStream({ signal: controller.signal });
     const reason = new Error('changed my mind');
     controller.abort(reason);
-    const error = await within(
-      waiting.then(
-        () => undefined,
-        (caught: unknown) => caught,
-      ),
-      'the fourth',
-    );
+    const error = await rejection(waiting, 'the fourth');
     check(error === reason, `ended with ${String(error)}`);
-    const late = await session.createBidirectionalStream({ signal: controller.signal }).then(
-      () => undefined,
-      (caught: unknown) => caught,
-    );
+    const late = await rejection(session.createBidirectionalStream({ signal: controller.signal }), 'the fifth');
     check(late === reason, 'a signal that is aborted already');
   });
 

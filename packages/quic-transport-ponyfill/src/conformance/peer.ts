@@ -1,6 +1,6 @@
 import { isQuicError } from '../errors.js';
 import type { BidirectionalStream, QuicSession } from '../session.js';
-import { encodeText, patternBytes, readText, RunningSum } from './bytes.js';
+import { chunks, coded, encodeText, patternBytes, readSum, readText, RunningSum, writeLast } from './bytes.js';
 import type { Command, Progress } from './commands.js';
 
 /**
@@ -38,49 +38,32 @@ class Peer {
   }
 
   async serveBidirectional(): Promise<void> {
-    const reader = this.#session.incomingBidirectionalStreams.getReader();
-    for (;;) {
-      const { done, value } = await reader.read();
-      if (done) return;
+    for await (const stream of chunks(this.#session.incomingBidirectionalStreams)) {
       // Some tests break streams on purpose; the suite learns of that through another stream.
-      this.#serve(value).catch(() => undefined);
+      this.#serve(stream).catch(() => undefined);
     }
   }
 
   async serveUnidirectional(): Promise<void> {
-    const reader = this.#session.incomingUnidirectionalStreams.getReader();
-    for (;;) {
-      const { done, value } = await reader.read();
-      if (done) return;
-      this.#answer(value).catch(() => undefined); // as above
+    for await (const readable of chunks(this.#session.incomingUnidirectionalStreams)) {
+      this.#answer(readable).catch(() => undefined); // as above
     }
   }
 
   async echoDatagrams(): Promise<void> {
-    const reader = this.#session.datagrams.readable.getReader();
     const writer = this.#session.datagrams.writable.getWriter();
-    for (;;) {
-      const { done, value } = await reader.read();
-      if (done) return;
-      await writer.write(value);
-    }
+    for await (const datagram of chunks(this.#session.datagrams.readable)) await writer.write(datagram);
   }
 
   async #answer(readable: ReadableStream<Uint8Array>): Promise<void> {
-    const sum = new RunningSum();
-    const reader = readable.getReader();
-    for (;;) {
-      const { done, value } = await reader.read();
-      if (done) break;
-      sum.add(value);
-    }
-    await say(await this.#session.createUnidirectionalStream(), sum.text);
+    const sum = await readSum(readable);
+    await say(await this.#session.createUnidirectionalStream(), sum);
   }
 
   async #serve(stream: BidirectionalStream): Promise<void> {
     const reader = stream.readable.getReader();
     const writer = stream.writable.getWriter();
-    writer.closed.catch(() => undefined); // whoever writes hears of it
+    writer.closed.catch(() => undefined); // a failed write reports it
     try {
       const { command, rest } = await readCommand(reader);
       await this.#execute(command, { reader, writer, rest });
@@ -148,8 +131,7 @@ class Peer {
     const sum = new RunningSum();
     sum.add(rest);
     await forEach(reader, (bytes) => sum.add(bytes));
-    await writer.write(encodeText(sum.text));
-    await writer.close();
+    await writeLast(writer, encodeText(sum.text));
   }
 
   async #fill({ tag, bytes, seed }: Command & { readonly do: 'fill' }, { writer }: Io): Promise<void> {
@@ -199,16 +181,14 @@ class Peer {
   #work(tag: string): Work {
     const known = this.#tasks.get(tag);
     if (known !== undefined) return known;
-    let over: () => void = () => undefined;
+    const { promise, resolve } = Promise.withResolvers<void>();
     const work: Work = {
       bytes: 0,
       end: undefined,
-      over: new Promise((resolve) => {
-        over = resolve;
-      }),
+      over: promise,
       finish(end) {
         work.end = end;
-        over();
+        resolve();
       },
     };
     this.#tasks.set(tag, work);
@@ -252,19 +232,12 @@ async function forEach(
   }
 }
 
-async function answer({ writer }: Io, text: string): Promise<void> {
-  await writer.write(encodeText(text));
-  await writer.close();
+function answer({ writer }: Io, text: string): Promise<void> {
+  return writeLast(writer, encodeText(text));
 }
 
-async function say(writable: WritableStream<Uint8Array>, text: string): Promise<void> {
-  const writer = writable.getWriter();
-  await writer.write(encodeText(text));
-  await writer.close();
-}
-
-function coded(streamErrorCode: number): Error {
-  return Object.assign(new Error('as the suite asked'), { streamErrorCode });
+function say(writable: WritableStream<Uint8Array>, text: string): Promise<void> {
+  return writeLast(writable.getWriter(), encodeText(text));
 }
 
 function endOf(error: unknown): Progress['end'] {

@@ -1,10 +1,10 @@
-import { chunks, encodeText, patternBytes, readText, RunningSum } from './bytes.js';
-import { ask, check, checkEqual, command, progressOf, within } from './check.js';
+import { encodeText, patternBytes, readSum, readText, RunningSum, writeLast } from './bytes.js';
+import { ask, check, checkEqual, command, progressOf, rejection, within } from './check.js';
 import type { SuiteTest } from './suite.js';
 
 /** Data arrives complete and in order on streams of either side and direction. */
 export function streamTests(test: SuiteTest): void {
-  test('a bidirectional stream transfers data in both directions and ends', {}, async (session) => {
+  test('a bidirectional stream transfers data in both directions and ends', async (session) => {
     const { readable, writer } = await command(session, { do: 'echo' });
     await writer.write(encodeText('hello '));
     await writer.write(encodeText('peer'));
@@ -12,7 +12,7 @@ export function streamTests(test: SuiteTest): void {
     checkEqual(text, 'hello peer', 'the echo');
   });
 
-  test('a side that has ended can still receive', {}, async (session) => {
+  test('a side that has ended can still receive', async (session) => {
     const { readable, writer } = await command(session, { do: 'sum' });
     await writer.write(encodeText('all of it'));
     await within(writer.close(), 'the end of this side');
@@ -21,13 +21,13 @@ export function streamTests(test: SuiteTest): void {
     checkEqual(await within(readText(readable), 'the answer'), expected.text, 'what the peer read until the end');
   });
 
-  test('a stream can end without data', {}, async (session) => {
+  test('a stream can end without data', async (session) => {
     const { readable, writer } = await command(session, { do: 'echo' });
     const [text] = await within(Promise.all([readText(readable), writer.close()]), 'the end');
     checkEqual(text, '', 'the echo of nothing');
   });
 
-  test('a unidirectional stream goes to the peer, and one comes back', {}, async (session, { some }) => {
+  test('a unidirectional stream goes to the peer, and one comes back', async (session, { some }) => {
     const incoming = session.incomingUnidirectionalStreams.getReader();
     const bytes = patternBytes(some(300_000), 3);
     const writer = (await session.createUnidirectionalStream()).getWriter();
@@ -37,7 +37,7 @@ export function streamTests(test: SuiteTest): void {
     checkEqual(await within(readText(value), 'its text'), RunningSum.ofPattern(bytes.length, 3), 'what arrived');
   });
 
-  test('the peer opens bidirectional streams', {}, async (session) => {
+  test('the peer opens bidirectional streams', async (session) => {
     const answers = ask(session, { do: 'open-bidirectional', count: 5 });
     const incoming = session.incomingBidirectionalStreams.getReader();
     for (let at = 0; at < 5; at++) {
@@ -51,7 +51,7 @@ export function streamTests(test: SuiteTest): void {
     checkEqual(JSON.parse(await within(answers, 'the report')), expected, 'answers as the peer read them');
   });
 
-  test('the peer opens unidirectional streams', {}, async (session) => {
+  test('the peer opens unidirectional streams', async (session) => {
     const sent = ask(session, { do: 'open-unidirectional', count: 5 });
     const incoming = session.incomingUnidirectionalStreams.getReader();
     const texts: string[] = [];
@@ -64,7 +64,7 @@ export function streamTests(test: SuiteTest): void {
     checkEqual(texts.toSorted(), ['stream 0', 'stream 1', 'stream 2', 'stream 3', 'stream 4'], 'what came');
   });
 
-  test('ten thousand small writes arrive in order', {}, async (session, { some }) => {
+  test('ten thousand small writes arrive in order', async (session, { some }) => {
     const count = some(10_000);
     const { readable, writer } = await command(session, { do: 'echo' });
     const expected = new RunningSum();
@@ -77,15 +77,11 @@ export function streamTests(test: SuiteTest): void {
       }
       await writer.close();
     };
-    const sum = new RunningSum();
-    const receiving = async (): Promise<void> => {
-      for await (const bytes of chunks(readable)) sum.add(bytes);
-    };
-    await within(Promise.all([sending(), receiving()]), 'the messages');
-    checkEqual(sum.text, expected.text, 'what came back');
+    const [, sum] = await within(Promise.all([sending(), readSum(readable)]), 'the messages');
+    checkEqual(sum, expected.text, 'what came back');
   });
 
-  test('ten thousand round trips on one stream, a hundred in flight', {}, async (session, { some }) => {
+  test('ten thousand round trips on one stream, a hundred in flight', async (session, { some }) => {
     const count = some(10_000);
     const { readable, writer } = await command(session, { do: 'echo' });
     const reader = readable.getReader();
@@ -105,7 +101,7 @@ export function streamTests(test: SuiteTest): void {
     await within(writer.close(), 'the end');
   });
 
-  test('megabytes are transferred correctly in both directions at the same time', {}, async (session, { some }) => {
+  test('megabytes are transferred correctly in both directions at the same time', async (session, { some }) => {
     const bytes = some(8_000_000);
     const up = async (seed: number): Promise<void> => {
       const { readable, writer } = await command(session, { do: 'sum' });
@@ -118,25 +114,17 @@ export function streamTests(test: SuiteTest): void {
     const down = async (seed: number): Promise<void> => {
       const { readable, writer } = await command(session, { do: 'source', bytes, seed });
       await writer.close();
-      const sum = new RunningSum();
-      for await (const piece of chunks(readable)) sum.add(piece);
-      checkEqual(sum.text, RunningSum.ofPattern(bytes, seed), 'what the peer sent');
+      checkEqual(await readSum(readable), RunningSum.ofPattern(bytes, seed), 'what the peer sent');
     };
     await within(Promise.all([up(1), down(2)]), 'the transfer', 100_000);
   });
 
-  test('three hundred concurrent streams of both sides are complete', {}, async (session, { some }) => {
+  test('three hundred concurrent streams of both sides are complete', async (session, { some }) => {
     const count = some(300);
     const echoes = Array.from({ length: count }, async (_, at) => {
       const { readable, writer } = await command(session, { do: 'echo' });
-      const bytes = patternBytes(2_000, at);
-      const [text] = await Promise.all([
-        new Response(readable).arrayBuffer(),
-        writer.write(bytes).then(() => writer.close()),
-      ]);
-      const sum = new RunningSum();
-      sum.add(new Uint8Array(text));
-      checkEqual(sum.text, RunningSum.ofPattern(2_000, at), `stream ${at}`);
+      const [sum] = await Promise.all([readSum(readable), writeLast(writer, patternBytes(2_000, at))]);
+      checkEqual(sum, RunningSum.ofPattern(2_000, at), `stream ${at}`);
     });
     const theirs = (async (): Promise<void> => {
       const report = ask(session, { do: 'open-bidirectional', count });
@@ -154,18 +142,18 @@ export function streamTests(test: SuiteTest): void {
     await within(Promise.all([...echoes, theirs]), 'the streams', 60_000);
   });
 
-  test('five hundred sequential requests with a stream each', {}, async (session, { some }) => {
+  test('five hundred sequential requests with a stream each', async (session, { some }) => {
     for (let at = 0; at < some(500); at++) {
       const { readable, writer } = await command(session, { do: 'echo' });
       const [text] = await within(
-        Promise.all([readText(readable), writer.write(encodeText(`request ${at}`)).then(() => writer.close())]),
+        Promise.all([readText(readable), writeLast(writer, encodeText(`request ${at}`))]),
         `request ${at}`,
       );
       checkEqual(text, `request ${at}`, 'the answer');
     }
   });
 
-  test('a reader can provide its own buffer', {}, async (session) => {
+  test('a reader can provide its own buffer', async (session) => {
     const { readable, writer } = await command(session, { do: 'source', bytes: 10_000, seed: 9 });
     await writer.close();
     const reader = readable.getReader({ mode: 'byob' });
@@ -180,15 +168,9 @@ export function streamTests(test: SuiteTest): void {
     checkEqual(sum.text, RunningSum.ofPattern(10_000, 9), 'what was read');
   });
 
-  test('only bytes can be written', {}, async (session) => {
+  test('only bytes can be written', async (session) => {
     const { writable } = await session.createBidirectionalStream();
-    const failed = await writable
-      .getWriter()
-      .write('text' as unknown as Uint8Array)
-      .then(
-        () => undefined,
-        (error: unknown) => error,
-      );
+    const failed = await rejection(writable.getWriter().write('text' as unknown as Uint8Array), 'the write');
     check(
       failed instanceof Error && 'code' in failed && failed.code === 'InvalidArgument',
       `not refused: ${String(failed)}`,

@@ -30,31 +30,29 @@ export interface QuicConformanceOptions {
 }
 
 /** The arguments of a test. */
-export interface TestContext extends SessionUnderTest {
+export interface TestContext {
+  readonly peerEnded: SessionUnderTest['peerEnded'];
+  readonly kill: SessionUnderTest['kill'];
   /** Scales the amount of data down for bad connections. */
   some(count: number): number;
 }
 
-/** Registers one test with its own session. */
-export type SuiteTest = (
-  name: string,
-  limits: SessionLimits,
-  body: (session: QuicSession, context: TestContext) => Promise<void>,
-) => void;
+type Body = (session: QuicSession, context: TestContext) => Promise<void>;
+
+/** Registers one test with its own session, optionally with the limits that it needs. */
+export type SuiteTest = (name: string, ...rest: [Body] | [SessionLimits, Body]) => void;
 
 /** @returns a function that registers tests */
 export function suiteTest(runner: ConformanceRunner, options: QuicConformanceOptions): SuiteTest {
   const lighter = options.lighter ?? 1;
-  return (name, limits, body) =>
+  return (name, ...rest) =>
     runner.test(name, async () => {
+      const [limits, body] = rest.length === 1 ? [{}, ...rest] : rest;
       await using under = await options.create(limits);
-      const context: TestContext = {
-        session: under.session,
+      await body(under.session, {
         peerEnded: () => under.peerEnded(),
-        ...(under.kill === undefined ? {} : { kill: () => under.kill?.() ?? Promise.resolve() }),
+        kill: under.kill?.bind(under),
         some: (count) => Math.max(1, Math.ceil(count / lighter)),
-        [Symbol.asyncDispose]: async () => under[Symbol.asyncDispose](),
-      };
-      await body(under.session, context);
+      });
     });
 }

@@ -1,5 +1,5 @@
 // The frames of the control stream: type, length and body (integers as in RFC 9000 section 16).
-import { QuicError } from '../errors.js';
+import { QuicError, violation } from '../errors.js';
 import { concatBytes, encodeVarint, readVarint, varintLength } from '../http3/varint.js';
 import { FrameReader } from './frame-reader.js';
 
@@ -231,8 +231,4 @@ class Body {
   finish(): void {
     if (this.#at !== this.#bytes.length) throw violation('a control frame that is too long for its type');
   }
-}
-
-function violation(what: string): QuicError {
-  return new QuicError('ProtocolViolation', `the peer sent ${what}`);
 }

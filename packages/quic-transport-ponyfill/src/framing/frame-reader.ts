@@ -1,4 +1,4 @@
-import { readVarint, varintLength } from '../http3/varint.js';
+import { concatBytes, readVarint, varintLength } from '../http3/varint.js';
 
 /** A buffer of received bytes, from which complete integers and pieces can be read. */
 export class FrameReader {
@@ -12,14 +12,7 @@ export class FrameReader {
 
   /** Adds received bytes. Do not change them until they are read. */
   add(bytes: Uint8Array): void {
-    if (this.available === 0) {
-      this.#bytes = bytes;
-    } else {
-      const joined = new Uint8Array(this.available + bytes.length);
-      joined.set(this.#bytes.subarray(this.#at));
-      joined.set(bytes, this.available);
-      this.#bytes = joined;
-    }
+    this.#bytes = this.available === 0 ? bytes : concatBytes(this.#bytes.subarray(this.#at), bytes);
     this.#at = 0;
   }
 

@@ -8,7 +8,7 @@ import {
   X509Certificate,
 } from 'node:crypto';
 import { isIP } from 'node:net';
-import { QuicError } from '../errors.js';
+import { invalidArgument, QuicError } from '../errors.js';
 import { concatBytes } from '../http3/varint.js';
 
 const LABEL = 'quic-transport-ponyfill server proof 1';
@@ -32,15 +32,15 @@ export interface Identity {
 export function readIdentity(cert: string, key: string): Identity {
   const chain = certificatesOf(cert, 'tls.cert').map((certificate) => new Uint8Array(certificate.raw));
   const [leaf] = chain;
-  if (leaf === undefined) throw new QuicError('InvalidArgument', 'tls.cert must contain a certificate');
+  if (leaf === undefined) throw invalidArgument('tls.cert must contain a certificate');
   let privateKey: KeyObject;
   try {
     privateKey = createPrivateKey(key);
   } catch (cause) {
-    throw new QuicError('InvalidArgument', 'tls.key must be a private key in PEM', { cause });
+    throw invalidArgument('tls.key must be a private key in PEM', cause);
   }
   if (!new X509Certificate(leaf).checkPrivateKey(privateKey)) {
-    throw new QuicError('InvalidArgument', 'tls.key must be the private key of tls.cert');
+    throw invalidArgument('tls.key must be the private key of tls.cert');
   }
   return { chain, key: privateKey };
 }
@@ -48,11 +48,11 @@ export function readIdentity(cert: string, key: string): Identity {
 /** Reads the certificates in a PEM text. @throws QuicError `InvalidArgument` */
 export function certificatesOf(pem: string, option: string): readonly X509Certificate[] {
   const blocks = pem.match(/-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/gu) ?? [];
-  if (blocks.length === 0) throw new QuicError('InvalidArgument', `${option} must contain a certificate in PEM`);
+  if (blocks.length === 0) throw invalidArgument(`${option} must contain a certificate in PEM`);
   try {
     return blocks.map((block) => new X509Certificate(block));
   } catch (cause) {
-    throw new QuicError('InvalidArgument', `${option} contains an invalid certificate`, { cause });
+    throw invalidArgument(`${option} contains an invalid certificate`, cause);
   }
 }
 
@@ -169,9 +169,5 @@ function sameBytes(left: Uint8Array, right: Uint8Array): boolean {
 }
 
 function unproven(why: string, cause?: unknown): QuicError {
-  return new QuicError(
-    'PeerUnproven',
-    `the server's identity is not proven: ${why}`,
-    cause === undefined ? {} : { cause },
-  );
+  return new QuicError('PeerUnproven', `the server's identity is not proven: ${why}`, { cause });
 }

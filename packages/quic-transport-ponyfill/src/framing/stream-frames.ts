@@ -1,7 +1,7 @@
 // The format of a framed stream: the stream's number, then frames. A frame begins with an integer (RFC 9000 section
 // 16): 0 is END; 1 is ABORT, followed by the code; n + 1 is DATA, followed by n bytes. A stream without END was
 // interrupted.
-import { QuicError } from '../errors.js';
+import { violation } from '../errors.js';
 import { concatBytes, encodeVarint } from '../http3/varint.js';
 import { FrameReader } from './frame-reader.js';
 
@@ -109,8 +109,4 @@ export class StreamFrameReader {
     this.#ended = true;
     return { type: 'abort', code: read.value };
   }
-}
-
-function violation(what: string): QuicError {
-  return new QuicError('ProtocolViolation', `the peer sent ${what}`);
 }

@@ -1,7 +1,6 @@
 // Capsules of the CONNECT stream (RFC 9297, section 3.2) that end a WebTransport session or request its end.
-import { H3_MESSAGE_ERROR, Http3Error } from './error-code.js';
-import type { ByteSource } from './stream-reader.js';
-import { StreamReader } from './stream-reader.js';
+import { Http3Error, malformed } from './error-code.js';
+import { type ByteSource, StreamReader } from './stream-reader.js';
 import { concatBytes, encodeVarint } from './varint.js';
 
 const WT_CLOSE_SESSION = 0x2843;
@@ -41,7 +40,7 @@ export class CapsuleReader {
   readonly #reader: StreamReader;
 
   constructor(source: ByteSource) {
-    this.#reader = new StreamReader(source);
+    this.#reader = new StreamReader(source, truncated);
   }
 
   async next(): Promise<Capsule | undefined> {
@@ -51,13 +50,14 @@ export class CapsuleReader {
       const length = (await this.#field()) ?? -1;
       if (type === WT_CLOSE_SESSION) {
         if (length < 4 || length > 4 + MAX_REASON_BYTES) throw malformed(`a close capsule of ${length} bytes`);
-        return decodeClose(await this.#exactly(length));
+        return decodeClose(await this.#reader.exactly(length));
       }
       if (type === WT_DRAIN_SESSION) {
         if (length !== 0) throw malformed(`a drain capsule of ${length} bytes`);
         return { type: 'drain' };
       }
-      await this.#skip(length);
+      if (length < 0) throw truncated();
+      await this.#reader.skip(length);
     }
   }
 
@@ -65,29 +65,13 @@ export class CapsuleReader {
     try {
       return await this.#reader.varint();
     } catch (error) {
-      throw error instanceof Http3Error ? malformed('truncated capsule') : error;
+      throw error instanceof Http3Error ? truncated() : error;
     }
   }
+}
 
-  async #exactly(length: number): Promise<Uint8Array> {
-    const payload = new Uint8Array(length);
-    for (let offset = 0; offset < length;) {
-      const piece = await this.#reader.some(length - offset);
-      if (piece === undefined) throw malformed('truncated capsule');
-      payload.set(piece, offset);
-      offset += piece.length;
-    }
-    return payload;
-  }
-
-  async #skip(length: number): Promise<void> {
-    if (length < 0) throw malformed('truncated capsule');
-    for (let left = length; left > 0;) {
-      const piece = await this.#reader.some(left);
-      if (piece === undefined) throw malformed('truncated capsule');
-      left -= piece.length;
-    }
-  }
+function truncated(): Http3Error {
+  return malformed('truncated capsule');
 }
 
 function decodeClose(payload: Uint8Array): Capsule {
@@ -97,8 +81,4 @@ function decodeClose(payload: Uint8Array): Capsule {
   } catch {
     throw malformed('the reason in a close capsule is not valid UTF-8');
   }
-}
-
-function malformed(message: string): Http3Error {
-  return new Http3Error('stream', H3_MESSAGE_ERROR, message);
 }

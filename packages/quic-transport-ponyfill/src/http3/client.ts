@@ -1,10 +1,9 @@
-import { QuicError } from '../errors.js';
+import { messageOf, QuicError } from '../errors.js';
 import type { NativeSession, NativeStream } from '../native/native-session.js';
 import { Http3Connection } from './connection.js';
-import { H3_MESSAGE_ERROR, H3_REQUEST_CANCELLED, H3_STREAM_CREATION_ERROR, Http3Error } from './error-code.js';
+import { connectionError, H3_REQUEST_CANCELLED, H3_STREAM_CREATION_ERROR, malformed } from './error-code.js';
 import { withFramingParameter } from './framing-parameter.js';
-import { HTTP3_LIMITS } from './limits.js';
-import type { Http3Limits } from './limits.js';
+import { HTTP3_LIMITS, type Http3Limits } from './limits.js';
 import type { Field } from './qpack.js';
 import { DataFrames, encodeHeaders, readHeaders } from './request-messages.js';
 import {
@@ -50,7 +49,7 @@ export async function connectHttp3(native: NativeSession, options: ConnectHttp3O
     signal?.throwIfAborted();
     throw error instanceof QuicError && error.code === 'ConnectFailed'
       ? error
-      : new QuicError('ConnectFailed', `no WebTransport session: ${describe(error)}`, { cause: error });
+      : new QuicError('ConnectFailed', `no WebTransport session: ${messageOf(error)}`, { cause: error });
   } finally {
     signal?.removeEventListener('abort', aborted);
   }
@@ -62,8 +61,7 @@ async function open(native: NativeSession, options: ConnectHttp3Options): Promis
     native,
     {
       side: 'client',
-      request: () =>
-        Promise.reject(new Http3Error('connection', H3_STREAM_CREATION_ERROR, 'a server sends no requests')),
+      request: () => Promise.reject(connectionError(H3_STREAM_CREATION_ERROR, 'a server sends no requests')),
     },
     limits,
   );
@@ -106,14 +104,10 @@ async function readAcceptance(stream: NativeStream, reader: StreamReader, limits
     const fields = await readHeaders(reader, limits.fieldSectionBytes);
     if (fields === undefined) throw new QuicError('ConnectFailed', 'the response has too many fields');
     const status = fields.find(([name]) => name === ':status')?.[1] ?? '';
-    if (!/^[1-5]\d\d$/.test(status)) throw new Http3Error('stream', H3_MESSAGE_ERROR, 'response without a status');
+    if (!/^[1-5]\d\d$/.test(status)) throw malformed('response without a status');
     if (status.startsWith('1')) continue;
     if (status.startsWith('2')) return;
     stream.stop(H3_REQUEST_CANCELLED);
     throw new QuicError('ConnectFailed', `the server refused the session with HTTP status ${status}`);
   }
-}
-
-function describe(error: unknown): string {
-  return error instanceof Error ? error.message : String(error);
 }

@@ -1,5 +1,5 @@
 // The request that opens a session: extended CONNECT (RFC 8441, RFC 9220) with the protocol webtransport.
-import { H3_MESSAGE_ERROR, Http3Error } from './error-code.js';
+import { malformed } from './error-code.js';
 import type { Field } from './qpack.js';
 
 /** A client's request to open a session. */
@@ -77,8 +77,4 @@ function checkField(name: string, value: string): void {
   if (CONNECTION_FIELDS.includes(name) || (name === 'te' && value !== 'trailers')) {
     throw malformed(`${name} is a connection field, which HTTP/3 does not allow`);
   }
-}
-
-function malformed(message: string): Http3Error {
-  return new Http3Error('stream', H3_MESSAGE_ERROR, message);
 }

@@ -1,7 +1,8 @@
 import { isQuicError } from '../errors.js';
-import type { NativeSession, NativeStream } from '../native/native-session.js';
+import { abortStream, type NativeSession, type NativeStream } from '../native/native-session.js';
 import { EarlyArrivals } from './early-arrivals.js';
 import {
+  connectionError,
   H3_CLOSED_CRITICAL_STREAM,
   H3_DATAGRAM_ERROR,
   H3_EXCESSIVE_LOAD,
@@ -153,8 +154,7 @@ export class Http3Connection implements SessionHost {
       await work();
     } catch (error) {
       if (error instanceof Http3Error && error.scope === 'stream' && stream !== undefined) {
-        stream.reset(error.code);
-        stream.stop(error.code);
+        abortStream(stream, error.code);
       } else if (error instanceof Http3Error) {
         this.close(error.code, error.message);
       } else if (isQuicError(error)) {
@@ -231,8 +231,8 @@ export class Http3Connection implements SessionHost {
       }
       case PUSH_STREAM:
         throw this.#role.side === 'server'
-          ? new Http3Error('connection', H3_STREAM_CREATION_ERROR, 'a client must not push')
-          : new Http3Error('connection', H3_ID_ERROR, 'push is not enabled');
+          ? connectionError(H3_STREAM_CREATION_ERROR, 'a client must not push')
+          : connectionError(H3_ID_ERROR, 'push is not enabled');
       default:
         // Unknown types are not errors (RFC 9114, section 6.2).
         stream.stop(H3_STREAM_CREATION_ERROR);
@@ -249,7 +249,7 @@ export class Http3Connection implements SessionHost {
       return undefined;
     }
     if (this.#role.side === 'client') {
-      throw new Http3Error('connection', H3_STREAM_CREATION_ERROR, 'a server may only open WebTransport streams');
+      throw connectionError(H3_STREAM_CREATION_ERROR, 'a server may only open WebTransport streams');
     }
     return this.#role.request(stream, reader, type);
   }
@@ -261,7 +261,7 @@ export class Http3Connection implements SessionHost {
       return;
     }
     if (sessionId % 4 !== 0) {
-      throw new Http3Error('connection', H3_ID_ERROR, `${sessionId} is not a bidirectional stream of the client`);
+      throw connectionError(H3_ID_ERROR, `${sessionId} is not a bidirectional stream of the client`);
     }
     const session = this.#sessions.get(sessionId);
     if (session === undefined) this.#early.addStream(sessionId, stream, reader);
@@ -287,7 +287,7 @@ export class Http3Connection implements SessionHost {
 
   #onlyOne(type: number): void {
     if (this.#criticalTypes.has(type)) {
-      throw new Http3Error('connection', H3_STREAM_CREATION_ERROR, `a second stream of type ${type}`);
+      throw connectionError(H3_STREAM_CREATION_ERROR, `a second stream of type ${type}`);
     }
     this.#criticalTypes.add(type);
   }
@@ -299,18 +299,14 @@ export class Http3Connection implements SessionHost {
     } catch (error) {
       if (!isQuicError(error)) throw error;
     }
-    throw new Http3Error(
-      'connection',
-      H3_CLOSED_CRITICAL_STREAM,
-      `stream ${stream.id} was closed, which must stay open`,
-    );
+    throw connectionError(H3_CLOSED_CRITICAL_STREAM, `stream ${stream.id} was closed, which must stay open`);
   }
 
   async #readControl(reader: StreamReader): Promise<void> {
     const first = await reader.varint();
     if (first === undefined) return;
     if (first !== SETTINGS)
-      throw new Http3Error('connection', H3_MISSING_SETTINGS, 'the control stream does not begin with SETTINGS');
+      throw connectionError(H3_MISSING_SETTINGS, 'the control stream does not begin with SETTINGS');
     this.#settings.resolve(
       decodeSettings(await this.#payload(reader, await frameLength(reader), this.#limits.settingsBytes)),
     );
@@ -321,29 +317,27 @@ export class Http3Connection implements SessionHost {
       const id = onlyInteger(await this.#payload(reader, frame.length, 8));
       if (frame.type === GOAWAY) this.#takeGoaway(id);
       else if (frame.type === MAX_PUSH_ID) this.#takeMaxPushId(id);
-      else throw new Http3Error('connection', H3_ID_ERROR, `push ${id} was never promised`);
+      else throw connectionError(H3_ID_ERROR, `push ${id} was never promised`);
     }
   }
 
   async #payload(reader: StreamReader, length: number, limit: number): Promise<Uint8Array> {
     if (length > limit)
-      throw new Http3Error('connection', H3_EXCESSIVE_LOAD, `a frame of ${length} bytes exceeds the limit of ${limit}`);
+      throw connectionError(H3_EXCESSIVE_LOAD, `a frame of ${length} bytes exceeds the limit of ${limit}`);
     return reader.exactly(length);
   }
 
   #takeGoaway(id: number): void {
-    if (id > this.#peerGoaway)
-      throw new Http3Error('connection', H3_ID_ERROR, 'GOAWAY with a larger id than the previous one');
+    if (id > this.#peerGoaway) throw connectionError(H3_ID_ERROR, 'GOAWAY with a larger id than the previous one');
     if (this.#role.side === 'client' && id % 4 !== 0) {
-      throw new Http3Error('connection', H3_ID_ERROR, `GOAWAY names ${id}, which is not a request`);
+      throw connectionError(H3_ID_ERROR, `GOAWAY names ${id}, which is not a request`);
     }
     this.#peerGoaway = id;
     for (const session of this.#sessions.values()) session.takeGoaway();
   }
 
   #takeMaxPushId(id: number): void {
-    if (id < this.#maxPushId)
-      throw new Http3Error('connection', H3_ID_ERROR, 'MAX_PUSH_ID is lower than the previous one');
+    if (id < this.#maxPushId) throw connectionError(H3_ID_ERROR, 'MAX_PUSH_ID is lower than the previous one');
     this.#maxPushId = id;
   }
 }
@@ -359,7 +353,7 @@ async function eachPiece(reader: StreamReader, take: (bytes: Uint8Array) => void
 /** Reads a payload that consists of one integer. */
 function onlyInteger(payload: Uint8Array): number {
   if (payload.length === 0 || payload.length !== varintLength(payload[0] ?? 0)) {
-    throw new Http3Error('connection', H3_FRAME_ERROR, 'the frame must contain exactly one integer');
+    throw connectionError(H3_FRAME_ERROR, 'the frame must contain exactly one integer');
   }
   return readVarint(payload);
 }

@@ -1,4 +1,4 @@
-import type { NativeStream } from '../native/native-session.js';
+import { abortStream, type NativeStream } from '../native/native-session.js';
 import { WT_BUFFERED_STREAM_REJECTED } from './error-code.js';
 import type { Http3Limits } from './limits.js';
 import type { StreamReader } from './stream-reader.js';
@@ -37,7 +37,8 @@ export class EarlyArrivals {
 
   /** Adds a stream of an unknown session. */
   addStream(sessionId: number, stream: NativeStream, reader: StreamReader): void {
-    if (this.#finished.has(sessionId) || this.#streams.length >= this.#limits.bufferedStreams) reject(stream);
+    if (this.#finished.has(sessionId) || this.#streams.length >= this.#limits.bufferedStreams)
+      abortStream(stream, WT_BUFFERED_STREAM_REJECTED);
     else this.#streams.push({ sessionId, stream, reader });
   }
 
@@ -59,7 +60,8 @@ export class EarlyArrivals {
 
   /** The session has ended or was never opened: refuses everything for it from now on. */
   finish(id: number): void {
-    for (const { sessionId, stream } of this.#streams) if (sessionId === id) reject(stream);
+    for (const { sessionId, stream } of this.#streams)
+      if (sessionId === id) abortStream(stream, WT_BUFFERED_STREAM_REJECTED);
     this.#forget(id);
     this.#finished.add(id);
     const [oldest] = this.#finished;
@@ -70,10 +72,4 @@ export class EarlyArrivals {
     this.#streams = this.#streams.filter(({ sessionId }) => sessionId !== id);
     this.#datagrams = this.#datagrams.filter(({ sessionId }) => sessionId !== id);
   }
-}
-
-/** Refuses a stream whose session is unknown. */
-function reject(stream: NativeStream): void {
-  stream.reset(WT_BUFFERED_STREAM_REJECTED);
-  stream.stop(WT_BUFFERED_STREAM_REJECTED);
 }

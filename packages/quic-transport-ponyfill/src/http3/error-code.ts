@@ -38,6 +38,16 @@ export class Http3Error extends Error {
   }
 }
 
+/** A violation that ends the connection. */
+export function connectionError(code: number, message: string): Http3Error {
+  return new Http3Error('connection', code, message);
+}
+
+/** A malformed message, which ends only its stream (RFC 9114, section 4.1.2). */
+export function malformed(message: string): Http3Error {
+  return new Http3Error('stream', H3_MESSAGE_ERROR, message);
+}
+
 const FIRST_APPLICATION_CODE = 0x52e4_a40f_a8db;
 const LAST_APPLICATION_CODE = 0x52e5_ac98_3162;
 

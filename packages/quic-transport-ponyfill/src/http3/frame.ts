@@ -1,6 +1,6 @@
 // Frames of HTTP/3 (RFC 9114, section 7) and types of unidirectional streams (section 6.2).
-import { H3_FRAME_ERROR, H3_FRAME_UNEXPECTED, Http3Error } from './error-code.js';
-import type { StreamReader } from './stream-reader.js';
+import { connectionError, H3_FRAME_ERROR, H3_FRAME_UNEXPECTED } from './error-code.js';
+import { type StreamReader, truncatedFrame } from './stream-reader.js';
 import { concatBytes, encodeVarint } from './varint.js';
 
 export const DATA = 0x00;
@@ -55,7 +55,7 @@ export function encodeFrame(type: number, payload: Uint8Array): Uint8Array<Array
 /** Reads the length of a frame, after its type. */
 export async function frameLength(reader: StreamReader): Promise<number> {
   const length = await reader.varint();
-  if (length === undefined) throw new Http3Error('connection', H3_FRAME_ERROR, 'truncated frame');
+  if (length === undefined) throw truncatedFrame();
   return length;
 }
 
@@ -73,22 +73,12 @@ export async function nextFrame(
   for (let known = firstType; ; known = undefined) {
     const type = known ?? (await reader.varint());
     if (type === undefined) return undefined;
-    if (type === WT_STREAM)
-      throw new Http3Error('connection', H3_FRAME_ERROR, 'WebTransport stream header inside a stream');
+    if (type === WT_STREAM) throw connectionError(H3_FRAME_ERROR, 'WebTransport stream header inside a stream');
     if (ELSEWHERE.includes(type) && !allowed.includes(type)) {
-      throw new Http3Error('connection', H3_FRAME_UNEXPECTED, `frame type ${type} is not allowed here`);
+      throw connectionError(H3_FRAME_UNEXPECTED, `frame type ${type} is not allowed here`);
     }
     const length = await frameLength(reader);
     if (allowed.includes(type)) return { type, length };
-    await skip(reader, length);
-  }
-}
-
-/** Reads and discards `length` bytes. */
-export async function skip(reader: StreamReader, length: number): Promise<void> {
-  for (let left = length; left > 0;) {
-    const piece = await reader.some(left);
-    if (piece === undefined) throw new Http3Error('connection', H3_FRAME_ERROR, 'truncated frame');
-    left -= piece.length;
+    await reader.skip(length);
   }
 }

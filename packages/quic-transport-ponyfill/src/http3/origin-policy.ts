@@ -1,5 +1,5 @@
 // Decides which requests a listener accepts, by path and by the origin of the page.
-import { QuicError } from '../errors.js';
+import { invalidArgument } from '../errors.js';
 import type { SessionRequest } from '../session.js';
 
 /** The decision about a request: accept or refuse it, or the HTTP status of the refusal (400 to 599). */
@@ -12,11 +12,11 @@ export interface AcceptPolicy {
    * views as they send them (`capacitor://localhost`). `null` means pages without an origin. Default none: any request
    * with an Origin gets 403. Requests without Origin come from programs and are not checked.
    */
-  readonly allowedOrigins?: readonly string[];
+  readonly allowedOrigins?: readonly string[] | undefined;
   /** Valid paths, without query; others get 404. Default: all. */
-  readonly paths?: readonly string[];
+  readonly paths?: readonly string[] | undefined;
   /** Called last. `false` means 403, and an exception 500. */
-  readonly accept?: (request: SessionRequest) => Verdict | Promise<Verdict>;
+  readonly accept?: ((request: SessionRequest) => Verdict | Promise<Verdict>) | undefined;
 }
 
 /**
@@ -24,11 +24,11 @@ export interface AcceptPolicy {
  * of the refusal. Throws {@link QuicError} `InvalidArgument` for an invalid origin, or a path that does not begin with
  * `/`.
  */
-export function requestJudge(policy: AcceptPolicy): (request: SessionRequest) => Promise<number | undefined> {
+export function requestValidator(policy: AcceptPolicy): (request: SessionRequest) => Promise<number | undefined> {
   const origins = new Set((policy.allowedOrigins ?? []).map(canonicalOrigin));
   for (const path of policy.paths ?? []) {
     if (!path.startsWith('/') || path.includes('?'))
-      throw invalid(`paths: must begin with / and have no query, got ${JSON.stringify(path)}`);
+      throw invalidArgument(`paths: must begin with / and have no query, got ${JSON.stringify(path)}`);
   }
   return async (request) => {
     const [path = ''] = request.path.split('?');
@@ -57,11 +57,7 @@ function canonicalOrigin(origin: string): string {
   if (url !== undefined && url.origin !== 'null' && url.origin === written.toLowerCase()) return url.origin;
   const [, scheme] = WEB_VIEW_ORIGIN.exec(written) ?? [];
   if (url?.origin === 'null' && scheme !== undefined) return scheme.toLowerCase() + written.slice(scheme.length);
-  throw invalid(
+  throw invalidArgument(
     `allowedOrigins: must be an origin such as https://host, https://host:port or capacitor://localhost, got ${JSON.stringify(origin)}`,
   );
-}
-
-function invalid(message: string): QuicError {
-  return new QuicError('InvalidArgument', message);
 }

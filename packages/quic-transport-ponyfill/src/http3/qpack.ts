@@ -1,5 +1,6 @@
 // QPACK (RFC 9204) without a dynamic table: the static table, literals and Huffman-coded strings.
 import {
+  connectionError,
   Http3Error,
   QPACK_DECODER_STREAM_ERROR,
   QPACK_DECOMPRESSION_FAILED,
@@ -12,7 +13,7 @@ import { concatBytes } from './varint.js';
 /** A field line: lower-case name and value. Each octet is one character (RFC 9110, section 5.5). */
 export type Field = readonly [name: string, value: string];
 
-const failed = (message: string): Http3Error => new Http3Error('connection', QPACK_DECOMPRESSION_FAILED, message);
+const failed = (message: string): Http3Error => connectionError(QPACK_DECOMPRESSION_FAILED, message);
 
 /** Reads prefixed integers and string literals (RFC 7541, sections 5.1 and 5.2). */
 class FieldReader {
@@ -141,11 +142,7 @@ export function encodeFieldSection(fields: readonly Field[]): Uint8Array {
  */
 export function checkEncoderStream(bytes: Uint8Array): void {
   if (bytes.some((byte) => byte !== 0x20)) {
-    throw new Http3Error(
-      'connection',
-      QPACK_ENCODER_STREAM_ERROR,
-      'insertion into the dynamic table, which is disabled',
-    );
+    throw connectionError(QPACK_ENCODER_STREAM_ERROR, 'insertion into the dynamic table, which is disabled');
   }
 }
 
@@ -163,11 +160,7 @@ export class DecoderStreamCheck {
       } else if ((byte & 0xc0) === 0x40) {
         this.#within = (byte & 0x3f) === 0x3f;
       } else {
-        throw new Http3Error(
-          'connection',
-          QPACK_DECODER_STREAM_ERROR,
-          'acknowledgement of an insertion that was never made',
-        );
+        throw connectionError(QPACK_DECODER_STREAM_ERROR, 'acknowledgement of an insertion that was never made');
       }
     }
   }

@@ -1,8 +1,7 @@
 // The HTTP messages on a CONNECT stream: fields, then DATA frames in both directions.
 import { H3_EXCESSIVE_LOAD, H3_FRAME_UNEXPECTED, Http3Error } from './error-code.js';
-import { DATA, encodeFrame, HEADERS, nextFrame, skip } from './frame.js';
-import { decodeFieldSection, encodeFieldSection } from './qpack.js';
-import type { Field } from './qpack.js';
+import { DATA, encodeFrame, HEADERS, nextFrame } from './frame.js';
+import { decodeFieldSection, encodeFieldSection, type Field } from './qpack.js';
 import type { ByteSource, StreamReader } from './stream-reader.js';
 
 export function encodeHeaders(fields: readonly Field[]): Uint8Array {
@@ -45,7 +44,7 @@ export class DataFrames implements ByteSource {
     }
     const bytes = await this.#reader.some(this.#left);
     // A truncated frame is an error of the frame layer.
-    if (bytes === undefined) await skip(this.#reader, this.#left);
+    if (bytes === undefined) await this.#reader.skip(this.#left);
     this.#left -= bytes?.length ?? this.#left;
     return bytes;
   }
@@ -53,7 +52,7 @@ export class DataFrames implements ByteSource {
   async #skipTrailers(length: number): Promise<void> {
     if (length > this.#maxTrailerBytes)
       throw new Http3Error('stream', H3_EXCESSIVE_LOAD, `trailers of ${length} bytes`);
-    await skip(this.#reader, length);
+    await this.#reader.skip(length);
     this.#trailers = true;
   }
 }

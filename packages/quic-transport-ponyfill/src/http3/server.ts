@@ -1,15 +1,12 @@
 import { Mailbox } from '../native/mailbox.js';
-import type { NativeSession, NativeStream } from '../native/native-session.js';
+import { abortStream, type NativeSession, type NativeStream } from '../native/native-session.js';
 import type { SessionRequest } from '../session.js';
-import { readRequest } from './connect-request.js';
-import type { ConnectRequest } from './connect-request.js';
+import { type ConnectRequest, readRequest } from './connect-request.js';
 import { Http3Connection } from './connection.js';
-import { H3_MESSAGE_ERROR, H3_NO_ERROR, H3_REQUEST_REJECTED, Http3Error } from './error-code.js';
+import { H3_NO_ERROR, H3_REQUEST_REJECTED, Http3Error, malformed } from './error-code.js';
 import { takeFramingParameter } from './framing-parameter.js';
-import { HTTP3_LIMITS } from './limits.js';
-import type { Http3Limits } from './limits.js';
-import { requestJudge } from './origin-policy.js';
-import type { AcceptPolicy } from './origin-policy.js';
+import { HTTP3_LIMITS, type Http3Limits } from './limits.js';
+import { type AcceptPolicy, requestValidator } from './origin-policy.js';
 import type { Field } from './qpack.js';
 import { DataFrames, encodeHeaders, readHeaders } from './request-messages.js';
 import { H3_DATAGRAM } from './settings.js';
@@ -53,7 +50,7 @@ export interface ServeOptions extends AcceptPolicy {
  * @throws QuicError `InvalidArgument`
  */
 export function serveHttp3(native: NativeSession, options: ServeOptions = {}): Http3Server {
-  return new Server(native, requestJudge(options), { ...HTTP3_LIMITS, ...options.limits });
+  return new Server(native, requestValidator(options), { ...HTTP3_LIMITS, ...options.limits });
 }
 
 class Server implements Http3Server {
@@ -144,8 +141,7 @@ class Server implements Http3Server {
     firstType: number,
   ): Promise<readonly Field[] | undefined> {
     const timer = setTimeout(() => {
-      stream.reset(H3_REQUEST_REJECTED);
-      stream.stop(H3_REQUEST_REJECTED);
+      abortStream(stream, H3_REQUEST_REJECTED);
     }, this.#limits.requestTimeoutMs);
     try {
       return await readHeaders(reader, this.#limits.fieldSectionBytes, firstType);
@@ -167,7 +163,7 @@ class Server implements Http3Server {
     try {
       const settings = await this.#connection.peerSettings;
       if (settings.get(H3_DATAGRAM) !== 1) {
-        throw new Http3Error('stream', H3_MESSAGE_ERROR, 'the client did not enable HTTP datagrams');
+        throw malformed('the client did not enable HTTP datagrams');
       }
       const { path, framed } = takeFramingParameter(reading.request.path);
       const request = { path, authority: reading.request.authority, origin: reading.request.origin };

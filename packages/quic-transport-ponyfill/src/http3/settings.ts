@@ -1,5 +1,5 @@
 // The SETTINGS of HTTP/3 (RFC 9114, section 7.2.4), including those for extended CONNECT, datagrams and WebTransport.
-import { H3_FRAME_ERROR, H3_SETTINGS_ERROR, Http3Error } from './error-code.js';
+import { connectionError, H3_FRAME_ERROR, H3_SETTINGS_ERROR, Http3Error } from './error-code.js';
 import { concatBytes, encodeVarint, readVarint, varintLength } from './varint.js';
 
 export const QPACK_MAX_TABLE_CAPACITY = 0x01;
@@ -29,7 +29,7 @@ export function decodeSettings(payload: Uint8Array): ReadonlyMap<number, number>
   let offset = 0;
   const next = (): number => {
     const end = offset + varintLength(payload[offset] ?? 0);
-    if (end > payload.length) throw new Http3Error('connection', H3_FRAME_ERROR, 'truncated SETTINGS frame');
+    if (end > payload.length) throw connectionError(H3_FRAME_ERROR, 'truncated SETTINGS frame');
     const value = readVarint(payload, offset);
     offset = end;
     return value;
@@ -46,5 +46,5 @@ export function decodeSettings(payload: Uint8Array): ReadonlyMap<number, number>
 }
 
 function wrong(message: string): Http3Error {
-  return new Http3Error('connection', H3_SETTINGS_ERROR, message);
+  return connectionError(H3_SETTINGS_ERROR, message);
 }

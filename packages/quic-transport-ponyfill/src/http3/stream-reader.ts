@@ -1,4 +1,4 @@
-import { H3_FRAME_ERROR, Http3Error } from './error-code.js';
+import { connectionError, H3_FRAME_ERROR, Http3Error } from './error-code.js';
 import { concatBytes, readVarint, varintLength } from './varint.js';
 
 /** A source of bytes. Make one read at a time; `undefined` at the end. */
@@ -9,11 +9,14 @@ export interface ByteSource {
 /** Reads integers and exact numbers of bytes from a stream with arbitrary chunks. Make one read at a time. */
 export class StreamReader {
   readonly #source: ByteSource;
+  readonly #truncated: () => Http3Error;
   #buffer: Uint8Array = new Uint8Array();
   #ended = false;
 
-  constructor(source: ByteSource) {
+  /** @param truncated Creates the error for a stream that ends too early. */
+  constructor(source: ByteSource, truncated: () => Http3Error = truncatedFrame) {
     this.#source = source;
+    this.#truncated = truncated;
   }
 
   /** Reads until at least `size` bytes are buffered; `false` if the stream ends first. */
@@ -36,7 +39,7 @@ export class StreamReader {
   async varint(): Promise<number | undefined> {
     if (!(await this.#fill(1))) return undefined;
     const length = varintLength(this.#buffer[0] ?? 0);
-    if (!(await this.#fill(length))) throw truncated();
+    if (!(await this.#fill(length))) throw this.#truncated();
     return readVarint(this.#take(length));
   }
 
@@ -49,11 +52,20 @@ export class StreamReader {
     const whole = new Uint8Array(size);
     for (let offset = 0; offset < size;) {
       const piece = await this.some(size - offset);
-      if (piece === undefined) throw truncated();
+      if (piece === undefined) throw this.#truncated();
       whole.set(piece, offset);
       offset += piece.length;
     }
     return whole;
+  }
+
+  /** Reads and discards `size` bytes. Throws {@link Http3Error} if the stream ends first. */
+  async skip(size: number): Promise<void> {
+    for (let left = size; left > 0;) {
+      const piece = await this.some(left);
+      if (piece === undefined) throw this.#truncated();
+      left -= piece.length;
+    }
   }
 
   /** Reads from 1 to `max` bytes; `undefined` at the end. */
@@ -63,6 +75,6 @@ export class StreamReader {
   }
 }
 
-function truncated(): Http3Error {
-  return new Http3Error('connection', H3_FRAME_ERROR, 'truncated frame');
+export function truncatedFrame(): Http3Error {
+  return connectionError(H3_FRAME_ERROR, 'truncated frame');
 }

@@ -1,13 +1,12 @@
 import { QuicError } from '../errors.js';
+import { atMost } from '../native/cancellation.js';
 import { Mailbox } from '../native/mailbox.js';
-import type { NativeClose, NativeSession, NativeStream } from '../native/native-session.js';
+import { abortStream, type NativeClose, type NativeSession, type NativeStream } from '../native/native-session.js';
 import type { PeerAddress } from '../session.js';
-import type { Capsule } from './capsule.js';
-import { CapsuleReader, encodeCloseCapsule, encodeDrainCapsule } from './capsule.js';
-import { H3_MESSAGE_ERROR, Http3Error, WT_BUFFERED_STREAM_REJECTED, WT_SESSION_GONE } from './error-code.js';
+import { type Capsule, CapsuleReader, encodeCloseCapsule, encodeDrainCapsule } from './capsule.js';
+import { Http3Error, malformed, WT_BUFFERED_STREAM_REJECTED, WT_SESSION_GONE } from './error-code.js';
 import { DATA, encodeFrame, WT_STREAM, WT_UNI_STREAM } from './frame.js';
-import { StreamReader } from './stream-reader.js';
-import type { ByteSource } from './stream-reader.js';
+import { type ByteSource, StreamReader } from './stream-reader.js';
 import { concatBytes, encodeVarint } from './varint.js';
 import { WebTransportStream } from './web-transport-stream.js';
 
@@ -47,9 +46,11 @@ export interface SessionHost {
  */
 export class WebTransportSession implements NativeSession {
   readonly alpn = 'h3';
-  readonly closed: Promise<NativeClose>;
+  readonly #closed = Promise.withResolvers<NativeClose>();
+  readonly #draining = Promise.withResolvers<void>();
+  readonly closed: Promise<NativeClose> = this.#closed.promise;
   /** Resolves when the peer asks for the session to end soon, through a capsule or GOAWAY. */
-  readonly draining: Promise<void>;
+  readonly draining: Promise<void> = this.#draining.promise;
   readonly #host: SessionHost;
   readonly #connect: NativeStream;
   readonly #datagramPrefix: Uint8Array;
@@ -57,8 +58,6 @@ export class WebTransportSession implements NativeSession {
   readonly #unidirectional = new Mailbox<NativeStream>();
   readonly #datagrams = new Mailbox<Uint8Array>();
   readonly #streams = new Set<WebTransportStream>();
-  readonly #resolveClosed: (close: NativeClose) => void;
-  readonly #resolveDraining: () => void;
   /** Serialises writes to the CONNECT stream. */
   #connectWrites: Promise<void> = Promise.resolve();
   /** When the peer's latest stream arrived. */
@@ -74,12 +73,6 @@ export class WebTransportSession implements NativeSession {
     this.#host = host;
     this.#connect = connect;
     this.#datagramPrefix = encodeVarint(connect.id / 4);
-    const closed = Promise.withResolvers<NativeClose>();
-    this.closed = closed.promise;
-    this.#resolveClosed = closed.resolve;
-    const draining = Promise.withResolvers<void>();
-    this.draining = draining.promise;
-    this.#resolveDraining = draining.resolve;
     void this.#readCapsules(new CapsuleReader(capsules));
     void host.native.closed.then((close) => this.#finish(close));
   }
@@ -155,8 +148,7 @@ export class WebTransportSession implements NativeSession {
     }
     const untaken = native.direction === 'bidirectional' ? this.#bidirectional : this.#unidirectional;
     if (untaken.size >= MAX_UNTAKEN_STREAMS) {
-      native.reset(WT_BUFFERED_STREAM_REJECTED);
-      native.stop(WT_BUFFERED_STREAM_REJECTED);
+      abortStream(native, WT_BUFFERED_STREAM_REJECTED);
       return;
     }
     this.#lastStream = performance.now();
@@ -172,7 +164,7 @@ export class WebTransportSession implements NativeSession {
 
   /** The peer sent GOAWAY on the connection. */
   takeGoaway(): void {
-    this.#resolveDraining();
+    this.#draining.resolve();
   }
 
   async #open(open: () => Promise<NativeStream>, prefix: number): Promise<NativeStream> {
@@ -198,7 +190,7 @@ export class WebTransportSession implements NativeSession {
       for (;;) {
         const capsule: Capsule | undefined = await reader.next();
         if (capsule?.type === 'drain') {
-          this.#resolveDraining();
+          this.#draining.resolve();
           continue;
         }
         // An end without a capsule is a close with code 0 and no reason.
@@ -233,31 +225,16 @@ export class WebTransportSession implements NativeSession {
     this.#finished();
   }
 
-  /** Waits until the peer's latest stream is old enough. */
-  #settled(): Promise<void> {
-    const left = this.#lastStream + YOUNG_STREAM_MS - performance.now();
-    if (left <= 0) return Promise.resolve();
-    return new Promise((resolve) => {
-      const timer = setTimeout(resolve, left);
-      void this.#host.native.closed.then(() => {
-        clearTimeout(timer);
-        resolve();
-      });
-    });
-  }
-
   /**
    * Sends the capsule together with the end of the stream, then gives the peer time to end its side. The session's
    * streams are reset only after that. Otherwise the peer could see them reset, or on some implementations ended,
    * before it learns that the session has ended.
    */
   async #sendClose(code: number, reason: string): Promise<void> {
-    await this.#settled();
+    const youngMs = this.#lastStream + YOUNG_STREAM_MS - performance.now();
+    if (youngMs > 0) await atMost(youngMs, this.#host.native.closed);
     await this.#writeCapsule(encodeCloseCapsule(code, reason), true);
-    const timeout = Promise.withResolvers<void>();
-    const timer = setTimeout(timeout.resolve, CLOSE_CONFIRMATION_MS);
-    await Promise.race([this.#peerEnded.promise, this.#host.native.closed, timeout.promise]);
-    clearTimeout(timer);
+    await atMost(CLOSE_CONFIRMATION_MS, Promise.race([this.#peerEnded.promise, this.#host.native.closed]));
     this.#connect.stop(WT_SESSION_GONE);
     this.#finished();
     this.#abandonStreamsLater();
@@ -302,21 +279,17 @@ export class WebTransportSession implements NativeSession {
 
   #finished(): void {
     if (this.#end === undefined) return;
-    this.#resolveClosed(this.#end);
+    this.#closed.resolve(this.#end);
     this.#host.ended(this);
   }
 }
 
 function gone(close?: NativeClose): QuicError {
-  return new QuicError(
-    'SessionClosed',
-    'the session has ended',
-    close?.error === undefined ? {} : { cause: close.error },
-  );
+  return new QuicError('SessionClosed', 'the session has ended', { cause: close?.error });
 }
 
 function afterClose(): Http3Error {
-  return new Http3Error('stream', H3_MESSAGE_ERROR, 'a capsule follows the close of the session');
+  return malformed('a capsule follows the close of the session');
 }
 
 function endedByConnection(close: NativeClose): QuicError {

@@ -1,4 +1,4 @@
-import { isQuicError, QuicError } from '../errors.js';
+import { isQuicError, QuicError, streamError } from '../errors.js';
 import type { NativeDirection, NativeStream } from '../native/native-session.js';
 import { toApplicationCode, toHttp3Code, WT_SESSION_GONE } from './error-code.js';
 import type { StreamReader } from './stream-reader.js';
@@ -38,10 +38,10 @@ export class WebTransportStream implements NativeStream {
     try {
       await this.#interruptible(this.#native.write(bytes, fin));
     } catch (error) {
-      this.#stopSending();
+      this.#endHalf('sending');
       throw this.#translated(error);
     }
-    if (fin) this.#stopSending();
+    if (fin) this.#endHalf('sending');
   }
 
   async read(): Promise<Uint8Array | undefined> {
@@ -49,10 +49,10 @@ export class WebTransportStream implements NativeStream {
     if (!this.#receiving) return undefined;
     try {
       const bytes = await this.#interruptible(this.#reader.some());
-      if (bytes === undefined) this.#stopReceiving();
+      if (bytes === undefined) this.#endHalf('receiving');
       return bytes;
     } catch (error) {
-      this.#stopReceiving();
+      this.#endHalf('receiving');
       throw this.#translated(error);
     }
   }
@@ -60,13 +60,13 @@ export class WebTransportStream implements NativeStream {
   reset(code: number): void {
     if (!this.#sending) return;
     this.#native.reset(toHttp3Code(code));
-    this.#stopSending();
+    this.#endHalf('sending');
   }
 
   stop(code: number): void {
     if (!this.#receiving) return;
     this.#native.stop(toHttp3Code(code));
-    this.#stopReceiving();
+    this.#endHalf('receiving');
   }
 
   /** The session has ended on this side: fails pending operations and all later ones. */
@@ -95,15 +95,7 @@ export class WebTransportStream implements NativeStream {
     if (this.#gone !== undefined) throw this.#gone;
   }
 
-  #stopSending(): void {
-    this.#side('sending');
-  }
-
-  #stopReceiving(): void {
-    this.#side('receiving');
-  }
-
-  #side(side: 'sending' | 'receiving'): void {
+  #endHalf(side: 'sending' | 'receiving'): void {
     const open = this.#sending || this.#receiving;
     if (side === 'sending') this.#sending = false;
     else this.#receiving = false;
@@ -115,10 +107,6 @@ export class WebTransportStream implements NativeStream {
     if (this.#gone !== undefined) return this.#gone;
     if (!isQuicError(error, 'StreamReset', 'StreamStopped')) return error;
     const code = toApplicationCode(error.streamErrorCode ?? 0);
-    return new QuicError(error.code, error.message, {
-      source: 'stream',
-      cause: error,
-      ...(code === undefined ? {} : { streamErrorCode: code }),
-    });
+    return streamError(error.code, error.message, code, error);
   }
 }

@@ -1,8 +1,14 @@
-import { QuicError } from '../errors.js';
+import { invalidArgument, messageOf, QuicError, streamError } from '../errors.js';
 import { withFramingParameter } from '../http3/framing-parameter.js';
 import type { PeerAddress } from '../session.js';
-import { untilAborted } from './cancellation.js';
-import type { NativeClose, NativeDirection, NativeSession, NativeStream } from './native-session.js';
+import { atMost, untilAborted } from './cancellation.js';
+import {
+  type NativeClose,
+  type NativeDirection,
+  type NativeSession,
+  type NativeStream,
+  nextItem,
+} from './native-session.js';
 
 // The part of the browser's WebTransport (W3C) that is used here. Browsers differ in newer parts: `draining`,
 // `createWritable`, and the arguments of the error.
@@ -46,7 +52,7 @@ export interface BrowserConnectOptions {
    * SHA-256 hashes of accepted leaf certificates. These need no authority that the browser trusts, and are valid for at
    * most 14 days.
    */
-  readonly serverCertificateHashes?: readonly Uint8Array[];
+  readonly serverCertificateHashes?: readonly Uint8Array[] | undefined;
   /** Whether the listener uses this package, so that frames are expected. */
   readonly framed: boolean;
   /** Aborts the attempt with its reason. */
@@ -90,7 +96,7 @@ export async function connectBrowser(options: BrowserConnectOptions): Promise<Na
   const transport = constructed(() => new WebTransport(href, constructorOptions(options.serverCertificateHashes)));
   const session = new BrowserSession(transport, url);
   try {
-    await untilAborted(transport.ready, options.signal ?? new AbortController().signal);
+    await untilAborted(transport.ready, options.signal);
     return session;
   } catch (error) {
     session.close(0, '');
@@ -118,7 +124,7 @@ function constructed<T>(make: () => T): T {
   try {
     return make();
   } catch (error) {
-    throw new QuicError('InvalidArgument', `the browser refuses these options: ${messageOf(error)}`, { cause: error });
+    throw invalidArgument(`the browser refuses these options: ${messageOf(error)}`, error);
   }
 }
 
@@ -188,12 +194,12 @@ class BrowserSession implements NativeSession {
   }
 
   async acceptBidirectional(): Promise<NativeStream | undefined> {
-    const stream = await next(this.#bidirectional);
+    const stream = await nextItem(this.#bidirectional);
     return stream === undefined ? undefined : this.#stream('bidirectional', stream.readable, stream.writable);
   }
 
   async acceptUnidirectional(): Promise<NativeStream | undefined> {
-    const readable = await next(this.#unidirectional);
+    const readable = await nextItem(this.#unidirectional);
     return readable === undefined ? undefined : this.#stream('incoming', readable, undefined);
   }
 
@@ -209,7 +215,7 @@ class BrowserSession implements NativeSession {
   }
 
   receiveDatagram(): Promise<Uint8Array | undefined> {
-    return next(this.#incomingDatagrams);
+    return nextItem(this.#incomingDatagrams);
   }
 
   /** Does nothing: pages cannot send PING frames. */
@@ -220,14 +226,7 @@ class BrowserSession implements NativeSession {
     this.#end = { by: 'local', code, reason };
     const close = (): void => this.#transport.close({ closeCode: code, reason });
     if (this.#aborts.size === 0) close();
-    else void this.#afterAborts().then(close);
-  }
-
-  async #afterAborts(): Promise<void> {
-    const timeout = Promise.withResolvers<void>();
-    const timer = setTimeout(timeout.resolve, ABORTS_MS);
-    await Promise.race([Promise.all(this.#aborts), timeout.promise]);
-    clearTimeout(timer);
+    else void atMost(ABORTS_MS, Promise.all(this.#aborts)).then(close);
   }
 
   #ended(close: NativeClose): NativeClose {
@@ -288,8 +287,7 @@ class BrowserStream implements NativeStream {
 
   async write(bytes: Uint8Array, fin: boolean): Promise<void> {
     const { writer } = this.#parts;
-    if (writer === undefined)
-      throw new QuicError('InvalidArgument', 'this side of the stream cannot write', { source: 'stream' });
+    if (writer === undefined) throw streamError('InvalidArgument', 'this side of the stream cannot write');
     try {
       const written = bytes.length === 0 ? Promise.resolve() : writer.write(bytes);
       // The end is sent with the data. As in other implementations, do not wait until the peer has read it.
@@ -312,10 +310,7 @@ class BrowserStream implements NativeStream {
   async #failure(code: 'StreamReset' | 'StreamStopped', error: unknown): Promise<QuicError> {
     const failure = streamFailure(code, error);
     if (failure.code === 'SessionClosed' || (failure.streamErrorCode ?? 0) !== 0) return failure;
-    const timeout = Promise.withResolvers<undefined>();
-    const timer = setTimeout(() => timeout.resolve(undefined), RESET_MS);
-    const close = await Promise.race([this.#parts.sessionClosed, timeout.promise]);
-    clearTimeout(timer);
+    const close = await atMost(RESET_MS, this.#parts.sessionClosed);
     return close === undefined ? failure : new QuicError('SessionClosed', 'the session has ended', { cause: error });
   }
 
@@ -326,17 +321,6 @@ class BrowserStream implements NativeStream {
 
   stop(code: number): void {
     this.#parts.reader?.cancel(errorWithCode(code)).catch(() => undefined);
-  }
-}
-
-/** The next item; `undefined` after the session has ended in any way. */
-async function next<T>(reader: ReadableStreamDefaultReader<T>): Promise<T | undefined> {
-  try {
-    const { value } = await reader.read();
-    return value;
-  } catch {
-    // `closed` reports how the session ended.
-    return undefined;
   }
 }
 
@@ -355,17 +339,9 @@ function errorWithCode(code: number): unknown {
 function streamFailure(code: 'StreamReset' | 'StreamStopped', error: unknown): QuicError {
   const { source, streamErrorCode } = error as BrowserError;
   if (source !== 'stream') return new QuicError('SessionClosed', messageOf(error), { cause: error });
-  return new QuicError(code, messageOf(error), {
-    source: 'stream',
-    cause: error,
-    ...(typeof streamErrorCode === 'number' ? { streamErrorCode } : {}),
-  });
+  return streamError(code, messageOf(error), streamErrorCode ?? undefined, error);
 }
 
 function lost(error: unknown): QuicError {
   return new QuicError('ConnectionLost', `the browser lost the session: ${messageOf(error)}`, { cause: error });
-}
-
-function messageOf(error: unknown): string {
-  return error instanceof Error ? error.message : String(error);
 }

@@ -1,4 +1,4 @@
-import { isQuicError, QuicError } from '../errors.js';
+import { isQuicError, messageOf, QuicError, streamError } from '../errors.js';
 import type { NativeClose } from './native-session.js';
 import { tlsFailure } from './tls-failure.js';
 
@@ -6,16 +6,12 @@ import { tlsFailure } from './tls-failure.js';
  * Converts Deno's stream errors, which are texts such as "stream reset by peer: error 55" and "sending stopped by peer:
  * error 55".
  */
-export function streamError(error: unknown): QuicError {
+export function denoStreamError(error: unknown): QuicError {
   if (isQuicError(error)) return error;
   const message = messageOf(error);
   const [, kind, code] = /(reset|stopped) by peer: error (\d+)/u.exec(message) ?? [];
   if (kind === undefined) return sessionError(error);
-  return new QuicError(kind === 'reset' ? 'StreamReset' : 'StreamStopped', message, {
-    source: 'stream',
-    streamErrorCode: Number(code),
-    cause: error,
-  });
+  return streamError(kind === 'reset' ? 'StreamReset' : 'StreamStopped', message, Number(code), error);
 }
 
 /** The connection ended during a call. */
@@ -60,8 +56,4 @@ function handshakeFailure(message: string, refuser: 'this side' | 'the peer'): Q
   const [, alert, detail] = /cryptographic handshake failed: error (\d+)(?:: (.*))?/su.exec(message) ?? [];
   if (alert === undefined) return undefined;
   return tlsFailure(Number(alert), refuser, detail ?? '');
-}
-
-export function messageOf(error: unknown): string {
-  return error instanceof Error ? error.message : String(error);
 }

@@ -6,7 +6,7 @@ import {
   type DenoSendStream,
   DenoStream,
 } from './deno-stream.js';
-import type { NativeClose, NativeSession, NativeStream } from './native-session.js';
+import { type NativeClose, type NativeSession, type NativeStream, nextItem } from './native-session.js';
 
 export interface DenoConnection {
   close(info: { readonly closeCode: number; readonly reason: string }): void;
@@ -66,12 +66,12 @@ export class DenoSession implements NativeSession {
   }
 
   async acceptBidirectional(): Promise<NativeStream | undefined> {
-    const stream = await next(this.#bidirectional);
+    const stream = await nextItem(this.#bidirectional);
     return stream === undefined ? undefined : this.#hold(stream.readable, stream.writable);
   }
 
   async acceptUnidirectional(): Promise<NativeStream | undefined> {
-    const stream = await next(this.#unidirectional);
+    const stream = await nextItem(this.#unidirectional);
     return stream === undefined ? undefined : this.#hold(stream, undefined);
   }
 
@@ -110,14 +110,5 @@ export class DenoSession implements NativeSession {
     this.#over = true;
     this.#streams.clear();
     return this.#local ?? end;
-  }
-}
-
-async function next<T>(reader: ReadableStreamDefaultReader<T>): Promise<T | undefined> {
-  try {
-    const { done, value } = await reader.read();
-    return done ? undefined : value;
-  } catch {
-    return undefined; // only the end of the connection errors it, and `closed` says how that was
   }
 }

@@ -1,5 +1,5 @@
-import { QuicError } from '../errors.js';
-import { streamError } from './deno-failure.js';
+import { streamError } from '../errors.js';
+import { denoStreamError } from './deno-failure.js';
 import type { NativeDirection, NativeStream } from './native-session.js';
 
 /** A stream that this side writes, in Deno's form. */
@@ -48,14 +48,14 @@ export class DenoStream implements NativeStream {
   async write(bytes: Uint8Array, fin: boolean): Promise<void> {
     const writer = this.#writer;
     if (writer === undefined || this.#writeOver) {
-      throw new QuicError('SessionClosed', 'this side of the stream has ended', { source: 'stream' });
+      throw streamError('SessionClosed', 'this side of the stream has ended');
     }
     try {
       if (bytes.length > 0) await writer.write(bytes);
       if (fin) await writer.close();
     } catch (error) {
       this.#endWrites();
-      throw streamError(error);
+      throw denoStreamError(error);
     }
     if (fin) this.#endWrites();
   }
@@ -69,7 +69,7 @@ export class DenoStream implements NativeStream {
       return undefined;
     } catch (error) {
       this.#endReads();
-      throw streamError(error);
+      throw denoStreamError(error);
     }
   }
 

@@ -1,8 +1,8 @@
 import { isIPv6 } from 'node:net';
-import { QuicError } from '../errors.js';
+import { messageOf, QuicError } from '../errors.js';
 import type { PeerAddress } from '../session.js';
 import { untilAborted } from './cancellation.js';
-import { failureOf, messageOf } from './deno-failure.js';
+import { failureOf } from './deno-failure.js';
 import { type DenoConnection, DenoSession } from './deno-session.js';
 import { Mailbox } from './mailbox.js';
 import type {
@@ -207,10 +207,7 @@ class DenoListener implements NativeListener {
         return;
       }
       this.#sessions.add(session);
-      session.closed.then(
-        () => this.#sessions.delete(session),
-        () => undefined, // it never rejects
-      );
+      void session.closed.then(() => this.#sessions.delete(session));
       this.#arrived.push(session);
     } finally {
       this.#pending--;

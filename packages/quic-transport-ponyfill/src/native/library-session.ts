@@ -1,6 +1,6 @@
-import { QuicError } from '../errors.js';
+import { QuicError, streamError } from '../errors.js';
 import type { PeerAddress } from '../session.js';
-import { LibraryStream } from './library-stream.js';
+import { type LibraryConnection, LibraryStream } from './library-stream.js';
 import { Mailbox } from './mailbox.js';
 import type { NativeClose, NativeSession, NativeStream } from './native-session.js';
 import { tlsFailure } from './tls-failure.js';
@@ -31,22 +31,6 @@ export const LIBRARY_EVENT = {
   writeReady: 18,
 } as const;
 
-/** The library's functions for one connection on either side. */
-export interface LibraryConnection {
-  /** @returns how many bytes were accepted (1 for a bare FIN); 0 if there is no room */
-  send(streamId: number, bytes: Uint8Array, fin: boolean): number;
-  closeStream(streamId: number, code: number): void;
-  /**
-   * Returns undefined if the peer allows no more streams. Undefined if the library cannot tell; ids are then counted
-   * here.
-   */
-  openBidirectional: (() => number | undefined) | undefined;
-  sendDatagram(bytes: Uint8Array): boolean;
-  ping(): void;
-  /** Resolves when the library reports that it has released the connection. */
-  close(code: number, reason: string): Promise<void>;
-}
-
 /** Options for `LibrarySession`. */
 export interface LibrarySessionInfo {
   readonly side: 'client' | 'server';
@@ -69,7 +53,7 @@ const MAX_UNREAD_BYTES = 64 * 1024 * 1024;
  * The same before a client's hello or session request has arrived. Until that is answered, it has no reason to send
  * anything else.
  */
-const MAX_UNREAD_BYTES_OF_STRANGERS = 1024 * 1024;
+const MAX_UNREAD_BYTES_UNPROVEN = 1024 * 1024;
 /**
  * Maximum number of streams waiting to be accepted: QUIC lets a peer open a new stream for each one that it has ended.
  */
@@ -86,7 +70,7 @@ const MAX_DATAGRAMS = 1024;
  * implementation. Chromium allows 100, and more only after 50 of them have ended, so that even 50 at once would be too
  * many.
  */
-const BLIND_STREAMS = { h3: 32, other: 4096 } as const;
+const ASSUMED_STREAMS = { h3: 32, other: 4096 } as const;
 /**
  * Interval between attempts to open a stream that the peer does not allow yet, in ms; the library has no event for
  * that.
@@ -98,7 +82,8 @@ export class LibrarySession implements NativeSession {
   readonly alpn: string;
   readonly remoteAddress: PeerAddress;
   readonly peerCertificates: readonly Uint8Array[];
-  readonly closed: Promise<NativeClose>;
+  readonly #closed = Promise.withResolvers<NativeClose>();
+  readonly closed: Promise<NativeClose> = this.#closed.promise;
   readonly maxDatagramSize: number = MAX_DATAGRAM_BYTES;
   readonly #connection: LibraryConnection;
   readonly #streams = new Map<number, LibraryStream>();
@@ -112,24 +97,20 @@ export class LibrarySession implements NativeSession {
   /** The next id when ids are counted here (RFC 9000 section 2.1). */
   #nextBidirectional = 1;
   #nextUnidirectional: number;
-  readonly #blind: { readonly limit: number; bidirectional: number; unidirectional: number };
+  readonly #assumed: { readonly limit: number; bidirectional: number; unidirectional: number };
   readonly #ownBit: 0 | 1;
   #end: NativeClose | undefined;
-  #settle: (end: NativeClose) => void = () => undefined;
 
   constructor(connection: LibraryConnection, info: LibrarySessionInfo) {
     this.#connection = connection;
     this.alpn = info.alpn;
     this.remoteAddress = info.remoteAddress;
     this.peerCertificates = info.peerCertificates;
-    this.#unreadBytesMax = info.side === 'client' ? MAX_UNREAD_BYTES : MAX_UNREAD_BYTES_OF_STRANGERS;
+    this.#unreadBytesMax = info.side === 'client' ? MAX_UNREAD_BYTES : MAX_UNREAD_BYTES_UNPROVEN;
     this.#ownBit = info.side === 'client' ? 0 : 1;
     this.#nextUnidirectional = info.side === 'client' ? 2 : 3;
-    const limit = info.alpn === 'h3' ? BLIND_STREAMS.h3 : BLIND_STREAMS.other;
-    this.#blind = { limit, bidirectional: 0, unidirectional: 0 };
-    this.closed = new Promise((resolve) => {
-      this.#settle = resolve;
-    });
+    const limit = info.alpn === 'h3' ? ASSUMED_STREAMS.h3 : ASSUMED_STREAMS.other;
+    this.#assumed = { limit, bidirectional: 0, unidirectional: 0 };
   }
 
   async openBidirectional(): Promise<NativeStream> {
@@ -144,8 +125,8 @@ export class LibrarySession implements NativeSession {
   async openUnidirectional(): Promise<NativeStream> {
     for (;;) {
       this.#assertOpen();
-      if (this.#blind.unidirectional < this.#blind.limit) {
-        this.#blind.unidirectional++;
+      if (this.#assumed.unidirectional < this.#assumed.limit) {
+        this.#assumed.unidirectional++;
         const id = this.#nextUnidirectional;
         this.#nextUnidirectional += 4;
         return this.#add(id, 'outgoing');
@@ -213,7 +194,7 @@ export class LibrarySession implements NativeSession {
         for (const stream of this.#streams.values()) stream.roomMade();
         return;
       case LIBRARY_EVENT.datagram:
-        if (event.data !== undefined) this.#datagramCame(plainBytes(event.data));
+        if (event.data !== undefined) this.#receiveDatagram(plainBytes(event.data));
         return;
       case LIBRARY_EVENT.error:
         this.#failed(event);
@@ -235,9 +216,9 @@ export class LibrarySession implements NativeSession {
   }
 
   #countBidirectional(): number | undefined {
-    if (this.#connection.openBidirectional !== undefined || this.#blind.bidirectional >= this.#blind.limit)
+    if (this.#connection.openBidirectional !== undefined || this.#assumed.bidirectional >= this.#assumed.limit)
       return undefined;
-    this.#blind.bidirectional++;
+    this.#assumed.bidirectional++;
     const id = this.#nextBidirectional;
     this.#nextBidirectional += 4;
     return id;
@@ -270,8 +251,8 @@ export class LibrarySession implements NativeSession {
 
   #remove(id: number): void {
     if (!this.#streams.delete(id) || (id & 1) !== this.#ownBit) return;
-    if ((id & 2) !== 0) this.#blind.unidirectional--;
-    else if (this.#connection.openBidirectional === undefined) this.#blind.bidirectional--;
+    if ((id & 2) !== 0) this.#assumed.unidirectional--;
+    else if (this.#connection.openBidirectional === undefined) this.#assumed.bidirectional--;
   }
 
   /** Handles a new stream of the peer. Data for a stream that has ended is dropped. */
@@ -301,7 +282,7 @@ export class LibrarySession implements NativeSession {
     this.#finish({ by: 'error', code, reason, error: new QuicError('ProtocolViolation', reason) }, gone);
   }
 
-  #datagramCame(bytes: Uint8Array): void {
+  #receiveDatagram(bytes: Uint8Array): void {
     if (this.#datagrams.size >= MAX_DATAGRAMS) this.#datagrams.shift();
     this.#datagrams.push(bytes);
   }
@@ -314,7 +295,7 @@ export class LibrarySession implements NativeSession {
     const [, kind, code] = /Stream(Reset|Stopped)\((\d+)\)/u.exec(reason) ?? [];
     if (kind === 'Reset') stream?.wasReset(Number(code));
     else if (kind === 'Stopped') stream?.wasStopped(Number(code));
-    else stream?.lost(new QuicError('ConnectionLost', `the stream failed: ${reason}`, { source: 'stream' }));
+    else stream?.lost(streamError('ConnectionLost', `the stream failed: ${reason}`));
   }
 
   #finish(end: NativeClose, gone?: Promise<void>): void {
@@ -327,9 +308,9 @@ export class LibrarySession implements NativeSession {
     this.#unidirectional.end();
     this.#datagrams.end();
     for (const wake of this.#paused) wake();
-    const settle = (): void => this.#settle(end);
+    const settle = (): void => this.#closed.resolve(end);
     if (gone === undefined) settle();
-    else gone.then(settle, settle); // however the library fared, the connection is over
+    else gone.then(settle, settle); // the connection has ended even if the library fails
   }
 }
 

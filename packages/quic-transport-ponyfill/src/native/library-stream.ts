@@ -1,14 +1,30 @@
-import { QuicError } from '../errors.js';
-import type { LibraryConnection } from './library-session.js';
+import { streamError } from '../errors.js';
+import { atMost } from './cancellation.js';
 import { Mailbox } from './mailbox.js';
 import type { NativeDirection, NativeStream } from './native-session.js';
+
+/** The library's functions for one connection on either side. */
+export interface LibraryConnection {
+  /** @returns how many bytes were accepted (1 for a bare FIN); 0 if there is no room */
+  send(streamId: number, bytes: Uint8Array, fin: boolean): number;
+  closeStream(streamId: number, code: number): void;
+  /**
+   * Returns undefined if the peer allows no more streams. Undefined if the library cannot tell; ids are then counted
+   * here.
+   */
+  openBidirectional: (() => number | undefined) | undefined;
+  sendDatagram(bytes: Uint8Array): boolean;
+  ping(): void;
+  /** Resolves when the library reports that it has released the connection. */
+  close(code: number, reason: string): Promise<void>;
+}
 
 /** Number of bytes passed to the library per call. */
 const PIECE_BYTES = 64 * 1024;
 /** Number of bytes passed before the event loop gets a turn, in which the library can report that it is full. */
 const TURN_BYTES = 256 * 1024;
 /** Interval after which a blocked stream tries again, in ms, because the library sometimes omits its drain event. */
-const ASK_AGAIN_MS = 100;
+const RETRY_MS = 100;
 /**
  * Maximum size of unread data in bytes. The library reads from the network whether or not the data is read here, so
  * QUIC's flow control does not reach the peer. Protocols above must limit what is sent; this limits what a hostile peer
@@ -54,7 +70,7 @@ export class LibraryStream implements NativeStream {
     let at = 0;
     while (at < bytes.length || (fin && bytes.length === 0)) {
       this.#assertWritable();
-      if (this.#full) await this.#room();
+      if (this.#full) await this.#waitForRoom();
       this.#assertWritable();
       const piece = bytes.subarray(at, at + PIECE_BYTES);
       const last = at + piece.length === bytes.length;
@@ -80,10 +96,8 @@ export class LibraryStream implements NativeStream {
   reset(code: number): void {
     if (this.#writeOver) return;
     this.#connection.closeStream(this.id, code);
-    this.#writeError = new QuicError('SessionClosed', 'this side has reset the stream', { source: 'stream' });
-    this.#drop(
-      new QuicError('StreamReset', 'the library resets both directions', { source: 'stream', streamErrorCode: 0 }),
-    );
+    this.#writeError = streamError('SessionClosed', 'this side has reset the stream');
+    this.#drop(streamError('StreamReset', 'the library resets both directions', 0));
     this.#allOver();
   }
 
@@ -108,7 +122,7 @@ export class LibraryStream implements NativeStream {
     this.#waiting(bytes.length);
     if (this.#waitingBytes > MAX_WAITING_BYTES) {
       this.#connection.closeStream(this.id, 0);
-      this.lost(new QuicError('ProtocolViolation', `${MAX_WAITING_BYTES} bytes are unread`, { source: 'stream' }));
+      this.lost(streamError('ProtocolViolation', `${MAX_WAITING_BYTES} bytes are unread`));
       return;
     }
     this.#incoming.push(bytes);
@@ -126,10 +140,7 @@ export class LibraryStream implements NativeStream {
   wasReset(code: number): void {
     if (this.#readOver) return;
     this.#readOver = true;
-    const error = new QuicError('StreamReset', `the peer reset the stream with code ${code}`, {
-      source: 'stream',
-      streamErrorCode: code,
-    });
+    const error = streamError('StreamReset', `the peer reset the stream with code ${code}`, code);
     this.#drop(error);
     this.#maybeOver();
   }
@@ -138,10 +149,7 @@ export class LibraryStream implements NativeStream {
   wasStopped(code: number): void {
     if (this.#writeOver) return;
     this.#writeOver = true;
-    this.#writeError = new QuicError('StreamStopped', `the peer cancelled the stream with code ${code}`, {
-      source: 'stream',
-      streamErrorCode: code,
-    });
+    this.#writeError = streamError('StreamStopped', `the peer cancelled the stream with code ${code}`, code);
     this.#wakeUp();
     this.#maybeOver();
   }
@@ -184,18 +192,12 @@ export class LibraryStream implements NativeStream {
 
   #assertWritable(): void {
     if (this.#writeError !== undefined) throw this.#writeError;
-    if (this.#writeOver)
-      throw new QuicError('SessionClosed', 'this side of the stream has ended', { source: 'stream' });
+    if (this.#writeOver) throw streamError('SessionClosed', 'this side of the stream has ended');
   }
 
   /** Waits until another attempt makes sense. */
-  async #room(): Promise<void> {
-    let timer: ReturnType<typeof setTimeout> | undefined;
-    await new Promise<void>((resolve) => {
-      this.#wake = resolve;
-      timer = setTimeout(resolve, ASK_AGAIN_MS);
-    });
-    clearTimeout(timer);
+  async #waitForRoom(): Promise<void> {
+    await atMost(RETRY_MS, new Promise<void>((resolve) => (this.#wake = resolve)));
     this.#wake = undefined;
     this.#full = false;
   }

@@ -34,6 +34,21 @@ export interface NativeStream {
   stop(code: number): void;
 }
 
+/** Ends both directions of a stream. */
+export function abortStream(stream: NativeStream, code: number): void {
+  stream.reset(code);
+  stream.stop(code);
+}
+
+/** The next item of a session's stream of streams or datagrams; undefined after the session has ended in any way. */
+export async function nextItem<T>(reader: ReadableStreamDefaultReader<T>): Promise<T | undefined> {
+  try {
+    return (await reader.read()).value;
+  } catch {
+    return undefined; // `closed` reports how the session ended
+  }
+}
+
 /** How a native session ended. */
 export interface NativeClose {
   /**
@@ -105,11 +120,11 @@ export interface NativeOptions {
   /** Offered protocols (RFC 7301), in order of preference. */
   readonly alpn: readonly string[];
   /** This side's certificate chain in PEM, leaf first. */
-  readonly cert?: string;
+  readonly cert?: string | undefined;
   /** Its private key in PEM (PKCS#8). */
-  readonly key?: string;
+  readonly key?: string | undefined;
   /** Trusted issuers of the peer's certificate in PEM, any number of blocks. */
-  readonly ca?: string;
+  readonly ca?: string | undefined;
   /** The session ends if nothing arrives from the peer for this long, in ms. */
   readonly idleTimeoutMs: number;
   /** Maximum number of open streams of the peer, per direction. */
@@ -124,7 +139,7 @@ export interface NativeConnectOptions extends NativeOptions {
   /** The name required in the server's certificate. */
   readonly serverName: string;
   /** SHA-256 hashes of accepted leaf certificates, instead of `ca`. Not supported by all implementations. */
-  readonly serverCertificateHashes?: readonly Uint8Array[];
+  readonly serverCertificateHashes?: readonly Uint8Array[] | undefined;
   /** Aborts the attempt with its reason. The caller implements deadlines with this signal. */
   readonly signal: AbortSignal;
 }

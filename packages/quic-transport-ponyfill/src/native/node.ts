@@ -1,9 +1,10 @@
 import type * as Http3 from '@currentspace/http3';
 import type { QuicClientSession, QuicServer, QuicServerSession } from '@currentspace/http3';
-import { isQuicError, QuicError } from '../errors.js';
+import { invalidArgument, isQuicError, messageOf, QuicError } from '../errors.js';
 import type { PeerAddress } from '../session.js';
 import { untilAborted } from './cancellation.js';
-import { LIBRARY_EVENT, type LibraryConnection, type LibraryEvent, LibrarySession } from './library-session.js';
+import { LIBRARY_EVENT, type LibraryEvent, LibrarySession } from './library-session.js';
+import type { LibraryConnection } from './library-stream.js';
 import { Mailbox } from './mailbox.js';
 import type {
   NativeBackend,
@@ -137,7 +138,7 @@ async function attempt(library: Library, address: string, options: NativeConnect
     peerCertificates: [],
   });
   let refusal: QuicError | undefined;
-  take(client, (event) => {
+  interceptEvents(client, (event) => {
     if (event.eventType === LIBRARY_EVENT.sessionClose && !client.handshakeComplete) refusal ??= refusalOf(event);
     session.handle(event);
   });
@@ -148,7 +149,7 @@ async function attempt(library: Library, address: string, options: NativeConnect
     await untilAborted(client.ready(), options.signal);
     return session;
   } catch (error) {
-    client.close().catch(() => undefined); // nobody waits for it
+    client.close().catch(() => undefined); // the attempt has already failed
     options.signal.throwIfAborted();
     throw refusal ?? connectFailure(error);
   }
@@ -156,7 +157,7 @@ async function attempt(library: Library, address: string, options: NativeConnect
 
 async function listen(library: Library, options: NativeListenOptions): Promise<NativeListener> {
   if (options.clientAuth === 'require' && options.ca === undefined) {
-    throw new QuicError('InvalidArgument', 'client certificates cannot be required without tls.ca');
+    throw invalidArgument('client certificates cannot be required without tls.ca');
   }
   const server = starting(() =>
     library.createQuicServer({
@@ -192,7 +193,7 @@ class LibraryListener implements NativeListener {
   constructor(server: QuicServer, alpn: string) {
     this.#server = server;
     this.#alpn = alpn;
-    take(server, (event) => {
+    interceptEvents(server, (event) => {
       this.#sessions.get(event.connHandle)?.handle(event);
       if (event.eventType === LIBRARY_EVENT.sessionClose) this.#sessions.delete(event.connHandle);
     });
@@ -212,13 +213,11 @@ class LibraryListener implements NativeListener {
       this.#address = { hostname: bound.address, port: bound.port };
     } catch (error) {
       if (isQuicError(error)) throw error;
-      // The binary is loaded on first use.
-      const denied = notPermitted(error);
-      if (denied !== undefined) throw denied;
-      if (NO_BINARY.test(messageOf(error)))
-        throw new QuicError('NativeLibraryMissing', HOW_TO_GET_IT, { cause: error });
       const at = `${options.hostname} port ${options.port}`;
-      throw new QuicError('ListenFailed', `cannot listen on ${at}: ${messageOf(error)}`, { cause: error });
+      throw (
+        loadFailure(error) ??
+        new QuicError('ListenFailed', `cannot listen on ${at}: ${messageOf(error)}`, { cause: error })
+      );
     }
   }
 
@@ -266,7 +265,7 @@ function chainOf(session: Pick<QuicServerSession, 'getPeerCertificateChain'>): r
 }
 
 /** Receives the library's events first. The library still gets the connection events that it needs itself. */
-function take(source: QuicClientSession | QuicServer, handle: (event: LibraryEvent) => void): void {
+function interceptEvents(source: QuicClientSession | QuicServer, handle: (event: LibraryEvent) => void): void {
   const dispatching = source as unknown as Dispatching;
   const original = dispatching._dispatchEvents.bind(source);
   dispatching._dispatchEvents = (events) => {
@@ -337,23 +336,23 @@ function notPermitted(cause: unknown): QuicError | undefined {
   return new QuicError('Unsupported', reason, { cause });
 }
 
+/** The binary is loaded on first use. Converts a failure to load it; undefined for other errors. */
+function loadFailure(cause: unknown): QuicError | undefined {
+  const isMissing = NO_BINARY.test(messageOf(cause));
+  return (
+    notPermitted(cause) ?? (isMissing ? new QuicError('NativeLibraryMissing', HOW_TO_GET_IT, { cause }) : undefined)
+  );
+}
+
 /** Runs a function that checks options, and converts its errors. */
 function starting<T>(start: () => T): T {
   try {
     return start();
   } catch (error) {
-    // The binary is loaded on first use.
-    const denied = notPermitted(error);
-    if (denied !== undefined) throw denied;
-    if (NO_BINARY.test(messageOf(error))) throw new QuicError('NativeLibraryMissing', HOW_TO_GET_IT, { cause: error });
-    throw new QuicError('InvalidArgument', messageOf(error), { cause: error });
+    throw loadFailure(error) ?? invalidArgument(messageOf(error), error);
   }
 }
 
 function asBuffer(bytes: Uint8Array): Buffer {
   return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
-}
-
-function messageOf(error: unknown): string {
-  return error instanceof Error ? error.message : String(error);
 }

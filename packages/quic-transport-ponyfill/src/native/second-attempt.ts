@@ -1,4 +1,4 @@
-import { reasonOf } from './cancellation.js';
+import { reasonOf, whenAborted } from './cancellation.js';
 
 /**
  * Makes an attempt, and a second one in parallel if the first has not settled after a while. The first to settle wins.
@@ -11,9 +11,7 @@ export async function withSecondAttempt<T>(
   signal: AbortSignal,
 ): Promise<T> {
   const controller = new AbortController();
-  const abort = (): void => controller.abort(reasonOf(signal));
-  if (signal.aborted) abort();
-  signal.addEventListener('abort', abort, { once: true });
+  const unlisten = whenAborted(signal, () => controller.abort(reasonOf(signal)));
   let timer: ReturnType<typeof setTimeout> | undefined;
   try {
     return await new Promise<T>((resolve, reject) => {
@@ -38,7 +36,7 @@ export async function withSecondAttempt<T>(
     });
   } finally {
     clearTimeout(timer);
-    signal.removeEventListener('abort', abort);
+    unlisten();
     controller.abort(new Error('another attempt has settled'));
   }
 }

@@ -1,6 +1,6 @@
-import { isQuicError, QuicError } from '../errors.js';
-import { untilAborted } from '../native/cancellation.js';
-import type { NativeSession, NativeStream } from '../native/native-session.js';
+import { asStreamError, QuicError } from '../errors.js';
+import { openUnlessAborted } from '../native/cancellation.js';
+import { abortStream, type NativeSession, type NativeStream } from '../native/native-session.js';
 import type { CloseInfo } from '../session.js';
 import { type Ending, endingOf, errorOf } from './ending.js';
 import type { SessionCore } from './session-core.js';
@@ -13,18 +13,15 @@ import type { ReceivingHalf, SendingHalf, SessionStream } from './session-stream
 export class BareCore implements SessionCore {
   readonly native: NativeSession;
   readonly draining: Promise<void>;
-  readonly ended: Promise<Ending>;
+  readonly #ended = Promise.withResolvers<Ending>();
+  readonly ended: Promise<Ending> = this.#ended.promise;
   readonly gone: Promise<void>;
   #ending: Ending | undefined;
-  #settleEnded: (ending: Ending) => void = () => undefined;
   readonly #pings: ReturnType<typeof setInterval>;
 
   constructor(native: NativeSession, keepAliveMs: number) {
     this.native = native;
     this.draining = native.draining ?? new Promise(() => undefined);
-    this.ended = new Promise((resolve) => {
-      this.#settleEnded = resolve;
-    });
     this.#pings = setInterval(() => native.ping(), keepAliveMs);
     this.gone = native.closed.then((close) => this.#end(endingOf(close)));
   }
@@ -73,46 +70,25 @@ export class BareCore implements SessionCore {
       opening.catch(() => undefined); // it fails for the same reason
       throw errorOf(this.#ending);
     }
-    if (signal === undefined) return opening;
-    try {
-      return await untilAborted(opening, signal);
-    } catch (error) {
-      // It was opened after the abort and is not needed.
-      opening.then(
-        (stream) => {
-          stream.reset(0);
-          stream.stop(0);
-        },
-        () => undefined,
-      );
-      throw error;
-    }
+    return openUnlessAborted(opening, signal, (stream) => abortStream(stream, 0));
   }
 
   #end(ending: Ending): void {
     if (this.#ending !== undefined) return;
     this.#ending = ending;
     clearInterval(this.#pings);
-    this.#settleEnded(ending);
+    this.#ended.resolve(ending);
   }
 }
 
-/** Reports a failure once. */
+/** Reports the first failure of a half. */
 class Failure {
-  readonly told: Promise<QuicError>;
-  #reportFailure: (error: QuicError) => void = () => undefined;
-
-  constructor() {
-    this.told = new Promise((resolve) => {
-      this.#reportFailure = resolve;
-    });
-  }
+  readonly #first = Promise.withResolvers<QuicError>();
+  readonly first: Promise<QuicError> = this.#first.promise;
 
   of(error: unknown): QuicError {
-    const known = isQuicError(error)
-      ? error
-      : new QuicError('ConnectionLost', `the stream failed: ${String(error)}`, { source: 'stream', cause: error });
-    this.#reportFailure(known);
+    const known = asStreamError(error);
+    this.#first.resolve(known);
     return known;
   }
 }
@@ -126,7 +102,7 @@ class BareSending implements SendingHalf {
 
   constructor(native: NativeStream) {
     this.#native = native;
-    this.failed = this.#failure.told;
+    this.failed = this.#failure.first;
   }
 
   write(bytes: Uint8Array): Promise<void> {
@@ -143,7 +119,7 @@ class BareSending implements SendingHalf {
 
   #queue(write: () => Promise<void>): Promise<void> {
     const written = this.#last.then(write).catch((error: unknown) => Promise.reject(this.#failure.of(error)));
-    this.#last = written.catch(() => undefined); // told to whoever wrote
+    this.#last = written.catch(() => undefined); // the writer gets the error
     return written;
   }
 }
@@ -155,7 +131,7 @@ class BareReceiving implements ReceivingHalf {
 
   constructor(native: NativeStream) {
     this.#native = native;
-    this.failed = this.#failure.told;
+    this.failed = this.#failure.first;
   }
 
   async read(): Promise<Uint8Array | undefined> {

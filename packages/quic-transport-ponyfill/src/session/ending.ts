@@ -1,4 +1,4 @@
-import { QuicError } from '../errors.js';
+import { invalidArgument, QuicError } from '../errors.js';
 import { CLOSE_KINDS, type CloseKind } from '../framing/control-frames.js';
 import type { NativeClose } from '../native/native-session.js';
 import type { CloseInfo } from '../session.js';
@@ -21,7 +21,7 @@ const QUIC_CLOSE = 0x51_54_50_00;
 export function closeInfo(info: Partial<CloseInfo>): CloseInfo {
   const { closeCode = 0, reason = '' } = info;
   if (!Number.isInteger(closeCode) || closeCode < 0 || closeCode > 0xffff_ffff) {
-    throw new QuicError('InvalidArgument', `closeCode must be an unsigned 32-bit integer, got ${closeCode}`);
+    throw invalidArgument(`closeCode must be an unsigned 32-bit integer, got ${closeCode}`);
   }
   return { closeCode, reason: cutText(reason, MAX_REASON_BYTES) };
 }

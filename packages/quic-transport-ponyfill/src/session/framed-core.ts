@@ -1,6 +1,6 @@
-import { isQuicError, QuicError } from '../errors.js';
+import { isQuicError, QuicError, violation } from '../errors.js';
 import type { CloseKind, ControlFrame, ControlFrameReader, PeerLimits } from '../framing/control-frames.js';
-import { untilAborted } from '../native/cancellation.js';
+import { atMost, untilAborted } from '../native/cancellation.js';
 import type { NativeSession, NativeStream } from '../native/native-session.js';
 import type { CloseInfo } from '../session.js';
 import { ControlChannel } from './control-channel.js';
@@ -14,9 +14,7 @@ import type { ReceivingHalf, SendingHalf, SessionStream } from './session-stream
 /** Options for `FramedCore`. */
 export interface FramedOptions {
   readonly hello: HelloSide;
-  readonly granted: GrantedLimits;
-  readonly idleTimeoutMs: number;
-  readonly keepAliveMs: number;
+  readonly limits: { readonly granted: GrantedLimits; readonly idleTimeoutMs: number; readonly keepAliveMs: number };
   /**
    * `quic`: CONNECTION_CLOSE contains code and reason in our own format. `webtransport`: the carrier transfers them
    * itself.
@@ -33,8 +31,10 @@ const CLOSE_MS = 500;
  */
 export class FramedCore implements SessionCore {
   readonly native: NativeSession;
-  readonly draining: Promise<void>;
-  readonly ended: Promise<Ending>;
+  readonly #draining = Promise.withResolvers<void>();
+  readonly draining: Promise<void> = this.#draining.promise;
+  readonly #ended = Promise.withResolvers<Ending>();
+  readonly ended: Promise<Ending> = this.#ended.promise;
   readonly gone: Promise<void>;
   readonly #options: FramedOptions;
   #control: ControlChannel | undefined;
@@ -42,23 +42,15 @@ export class FramedCore implements SessionCore {
   #keepAlive: KeepAlive | undefined;
   #pings = 0;
   #ending: Ending | undefined;
-  #settleEnded: (ending: Ending) => void = () => undefined;
-  #settleDraining: () => void = () => undefined;
 
   constructor(native: NativeSession, options: FramedOptions) {
     this.native = native;
     this.#options = options;
-    this.#streams = new FramedStreams(native, options.hello.side, options.granted, {
+    this.#streams = new FramedStreams(native, options.hello.side, options.limits.granted, {
       heard: () => this.#heard(),
-      tell: (frame) => this.#control?.send(frame),
+      send: (frame) => this.#control?.send(frame),
       forget: (id) => this.#control?.forget(id),
       violated: (error) => this.#violated(error),
-    });
-    this.ended = new Promise((resolve) => {
-      this.#settleEnded = resolve;
-    });
-    this.draining = new Promise((resolve) => {
-      this.#settleDraining = resolve;
     });
     this.gone = native.closed.then((close) =>
       this.#end(options.carrier === 'quic' ? quicEndingOf(close, options.hello.side) : endingOf(close)),
@@ -72,11 +64,11 @@ export class FramedCore implements SessionCore {
       this.#serve();
       return certificate;
     } catch (error) {
-      const told = signal.aborted ? error : await this.#endedInstead(error);
-      this.#explain(told);
-      throw told;
+      const reason = signal.aborted ? error : await this.#endedInstead(error);
+      this.#explain(reason);
+      throw reason;
     } finally {
-      ended.catch(() => undefined); // heard above, if at all
+      ended.catch(() => undefined); // the race above reports it
     }
   }
 
@@ -86,12 +78,7 @@ export class FramedCore implements SessionCore {
    */
   async #endedInstead(error: unknown): Promise<unknown> {
     if (!isQuicError(error, 'SessionClosed', 'ConnectionLost')) return error;
-    let timer: ReturnType<typeof setTimeout> | undefined;
-    const late = new Promise<undefined>((resolve) => {
-      timer = setTimeout(() => resolve(undefined), CLOSE_MS);
-    });
-    const ending = await Promise.race([this.ended, late]);
-    clearTimeout(timer);
+    const ending = await atMost(CLOSE_MS, this.ended);
     return ending === undefined ? error : errorOf(ending);
   }
 
@@ -123,7 +110,7 @@ export class FramedCore implements SessionCore {
 
   close(info: CloseInfo): void {
     if (this.#ending !== undefined) return;
-    this.#leave('application', info, { type: 'closed', info });
+    this.#shutDown('application', info, { type: 'closed', info });
   }
 
   #heard(): void {
@@ -131,8 +118,8 @@ export class FramedCore implements SessionCore {
   }
 
   async #hello(): Promise<Uint8Array | undefined> {
-    const { hello, granted } = this.#options;
-    const { maxBidirectional, maxUnidirectional, windows } = granted;
+    const { hello } = this.#options;
+    const { maxBidirectional, maxUnidirectional, windows } = this.#options.limits.granted;
     const limits: PeerLimits = { maxBidirectional, maxUnidirectional, windowBytes: windows.firstBytes };
     const open: OpenControl = (stream, begun) => this.#openControl(stream, begun);
     const heard =
@@ -159,13 +146,17 @@ export class FramedCore implements SessionCore {
       : isQuicError(error, 'ProtocolViolation')
         ? 'violation'
         : 'application';
-    this.#leave(kind, { closeCode: 0, reason: quicError.message.slice(0, 256) }, { type: 'failed', error: quicError });
+    this.#shutDown(
+      kind,
+      { closeCode: 0, reason: quicError.message.slice(0, 256) },
+      { type: 'failed', error: quicError },
+    );
   }
 
   #serve(): void {
     if (this.#ending !== undefined) return;
     this.native.admit?.();
-    const { idleTimeoutMs, keepAliveMs } = this.#options;
+    const { idleTimeoutMs, keepAliveMs } = this.#options.limits;
     this.#keepAlive = new KeepAlive({
       idleTimeoutMs,
       keepAliveMs,
@@ -176,9 +167,9 @@ export class FramedCore implements SessionCore {
   }
 
   #idle(): void {
-    const reason = `nothing was received for ${this.#options.idleTimeoutMs} ms`;
+    const reason = `nothing was received for ${this.#options.limits.idleTimeoutMs} ms`;
     const error = new QuicError('IdleTimeout', reason);
-    this.#leave('timeout', { closeCode: 0, reason }, { type: 'failed', error });
+    this.#shutDown('timeout', { closeCode: 0, reason }, { type: 'failed', error });
   }
 
   async #readControl(stream: NativeStream, frames: ControlFrameReader): Promise<void> {
@@ -202,9 +193,9 @@ export class FramedCore implements SessionCore {
         this.#control?.send({ type: 'pong', token: frame.token });
         return;
       case 'pong':
-        return; // that it came is what counts
+        return; // only its arrival matters
       case 'drain':
-        this.#settleDraining();
+        this.#draining.resolve();
         return;
       case 'close': {
         const ending = peerEnding(frame.kind, frame.code, frame.reason, this.#options.hello.side);
@@ -226,25 +217,25 @@ export class FramedCore implements SessionCore {
       const lost = isQuicError(error)
         ? error
         : new QuicError('ConnectionLost', 'the control stream failed', { cause: error });
-      this.#leaveSoon(lost);
+      this.#shutDownSoon(lost);
       return;
     }
-    this.#leave('violation', { closeCode: 0, reason: error.message }, { type: 'failed', error });
+    this.#shutDown('violation', { closeCode: 0, reason: error.message }, { type: 'failed', error });
   }
 
   /**
    * Waits briefly for the connection to report how it ended, which is more informative than the failure of a stream.
    */
-  #leaveSoon(error: QuicError): void {
+  #shutDownSoon(error: QuicError): void {
     const timer = setTimeout(
-      () => this.#leave('violation', { closeCode: 0, reason: error.message }, { type: 'failed', error }),
+      () => this.#shutDown('violation', { closeCode: 0, reason: error.message }, { type: 'failed', error }),
       CLOSE_MS,
     );
     void this.ended.then(() => clearTimeout(timer));
   }
 
   /** Ends the session immediately on this side, and gives the peer time to receive the reason. */
-  #leave(kind: CloseKind, info: CloseInfo, ending: Ending): void {
+  #shutDown(kind: CloseKind, info: CloseInfo, ending: Ending): void {
     if (this.#ending !== undefined) return;
     this.#end(ending);
     const control = this.#control;
@@ -287,10 +278,6 @@ export class FramedCore implements SessionCore {
     this.#ending = ending;
     this.#keepAlive?.stop();
     this.#streams.end(errorOf(ending));
-    this.#settleEnded(ending);
+    this.#ended.resolve(ending);
   }
-}
-
-function violation(what: string): QuicError {
-  return new QuicError('ProtocolViolation', `the peer sent ${what}`);
 }

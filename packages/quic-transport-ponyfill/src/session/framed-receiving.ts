@@ -1,4 +1,4 @@
-import { isQuicError, QuicError } from '../errors.js';
+import { asStreamError, isQuicError, QuicError, streamError } from '../errors.js';
 import type { StreamFrameReader } from '../framing/stream-frames.js';
 import type { NativeStream } from '../native/native-session.js';
 import type { ReceiveWindow } from './receive-window.js';
@@ -24,7 +24,8 @@ export interface ReceivingLink {
  * does. Credit, which is granted as data is read, limits what the peer may send.
  */
 export class FramedReceiving implements ReceivingHalf {
-  readonly failed: Promise<QuicError>;
+  readonly #failed = Promise.withResolvers<QuicError>();
+  readonly failed: Promise<QuicError> = this.#failed.promise;
   readonly #native: NativeStream;
   readonly #frames: StreamFrameReader;
   readonly #window: ReceiveWindow;
@@ -37,7 +38,6 @@ export class FramedReceiving implements ReceivingHalf {
   #nativeOver = false;
   #taken = false;
   #done = false;
-  #reportFailure: (error: QuicError) => void = () => undefined;
 
   /**
    * @param frames - Contains the data that has already arrived
@@ -56,9 +56,6 @@ export class FramedReceiving implements ReceivingHalf {
     this.#window = window;
     this.#opener = opener;
     this.#link = link;
-    this.failed = new Promise((resolve) => {
-      this.#reportFailure = resolve;
-    });
   }
 
   /** Reads everything until the native stream ends. Never rejects. */
@@ -71,13 +68,10 @@ export class FramedReceiving implements ReceivingHalf {
         this.#link.heard();
         this.#frames.add(bytes);
       }
-      if (!this.#ended)
-        this.#fail(
-          new QuicError('StreamReset', 'the stream was interrupted', { source: 'stream', streamErrorCode: 0 }),
-        );
+      if (!this.#ended) this.#fail(streamError('StreamReset', 'the stream was interrupted', 0));
     } catch (error) {
       if (isQuicError(error, 'ProtocolViolation')) this.#link.violated(error);
-      this.#fail(asReadError(error));
+      this.#fail(asStreamError(error));
     }
     this.#nativeOver = true;
     this.#maybeDone();
@@ -124,12 +118,7 @@ export class FramedReceiving implements ReceivingHalf {
           this.#window.end();
           break;
         case 'abort':
-          this.#fail(
-            new QuicError('StreamReset', `the peer has aborted the stream with code ${frame.code}`, {
-              source: 'stream',
-              streamErrorCode: frame.code,
-            }),
-          );
+          this.#fail(streamError('StreamReset', `the peer has aborted the stream with code ${frame.code}`, frame.code));
           break;
       }
     }
@@ -145,7 +134,7 @@ export class FramedReceiving implements ReceivingHalf {
     this.#ended = true;
     this.#unread.fail(error);
     this.#window.close();
-    if (!this.#cancelled) this.#reportFailure(error);
+    if (!this.#cancelled) this.#failed.resolve(error);
   }
 
   #maybeDone(): void {
@@ -155,9 +144,4 @@ export class FramedReceiving implements ReceivingHalf {
     this.#window.close();
     this.#link.done();
   }
-}
-
-function asReadError(error: unknown): QuicError {
-  if (isQuicError(error)) return error;
-  return new QuicError('ConnectionLost', `the stream failed: ${String(error)}`, { source: 'stream', cause: error });
 }

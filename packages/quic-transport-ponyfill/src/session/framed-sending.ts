@@ -1,4 +1,4 @@
-import { isQuicError, QuicError } from '../errors.js';
+import { asStreamError, QuicError, streamError } from '../errors.js';
 import { abortFrame, dataHeader, endFrame, MAX_DATA_FRAME } from '../framing/stream-frames.js';
 import { concatBytes } from '../http3/varint.js';
 import type { NativeStream } from '../native/native-session.js';
@@ -23,7 +23,8 @@ interface Waiter {
  * allows. The end is written together with the FIN, because a bare FIN can be lost permanently (docs/quic.md).
  */
 export class FramedSending implements SendingHalf {
-  readonly failed: Promise<QuicError>;
+  readonly #failed = Promise.withResolvers<QuicError>();
+  readonly failed: Promise<QuicError> = this.#failed.promise;
   readonly #native: NativeStream;
   readonly #onDone: () => void;
   /** Sent before the first frame: the stream's number, if this side opened the stream. */
@@ -40,16 +41,12 @@ export class FramedSending implements SendingHalf {
   #flushing = false;
   #waiters: Waiter[] = [];
   #finished: { readonly resolve: () => void; readonly reject: (error: QuicError) => void }[] = [];
-  #reportFailure: (error: QuicError) => void = () => undefined;
 
   constructor(native: NativeStream, prefix: Uint8Array, limit: number, onDone: () => void) {
     this.#native = native;
     this.#prefix = prefix;
     this.#limit = limit;
     this.#onDone = onDone;
-    this.failed = new Promise((resolve) => {
-      this.#reportFailure = resolve;
-    });
   }
 
   write(bytes: Uint8Array): Promise<void> {
@@ -81,16 +78,13 @@ export class FramedSending implements SendingHalf {
 
   abort(code: number): void {
     if (this.#state === 'done' || this.#state === 'aborting') return;
-    this.#abortWith(code, new QuicError('SessionClosed', 'this side has aborted the stream', { source: 'stream' }));
+    this.#abortWith(code, streamError('SessionClosed', 'this side has aborted the stream'));
   }
 
   /** The reader wants no more data. */
   stopped(code: number): void {
     if (this.#state === 'done' || this.#state === 'aborting') return;
-    const error = new QuicError('StreamStopped', `the peer has cancelled the stream with code ${code}`, {
-      source: 'stream',
-      streamErrorCode: code,
-    });
+    const error = streamError('StreamStopped', `the peer has cancelled the stream with code ${code}`, code);
     this.#abortWith(code, error);
   }
 
@@ -119,7 +113,7 @@ export class FramedSending implements SendingHalf {
 
   #fail(error: QuicError): void {
     this.#error ??= error;
-    this.#reportFailure(this.#error);
+    this.#failed.resolve(this.#error);
     for (const waiter of this.#waiters) waiter.reject(this.#error);
     this.#waiters = [];
     for (const waiting of this.#finished) waiting.reject(this.#error);
@@ -202,12 +196,6 @@ export class FramedSending implements SendingHalf {
   }
 }
 
-/** An implementation should only throw `QuicError`s. Other errors end the stream too. */
-function asStreamError(error: unknown): QuicError {
-  if (isQuicError(error)) return error;
-  return new QuicError('ConnectionLost', `the stream failed: ${String(error)}`, { source: 'stream', cause: error });
-}
-
 function ended(): QuicError {
-  return new QuicError('SessionClosed', 'this side has ended the stream', { source: 'stream' });
+  return streamError('SessionClosed', 'this side has ended the stream');
 }

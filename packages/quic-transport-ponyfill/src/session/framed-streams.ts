@@ -1,8 +1,8 @@
-import { isQuicError, QuicError } from '../errors.js';
+import { isQuicError, QuicError, violation } from '../errors.js';
 import type { ControlFrame, PeerLimits } from '../framing/control-frames.js';
 import { CONTROL_STREAM, StreamFrameReader } from '../framing/stream-frames.js';
 import { encodeVarint } from '../http3/varint.js';
-import { untilAborted } from '../native/cancellation.js';
+import { openUnlessAborted } from '../native/cancellation.js';
 import { Mailbox } from '../native/mailbox.js';
 import type { NativeSession, NativeStream } from '../native/native-session.js';
 import { FramedReceiving, type ReceivingLink } from './framed-receiving.js';
@@ -28,7 +28,7 @@ export interface StreamsLink {
   /** Something arrived from the peer. */
   heard(): void;
   /** Sends a control frame. */
-  tell(frame: StreamControlFrame): void;
+  send(frame: StreamControlFrame): void;
   /** A stream has ended: removes queued frames about it. */
   forget(id: number): void;
   /** The peer violated the protocol, or the connection failed. */
@@ -92,14 +92,19 @@ export class FramedStreams {
     );
   }
 
-  /** Waits while the peer allows no more streams. @throws the session's error, the signal's reason */
+  /**
+   * Waits while the peer allows no more streams. If the signal aborts, the stream is aborted as soon as it is open: its
+   * number is already assigned, so the peer must learn of its end, or it would reserve a slot forever.
+   *
+   * @throws the session's error, the signal's reason
+   */
   async openBidirectional(signal: AbortSignal | undefined): Promise<SessionStream> {
     const id = await this.#openId('bidirectional', signal);
     const opening = this.#native.openBidirectional().then((native) => ({
       sending: this.#send(native, id, encodeVarint(numberOf(id))),
       receiving: this.#receive(native, id, new StreamFrameReader(numberOf(id)), 'own'),
     }));
-    return unlessAborted(opening, signal, ({ sending, receiving }) => {
+    return openUnlessAborted(opening, signal, ({ sending, receiving }) => {
       sending.abort(0);
       receiving.cancel(0);
     });
@@ -111,7 +116,7 @@ export class FramedStreams {
     const opening = this.#native
       .openUnidirectional()
       .then((native) => this.#send(native, id, encodeVarint(numberOf(id))));
-    return unlessAborted(opening, signal, (sending) => sending.abort(0));
+    return openUnlessAborted(opening, signal, (sending) => sending.abort(0));
   }
 
   /** The peer's next stream, or undefined after the session has ended. Make one call at a time. */
@@ -177,8 +182,8 @@ export class FramedStreams {
   #receive(native: NativeStream, id: number, frames: StreamFrameReader, opener: 'own' | 'peer'): FramedReceiving {
     const link: ReceivingLink = {
       heard: () => this.#link.heard(),
-      credit: (limit) => this.#link.tell({ type: 'credit', id, limit }),
-      stop: (code) => this.#link.tell({ type: 'stop', id, code }),
+      credit: (limit) => this.#link.send({ type: 'credit', id, limit }),
+      stop: (code) => this.#link.send({ type: 'stop', id, code }),
       violated: (error) => this.#link.violated(error),
       done: () => {
         this.#receiving.delete(id);
@@ -199,7 +204,7 @@ export class FramedStreams {
     if ((id & 1) === this.#ownBit || this.#sending.has(id) || this.#receiving.has(id) || this.#error !== undefined)
       return;
     const direction = (id & 2) === 0 ? 'bidirectional' : 'unidirectional';
-    this.#link.tell({ type: 'max-streams', direction, total: this.#ledgers[direction].over(numberOf(id)) });
+    this.#link.send({ type: 'max-streams', direction, total: this.#ledgers[direction].over(numberOf(id)) });
   }
 
   async #acceptAll(accept: () => Promise<NativeStream | undefined>, direction: Direction): Promise<void> {
@@ -221,7 +226,7 @@ export class FramedStreams {
     }
     const { number } = frames;
     if (number === CONTROL_STREAM) {
-      throw new QuicError('ProtocolViolation', 'the peer sent a second control stream');
+      throw violation('a second control stream');
     }
     this.#ledgers[direction].arrived(number);
     const id = idOf(number, direction, this.#ownBit === 0 ? 1 : 0);
@@ -249,24 +254,6 @@ export class FramedStreams {
     // Entries of ended streams are never matched; evict the oldest.
     const [oldest] = this.#earlyStops.keys();
     if (this.#earlyStops.size > MAX_EARLY_STOPS && oldest !== undefined) this.#earlyStops.delete(oldest);
-  }
-}
-
-/**
- * Returns the opened stream, unless the signal aborts first. In that case the stream is aborted as soon as it is open.
- * Its number is already assigned, so the peer must learn of it and of its end, or it would reserve a slot forever.
- */
-async function unlessAborted<T>(
-  opening: Promise<T>,
-  signal: AbortSignal | undefined,
-  abandon: (opened: T) => void,
-): Promise<T> {
-  if (signal === undefined) return opening;
-  try {
-    return await untilAborted(opening, signal);
-  } catch (error) {
-    opening.then(abandon, () => undefined); // what failed is told here
-    throw error;
   }
 }
 

@@ -1,4 +1,4 @@
-import { QuicError } from '../errors.js';
+import { QuicError, violation } from '../errors.js';
 import {
   type ControlFrame,
   ControlFrameReader,
@@ -100,8 +100,4 @@ async function nextFrame(stream: NativeStream, frames: ControlFrameReader): Prom
     if (bytes === undefined) throw violation('the end of its control stream instead of a hello');
     frames.add(bytes);
   }
-}
-
-function violation(what: string): QuicError {
-  return new QuicError('ProtocolViolation', `the peer sent ${what}`);
 }

@@ -1,4 +1,4 @@
-import { QuicError } from '../errors.js';
+import { violation } from '../errors.js';
 
 /** Limits for unread data of a session, in bytes. */
 export interface WindowBounds {
@@ -85,7 +85,7 @@ export class ReceiveWindow {
   received(bytes: number): void {
     this.#received += bytes;
     if (this.#received > this.#limit) {
-      throw new QuicError('ProtocolViolation', `the peer sent more than ${this.#limit} bytes of a stream`);
+      throw violation(`more than ${this.#limit} bytes of a stream`);
     }
   }
 

@@ -1,5 +1,5 @@
 import { Mailbox } from '../native/mailbox.js';
-import { QuicError } from '../errors.js';
+import { invalidArgument, QuicError } from '../errors.js';
 import type { Datagrams } from '../session.js';
 import type { SessionCore } from './session-core.js';
 import { bytesOf } from './web-streams.js';
@@ -115,6 +115,6 @@ export class WebDatagrams implements Datagrams {
 }
 
 function mark(value: number, name: string): number {
-  if (!(value >= 0)) throw new QuicError('InvalidArgument', `${name} must be a number ≥ 0, got ${value}`);
+  if (!(value >= 0)) throw invalidArgument(`${name} must be a number ≥ 0, got ${value}`);
   return Math.max(1, value);
 }

@@ -1,5 +1,5 @@
-import { isQuicError, QuicError } from '../errors.js';
-import { untilAborted } from '../native/cancellation.js';
+import { isQuicError, messageOf, QuicError } from '../errors.js';
+import { untilAborted, whenAborted } from '../native/cancellation.js';
 import type {
   BidirectionalStream,
   CloseInfo,
@@ -35,7 +35,8 @@ export type Establish = (
 export class WebSession implements QuicSession {
   readonly ready: Promise<void>;
   readonly closed: Promise<CloseInfo>;
-  readonly draining: Promise<void>;
+  readonly #draining = Promise.withResolvers<void>();
+  readonly draining: Promise<void> = this.#draining.promise;
   readonly datagrams: WebDatagrams;
   readonly incomingBidirectionalStreams: ReadableStream<BidirectionalStream>;
   readonly incomingUnidirectionalStreams: ReadableStream<ReadableStream<Uint8Array>>;
@@ -46,9 +47,7 @@ export class WebSession implements QuicSession {
   readonly #attempt = new AbortController();
   #core: SessionCore | undefined;
   #peerCertificate: PeerCertificate | undefined;
-  #settleDraining: () => void = () => undefined;
-  readonly #ended: Promise<Ending>;
-  #settleEnded: (ending: Ending) => void = () => undefined;
+  readonly #ended = Promise.withResolvers<Ending>();
   #ending: Ending | undefined;
   readonly #unlisten: () => void;
 
@@ -57,14 +56,13 @@ export class WebSession implements QuicSession {
     this.protocol = options.protocol;
     this.request = options.request;
     this.datagrams = new WebDatagrams(() => this.#core, options.incomingDatagrams);
-    this.draining = new Promise((resolve) => {
-      this.#settleDraining = resolve;
+    this.closed = this.#ended.promise.then((ending) =>
+      ending.type === 'closed' ? ending.info : Promise.reject(ending.error),
+    );
+    this.#unlisten = whenAborted(options.signal, ({ reason }) => {
+      if (this.#core === undefined) this.#attempt.abort(reason);
+      else this.close({ reason: 'aborted' });
     });
-    this.#ended = new Promise((resolve) => {
-      this.#settleEnded = resolve;
-    });
-    this.closed = this.#ended.then((ending) => (ending.type === 'closed' ? ending.info : Promise.reject(ending.error)));
-    this.#unlisten = this.#listen(options.signal);
     this.ready = this.#establish(establish, options);
     // As specified, unhandled rejections of both are not reported.
     this.ready.catch(() => undefined);
@@ -111,24 +109,13 @@ export class WebSession implements QuicSession {
 
   async [Symbol.asyncDispose](): Promise<void> {
     this.close();
-    await this.ready.catch(() => undefined); // what failed is over
+    await this.ready.catch(() => undefined); // a failed attempt has nothing to close
     await this.#core?.gone;
   }
 
   /** Asks the peer to open no more streams. */
   drain(): void {
     this.#core?.drain();
-  }
-
-  #listen(signal: AbortSignal | undefined): () => void {
-    if (signal === undefined) return () => undefined;
-    const abort = (): void => {
-      if (this.#core === undefined) this.#attempt.abort(signal.reason);
-      else this.close({ reason: 'aborted' });
-    };
-    if (signal.aborted) abort();
-    signal.addEventListener('abort', abort, { once: true });
-    return () => signal.removeEventListener('abort', abort);
   }
 
   async #establish(establish: Establish, options: WebSessionOptions): Promise<void> {
@@ -147,7 +134,7 @@ export class WebSession implements QuicSession {
         throw this.#attempt.signal.reason;
       }
       this.#core = core;
-      void core.draining.then(this.#settleDraining);
+      void core.draining.then(this.#draining.resolve);
       void core.ended.then((ending) => this.#end(ending));
       void this.datagrams.receive(core);
     } catch (error) {
@@ -162,7 +149,7 @@ export class WebSession implements QuicSession {
   async #opened(signal: AbortSignal | undefined): Promise<SessionCore> {
     signal?.throwIfAborted();
     if (this.#ending !== undefined) throw errorOf(this.#ending);
-    if (this.#core === undefined) await (signal === undefined ? this.ready : untilAborted(this.ready, signal));
+    if (this.#core === undefined) await untilAborted(this.ready, signal);
     if (this.#ending !== undefined) throw errorOf(this.#ending);
     if (this.#core === undefined) throw new QuicError('SessionClosed', 'the session was never ready');
     return this.#core;
@@ -172,7 +159,7 @@ export class WebSession implements QuicSession {
     return new ReadableStream<T>(
       {
         start: (controller) => {
-          void this.#ended.then((ending) => {
+          void this.#ended.promise.then((ending) => {
             if (ending.type === 'failed') controller.error(ending.error);
           });
         },
@@ -184,7 +171,7 @@ export class WebSession implements QuicSession {
             controller.enqueue(item);
             return;
           }
-          const ending = await this.#ended;
+          const ending = await this.#ended.promise;
           if (ending.type === 'closed') controller.close();
         },
       },
@@ -197,10 +184,6 @@ export class WebSession implements QuicSession {
     this.#ending = ending;
     this.#unlisten();
     this.datagrams.end(errorOf(ending), ending.type === 'failed');
-    this.#settleEnded(ending);
+    this.#ended.resolve(ending);
   }
-}
-
-function messageOf(error: unknown): string {
-  return error instanceof Error ? error.message : String(error);
 }

@@ -1,4 +1,4 @@
-import { QuicError } from '../errors.js';
+import { streamError } from '../errors.js';
 import type { BidirectionalStream } from '../session.js';
 import type { ReceivingHalf, SendingHalf, SessionStream } from './session-stream.js';
 
@@ -79,7 +79,7 @@ export function bytesOf(chunk: unknown): Uint8Array {
   if (chunk instanceof Uint8Array) return chunk;
   if (ArrayBuffer.isView(chunk)) return new Uint8Array(chunk.buffer, chunk.byteOffset, chunk.byteLength);
   if (chunk instanceof ArrayBuffer) return new Uint8Array(chunk);
-  throw new QuicError('InvalidArgument', 'only ArrayBuffers and their views can be written', { source: 'stream' });
+  throw streamError('InvalidArgument', 'only ArrayBuffers and their views can be written');
 }
 
 /** The code in a reason such as a WebTransportError; 0 for other reasons. */

@@ -1,8 +1,10 @@
+import type { ConformanceRunner } from '@flotilla/runtime/conformance';
 import type { Catalog, CatalogRecord } from '../catalog.js';
 import type { FilesFault } from '../memory/files-call.js';
-import { MemoryFiles } from '../memory/memory-files.js';
+import type { MemoryFiles } from '../memory/memory-files.js';
+import { CRASH_MOMENTS, type FaultPlan, flippedCopies, type Run, runScript } from './faults.js';
 import { survivalsOf } from './log-crash.js';
-import { check, type ConformanceRunner, equal, rejects, seededRandom, toError } from './suite.js';
+import { check, equal, rejects, seededRandom, suiteTest } from './suite.js';
 
 /** The location of a test's catalog. */
 export interface CatalogUnderTest {
@@ -20,15 +22,7 @@ export interface CatalogConformanceOptions {
 
 /** Registers the tests that every Catalog must pass. */
 export function catalogConformance(runner: ConformanceRunner, options: CatalogConformanceOptions): void {
-  const test = (name: string, body: (under: CatalogUnderTest) => Promise<void>): void =>
-    runner.test(name, async () => {
-      const under = await options.create();
-      try {
-        await body(under);
-      } finally {
-        await under.dispose?.();
-      }
-    });
+  const test = suiteTest(runner, options);
   test('a fresh catalog is empty', async (under) => {
     const catalog = await under.open();
     equal([...(await catalog.load())], [], 'the record');
@@ -76,7 +70,7 @@ export function catalogConformance(runner: ConformanceRunner, options: CatalogCo
     const catalog = await under.open();
     await catalog.close();
     await catalog.close();
-    await rejects(catalog.save(changes({ a: [1] })), ['StorageFailed'], 'save');
+    await rejects(catalog.save(changes({ a: [1] })), 'StorageFailed', 'save');
   });
 }
 
@@ -88,48 +82,36 @@ export interface CatalogCrashOptions {
 
 /** Registers the tests of a Catalog over Files with crashes, faults and flipped bits. */
 export function catalogCrashConformance(runner: ConformanceRunner, { open }: CatalogCrashOptions): void {
-  for (const when of ['before', 'during', 'after'] as const) {
+  for (const when of CRASH_MOMENTS) {
     runner.test(`a crash ${when} any call leaves one save or the next, complete`, () =>
-      catalogEverywhere(open, () => ({ kind: 'crash', when })),
+      catalogEverywhere(open, { kind: 'crash', when }),
     );
   }
   runner.test('a failed call loses nothing that was saved', () =>
-    catalogEverywhere(open, () => ({ kind: 'fail', afterBytes: 512 })),
+    catalogEverywhere(open, { kind: 'fail', afterBytes: 512 }),
   );
   runner.test('a full disk loses nothing that was saved', () =>
-    catalogEverywhere(open, () => ({ kind: 'fail', code: 'StorageFull' })),
+    catalogEverywhere(open, { kind: 'fail', code: 'StorageFull' }),
   );
   runner.test('a flipped bit is StorageCorrupt, never an empty or a wrong record', async () => {
     const run = await runSaves(open, undefined);
-    for (const path of run.files.paths()) {
-      const bytes = run.files.peek(path) ?? new Uint8Array(0);
-      for (let at = 0; at < bytes.length; at++) {
-        const flipped = run.files.crash('all');
-        flipped.tamper(path, at, Uint8Array.of((bytes[at] ?? 0) ^ (1 << (at % 8))));
-        await rejects(load(open, flipped), ['StorageCorrupt'], `a load with byte ${at} of ${path} flipped`);
-      }
+    for (const { flipped, where } of flippedCopies(run.files)) {
+      await rejects(load(open, flipped), 'StorageCorrupt', `a load with ${where}`);
     }
   });
 }
 
 const SAVES = 5;
 
-interface SaveRun {
-  readonly files: MemoryFiles;
+interface SaveRun extends Run {
   readonly saved: number;
   readonly issued: number;
-  readonly error: unknown;
 }
 
-async function runSaves(
-  open: CatalogCrashOptions['open'],
-  plan: { readonly call: number; readonly fault: FilesFault } | undefined,
-): Promise<SaveRun> {
-  const files = new MemoryFiles({ onCall: (call) => (call.number === plan?.call ? plan.fault : undefined) });
+async function runSaves(open: CatalogCrashOptions['open'], plan: FaultPlan | undefined): Promise<SaveRun> {
   let saved = 0;
   let issued = 0;
-  let error: unknown;
-  try {
+  const run = await runScript(plan, async (files) => {
     const catalog = await open(files);
     while (issued < SAVES) {
       issued++;
@@ -137,21 +119,15 @@ async function runSaves(
       saved = issued;
     }
     await catalog.close();
-  } catch (caught) {
-    error = caught;
-  }
-  return { files, saved, issued, error };
+  });
+  return { ...run, saved, issued };
 }
 
-async function catalogEverywhere(
-  open: CatalogCrashOptions['open'],
-  fault: (call: number) => FilesFault,
-): Promise<void> {
+async function catalogEverywhere(open: CatalogCrashOptions['open'], fault: FilesFault): Promise<void> {
   const whole = await runSaves(open, undefined);
-  if (whole.error !== undefined) throw toError(whole.error);
   const random = seededRandom(3);
   for (let call = 1; call <= whole.files.calls; call++) {
-    const run = await runSaves(open, { call, fault: fault(call) });
+    const run = await runSaves(open, { call, fault });
     if (!run.files.isDead) equal(run.files.openHandles, [], `call ${call}: files still open`);
     for (const survival of [...survivalsOf(run.files, 32, random), 'process' as const]) {
       const left = run.files.crash(survival);

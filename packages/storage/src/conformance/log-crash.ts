@@ -1,30 +1,21 @@
 import { isFlotillaError } from '@flotilla/errors';
 import type { LogEngine, RecoveredGroup } from '../log-engine.js';
 import { differenceOf } from '../log/tee-log-engine.js';
-import type { FilesCall, FilesFault } from '../memory/files-call.js';
-import { MemoryFiles } from '../memory/memory-files.js';
+import type { MemoryFiles } from '../memory/memory-files.js';
 import { randomSurvival, type Survival } from '../memory/survival.js';
+import { CRASH_MOMENTS, type FaultPlan, type Run, runScript } from './faults.js';
 import type { LogWorkload } from './log-workload.js';
-import { check } from './suite.js';
+import { check, withOpen } from './suite.js';
 
 /** Opens an engine over a disk, each time like a restarted process would. */
 export type OpenLogEngine = (files: MemoryFiles) => Promise<LogEngine>;
 
 /** The result of running a workload. */
-export interface LogRun {
-  readonly files: MemoryFiles;
+export interface LogRun extends Run {
   /** Batches that were resolved: they must be found. */
   readonly acknowledged: number;
   /** Batches that were started: they may be found. */
   readonly issued: number;
-  /** The error that stopped the run, if any. */
-  readonly error: unknown;
-}
-
-/** Which fault happens at which call. */
-export interface FaultPlan {
-  readonly call: number;
-  readonly fault: FilesFault;
 }
 
 /**
@@ -32,39 +23,30 @@ export interface FaultPlan {
  * at the end, so that its background work is part of the run.
  */
 export async function runWorkload(open: OpenLogEngine, workload: LogWorkload, plan?: FaultPlan): Promise<LogRun> {
-  const onCall = (call: FilesCall): FilesFault | undefined => (call.number === plan?.call ? plan.fault : undefined);
-  const files = new MemoryFiles({ onCall });
   let acknowledged = 0;
   let issued = 0;
-  let error: unknown;
-  try {
-    const engine = await open(files);
-    try {
-      await engine.recover();
-      while (issued < workload.batches.length) {
-        const flight: Promise<void>[] = [];
-        const width = 1 + (issued % 3);
-        for (const batch of workload.batches.slice(issued, issued + width)) {
-          issued++;
-          const position = issued;
-          flight.push(
-            engine.append(batch).then(() => {
-              check(acknowledged === position - 1, `batch ${position} resolved after batch ${acknowledged}`);
-              acknowledged = position;
-            }),
-          );
-        }
-        const outcomes = await Promise.allSettled(flight);
-        const refused = outcomes.find((outcome) => outcome.status === 'rejected');
-        if (refused !== undefined) throw refused.reason;
+  const script = async (engine: LogEngine): Promise<void> => {
+    await engine.recover();
+    while (issued < workload.batches.length) {
+      const flight: Promise<void>[] = [];
+      const width = 1 + (issued % 3);
+      for (const batch of workload.batches.slice(issued, issued + width)) {
+        issued++;
+        const position = issued;
+        flight.push(
+          engine.append(batch).then(() => {
+            check(acknowledged === position - 1, `batch ${position} resolved after batch ${acknowledged}`);
+            acknowledged = position;
+          }),
+        );
       }
-    } finally {
-      await engine.close();
+      const outcomes = await Promise.allSettled(flight);
+      const refused = outcomes.find((outcome) => outcome.status === 'rejected');
+      if (refused !== undefined) throw refused.reason;
     }
-  } catch (caught) {
-    error = caught;
-  }
-  return { files, acknowledged, issued, error };
+  };
+  const run = await runScript(plan, (files) => withOpen(open(files), script));
+  return { ...run, acknowledged, issued };
 }
 
 /** All possible outcomes of a crash now if there are few; otherwise a random sample that includes the extremes. */
@@ -94,30 +76,35 @@ function inOrder(outcomes: readonly number[]): Survival {
   return () => outcomes[at++ % Math.max(1, outcomes.length)] ?? 0;
 }
 
-/** The log found after a crash, and the number of batches that this is. */
-export interface Verdict {
-  readonly batches: number;
-  readonly groups: readonly RecoveredGroup[];
+/** Opens a log, recovers it and closes it. */
+export function recovered(opening: Promise<LogEngine>): Promise<readonly RecoveredGroup[]> {
+  return withOpen(opening, (engine) => engine.recover());
 }
 
 /**
  * Opens the log after a crash and compares it with the workload. All acknowledged batches must be there, in order and
- * complete, and nothing else.
+ * complete, and nothing else. Returns the number of batches that were found.
  */
 export async function verify(
   open: OpenLogEngine,
   files: MemoryFiles,
   workload: LogWorkload,
+  run: Pick<LogRun, 'acknowledged' | 'issued'>,
+): Promise<number> {
+  return prefixOf(await recovered(open(files)), workload, run);
+}
+
+/** Like `verify`, and the same batches must be found after a power cut right after the recovery. */
+export async function verifyDurable(
+  open: OpenLogEngine,
+  files: MemoryFiles,
+  workload: LogWorkload,
   run: LogRun,
-): Promise<Verdict> {
-  const engine = await open(files);
-  let groups: readonly RecoveredGroup[];
-  try {
-    groups = await engine.recover();
-  } finally {
-    await engine.close();
-  }
-  return { groups, batches: prefixOf(groups, workload, run) };
+): Promise<number> {
+  const batches = await verify(open, files, workload, run);
+  const after = await verify(open, files.crash('none'), workload, run);
+  check(after === batches, `${batches} batches were recovered, ${after} survived the power cut`);
+  return batches;
 }
 
 /** Finds the prefix of the workload that produces these groups. */
@@ -148,24 +135,19 @@ export async function verifyRecovery(
   random: () => number,
 ): Promise<void> {
   const files = left();
-  const verdict = await verify(open, files, workload, run);
-  const again = await verify(open, files.crash('none'), workload, run);
-  check(again.batches === verdict.batches, 'a power cut right after recovery lost batches');
+  const batches = await verifyDurable(open, files, workload, run);
   const calls = files.calls;
   const at = 1 + Math.floor(random() * calls);
-  for (const when of ['before', 'during', 'after'] as const) {
+  for (const when of CRASH_MOMENTS) {
     const cut = left();
     cut.onCall = (call) => (call.number === at ? { kind: 'crash', when } : undefined);
     await verify(open, cut, workload, run).catch((error: unknown) => {
       if (!isFlotillaError(error, 'StorageFailed')) throw error;
     });
     const resumed = await verify(open, cut.crash(randomSurvival(random)), workload, run);
-    check(
-      resumed.batches === verdict.batches,
-      `a crash ${when} call ${at} of a recovery changed ${verdict.batches} batches to ${resumed.batches}`,
-    );
+    check(resumed === batches, `a crash ${when} call ${at} of a recovery changed ${batches} batches to ${resumed}`);
   }
-  await continueWorkload(open, left(), workload, verdict.batches, workload.batches.length);
+  await continueWorkload(open, left(), workload, batches, workload.batches.length);
 }
 
 /** Appends batches `from` to `until` of the workload to the recovered log and checks it again. */
@@ -176,14 +158,10 @@ export async function continueWorkload(
   from: number,
   until: number,
 ): Promise<void> {
-  const engine = await open(files);
-  try {
+  await withOpen(open(files), async (engine) => {
     await engine.recover();
     for (const batch of workload.batches.slice(from, until)) await engine.append(batch);
-  } finally {
-    await engine.close();
-  }
+  });
   const held = Math.min(until, workload.batches.length);
-  const left = files.crash('none');
-  await verify(open, left, workload, { files: left, acknowledged: held, issued: held, error: undefined });
+  await verify(open, files.crash('none'), workload, { acknowledged: held, issued: held });
 }

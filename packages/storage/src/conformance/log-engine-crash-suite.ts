@@ -1,8 +1,9 @@
 import { isFlotillaError } from '@flotilla/errors';
+import type { ConformanceRunner } from '@flotilla/runtime/conformance';
 import type { FilesFault } from '../memory/files-call.js';
 import type { MemoryFiles } from '../memory/memory-files.js';
+import { CRASH_MOMENTS, type FaultPlan, flippedCopies } from './faults.js';
 import {
-  type FaultPlan,
   continueWorkload,
   type LogRun,
   type OpenLogEngine,
@@ -10,10 +11,11 @@ import {
   runWorkload,
   survivalsOf,
   verify,
+  verifyDurable,
   verifyRecovery,
 } from './log-crash.js';
 import { type LogWorkload, randomBatches, scriptedBatches, workloadOf } from './log-workload.js';
-import { check, type ConformanceRunner, equal, seededRandom, toError } from './suite.js';
+import { check, equal, seededRandom } from './suite.js';
 
 /** Options for `logEngineCrashConformance`. */
 export interface LogEngineCrashOptions {
@@ -35,7 +37,7 @@ export interface LogEngineCrashOptions {
 export function logEngineCrashConformance(runner: ConformanceRunner, options: LogEngineCrashOptions): void {
   const { open, rounds = 4, survivals = 6, randomRuns = 30 } = options;
   runner.describe('crashes', () => {
-    for (const when of ['before', 'during', 'after'] as const) {
+    for (const when of CRASH_MOMENTS) {
       runner.test(`a crash ${when} any call loses no acknowledged batch and leaves none incomplete`, async () => {
         const workload = await workloadOf(scriptedBatches(rounds));
         await crashEverywhere(open, workload, when, survivals);
@@ -61,7 +63,6 @@ async function crashEverywhere(
 ): Promise<void> {
   const random = seededRandom(1);
   const whole = await runWorkload(open, workload);
-  if (whole.error !== undefined) throw toError(whole.error);
   check(whole.acknowledged === workload.batches.length, 'the workload does not run to its end without faults');
   for (let call = 1; call <= whole.files.calls; call++) {
     const run = await runWorkload(open, workload, { call, fault: { kind: 'crash', when } });
@@ -85,7 +86,7 @@ async function crashOnce(
     if (at === thorough) {
       await verifyRecovery(open, () => left.crash('process'), workload, run, random);
     } else {
-      const { batches } = await verify(open, left, workload, run);
+      const batches = await verify(open, left, workload, run);
       await continueWorkload(open, left.crash('process'), workload, batches, batches + 1);
     }
   }
@@ -96,10 +97,9 @@ async function randomCrashes(open: OpenLogEngine, runs: number, survivals: numbe
     const random = seededRandom(seed);
     const workload = await workloadOf(randomBatches(random, 60));
     const whole = await runWorkload(open, workload);
-    if (whole.error !== undefined) throw toError(whole.error);
     const plan: FaultPlan = {
       call: 1 + Math.floor(random() * whole.files.calls),
-      fault: { kind: 'crash', when: (['before', 'during', 'after'] as const)[Math.floor(random() * 3)] ?? 'during' },
+      fault: { kind: 'crash', when: CRASH_MOMENTS[Math.floor(random() * 3)] ?? 'during' },
     };
     const run = await runWorkload(open, workload, plan);
     await explained(`seed ${seed}, call ${plan.call}`, () => crashOnce(open, workload, run, survivals, random));
@@ -112,15 +112,9 @@ async function processDeaths(open: OpenLogEngine): Promise<void> {
   const whole = await runWorkload(open, workload);
   for (let call = 1; call <= whole.files.calls; call++) {
     const run = await runWorkload(open, workload, { call, fault: { kind: 'crash', when: 'during' } });
-    await explained(`process death during call ${call}`, async () => {
-      const files = run.files.crash('process');
-      const verdict = await verify(open, files, workload, run);
-      const after = await verify(open, files.crash('none'), workload, run);
-      check(
-        after.batches === verdict.batches,
-        `${verdict.batches} batches were recovered, ${after.batches} survived the power cut`,
-      );
-    });
+    await explained(`process death during call ${call}`, () =>
+      verifyDurable(open, run.files.crash('process'), workload, run),
+    );
   }
 }
 
@@ -133,7 +127,11 @@ async function failEverywhere(open: OpenLogEngine, rounds: number, kind: 'fail' 
   const whole = await runWorkload(open, workload);
   let injected = 0;
   for (let call = 1; call <= whole.files.calls; call++) {
-    const run = await runWithFault(open, workload, call, kind);
+    const fault: FilesFault =
+      kind === 'fail'
+        ? { kind: 'fail', afterBytes: (call % 3) * 512 }
+        : { kind: 'fail', afterBytes: 0, code: 'StorageFull' };
+    const run = await runWorkload(open, workload, { call, fault });
     equal(run.files.openHandles, [], `${kind} at call ${call}: files still open`);
     if (run.error === undefined) continue;
     injected++;
@@ -144,47 +142,24 @@ async function failEverywhere(open: OpenLogEngine, rounds: number, kind: 'fail' 
       );
       for (const survival of survivalsOf(run.files, 3, random))
         await verify(open, run.files.crash(survival), workload, run);
-      const files = run.files.crash('process');
-      const verdict = await verify(open, files, workload, run);
-      const after = await verify(open, files.crash('none'), workload, run);
-      check(after.batches === verdict.batches, 'the data recovered after the fault did not survive a power cut');
+      await verifyDurable(open, run.files.crash('process'), workload, run);
     });
   }
   check(injected > 0, 'no fault was injected');
-}
-
-async function runWithFault(
-  open: OpenLogEngine,
-  workload: LogWorkload,
-  call: number,
-  kind: 'fail' | 'full',
-): Promise<LogRun> {
-  const afterBytes = kind === 'fail' ? (call % 3) * 512 : 0;
-  const fault: FilesFault = { kind: 'fail', afterBytes, ...(kind === 'full' ? { code: 'StorageFull' } : {}) };
-  return runWorkload(open, workload, { call, fault });
 }
 
 /** Flips every byte that is used, and a sample of the zeros. */
 async function flipEverywhere(open: OpenLogEngine): Promise<void> {
   const workload = await workloadOf(scriptedBatches(1));
   const run = await runWorkload(open, workload);
-  if (run.error !== undefined) throw toError(run.error);
-  const disk = run.files.crash('none');
-  for (const path of disk.paths()) {
-    const bytes = disk.peek(path) ?? new Uint8Array(0);
-    for (let at = 0; at < bytes.length; at++) {
-      const byte = bytes[at] ?? 0;
-      if (byte === 0 && at % 29 !== 0 && isAmidZeros(bytes, at)) continue;
-      const flipped = disk.crash('none');
-      flipped.tamper(path, at, Uint8Array.of(byte ^ (1 << (at % 8))));
-      await explained(`flip of byte ${at} of ${path}`, () => verifyFlipped(open, flipped, workload));
-    }
+  for (const { flipped, where } of flippedCopies(run.files.crash('none'), isSkippedZero)) {
+    await explained(where, () => verifyFlipped(open, flipped, workload));
   }
 }
 
-/** Whether the surrounding 32 bytes are zeros, so that one flip is enough for all of them. */
-function isAmidZeros(bytes: Uint8Array, at: number): boolean {
-  return bytes.subarray(Math.max(0, at - 16), at + 16).every((byte) => byte === 0);
+/** Among 32 zeros, one flip is enough for all of them. */
+function isSkippedZero(bytes: Uint8Array, at: number): boolean {
+  return at % 29 !== 0 && bytes.subarray(Math.max(0, at - 16), at + 16).every((byte) => byte === 0);
 }
 
 async function verifyFlipped(open: OpenLogEngine, files: MemoryFiles, workload: LogWorkload): Promise<void> {
@@ -200,7 +175,7 @@ async function verifyFlipped(open: OpenLogEngine, files: MemoryFiles, workload: 
   }
 }
 
-async function explained(where: string, work: () => Promise<void>): Promise<void> {
+async function explained(where: string, work: () => Promise<unknown>): Promise<void> {
   try {
     await work();
   } catch (error) {

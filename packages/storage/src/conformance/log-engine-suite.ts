@@ -1,8 +1,10 @@
+import type { ConformanceRunner } from '@flotilla/runtime/conformance';
 import type { LogBatch, LogEngine } from '../log-engine.js';
 import { checkedLogEngine } from '../log/checked-log-engine.js';
 import { differenceOf } from '../log/tee-log-engine.js';
+import { recovered } from './log-crash.js';
 import { entriesOf, JOINT_CONFIGURATION, markAt, randomBatches, scriptedBatches, workloadOf } from './log-workload.js';
-import { check, type ConformanceRunner, equal, rejects, seededRandom } from './suite.js';
+import { check, equal, rejects, seededRandom, suiteTest, type Test, withOpen } from './suite.js';
 
 /** The location of a test's log. */
 export interface LogEngineUnderTest {
@@ -26,30 +28,20 @@ export interface LogEngineConformanceOptions {
   };
 }
 
-type Test = (name: string, body: (under: LogEngineUnderTest) => Promise<void>) => void;
-
 /**
  * Registers the tests that every LogEngine must pass: one for each sentence of the port's documentation. Every engine
  * is wrapped in `checkedLogEngine`, which checks the suite's own calls too.
  */
 export function logEngineConformance(runner: ConformanceRunner, options: LogEngineConformanceOptions): void {
-  const test: Test = (name, body) =>
-    runner.test(name, async () => {
-      const under = await options.create();
-      try {
-        await body(under);
-      } finally {
-        await under.dispose?.();
-      }
-    });
+  const test = suiteTest(runner, options);
   runner.describe('recovery', () => recoveryTests(test));
   runner.describe('writes', () => writeTests(test));
   runner.describe('order', () => orderTests(test));
   runner.describe('refusals', () => refusalTests(test));
-  runner.describe('life', () => lifeTests(test, options));
+  runner.describe('lifecycle', () => lifecycleTests(test, options));
 }
 
-function recoveryTests(test: Test): void {
+function recoveryTests(test: Test<LogEngineUnderTest>): void {
   test('a fresh log holds nothing', (under) => expectAfter(under, []));
   test('a log with every kind of write is recovered unchanged', (under) => expectAfter(under, scriptedBatches(3)));
   test('random logs are recovered unchanged after each of many restarts', async (under) => {
@@ -67,7 +59,7 @@ function recoveryTests(test: Test): void {
   });
 }
 
-function writeTests(test: Test): void {
+function writeTests(test: Test<LogEngineUnderTest>): void {
   test('every field of a hard state, a mark and an entry survives', (under) =>
     expectAfter(under, [
       [
@@ -125,7 +117,7 @@ function writeTests(test: Test): void {
   test('an empty batch is allowed', (under) => expectAfter(under, [[], [{ group: 1, hardState: hardState(1) }], []]));
 }
 
-function orderTests(test: Test): void {
+function orderTests(test: Test<LogEngineUnderTest>): void {
   test('appends in flight take effect and resolve in order', async (under) => {
     const engine = checkedLogEngine(await under.open());
     await engine.recover();
@@ -140,13 +132,10 @@ function orderTests(test: Test): void {
       flight.map((_, at) => at),
       'the order of resolution',
     );
-    const again = await under.open();
-    equal((await again.recover())[0]?.entries.length, 40, 'entries found again');
-    await again.close();
+    equal((await recovered(under.open()))[0]?.entries.length, 40, 'entries found again');
   });
   test('an empty batch resolves after those before it', async (under) => {
-    const engine = await under.open();
-    await engine.recover();
+    const engine = await openRecovered(under);
     const resolved: string[] = [];
     await Promise.all([
       engine.append([{ group: 1, entries: entriesOf(1, 5, 1, 1000) }]).then(() => resolved.push('entries')),
@@ -156,14 +145,11 @@ function orderTests(test: Test): void {
     await engine.close();
   });
   test('close waits for the appends in flight', async (under) => {
-    const engine = await under.open();
-    await engine.recover();
+    const engine = await openRecovered(under);
     const flight = [1, 2, 3].map((index) => engine.append([{ group: 1, entries: entriesOf(index, 1, 1, 2000) }]));
     await engine.close();
     await Promise.all(flight);
-    const again = await under.open();
-    equal((await again.recover())[0]?.entries.length, 3, 'entries found again');
-    await again.close();
+    equal((await recovered(under.open()))[0]?.entries.length, 3, 'entries found again');
   });
 }
 
@@ -195,7 +181,7 @@ const REFUSED: readonly (readonly [why: string, batch: LogBatch])[] = [
   ],
 ];
 
-function refusalTests(test: Test): void {
+function refusalTests(test: Test<LogEngineUnderTest>): void {
   for (const [why, batch] of REFUSED) {
     test(`${why} is refused with InvalidArgument, has no effect, and the engine keeps working`, async (under) => {
       const before: LogBatch[] = [
@@ -203,10 +189,9 @@ function refusalTests(test: Test): void {
         [{ group: 1, snapshotMark: markAt(6, 1), compactTo: 4 }],
       ];
       const after: LogBatch = [{ group: 1, entries: entriesOf(10, 1, 1, 20) }];
-      const engine = await under.open();
-      await engine.recover();
+      const engine = await openRecovered(under);
       for (const good of before) await engine.append(good);
-      await rejects(engine.append([{ group: 77, hardState: hardState(1) }, ...batch]), ['InvalidArgument'], why);
+      await rejects(engine.append([{ group: 77, hardState: hardState(1) }, ...batch]), 'InvalidArgument', why);
       await engine.append(after);
       await engine.close();
       await expectFound(under, [...before, after]);
@@ -214,24 +199,22 @@ function refusalTests(test: Test): void {
   }
 }
 
-function lifeTests(test: Test, { supports }: LogEngineConformanceOptions): void {
+function lifecycleTests(test: Test<LogEngineUnderTest>, { supports }: LogEngineConformanceOptions): void {
   test('recover can be called only once', async (under) => {
-    const engine = await under.open();
-    await engine.recover();
-    await rejects(engine.recover(), ['StorageFailed'], 'a second recover');
+    const engine = await openRecovered(under);
+    await rejects(engine.recover(), 'StorageFailed', 'a second recover');
     await engine.close();
   });
   test('append before recover, and after close, is refused', async (under) => {
     const engine = await under.open();
-    await rejects(engine.append([]), ['StorageFailed'], 'append before recover');
+    await rejects(engine.append([]), 'StorageFailed', 'append before recover');
     await engine.recover();
     await engine.close();
-    await rejects(engine.append([{ group: 1, hardState: hardState(1) }]), ['StorageFailed'], 'append after close');
+    await rejects(engine.append([{ group: 1, hardState: hardState(1) }]), 'StorageFailed', 'append after close');
     await expectFound(under, []);
   });
   test('closing twice is allowed, and disposing closes', async (under) => {
-    const engine = await under.open();
-    await engine.recover();
+    const engine = await openRecovered(under);
     await engine.append([{ group: 1, hardState: hardState(1) }]);
     await engine.close();
     await engine.close();
@@ -240,8 +223,7 @@ function lifeTests(test: Test, { supports }: LogEngineConformanceOptions): void 
     await again[Symbol.asyncDispose]();
   });
   test('statistics increase with the appends', async (under) => {
-    const engine = await under.open();
-    await engine.recover();
+    const engine = await openRecovered(under);
     for (let index = 1; index <= 5; index++) await engine.append([{ group: 1, entries: entriesOf(index, 1, 1, 100) }]);
     const { appends, syncs } = engine.stats();
     equal(appends, 5, 'appends');
@@ -251,7 +233,7 @@ function lifeTests(test: Test, { supports }: LogEngineConformanceOptions): void 
   if (!supports.lock) return;
   test('a second engine over the same log is refused with StorageLocked', async (under) => {
     const engine = await under.open();
-    await rejects(under.open(), ['StorageLocked'], 'a second engine');
+    await rejects(under.open(), 'StorageLocked', 'a second engine');
     await engine.close();
     await (await under.open()).close();
   });
@@ -263,23 +245,24 @@ function hardState(term: number): { term: number; vote: number; commit: number }
 
 /** Appends the batches one by one and checks them in a new engine. */
 async function expectAfter(under: LogEngineUnderTest, batches: readonly LogBatch[]): Promise<void> {
-  const engine = checkedLogEngine(await under.open());
-  try {
-    equal(await engine.recover(), [], 'a fresh log');
-    for (const batch of batches) await engine.append(batch);
-  } finally {
-    await engine.close();
-  }
+  await withOpen(
+    under.open().then((engine) => checkedLogEngine(engine)),
+    async (engine) => {
+      equal(await engine.recover(), [], 'a fresh log');
+      for (const batch of batches) await engine.append(batch);
+    },
+  );
   await expectFound(under, batches);
 }
 
 async function expectFound(under: LogEngineUnderTest, batches: readonly LogBatch[]): Promise<void> {
   const { states } = await workloadOf(batches);
+  const difference = differenceOf(await recovered(under.open()), states.at(-1) ?? []);
+  check(difference === undefined, () => `the recovered log differs: ${difference}`);
+}
+
+async function openRecovered(under: LogEngineUnderTest): Promise<LogEngine> {
   const engine = await under.open();
-  try {
-    const difference = differenceOf(await engine.recover(), states.at(-1) ?? []);
-    check(difference === undefined, () => `the recovered log differs: ${difference}`);
-  } finally {
-    await engine.close();
-  }
+  await engine.recover();
+  return engine;
 }

@@ -1,12 +1,14 @@
 import { crc32c } from '@flotilla/bytes';
 import type { Runtime } from '@flotilla/runtime';
+import type { ConformanceRunner } from '@flotilla/runtime/conformance';
 import type { FilesFault } from '../memory/files-call.js';
-import { MemoryFiles } from '../memory/memory-files.js';
+import type { MemoryFiles } from '../memory/memory-files.js';
 import type { SnapshotStore } from '../snapshot-store.js';
+import { CRASH_MOMENTS, type FaultPlan, flippedCopies, type Run, runScript } from './faults.js';
 import { survivalsOf } from './log-crash.js';
 import { JOINT_CONFIGURATION, markAt } from './log-workload.js';
 import { bytesOf, expectContent, outline, put, STILL } from './snapshot-workload.js';
-import { check, type ConformanceRunner, equal, rejects, seededRandom, toError } from './suite.js';
+import { check, equal, rejects, seededRandom, withOpen } from './suite.js';
 
 /** Options for `snapshotStoreCrashConformance`. */
 export interface SnapshotStoreCrashOptions {
@@ -16,7 +18,7 @@ export interface SnapshotStoreCrashOptions {
 
 /** Registers the tests of a SnapshotStore over Files with crashes, faults and flipped bits. */
 export function snapshotStoreCrashConformance(runner: ConformanceRunner, { open }: SnapshotStoreCrashOptions): void {
-  for (const when of ['before', 'during', 'after'] as const) {
+  for (const when of CRASH_MOMENTS) {
     runner.test(`a crash ${when} any call leaves only complete snapshots, and all committed ones`, () =>
       storeEverywhere(open, { kind: 'crash', when }),
     );
@@ -29,41 +31,25 @@ export function snapshotStoreCrashConformance(runner: ConformanceRunner, { open 
   );
   runner.test('a flipped bit is StorageCorrupt or harmless, never a wrong snapshot', async () => {
     const run = await runStore(open, undefined);
-    const disk = run.files.crash('all');
-    for (const path of disk.paths()) {
-      const bytes = disk.peek(path) ?? new Uint8Array(0);
-      for (let at = 0; at < bytes.length; at++) {
-        const flipped = disk.crash('all');
-        flipped.tamper(path, at, Uint8Array.of((bytes[at] ?? 0) ^ (1 << (at % 8))));
-        const outcome = await readStore(open, flipped).catch((error: unknown) => error);
-        const isWhole = Array.isArray(outcome) && JSON.stringify(outcome) === JSON.stringify(run.committed);
-        if (!isWhole)
-          await rejects(Promise.reject(outcome), ['StorageCorrupt'], `byte ${at} of ${path} flipped: a look`);
-      }
+    for (const { flipped, where } of flippedCopies(run.files.crash('all'))) {
+      const outcome = await readStore(open, flipped).catch((error: unknown) => error);
+      const isWhole = Array.isArray(outcome) && JSON.stringify(outcome) === JSON.stringify(run.committed);
+      if (!isWhole) await rejects(Promise.reject(outcome), 'StorageCorrupt', `a read with ${where}`);
     }
   });
 }
 
-interface StoreRun {
-  readonly files: MemoryFiles;
+interface StoreRun extends Run {
   /** The snapshots that must be there, and one more that may be. */
   readonly committed: readonly string[];
   readonly pending: string | undefined;
-  readonly error: unknown;
 }
 
 /** Takes two snapshots, the second one through a resumed partial, and prunes the first. */
-async function runStore(
-  open: SnapshotStoreCrashOptions['open'],
-  plan: { readonly call: number; readonly fault: FilesFault } | undefined,
-): Promise<StoreRun> {
-  const files = new MemoryFiles({ onCall: (call) => (call.number === plan?.call ? plan.fault : undefined) });
-  let store: SnapshotStore | undefined;
+async function runStore(open: SnapshotStoreCrashOptions['open'], plan: FaultPlan | undefined): Promise<StoreRun> {
   let committed: string[] = [];
   let pending: string | undefined;
-  let error: unknown;
-  try {
-    store = await open(files, STILL);
+  const script = async (store: SnapshotStore): Promise<void> => {
     pending = '1@5';
     await put(store, 1, 5, bytesOf(1300, 5));
     committed = ['1@5'];
@@ -77,25 +63,21 @@ async function runStore(
     await resumed.commit();
     committed = ['1@9'];
     await store.prune(1, { below: 9 });
-    await store.close();
-  } catch (caught) {
-    error = caught;
-    await store?.close();
-  }
-  return { files, committed, pending, error };
+  };
+  const run = await runScript(plan, (files) => withOpen(open(files, STILL), script));
+  return { ...run, committed, pending };
 }
 
 async function storeEverywhere(open: SnapshotStoreCrashOptions['open'], fault: FilesFault): Promise<void> {
   const whole = await runStore(open, undefined);
-  if (whole.error !== undefined) throw toError(whole.error);
   const random = seededRandom(4);
   for (let call = 1; call <= whole.files.calls; call++) {
     const run = await runStore(open, { call, fault });
     if (!run.files.isDead) equal(run.files.openHandles, [], `call ${call}: files still open`);
     for (const survival of [...survivalsOf(run.files, 24, random), 'process' as const]) {
-      const looked = run.files.crash(survival);
-      const listed = await listStore(open, looked);
-      const left = looked.crash('none');
+      const crashed = run.files.crash(survival);
+      const listed = outline(await withOpen(open(crashed, STILL), (store) => store.list()));
+      const left = crashed.crash('none');
       const found = await readStore(open, left);
       equal(found, listed, `call ${call}: the list after a power cut`);
       const allowed = [run.committed, ...(run.pending === undefined ? [] : [[run.pending]])];
@@ -106,13 +88,6 @@ async function storeEverywhere(open: SnapshotStoreCrashOptions['open'], fault: F
       equal(await readStore(open, left.crash('none')), found, `call ${call}: the snapshots after a power cut`);
     }
   }
-}
-
-async function listStore(open: SnapshotStoreCrashOptions['open'], files: MemoryFiles): Promise<string[]> {
-  const store = await open(files, STILL);
-  const list = outline(await store.list());
-  await store.close();
-  return list;
 }
 
 /**

@@ -1,4 +1,4 @@
-import { crc32c } from '@flotilla/bytes';
+import { concat, crc32c, equals } from '@flotilla/bytes';
 import type { Runtime } from '@flotilla/runtime';
 import type { SnapshotStore, StoredSnapshot } from '../snapshot-store.js';
 import { JOINT_CONFIGURATION, markAt } from './log-workload.js';
@@ -28,9 +28,8 @@ export async function expectContent(
   offset: number,
 ): Promise<void> {
   const read = await drain(store.read(stored, { offset }));
-  const expected = content.subarray(offset);
   check(
-    read.length === expected.length && read.every((byte, at) => byte === expected[at]),
+    equals(read, content.subarray(offset)),
     `the content of ${stored.group}@${stored.index} from ${offset} differs`,
   );
 }
@@ -39,13 +38,7 @@ export async function expectContent(
 export async function drain(pieces: AsyncIterable<Uint8Array>): Promise<Uint8Array> {
   const list: Uint8Array[] = [];
   for await (const piece of pieces) list.push(piece);
-  const all = new Uint8Array(list.reduce((sum, piece) => sum + piece.length, 0));
-  let at = 0;
-  for (const piece of list) {
-    all.set(piece, at);
-    at += piece.length;
-  }
-  return all;
+  return concat(list);
 }
 
 /** `group@index` of each snapshot. */

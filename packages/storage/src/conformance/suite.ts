@@ -1,9 +1,36 @@
 import { type ErrorCode, isFlotillaError } from '@flotilla/errors';
+import type { ConformanceRunner } from '@flotilla/runtime/conformance';
 
-/** The functions that a suite needs from a test runner. Vitest, node:test and Deno's bdd module fit. */
-export interface ConformanceRunner {
-  describe(name: string, body: () => void): void;
-  test(name: string, body: () => Promise<void>): void;
+/** Registers one test of a suite. */
+export type Test<T> = (name: string, body: (under: T) => Promise<void>) => void;
+
+/** @returns a function that registers tests, each with a subject of its own that is disposed of afterwards. */
+export function suiteTest<T extends { dispose?(): Promise<void> }>(
+  runner: ConformanceRunner,
+  options: { create(): Promise<T> },
+): Test<T> {
+  return (name, body) =>
+    runner.test(name, async () => {
+      const under = await options.create();
+      try {
+        await body(under);
+      } finally {
+        await under.dispose?.();
+      }
+    });
+}
+
+/** Opens something, runs `work` with it, and closes it in any case. */
+export async function withOpen<T extends { close(): Promise<void> }, R>(
+  opening: Promise<T>,
+  work: (opened: T) => Promise<R>,
+): Promise<R> {
+  const opened = await opening;
+  try {
+    return await work(opened);
+  } finally {
+    await opened.close();
+  }
 }
 
 /** @throws {Error} with the message if the condition is false. */
@@ -18,14 +45,13 @@ export function equal(actual: unknown, expected: unknown, what: string): void {
   check(ours === theirs, () => `${what}: expected ${theirs}, got ${ours}`);
 }
 
-/** @throws {Error} unless the work rejects with a FlotillaError that has one of the codes. */
-export async function rejects(work: Promise<unknown>, codes: readonly ErrorCode[], what: string): Promise<void> {
+/** @throws {Error} unless the work rejects with a FlotillaError that has this code. */
+export async function rejects(work: Promise<unknown>, code: ErrorCode, what: string): Promise<void> {
   const outcome = await work.then(
     () => 'it resolved',
     (error: unknown) => error,
   );
-  const fits = codes.some((code) => isFlotillaError(outcome, code));
-  check(fits, () => `${what}: expected a rejection with ${codes.join(' or ')}, got ${String(outcome)}`);
+  check(isFlotillaError(outcome, code), () => `${what}: expected a rejection with ${code}, got ${String(outcome)}`);
 }
 
 /** Pseudo-random numbers in [0, 1) from a seed, the same on every engine (mulberry32). */
@@ -37,9 +63,4 @@ export function seededRandom(seed: number): () => number {
     value ^= value + Math.imul(value ^ (value >>> 7), value | 61);
     return ((value ^ (value >>> 14)) >>> 0) / 0x1_0000_0000;
   };
-}
-
-/** Converts a caught value to an Error that a test runner can show. */
-export function toError(caught: unknown): Error {
-  return caught instanceof Error ? caught : new Error(String(caught));
 }

@@ -23,14 +23,30 @@ export async function checkRejects(
   what: string,
 ): Promise<Error & { readonly outcome?: string }> {
   const expected = typeof codes === 'string' ? [codes] : codes;
-  let value: unknown;
+  const error = await rejection(promise, what);
+  check(
+    isFlotillaError(error) && expected.includes(error.code),
+    `${what}: rejected with ${String(error)}, expected ${expected.join(' or ')}`,
+  );
+  return error;
+}
+
+/** Fails the test unless the promise rejects with an Error. Returns the error. */
+export async function rejection(promise: Promise<unknown>, what: string): Promise<Error> {
+  const fail = (value: unknown): never => {
+    throw new Error(`${what}: ended with ${String(value)}, expected a rejection with an Error`);
+  };
+  return promise.then(fail, (error: unknown) => (error instanceof Error ? error : fail(error)));
+}
+
+/** Fails the test unless the call throws, synchronously, an error with this code. */
+export function checkThrows(call: () => unknown, code: ErrorCode, what: string): void {
   try {
-    value = await promise;
+    call();
   } catch (error) {
-    if (isFlotillaError(error) && expected.includes(error.code)) return error;
-    throw new Error(`${what}: rejected with ${String(error)}, expected ${expected.join(' or ')}`, { cause: error });
+    return check(isFlotillaError(error, code), `${what}: threw ${String(error)}, expected ${code}`);
   }
-  throw new Error(`${what}: resolved with ${String(value)}, expected ${expected.join(' or ')}`);
+  throw new Error(`${what}: did not throw, expected ${code}`);
 }
 
 /** Settles as the promise does, or fails the test after a timeout. */

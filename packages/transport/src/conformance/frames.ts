@@ -1,11 +1,10 @@
-import { bytesOf, check, checkEqual, checkPattern, patternBytes, textOf } from './check.js';
-import { openPair, roundTrips } from './pair.js';
+import { bytesOf, check, checkEqual, checkPattern, checkThrows, patternBytes, textOf } from './check.js';
+import { type Pair, roundTrips } from './pair.js';
 import type { SuiteTest } from './suite.js';
 
 /** The lane of ordered frames. */
-export function frameTests(test: SuiteTest): void {
-  test('frames arrive complete and in order in both directions', {}, async (under) => {
-    const pair = await openPair(under);
+export function frameTests(test: SuiteTest<Pair>): void {
+  test('frames arrive complete and in order in both directions', async (pair) => {
     for (let i = 0; i < 1000; i++) {
       check(pair.dialled.connection.sendFrame(bytesOf(`d${i}`)), 'a frame was refused');
       check(pair.accepted.connection.sendFrame(bytesOf(`a${i}`)), 'a frame was refused');
@@ -18,15 +17,13 @@ export function frameTests(test: SuiteTest): void {
     }
   });
 
-  test('frames of one turn are delivered in one batch', {}, async (under) => {
-    const pair = await openPair(under);
+  test('frames of one turn are delivered in one batch', async (pair) => {
     for (let i = 0; i < 100; i++) pair.dialled.connection.sendFrame(bytesOf(`frame ${i}`));
     await pair.accepted.events.arrived.atLeast(100, 'frames');
     checkEqual(pair.accepted.events.batches, [100], 'batches');
   });
 
-  test('frames sent by promise continuations of the same turn are in the same batch', {}, async (under) => {
-    const pair = await openPair(under);
+  test('frames sent by promise continuations of the same turn are in the same batch', async (pair) => {
     await Promise.all(
       Array.from({ length: 20 }, async (_, i) => {
         for (let hop = 0; hop < 3 * i; hop++) await Promise.resolve();
@@ -37,8 +34,7 @@ export function frameTests(test: SuiteTest): void {
     checkEqual(pair.accepted.events.batches, [20], 'batches');
   });
 
-  test('frames of any size up to the limit arrive complete and in order, including empty ones', {}, async (under) => {
-    const pair = await openPair(under);
+  test('frames of any size up to the limit arrive complete and in order, including empty ones', async (pair) => {
     const sizes = [0, 1, 127, 128, 65_535, 65_536, 65_537, 0, 262_143, 262_144, 262_145, 1_048_576, 3, 8_388_608, 0];
     for (const [seed, size] of sizes.entries()) {
       check(pair.dialled.connection.sendFrame(patternBytes(size, seed)), `a frame of ${size} bytes was refused`);
@@ -49,8 +45,7 @@ export function frameTests(test: SuiteTest): void {
     }
   });
 
-  test('delivered bytes can be kept, since they are not reused', {}, async (under) => {
-    const pair = await openPair(under);
+  test('delivered bytes can be kept, since they are not reused', async (pair) => {
     for (let round = 0; round < 20; round++) {
       for (let i = 0; i < 10; i++) pair.dialled.connection.sendFrame(patternBytes(1000 + round, round * 10 + i));
       await pair.accepted.events.arrived.atLeast((round + 1) * 10, 'frames');
@@ -63,15 +58,8 @@ export function frameTests(test: SuiteTest): void {
   test(
     'a frame above the limit throws LimitExceeded, and the connection keeps working',
     { frameBytesMax: 1000 },
-    async (under) => {
-      const pair = await openPair(under);
-      let code: unknown;
-      try {
-        pair.dialled.connection.sendFrame(new Uint8Array(1001));
-      } catch (error) {
-        code = (error as { code?: unknown }).code;
-      }
-      checkEqual(code, 'LimitExceeded', 'the error');
+    async (pair) => {
+      checkThrows(() => pair.dialled.connection.sendFrame(new Uint8Array(1001)), 'LimitExceeded', 'a long frame');
       check(pair.dialled.connection.sendFrame(patternBytes(1000, 5)), 'a frame of 1000 bytes was refused');
       checkPattern(await pair.accepted.events.arrived.first('a frame'), 1000, 5, 'the frame');
     },
@@ -80,8 +68,7 @@ export function frameTests(test: SuiteTest): void {
   test(
     'a queue with too many frames refuses more, and reports when there is room',
     { queuedFramesMax: 10 },
-    async (under) => {
-      const pair = await openPair(under);
+    async (pair) => {
       const { connection, events } = pair.dialled;
       const taken: boolean[] = [];
       for (let i = 0; i < 12; i++) taken.push(connection.sendFrame(bytesOf(`frame ${i}`)));
@@ -99,8 +86,7 @@ export function frameTests(test: SuiteTest): void {
   test(
     'a queue with too many bytes refuses more, and reports when there is room',
     { frameBytesMax: 1000, queuedBytesMax: 4000 },
-    async (under) => {
-      const pair = await openPair(under);
+    async (pair) => {
       const { connection, events } = pair.dialled;
       for (let i = 0; i < 4; i++) check(connection.sendFrame(patternBytes(1000, i)), `frame ${i} was refused`);
       check(!connection.sendFrame(new Uint8Array(1)), 'a fifth frame was accepted');
@@ -113,8 +99,7 @@ export function frameTests(test: SuiteTest): void {
     },
   );
 
-  test('a closed connection refuses frames', {}, async (under) => {
-    const pair = await openPair(under);
+  test('a closed connection refuses frames', async (pair) => {
     await pair.dialled.connection.close();
     check(!pair.dialled.connection.sendFrame(bytesOf('x')), 'a frame was accepted');
     checkEqual(pair.dialled.connection.queued, { frames: 0, bytes: 0 }, 'queued');

@@ -1,10 +1,20 @@
-import { bytesOf, check, checkEqual, checkPattern, checkRejects, patternBytes, textOf, within } from './check.js';
-import { dial, listen, openPair, roundTrips, TestHandshake } from './pair.js';
+import {
+  bytesOf,
+  check,
+  checkEqual,
+  checkPattern,
+  checkRejects,
+  patternBytes,
+  rejection,
+  textOf,
+  within,
+} from './check.js';
+import { ask, dial, listen, openPair, roundTrips, TestHandshake } from './pair.js';
 import type { SuiteTest } from './suite.js';
 
 /** The exchange of hellos. */
 export function handshakeTests(test: SuiteTest): void {
-  test('both sides verify the hello of the other before the connection is open', {}, async (under) => {
+  test('both sides verify the hello of the other before the connection is open', async (under) => {
     const pair = await openPair(under);
     checkEqual(
       pair.listenHandshake.verified.map((seen) => seen.hello),
@@ -24,7 +34,7 @@ export function handshakeTests(test: SuiteTest): void {
     checkEqual(pair.dialHandshake.verified[0]?.remote, pair.dialled.connection.remote, 'what verify is told');
   });
 
-  test('a 4 KiB hello arrives complete, and so does an empty one', {}, async (under) => {
+  test('a 4 KiB hello arrives complete, and so does an empty one', async (under) => {
     for (const text of ['h'.repeat(4096), '']) {
       const handshake = new TestHandshake(text);
       const { listener, accepted } = await listen(under, handshake);
@@ -35,18 +45,14 @@ export function handshakeTests(test: SuiteTest): void {
     }
   });
 
-  test('a hello above 4 KiB is refused on the sending side', {}, async (under) => {
+  test('a hello above 4 KiB is refused on the sending side', async (under) => {
     const { listener, accepted } = await listen(under);
     const handshake = new TestHandshake('h'.repeat(4097));
-    await checkRejects(
-      within(under.runtime, under.dialler.dial(listener.address, { handshake }), 'dialling'),
-      'LimitExceeded',
-      'a long hello',
-    );
+    await checkRejects(dial(under, listener.address, handshake), 'LimitExceeded', 'a long hello');
     checkEqual(accepted.items.length, 0, 'connections at the listener');
   });
 
-  test('hello is called once per connection', {}, async (under) => {
+  test('hello is called once per connection', async (under) => {
     let count = 0;
     const handshake = new TestHandshake('x');
     handshake.hello = (): Uint8Array => bytesOf(`hello ${++count}`);
@@ -57,40 +63,32 @@ export function handshakeTests(test: SuiteTest): void {
     checkEqual(count, 2, 'calls of hello');
   });
 
-  test('a listener that refuses sends its reason and delivers no connection', {}, async (under) => {
+  test('a listener that refuses sends its reason and delivers no connection', async (under) => {
     const refusing = new TestHandshake('listener', 'not from you');
     const { listener, accepted } = await listen(under, refusing);
-    const error = await rejection(
-      within(
-        under.runtime,
-        under.dialler.dial(listener.address, { handshake: new TestHandshake('dialler') }),
-        'dialling',
-      ),
-    );
+    const error = await rejection(dial(under, listener.address), 'the dial');
     checkEqual(error.message, 'refused: not from you', 'the refusal');
     checkEqual(accepted.items.length, 0, 'connections at the listener');
   });
 
-  test('a dialler that refuses rejects with its own error, and the listener learns the reason', {}, async (under) => {
-    const told: string[] = [];
+  test('a dialler that refuses rejects with its own error, and the listener learns the reason', async (under) => {
+    const refusals: string[] = [];
     const listening = new TestHandshake('listener');
     listening.refused = (bytes): Error => {
-      told.push(textOf(bytes));
+      refusals.push(textOf(bytes));
       return new Error('told');
     };
     const { listener, accepted } = await listen(under, listening);
     const handshake = new TestHandshake('dialler', 'not to you');
-    const error = await rejection(
-      within(under.runtime, under.dialler.dial(listener.address, { handshake }), 'dialling'),
-    );
+    const error = await rejection(dial(under, listener.address, handshake), 'the dial');
     checkEqual(error.message, 'not to you', 'the error');
     const after = await dial(under, listener.address);
-    await within(under.runtime, after.connection.request(bytesOf('x')), 'a request');
-    checkEqual(told, ['refused: not to you'], 'what the listener was told');
+    await ask(after, 'x');
+    checkEqual(refusals, ['refused: not to you'], 'what the listener was told');
     checkEqual(accepted.items.length, 1, 'connections at the listener');
   });
 
-  test('a connection that is not attached in the same turn is destroyed', {}, async (under) => {
+  test('a connection that is not attached in the same turn is destroyed', async (under) => {
     const { listener, accepted } = await listen(under);
     const connection = await within(
       under.runtime,
@@ -108,7 +106,7 @@ export function handshakeTests(test: SuiteTest): void {
     }
   });
 
-  test('frames sent directly after the hello are not lost', {}, async (under) => {
+  test('frames sent directly after the hello are not lost', async (under) => {
     const { listener, accepted } = await listen(under);
     const dialled = await dial(under, listener.address);
     dialled.connection.sendFrame(bytesOf('first'));
@@ -118,33 +116,19 @@ export function handshakeTests(test: SuiteTest): void {
     checkEqual(textOf(await dialled.events.arrived.first('a frame')), 'second', 'the frame of the listener');
   });
 
-  test(
-    'a large message directly after the handshake does not count towards the limit of the handshake',
-    {},
-    async (under) => {
-      const { listener, accepted } = await listen(under);
-      const dialled = await dial(under, listener.address);
-      for (let i = 0; i < 100; i++) dialled.connection.sendFrame(patternBytes(10_000, i));
-      const side = await accepted.first('a connection');
-      const frames = await side.events.arrived.atLeast(100, 'frames');
-      for (const [i, frame] of frames.entries()) checkPattern(frame, 10_000, i, `frame ${i}`);
-    },
-  );
+  test('a large message directly after the handshake does not count towards the limit of the handshake', async (under) => {
+    const { listener, accepted } = await listen(under);
+    const dialled = await dial(under, listener.address);
+    for (let i = 0; i < 100; i++) dialled.connection.sendFrame(patternBytes(10_000, i));
+    const side = await accepted.first('a connection');
+    const frames = await side.events.arrived.atLeast(100, 'frames');
+    for (const [i, frame] of frames.entries()) checkPattern(frame, 10_000, i, `frame ${i}`);
+  });
 
-  test('connections are bidirectional: the accepting side can send requests too', {}, async (under) => {
+  test('connections are bidirectional: the accepting side can send requests too', async (under) => {
     const pair = await openPair(under);
     await roundTrips(pair, 3);
     checkEqual(pair.dialled.events.requests.items.length, 3, 'requests at the dialled side');
     checkEqual(pair.accepted.events.requests.items.length, 3, 'requests at the accepted side');
   });
-}
-
-async function rejection(promise: Promise<unknown>): Promise<Error> {
-  try {
-    await promise;
-  } catch (error) {
-    check(error instanceof Error, 'the thrown value is an Error');
-    return error;
-  }
-  throw new Error('expected a rejection');
 }

@@ -1,13 +1,13 @@
 import { bytesOf, check, checkEqual, checkRejects, textOf, within } from './check.js';
 import { formatAddress, parseAddress } from '../address/address.js';
-import { dial, listen, TestHandshake } from './pair.js';
+import { checkAlive, dial, listen, Recorder, TestHandshake } from './pair.js';
 import type { SuiteTest } from './suite.js';
 import type { TransportConformanceOptions } from './under-test.js';
 
 /** Addresses, dials, and the limits of listeners. */
 export function listeningTests(test: SuiteTest, supports: TransportConformanceOptions['supports']): void {
   if (supports.ports) {
-    test('port 0 is resolved in the address of the listener', {}, async (under) => {
+    test('port 0 is resolved in the address of the listener', async (under) => {
       const first = await listen(under);
       const second = await listen(under);
       for (const { listener } of [first, second]) {
@@ -18,7 +18,7 @@ export function listeningTests(test: SuiteTest, supports: TransportConformanceOp
     });
   }
 
-  test('an address that is in use is refused with AddressInUse', {}, async (under) => {
+  test('an address that is in use is refused with AddressInUse', async (under) => {
     const { listener } = await listen(under);
     await checkRejects(
       under.listener.listen(listener.address, { handshake: new TestHandshake('x'), accept: () => {} }),
@@ -26,10 +26,10 @@ export function listeningTests(test: SuiteTest, supports: TransportConformanceOp
       'a second listener',
     );
     const dialled = await dial(under, listener.address);
-    checkEqual(textOf(await dialled.connection.request(bytesOf('x'))), 'x', 'the reply from the first listener');
+    await checkAlive(dialled);
   });
 
-  test('the transport accepts only the schemes that it names', {}, async (under) => {
+  test('the transport accepts only the schemes that it names', async (under) => {
     const scheme = under.address.slice(0, under.address.indexOf('//'));
     check(under.listener.schemes.includes(scheme), `${scheme} is not among ${under.listener.schemes.join(' ')}`);
     const handshake = new TestHandshake('x');
@@ -43,12 +43,11 @@ export function listeningTests(test: SuiteTest, supports: TransportConformanceOp
     }
   });
 
-  test('an address without a listener is Unreachable', {}, async (under) => {
-    const dialling = under.dialler.dial(under.unreachable, { handshake: new TestHandshake('x') });
-    await checkRejects(within(under.runtime, dialling, 'dialling'), 'Unreachable', 'a dial');
+  test('an address without a listener is Unreachable', async (under) => {
+    await checkRejects(dial(under, under.unreachable), 'Unreachable', 'a dial');
   });
 
-  test('a dial can be aborted before and after it starts', {}, async (under) => {
+  test('a dial can be aborted before and after it starts', async (under) => {
     const { listener } = await listen(under);
     const handshake = new TestHandshake('x');
     await checkRejects(
@@ -62,21 +61,14 @@ export function listeningTests(test: SuiteTest, supports: TransportConformanceOp
     await checkRejects(within(under.runtime, dialling, 'dialling'), 'Aborted', 'a dial');
     const after = new AbortController();
     const connection = await under.dialler.dial(listener.address, { handshake, signal: after.signal });
-    connection.attach({
-      frames: () => {},
-      request: (body) => Promise.resolve(body),
-      stream: () => {},
-      drained: () => {},
-      closed: () => {},
-    });
+    connection.attach(new Recorder(under.runtime));
     after.abort();
     checkEqual(textOf(await connection.request(bytesOf('alive'))), 'alive', 'a later abort has no effect');
   });
 
   test('a peer that never answers causes a Timeout', { handshakeTimeoutMs: 300 }, async (under) => {
     if (under.silent === undefined) return;
-    const dialling = under.dialler.dial(under.silent, { handshake: new TestHandshake('x') });
-    await checkRejects(within(under.runtime, dialling, 'dialling'), 'Timeout', 'a dial');
+    await checkRejects(dial(under, under.silent), 'Timeout', 'a dial');
   });
 
   test(
@@ -89,12 +81,12 @@ export function listeningTests(test: SuiteTest, supports: TransportConformanceOp
       const silent = await under.connectRaw(listener.address);
       const dialled = await dial(under, listener.address);
       await within(under.runtime, silent.closed, 'the end of the silent connection');
-      checkEqual(textOf(await dialled.connection.request(bytesOf('x'))), 'x', 'the reply');
+      await checkAlive(dialled);
       checkEqual(accepted.items.length, 1, 'connections handed up');
     },
   );
 
-  test('an invalid hello ends only its own connection', {}, async (under) => {
+  test('an invalid hello ends only its own connection', async (under) => {
     if (under.connectRaw === undefined) return;
     const { listener, accepted } = await listen(under);
     const dialled = await dial(under, listener.address);
@@ -111,7 +103,7 @@ export function listeningTests(test: SuiteTest, supports: TransportConformanceOp
       peer.send(message);
       await within(under.runtime, peer.closed, `the end after ${message.length} bytes of garbage`);
     }
-    checkEqual(textOf(await dialled.connection.request(bytesOf('x'))), 'x', 'the reply');
+    await checkAlive(dialled);
     checkEqual(accepted.items.length, 1, 'connections handed up');
   });
 
@@ -125,14 +117,13 @@ export function listeningTests(test: SuiteTest, supports: TransportConformanceOp
         await dial(under, listener.address),
         await dial(under, listener.address),
       ];
-      const dialling = under.dialler.dial(listener.address, { handshake: new TestHandshake('x') });
-      await checkRejects(within(under.runtime, dialling, 'dialling'), ['Overloaded', 'Unreachable'], 'a fourth dial');
+      await checkRejects(dial(under, listener.address), ['Overloaded', 'Unreachable'], 'a fourth dial');
       await accepted.atLeast(3, 'connections at the listener');
       checkEqual(accepted.items.length, 3, 'connections at the listener');
       sides[0]?.connection.destroy(new Error('make room'));
       await accepted.items[0]?.events.ends.first('the end of the first connection');
       const another = await dial(under, listener.address);
-      checkEqual(textOf(await another.connection.request(bytesOf('x'))), 'x', 'the reply');
+      await checkAlive(another);
     },
   );
 }

@@ -8,7 +8,7 @@ import type {
   Listener,
   RemoteIdentity,
 } from '../transport.js';
-import { Arrivals, bytesOf, textOf, within } from './check.js';
+import { Arrivals, bytesOf, checkEqual, textOf, within } from './check.js';
 import type { TransportUnderTest } from './under-test.js';
 
 /** A text handshake that records what it sees and can refuse. */
@@ -43,6 +43,7 @@ export class TestHandshake implements Handshake {
 
 /** Records the events on one side of a connection. */
 export class Recorder implements ConnectionEvents {
+  readonly runtime: Runtime;
   readonly arrived: Arrivals<Uint8Array>;
   /** Number of frames in each call. */
   readonly batches: number[] = [];
@@ -54,6 +55,7 @@ export class Recorder implements ConnectionEvents {
   answer: (body: Uint8Array, signal: AbortSignal) => Promise<Uint8Array> = (body) => Promise.resolve(body);
 
   constructor(runtime: Runtime) {
+    this.runtime = runtime;
     this.arrived = new Arrivals(runtime);
     this.requests = new Arrivals(runtime);
     this.streams = new Arrivals(runtime);
@@ -118,12 +120,18 @@ export async function dial(
   address: string,
   handshake: Handshake = new TestHandshake('dialler'),
 ): Promise<Side> {
-  const connection = await within(
-    under.runtime,
-    under.dialler.dial(address, { handshake }).then((dialled) => attached(under.runtime, dialled)),
-    `dialling ${address}`,
-  );
-  return connection;
+  const dialling = under.dialler.dial(address, { handshake }).then((dialled) => attached(under.runtime, dialled));
+  return within(under.runtime, dialling, `dialling ${address}`);
+}
+
+/** Sends a request and returns its reply, both as text. */
+export async function ask({ connection, events }: Side, text: string): Promise<string> {
+  return textOf(await within(events.runtime, connection.request(bytesOf(text)), `the reply to ${text}`));
+}
+
+/** Fails the test unless the connection still answers requests. */
+export async function checkAlive(side: Side): Promise<void> {
+  checkEqual(await ask(side, 'alive'), 'alive', 'the next reply');
 }
 
 function attached(runtime: Runtime, connection: Connection): Side {
@@ -151,7 +159,7 @@ export async function openPair(under: TransportUnderTest): Promise<Pair> {
 /** Sends requests back and forth, so that any other pending events can happen. */
 export async function roundTrips(pair: Pair, count: number): Promise<void> {
   for (let trip = 0; trip < count; trip++) {
-    await within(pair.runtime, pair.dialled.connection.request(bytesOf(`trip ${trip}`)), 'a request');
-    await within(pair.runtime, pair.accepted.connection.request(bytesOf(`trip ${trip}`)), 'a request');
+    await ask(pair.dialled, `trip ${trip}`);
+    await ask(pair.accepted, `trip ${trip}`);
   }
 }

@@ -1,38 +1,35 @@
 import { bytesOf, check, checkEqual, checkPattern, checkRejects, patternBytes, textOf, within } from './check.js';
-import { openPair, roundTrips } from './pair.js';
+import { checkAlive, type Pair, roundTrips } from './pair.js';
 import type { SuiteTest } from './suite.js';
 
 /** The lane of requests. */
-export function requestTests(test: SuiteTest): void {
-  test('each request gets its own reply, in any order of answers', {}, async (under) => {
-    const pair = await openPair(under);
+export function requestTests(test: SuiteTest<Pair>): void {
+  test('each request gets its own reply, in any order of answers', async (pair) => {
     const answers: { readonly body: Uint8Array; readonly resolve: (reply: Uint8Array) => void }[] = [];
     pair.accepted.events.answer = (body) => new Promise((resolve) => answers.push({ body, resolve }));
     const replies = Array.from({ length: 200 }, (_, i) => pair.dialled.connection.request(bytesOf(`ask ${i}`)));
     await pair.accepted.events.requests.atLeast(200, 'requests');
     for (const { body, resolve } of answers.toReversed()) resolve(bytesOf(`reply to ${textOf(body)}`));
     for (const [i, reply] of replies.entries()) {
-      checkEqual(textOf(await within(under.runtime, reply, 'a reply')), `reply to ask ${i}`, `reply ${i}`);
+      checkEqual(textOf(await within(pair.runtime, reply, 'a reply')), `reply to ask ${i}`, `reply ${i}`);
     }
   });
 
   test(
     'bodies and replies of any size up to the limit arrive complete, including empty ones',
     { frameBytesMax: 1_000_000 },
-    async (under) => {
-      const pair = await openPair(under);
+    async (pair) => {
       const sizes = [0, 1, 65_536, 262_145, 1_000_000];
       const replies = await Promise.all(
         sizes.map((size, seed) =>
-          within(under.runtime, pair.dialled.connection.request(patternBytes(size, seed)), 'a reply'),
+          within(pair.runtime, pair.dialled.connection.request(patternBytes(size, seed)), 'a reply'),
         ),
       );
       for (const [seed, reply] of replies.entries()) checkPattern(reply, sizes[seed] ?? 0, seed, `reply ${seed}`);
     },
   );
 
-  test('a body above the limit is refused with a definite outcome', { frameBytesMax: 1000 }, async (under) => {
-    const pair = await openPair(under);
+  test('a body above the limit is refused with a definite outcome', { frameBytesMax: 1000 }, async (pair) => {
     const error = await checkRejects(pair.dialled.connection.request(new Uint8Array(1001)), 'LimitExceeded', 'a body');
     checkEqual(error.outcome, 'definite', 'outcome');
     checkEqual((await pair.dialled.connection.request(new Uint8Array(1000))).length, 1000, 'the next reply');
@@ -42,8 +39,7 @@ export function requestTests(test: SuiteTest): void {
   test(
     'a reply above the limit fails only its request, with an unknown outcome',
     { frameBytesMax: 1000 },
-    async (under) => {
-      const pair = await openPair(under);
+    async (pair) => {
       pair.accepted.events.answer = (body) => Promise.resolve(new Uint8Array(textOf(body) === 'long' ? 1001 : 3));
       const error = await checkRejects(pair.dialled.connection.request(bytesOf('long')), 'LimitExceeded', 'a reply');
       checkEqual(error.outcome, 'unknown', 'outcome');
@@ -51,29 +47,23 @@ export function requestTests(test: SuiteTest): void {
     },
   );
 
-  test(
-    'a handler that rejects or throws does not close the connection: the requester gets Internal, without details',
-    {},
-    async (under) => {
-      const pair = await openPair(under);
-      pair.accepted.events.answer = (body) => {
-        if (textOf(body) === 'reject') return Promise.reject(new Error('secret'));
-        if (textOf(body) === 'throw') throw new Error('secret');
-        return Promise.resolve(body);
-      };
-      for (const body of ['reject', 'throw']) {
-        const error = await checkRejects(pair.dialled.connection.request(bytesOf(body)), 'Internal', body);
-        check(!error.message.includes('secret'), `the message reveals details: ${error.message}`);
-      }
-      checkEqual(textOf(await pair.dialled.connection.request(bytesOf('fine'))), 'fine', 'the next reply');
-    },
-  );
+  test('a handler that rejects or throws does not close the connection: the requester gets Internal, without details', async (pair) => {
+    pair.accepted.events.answer = (body) => {
+      if (textOf(body) === 'reject') return Promise.reject(new Error('secret'));
+      if (textOf(body) === 'throw') throw new Error('secret');
+      return Promise.resolve(body);
+    };
+    for (const body of ['reject', 'throw']) {
+      const error = await checkRejects(pair.dialled.connection.request(bytesOf(body)), 'Internal', body);
+      check(!error.message.includes('secret'), `the message reveals details: ${error.message}`);
+    }
+    await checkAlive(pair.dialled);
+  });
 
   test(
     'too many requests in flight are Overloaded with a definite outcome, until there is room again',
     { requestsInFlightMax: 5 },
-    async (under) => {
-      const pair = await openPair(under);
+    async (pair) => {
       const gate = Promise.withResolvers<void>();
       pair.accepted.events.answer = (body) => gate.promise.then(() => body);
       const replies = Array.from({ length: 5 }, (_, i) => pair.dialled.connection.request(bytesOf(`${i}`)));
@@ -85,12 +75,11 @@ export function requestTests(test: SuiteTest): void {
       checkEqual(error.outcome, 'definite', 'outcome');
       gate.resolve();
       checkEqual((await Promise.all(replies)).map(textOf), ['0', '1', '2', '3', '4'], 'replies');
-      checkEqual(textOf(await pair.dialled.connection.request(bytesOf('again'))), 'again', 'the next reply');
+      await checkAlive(pair.dialled);
     },
   );
 
-  test('an aborted request rejects immediately, and its handler is notified', {}, async (under) => {
-    const pair = await openPair(under);
+  test('an aborted request rejects immediately, and its handler is notified', async (pair) => {
     pair.accepted.events.answer = (body) => (textOf(body) === 'wait' ? new Promise(() => {}) : Promise.resolve(body));
     const controller = new AbortController();
     const reply = pair.dialled.connection.request(bytesOf('wait'), { signal: controller.signal });
@@ -98,12 +87,11 @@ export function requestTests(test: SuiteTest): void {
     const told = new Promise<void>((resolve) => signal.addEventListener('abort', () => resolve()));
     controller.abort(new Error('enough'));
     await checkRejects(reply, 'Aborted', 'the request');
-    await within(under.runtime, told, 'the abort of the handler');
-    checkEqual(textOf(await pair.dialled.connection.request(bytesOf('next'))), 'next', 'the next reply');
+    await within(pair.runtime, told, 'the abort of the handler');
+    await checkAlive(pair.dialled);
   });
 
-  test('a request that is aborted before it is sent never arrives and has a definite outcome', {}, async (under) => {
-    const pair = await openPair(under);
+  test('a request that is aborted before it is sent never arrives and has a definite outcome', async (pair) => {
     const early = await checkRejects(
       pair.dialled.connection.request(bytesOf('never'), { signal: AbortSignal.abort() }),
       'Aborted',
@@ -122,8 +110,7 @@ export function requestTests(test: SuiteTest): void {
     );
   });
 
-  test('aborted requests free their slots', { requestsInFlightMax: 4 }, async (under) => {
-    const pair = await openPair(under);
+  test('aborted requests free their slots', { requestsInFlightMax: 4 }, async (pair) => {
     pair.accepted.events.answer = (body) => (textOf(body) === 'wait' ? new Promise(() => {}) : Promise.resolve(body));
     for (let round = 0; round < 5; round++) {
       const controller = new AbortController();
@@ -133,12 +120,11 @@ export function requestTests(test: SuiteTest): void {
       await pair.accepted.events.requests.atLeast(round * 4 + 3, 'requests');
       controller.abort();
       for (const reply of replies) await checkRejects(reply, 'Aborted', 'the request');
-      checkEqual(textOf(await pair.dialled.connection.request(bytesOf('next'))), 'next', 'the next reply');
+      await checkAlive(pair.dialled);
     }
   });
 
-  test('a request that is aborted before it is sent takes no slot', { requestsInFlightMax: 2 }, async (under) => {
-    const pair = await openPair(under);
+  test('a request that is aborted before it is sent takes no slot', { requestsInFlightMax: 2 }, async (pair) => {
     for (let round = 0; round < 3; round++) {
       const controller = new AbortController();
       const queued = [1, 2].map(() => pair.dialled.connection.request(bytesOf('x'), { signal: controller.signal }));
@@ -148,29 +134,23 @@ export function requestTests(test: SuiteTest): void {
     await roundTrips(pair, 1);
   });
 
-  test(
-    'a broken connection fails pending requests with ConnectionClosed, and their handlers are notified',
-    {},
-    async (under) => {
-      const pair = await openPair(under);
-      pair.accepted.events.answer = () => new Promise(() => {});
-      const reply = pair.dialled.connection.request(bytesOf('wait'));
-      const { signal } = await pair.accepted.events.requests.first('a request');
-      const told = new Promise<void>((resolve) => signal.addEventListener('abort', () => resolve()));
-      pair.dialled.connection.destroy(new Error('break'));
-      checkEqual((await checkRejects(reply, 'ConnectionClosed', 'the request')).outcome, 'unknown', 'outcome');
-      await within(under.runtime, told, 'the abort of the handler');
-      const late = await checkRejects(
-        pair.dialled.connection.request(bytesOf('x')),
-        'ConnectionClosed',
-        'a late request',
-      );
-      checkEqual(late.outcome, 'definite', 'outcome');
-    },
-  );
+  test('a broken connection fails pending requests with ConnectionClosed, and their handlers are notified', async (pair) => {
+    pair.accepted.events.answer = () => new Promise(() => {});
+    const reply = pair.dialled.connection.request(bytesOf('wait'));
+    const { signal } = await pair.accepted.events.requests.first('a request');
+    const told = new Promise<void>((resolve) => signal.addEventListener('abort', () => resolve()));
+    pair.dialled.connection.destroy(new Error('break'));
+    checkEqual((await checkRejects(reply, 'ConnectionClosed', 'the request')).outcome, 'unknown', 'outcome');
+    await within(pair.runtime, told, 'the abort of the handler');
+    const late = await checkRejects(
+      pair.dialled.connection.request(bytesOf('x')),
+      'ConnectionClosed',
+      'a late request',
+    );
+    checkEqual(late.outcome, 'definite', 'outcome');
+  });
 
-  test('a request that was not sent before the connection ended has a definite outcome', {}, async (under) => {
-    const pair = await openPair(under);
+  test('a request that was not sent before the connection ended has a definite outcome', async (pair) => {
     const reply = pair.dialled.connection.request(bytesOf('unsent'));
     pair.dialled.connection.destroy(new Error('break'));
     checkEqual((await checkRejects(reply, 'ConnectionClosed', 'the request')).outcome, 'definite', 'outcome');

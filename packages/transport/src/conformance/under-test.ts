@@ -1,12 +1,6 @@
 import type { Runtime } from '@flotilla/runtime';
 import type { Transport, TransportLimits } from '../transport.js';
 
-/** The functions that the suite needs from a test runner. Vitest, node:test and Deno's bdd module fit. */
-export interface ConformanceRunner {
-  describe(name: string, body: () => void): void;
-  test(name: string, body: () => Promise<void>): void;
-}
-
 /** A peer that uses only the carrier, to do what an honest peer never does. */
 export interface RawPeer {
   /** Sends one message of the carrier. */

@@ -1,5 +1,6 @@
 import type { Runtime, Timer } from '@flotilla/runtime';
-import { type Arrival, ArrivalQueue } from './arrival.js';
+import { ArrivalQueue } from './arrival.js';
+import type { Arrival } from './link.js';
 
 /** The items in transit, and the timer or turn for the next arrival. */
 export class ArrivalSchedule {

@@ -1,17 +1,4 @@
-import type { Link } from './link.js';
-
-/** An item in transit on a link: a message, or a step of opening or closing a connection. */
-export interface Arrival {
-  /** Time of arrival, in ms of the network's clock. */
-  at: number;
-  readonly link: Link;
-  /** Counts the items sent by the source over all its links. */
-  readonly sequence: number;
-  /** Called when it arrives at a running node. */
-  deliver(): void;
-  /** Called when it is lost. */
-  lost(): void;
-}
+import type { Arrival } from './link.js';
 
 /** The order of arrival: by time, then source, then sequence. */
 function arrivesBefore(a: Arrival, b: Arrival): boolean {

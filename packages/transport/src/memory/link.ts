@@ -1,6 +1,18 @@
 import type { Prng } from '@flotilla/runtime/virtual';
-import type { Arrival } from './arrival.js';
 import { type Delay, drawDelay, type RandomSource } from './delay.js';
+
+/** An item in transit on a link: a message, or a step of opening or closing a connection. */
+export interface Arrival {
+  /** Time of arrival, in ms of the network's clock. */
+  at: number;
+  readonly link: Link;
+  /** Counts the items sent by the source over all its links. */
+  readonly sequence: number;
+  /** Called when it arrives at a running node. */
+  deliver(): void;
+  /** Called when it is lost. */
+  lost(): void;
+}
 
 /** What a bad link does to each message. A connection never loses or reorders messages: it stalls or breaks. */
 export interface LinkLoss {

@@ -1,9 +1,8 @@
 import type { Runtime } from '@flotilla/runtime';
 import type { CloseReason } from '../transport.js';
 import { ArrivalSchedule } from './arrival-schedule.js';
-import type { Arrival } from './arrival.js';
 import type { NetworkEffect } from './injected-faults.js';
-import type { Link } from './link.js';
+import type { Arrival, Link } from './link.js';
 import type { MemorySocket, SocketCarrier } from './memory-socket.js';
 
 /** A message that waits longer than this for bandwidth counts as throttled. */

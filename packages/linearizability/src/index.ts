@@ -16,11 +16,7 @@ export {
 export { HistoryRecorder, type OpenCall, type RecorderOptions } from './history/recorder.js';
 export { anyOf, type Model, ModelContradiction, type ModelOperation, PossibleStates } from './model/model.js';
 export { appendList, type AppendListInput, type AppendListOutput } from './models/append-list.js';
-export {
-  type CompareAndSetInput,
-  type CompareAndSetOutput,
-  compareAndSetRegister,
-} from './models/compare-and-set-register.js';
+export { type CompareAndSetInput, type CompareAndSetOutput, compareAndSetRegister } from './models/register.js';
 export { counter, type CounterInput, type CounterOutput } from './models/counter.js';
 export { keyValue, type KeyValueInput, type KeyValueOptions, type KeyValueOutput } from './models/key-value.js';
 export { mutex, type MutexInput, type MutexOutput, type MutexState } from './models/mutex.js';

@@ -44,7 +44,6 @@ export type * from './trace/election-events.js';
 export type * from './trace/log-events.js';
 export type * from './trace/membership-events.js';
 export type * from './trace/node-events.js';
-export type * from './trace/trace-event.js';
 export type * from './trace/replication-events.js';
 export type * from './trace/snapshot-events.js';
 export type * from './trace/trace-event.js';

@@ -1,4 +1,5 @@
 import { FlotillaClient } from '@flotilla/client';
+import { delay } from '@flotilla/runtime';
 import { systemRuntime as runtime } from '@flotilla/runtime/system';
 import { type HubLink, hubRendezvous, messagePortTransport, PortHub } from '@flotilla/transport-message-port';
 import { callClient } from '../run/call-client.js';
@@ -155,11 +156,11 @@ export class LiveCluster {
 
   /** The worker is terminated, as a process is killed: its node is not asked. */
   #kill(name: string): void {
-    const life = this.#workers.get(name);
-    if (life === undefined) return;
+    const running = this.#workers.get(name);
+    if (running === undefined) return;
     this.#workers.delete(name);
-    life.worker.terminate();
-    life.link.close();
+    running.worker.terminate();
+    running.link.close();
     this.#recorder.observe({ kind: 'node-ended', node: name, life: 1, how: 'killed' });
   }
 
@@ -176,7 +177,7 @@ export class LiveCluster {
     worker.onerror = (event) => {
       if (isCurrent()) this.#failed(name, event.message);
     };
-    const order: NodeRequest = {
+    const request: NodeRequest = {
       kind: 'start',
       name,
       database: this.#databaseOf(name),
@@ -185,9 +186,9 @@ export class LiveCluster {
       numGroups: NUM_GROUPS,
       port: link.port,
     };
-    worker.postMessage(order, [link.port]);
+    worker.postMessage(request, [link.port]);
     this.#recorder.observe({ kind: 'node-started', node: name, life: 1 });
-    this.#orderCuts(name);
+    this.#sendCuts(name);
   }
 
   #databaseOf(name: string): string {
@@ -211,13 +212,13 @@ export class LiveCluster {
     if (isCut) this.#cuts.add(linkKey(a, b));
     else this.#cuts.delete(linkKey(a, b));
     this.#recorder.link(a, b, isCut ? 'cut' : 'whole');
-    for (const name of [a, b]) this.#orderCuts(name);
+    for (const name of [a, b]) this.#sendCuts(name);
   }
 
-  #orderCuts(name: string): void {
+  #sendCuts(name: string): void {
     const peers = NAMES.filter((other) => this.#cuts.has(linkKey(name, other)));
-    const order: NodeRequest = { kind: 'cut', peers };
-    this.#workers.get(name)?.worker.postMessage(order);
+    const request: NodeRequest = { kind: 'cut', peers };
+    this.#workers.get(name)?.worker.postMessage(request);
   }
 
   #receive(name: string, report: NodeReport): void {
@@ -258,7 +259,7 @@ export class LiveCluster {
         return this.#setLost(this.lost.filter((each) => each !== name));
       } catch {
         // A replacement needs a majority, which may still return.
-        await pause(RETRY_MS);
+        await delay(runtime, RETRY_MS);
       }
     }
   }
@@ -286,14 +287,10 @@ export class LiveCluster {
         return await FlotillaClient.connect({ endpoints, transports: [transport], runtime });
       } catch {
         // Nodes that are still starting do not answer yet.
-        await pause(RETRY_MS);
+        await delay(runtime, RETRY_MS);
       }
     }
   }
-}
-
-function pause(ms: number): Promise<void> {
-  return new Promise((resolve) => runtime.setTimer(ms, resolve));
 }
 
 function deleteDatabase(name: string): Promise<void> {

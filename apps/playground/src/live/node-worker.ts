@@ -18,8 +18,8 @@ const links = new CutPorts();
 /**
  * One node of the cluster. It communicates over message ports, stores its data in IndexedDB, and reports to the page.
  */
-async function start(order: Extract<NodeRequest, { kind: 'start' }>): Promise<void> {
-  const { name, database, seeds, existingCluster, numGroups, port } = order;
+async function start(request: Extract<NodeRequest, { kind: 'start' }>): Promise<void> {
+  const { name, database, seeds, existingCluster, numGroups, port } = request;
   const storage = await openBrowserStorage({ name: database, runtime });
   let nodeId = 0;
   const replica = (group: number): ReplicaId => ({ node: name, life: 1, nodeId, group });
@@ -59,14 +59,14 @@ async function start(order: Extract<NodeRequest, { kind: 'start' }>): Promise<vo
       emit({ kind: 'trace', replica: replica(group), event });
     },
   });
-  const tellMetadata = (): void => {
+  const reportMetadata = (): void => {
     const names = new Map([...node.topology().nodes.values()].map(({ id, name: known = '' }) => [id, known]));
     self.postMessage({ kind: 'metadata', groups: node.routing().vshards, names });
   };
-  node.watchMetadata(tellMetadata);
+  node.watchMetadata(reportMetadata);
   await node.whenReady();
   self.postMessage({ kind: 'ready', nodeId: node.nodeId });
-  tellMetadata();
+  reportMetadata();
 }
 
 /** Wraps the log to report its recovered entries. At start, a core only traces the length of its log. */

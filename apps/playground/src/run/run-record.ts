@@ -54,9 +54,9 @@ export class RunRecord {
   readonly steps: Step[] = [];
   readonly actions: TimedAction[] = [];
   /** Times at which a replica reset its election timer, by `node/group`. */
-  readonly #heard = new Map<string, number[]>();
-  /** Times at which a replica stood for election, by `node/group`. */
   readonly #timerResets = new Map<string, number[]>();
+  /** Times at which a replica stood for election, by `node/group`. */
+  readonly #campaigns = new Map<string, number[]>();
   readonly #states: StateChange[] = [{ atMs: 0, state: EMPTY_STATE }];
   readonly #flightsById = new Map<number, Flight>();
   /** Times at which messages, heartbeats apart, left or arrived, by group: in order, as events are. */
@@ -87,7 +87,7 @@ export class RunRecord {
     const gone = this.flights.splice(0, countBefore(this.flights, beforeMs, sentMs));
     for (const { message } of gone) this.#flightsById.delete(message.id);
     this.#states.splice(0, Math.max(0, countUntil(this.#states, beforeMs, ({ atMs }) => atMs) - 1));
-    for (const map of [this.#heard, this.#timerResets]) {
+    for (const map of [this.#timerResets, this.#campaigns]) {
       for (const list of map.values())
         list.splice(
           0,
@@ -127,8 +127,8 @@ export class RunRecord {
       case 'replica': {
         const { role } = event.facts;
         const key = replicaKey(event.node, event.group);
-        if (role === 'candidate' || role === 'pre-candidate') times(this.#timerResets, key).push(atMs);
-        if (role !== undefined) times(this.#heard, key).push(atMs);
+        if (role === 'candidate' || role === 'pre-candidate') times(this.#campaigns, key).push(atMs);
+        if (role !== undefined) times(this.#timerResets, key).push(atMs);
         break;
       }
       default:
@@ -153,7 +153,7 @@ export class RunRecord {
     this.#moment(flight, atMs);
     const { kind, to, group } = flight.message;
     const isFromLeader = kind === 'append' || kind === 'heartbeat' || kind === 'snapshot';
-    if (!isLost && isFromLeader) times(this.#heard, replicaKey(to, group)).push(atMs);
+    if (!isLost && isFromLeader) times(this.#timerResets, replicaKey(to, group)).push(atMs);
   }
 
   /** The cluster as it was at a time. The same object for all times between two changes. */
@@ -185,11 +185,11 @@ export class RunRecord {
    * timeout is assumed.
    */
   patienceAt(node: string, group: number, ms: number, waitMaxMs: number): number {
-    const heard = this.#heard.get(replicaKey(node, group)) ?? [];
+    const heard = this.#timerResets.get(replicaKey(node, group)) ?? [];
     const count = countUntil(heard, ms, (time) => time);
     const since = heard[count - 1];
     if (since === undefined) return 0;
-    const stood = this.#timerResets.get(replicaKey(node, group)) ?? [];
+    const stood = this.#campaigns.get(replicaKey(node, group)) ?? [];
     const next = stood[countUntil(stood, ms, (time) => time)];
     const isInterrupted = next === undefined || (heard[count] ?? Infinity) < next;
     return Math.min(1, (ms - since) / (isInterrupted ? waitMaxMs : next - since));

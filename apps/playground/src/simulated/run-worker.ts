@@ -14,10 +14,10 @@ interface Current {
   readonly setup: RunSetup;
   readonly run: VirtualRun;
   /** Events that the page has. */
-  told: number;
+  sentEvents: number;
 }
 
-/** Number of the latest order that began a run. */
+/** Number of the latest request that began a run. */
 let latest = 0;
 let current: Current | undefined;
 /** A cluster that was founded ahead of time, so that the next replay need not wait for that. */
@@ -43,50 +43,50 @@ async function replay({ actions, ...setup }: RunPlan, untilMs: number): Promise<
 
 function emit(): void {
   if (current === undefined) return;
-  const { number, setup, run, told } = current;
-  current.told = run.events.length;
+  const { number, setup, run, sentEvents } = current;
+  current.sentEvents = run.events.length;
   self.postMessage({
     kind: 'events',
     number,
-    since: told === 0 ? 'beginning' : 'last-report',
+    since: sentEvents === 0 ? 'beginning' : 'last-report',
     setup,
-    events: run.events.slice(told),
+    events: run.events.slice(sentEvents),
     horizonMs: run.now(),
   });
 }
 
-async function obey(order: RunRequest): Promise<void> {
-  const { number } = order;
+async function handle(request: RunRequest): Promise<void> {
+  const { number } = request;
   if (number !== latest) return;
-  if (order.kind === 'extend') {
+  if (request.kind === 'extend') {
     if (current?.number !== number) return;
-    await current.run.advanceTo(order.untilMs);
+    await current.run.advanceTo(request.untilMs);
     return emit();
   }
-  if (order.kind === 'scenario') {
-    const scenario = SCENARIOS.find(({ id }) => id === order.id);
-    if (scenario === undefined) throw new Error(`there is no scenario ${order.id}`);
-    const { run, setup } = await playScenario(scenario, order.seed);
-    current = { number, setup, run, told: 0 };
+  if (request.kind === 'scenario') {
+    const scenario = SCENARIOS.find(({ id }) => id === request.id);
+    if (scenario === undefined) throw new Error(`there is no scenario ${request.id}`);
+    const { run, setup } = await playScenario(scenario, request.seed);
+    current = { number, setup, run, sentEvents: 0 };
   } else {
-    const { actions: _actions, ...setup } = order.plan;
-    current = { number, setup, run: await replay(order.plan, order.untilMs), told: 0 };
+    const { actions: _actions, ...setup } = request.plan;
+    current = { number, setup, run: await replay(request.plan, request.untilMs), sentEvents: 0 };
   }
   emit();
   const { setup } = current;
   if (spare === undefined || !sameSetup(spare.setup, setup)) {
     const run = VirtualRun.begin(setup);
-    // Told when it is used.
+    // A failure is reported when the run is used.
     run.catch(() => undefined);
     spare = { setup, run };
   }
 }
 
-self.onmessage = ({ data: order }) => {
-  latest = Math.max(latest, order.number);
+self.onmessage = ({ data: request }) => {
+  latest = Math.max(latest, request.number);
   work = work
-    .then(() => obey(order))
+    .then(() => handle(request))
     .catch((error: unknown) => {
-      self.postMessage({ kind: 'failed', number: order.number, error: String(error) });
+      self.postMessage({ kind: 'failed', number: request.number, error: String(error) });
     });
 };

@@ -59,7 +59,7 @@ export class VirtualRun {
         leaseReads: true,
       },
       segmentBytes: SEGMENT_BYTES,
-      latency: (random) => LATENCY_MS[0] + (LATENCY_MS[1] - LATENCY_MS[0]) * random(),
+      latency: drawLatency,
       diskLatencyMs: undefined,
       // Clocks that tick in the same instant would make elections collide.
       clock: (name) => ({ offsetMs: (3 * Number(name.slice(1))) % TICK_MS }),
@@ -186,14 +186,9 @@ export class VirtualRun {
     if (!nodes.has(a) || !nodes.has(b) || a === b) return;
     if (state === 'cut') network.disconnect(a, b);
     else network.reconnect(a, b);
-    for (const [from, to] of [
-      [a, b],
-      [b, a],
-    ] as const) {
-      const slow = (random: () => number): number =>
-        SLOW_FACTOR * (LATENCY_MS[0] + (LATENCY_MS[1] - LATENCY_MS[0]) * random());
-      network.setLatency(state === 'slow' ? slow : undefined, from, to);
-    }
+    const slow = state === 'slow' ? (random: () => number): number => SLOW_FACTOR * drawLatency(random) : undefined;
+    network.setLatency(slow, a, b);
+    network.setLatency(slow, b, a);
     this.#recorder.link(a, b, state);
   }
 
@@ -221,4 +216,8 @@ export class VirtualRun {
       this.events.push({ atMs: this.now(), kind: 'routing', groups: this.#vshards });
     }
   }
+}
+
+function drawLatency(random: () => number): number {
+  return LATENCY_MS[0] + (LATENCY_MS[1] - LATENCY_MS[0]) * random();
 }

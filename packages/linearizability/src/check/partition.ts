@@ -1,4 +1,4 @@
-import type { History, Operation } from '../history/operation.js';
+import type { History } from '../history/operation.js';
 import type { Model } from '../model/model.js';
 
 /** Operations that are checked together. */
@@ -16,10 +16,10 @@ export function partitionsOf<State, Input, Output>(
   model: Model<State, Input, Output>,
   history: History<Input, Output>,
 ): Partition<Input, Output>[] {
-  const byKey = groupBy(history, ({ key }) => key);
+  const byKey = Map.groupBy(history, ({ key }) => key);
   const partitions: Partition<Input, Output>[] = [];
   for (const [key, operations] of byKey) {
-    const parts = groupBy(operations, ({ input }) => model.partition?.(input));
+    const parts = Map.groupBy(operations, ({ input }) => model.partition?.(input));
     if (parts.has(undefined)) {
       partitions.push({ key, operations });
       continue;
@@ -29,18 +29,4 @@ export function partitionsOf<State, Input, Output>(
     }
   }
   return partitions;
-}
-
-function groupBy<Input, Output>(
-  history: History<Input, Output>,
-  nameOf: (operation: Operation<Input, Output>) => string | undefined,
-): Map<string | undefined, Operation<Input, Output>[]> {
-  const groups = new Map<string | undefined, Operation<Input, Output>[]>();
-  for (const operation of history) {
-    const name = nameOf(operation);
-    const group = groups.get(name);
-    if (group === undefined) groups.set(name, [operation]);
-    else group.push(operation);
-  }
-  return groups;
 }

@@ -1,5 +1,5 @@
 import type { History } from '../history/operation.js';
-import type { CompareAndSetInput, CompareAndSetOutput } from '../models/compare-and-set-register.js';
+import type { CompareAndSetInput, CompareAndSetOutput } from '../models/register.js';
 import { LineRecorder } from './line-recorder.js';
 import { MalformedFile } from './malformed-file.js';
 

@@ -57,7 +57,7 @@ export function formatJsonLines<Input extends JsonValue, Output extends JsonValu
 ): string {
   const lines = history.map((operation) => {
     const { process, key, input, callAt } = operation;
-    const called = { process, ...(key === undefined ? {} : { key }), input };
+    const called = { process, key, input };
     if (isIndeterminate(operation)) return JSON.stringify({ ...called, call: callAt });
     return JSON.stringify({ ...called, output: operation.output, call: callAt, return: operation.returnAt });
   });

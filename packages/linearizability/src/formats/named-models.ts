@@ -1,11 +1,10 @@
 import type { Model } from '../model/model.js';
 import { appendList } from '../models/append-list.js';
-import { compareAndSetRegister } from '../models/compare-and-set-register.js';
 import { counter } from '../models/counter.js';
 import { keyValue } from '../models/key-value.js';
 import { mutex } from '../models/mutex.js';
 import { queue } from '../models/queue.js';
-import { register } from '../models/register.js';
+import { compareAndSetRegister, register } from '../models/register.js';
 import { set } from '../models/set.js';
 import type { JsonValue } from './json-lines.js';
 
@@ -98,34 +97,23 @@ export function misfit(
   if (shape === undefined) return `the "type" of the input must be one of ${Object.keys(operations).join(', ')}`;
   for (const [name, wanted] of Object.entries(shape.fields)) {
     const value = fields.get(name);
-    if (value === undefined || !fits(value, wanted)) return `the "${name}" of the input must be ${described(wanted)}`;
+    if (value === undefined || !FITS[wanted](value)) return `the "${name}" of the input must be ${described(wanted)}`;
   }
-  if (output !== undefined && !fits(output, shape.output)) return `the output must be ${described(shape.output)}`;
+  if (output !== undefined && !FITS[shape.output](output)) return `the output must be ${described(shape.output)}`;
   return undefined;
 }
 
-function fits(value: JsonValue, shape: JsonShape): boolean {
-  switch (shape) {
-    case 'null':
-      return value === null;
-    case 'boolean':
-      return typeof value === 'boolean';
-    case 'boolean-or-null':
-      return value === null || typeof value === 'boolean';
-    case 'number':
-      return typeof value === 'number';
-    case 'string':
-      return typeof value === 'string';
-    case 'string-or-number':
-      return typeof value === 'string' || typeof value === 'number';
-    case 'array':
-      return Array.isArray(value);
-    case 'value':
-      return value !== null;
-    case 'maybe':
-      return true;
-  }
-}
+const FITS: Readonly<Record<JsonShape, (value: JsonValue) => boolean>> = {
+  null: (value) => value === null,
+  boolean: (value) => typeof value === 'boolean',
+  'boolean-or-null': (value) => value === null || typeof value === 'boolean',
+  number: (value) => typeof value === 'number',
+  string: (value) => typeof value === 'string',
+  'string-or-number': (value) => typeof value === 'string' || typeof value === 'number',
+  array: (value) => Array.isArray(value),
+  value: (value) => value !== null,
+  maybe: () => true,
+};
 
 function described(shape: JsonShape): string {
   if (shape === 'value') return 'a value';

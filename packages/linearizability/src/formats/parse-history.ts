@@ -1,7 +1,7 @@
 import { type History, isIndeterminate } from '../history/operation.js';
 import type { Model } from '../model/model.js';
-import { compareAndSetRegister } from '../models/compare-and-set-register.js';
 import { keyValue } from '../models/key-value.js';
+import { compareAndSetRegister } from '../models/register.js';
 import { parseEtcdJepsen } from './etcd-jepsen.js';
 import { parseJsonLines } from './json-lines.js';
 import { MalformedFile } from './malformed-file.js';

@@ -1,7 +1,7 @@
 // QPACK (RFC 9204) without a dynamic table: the static table, literals and Huffman-coded strings.
+import type { Http3Error } from './error-code.js';
 import {
   connectionError,
-  Http3Error,
   QPACK_DECODER_STREAM_ERROR,
   QPACK_DECOMPRESSION_FAILED,
   QPACK_ENCODER_STREAM_ERROR,

@@ -1,5 +1,6 @@
 // The SETTINGS of HTTP/3 (RFC 9114, section 7.2.4), including those for extended CONNECT, datagrams and WebTransport.
-import { connectionError, H3_FRAME_ERROR, H3_SETTINGS_ERROR, Http3Error } from './error-code.js';
+import type { Http3Error } from './error-code.js';
+import { connectionError, H3_FRAME_ERROR, H3_SETTINGS_ERROR } from './error-code.js';
 import { concatBytes, encodeVarint, readVarint, varintLength } from './varint.js';
 
 export const QPACK_MAX_TABLE_CAPACITY = 0x01;

@@ -1,4 +1,5 @@
-import { connectionError, H3_FRAME_ERROR, Http3Error } from './error-code.js';
+import type { Http3Error } from './error-code.js';
+import { connectionError, H3_FRAME_ERROR } from './error-code.js';
 import { concatBytes, readVarint, varintLength } from './varint.js';
 
 /** A source of bytes. Make one read at a time; `undefined` at the end. */

@@ -1,4 +1,5 @@
-import { isQuicError, QuicError, streamError } from '../errors.js';
+import type { QuicError } from '../errors.js';
+import { isQuicError, streamError } from '../errors.js';
 import type { NativeDirection, NativeStream } from '../native/native-session.js';
 import { toApplicationCode, toHttp3Code, WT_SESSION_GONE } from './error-code.js';
 import type { StreamReader } from './stream-reader.js';

@@ -1,4 +1,5 @@
-import { asStreamError, QuicError } from '../errors.js';
+import type { QuicError } from '../errors.js';
+import { asStreamError } from '../errors.js';
 import { openUnlessAborted } from '../native/cancellation.js';
 import { abortStream, type NativeSession, type NativeStream } from '../native/native-session.js';
 import type { CloseInfo } from '../session.js';

@@ -1,4 +1,5 @@
-import { asStreamError, isQuicError, QuicError, streamError } from '../errors.js';
+import type { QuicError } from '../errors.js';
+import { asStreamError, isQuicError, streamError } from '../errors.js';
 import type { StreamFrameReader } from '../framing/stream-frames.js';
 import type { NativeStream } from '../native/native-session.js';
 import type { ReceiveWindow } from './receive-window.js';

@@ -1,4 +1,5 @@
-import { asStreamError, QuicError, streamError } from '../errors.js';
+import type { QuicError } from '../errors.js';
+import { asStreamError, streamError } from '../errors.js';
 import { abortFrame, dataHeader, endFrame, MAX_DATA_FRAME } from '../framing/stream-frames.js';
 import { concatBytes } from '../http3/varint.js';
 import type { NativeStream } from '../native/native-session.js';

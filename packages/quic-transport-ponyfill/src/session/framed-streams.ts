@@ -1,4 +1,5 @@
-import { isQuicError, QuicError, violation } from '../errors.js';
+import type { QuicError } from '../errors.js';
+import { isQuicError, violation } from '../errors.js';
 import type { ControlFrame, PeerLimits } from '../framing/control-frames.js';
 import { CONTROL_STREAM, StreamFrameReader } from '../framing/stream-frames.js';
 import { encodeVarint } from '../http3/varint.js';

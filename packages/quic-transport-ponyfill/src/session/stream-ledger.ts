@@ -1,5 +1,5 @@
 import { QuicError } from '../errors.js';
-import { reasonOf, whenAborted } from '../native/cancellation.js';
+import { reasonOf } from '../native/cancellation.js';
 
 /** The streams of one direction: how many this side may open, and how many the peer has open here. */
 export class StreamLedger {
@@ -10,7 +10,7 @@ export class StreamLedger {
   readonly #live = new Set<number>();
   #concurrentMax = 0;
   #granted = 0;
-  #waiting: PromiseWithResolvers<number>[] = [];
+  #waiting: { readonly resolve: (number: number) => void; readonly reject: (error: Error) => void }[] = [];
 
   /** The initial limit for the peer. */
   grantFirst(concurrentMax: number): void {
@@ -32,14 +32,25 @@ export class StreamLedger {
   open(signal: AbortSignal | undefined): Promise<number> {
     signal?.throwIfAborted();
     if (this.#opened < this.#allowed) return Promise.resolve(++this.#opened);
-    const waiter = Promise.withResolvers<number>();
-    this.#waiting.push(waiter);
-    const unlisten = whenAborted(signal, (aborted) => {
-      this.#waiting = this.#waiting.filter((waiting) => waiting !== waiter);
-      waiter.reject(reasonOf(aborted));
+    return new Promise((resolve, reject) => {
+      const settled = (): void => signal?.removeEventListener('abort', abort);
+      const waiter = {
+        resolve: (number: number): void => {
+          settled();
+          resolve(number);
+        },
+        reject: (error: Error): void => {
+          settled();
+          reject(error);
+        },
+      };
+      const abort = (): void => {
+        this.#waiting = this.#waiting.filter((waiting) => waiting !== waiter);
+        if (signal !== undefined) reject(reasonOf(signal));
+      };
+      this.#waiting.push(waiter);
+      signal?.addEventListener('abort', abort, { once: true });
     });
-    waiter.promise.then(unlisten, unlisten);
-    return waiter.promise;
   }
 
   /** The peer opened a stream. @throws QuicError `ProtocolViolation` if that exceeds the limit */

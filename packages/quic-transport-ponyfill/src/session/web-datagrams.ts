@@ -1,5 +1,6 @@
 import { Mailbox } from '../native/mailbox.js';
-import { invalidArgument, QuicError } from '../errors.js';
+import type { QuicError } from '../errors.js';
+import { invalidArgument } from '../errors.js';
 import type { Datagrams } from '../session.js';
 import type { SessionCore } from './session-core.js';
 import { bytesOf } from './web-streams.js';

@@ -53,7 +53,7 @@ export interface VotesCounted extends Traced<typeof TraceKind.VotesCounted> {
 }
 
 /** A voter's decision about a vote request. */
-interface VoteJudged<K extends TraceKind> extends Traced<K> {
+interface VoteDecision<K extends TraceKind> extends Traced<K> {
   /** Vote or PreVote. */
   readonly type: MessageType;
   readonly from: number;
@@ -67,31 +67,29 @@ interface VoteJudged<K extends TraceKind> extends Traced<K> {
 }
 
 /** `… cast MsgVote | MsgPreVote for …`. INFO. */
-export interface VoteCast extends VoteJudged<typeof TraceKind.VoteCast> {}
+export interface VoteCast extends VoteDecision<typeof TraceKind.VoteCast> {}
 
 /** `… rejected MsgVote | MsgPreVote from …`. INFO. */
-export interface VoteRejected extends VoteJudged<typeof TraceKind.VoteRejected> {}
+export interface VoteRejected extends VoteDecision<typeof TraceKind.VoteRejected> {}
 
 /** `… ignored MsgVote | MsgPreVote from … : lease is not expired (remaining ticks: …)`. INFO. */
-export interface VoteIgnoredInLease extends VoteJudged<typeof TraceKind.VoteIgnoredInLease> {
+export interface VoteIgnoredInLease extends VoteDecision<typeof TraceKind.VoteIgnoredInLease> {
   readonly remainingTicks: number;
 }
 
-/** `… [term: …] received a MsgX message with higher term from … [term: …]`. INFO. */
-export interface HigherTermReceived extends Traced<typeof TraceKind.HigherTermReceived> {
+/** A message whose term differs from this node's. */
+interface TermMismatch<K extends TraceKind> extends Traced<K> {
   readonly type: MessageType;
   readonly from: number;
   readonly term: number;
   readonly messageTerm: number;
 }
 
+/** `… [term: …] received a MsgX message with higher term from … [term: …]`. INFO. */
+export interface HigherTermReceived extends TermMismatch<typeof TraceKind.HigherTermReceived> {}
+
 /** `… [term: …] ignored a MsgX message with lower term from … [term: …]`. INFO. */
-export interface LowerTermIgnored extends Traced<typeof TraceKind.LowerTermIgnored> {
-  readonly type: MessageType;
-  readonly from: number;
-  readonly term: number;
-  readonly messageTerm: number;
-}
+export interface LowerTermIgnored extends TermMismatch<typeof TraceKind.LowerTermIgnored> {}
 
 /** `… forgetting leader … at term …`. INFO. */
 export interface LeaderForgotten extends Traced<typeof TraceKind.LeaderForgotten> {

@@ -2,12 +2,16 @@ import type { Configuration } from '../conf-change/configuration.js';
 import type { ProgressStatus } from '../tracker/progress.js';
 import type { Traced, TraceKind } from './trace-kind.js';
 
-/** `… [firstindex: …, commit: …] sent snapshot[index: …, term: …] to … […]`. DEBUG. */
-export interface SnapshotSent extends Traced<typeof TraceKind.SnapshotSent> {
-  readonly firstIndex: number;
+/** A snapshot, and this node's commit index when the event is reported. */
+interface AboutSnapshot<K extends TraceKind> extends Traced<K> {
   readonly commit: number;
   readonly snapshotIndex: number;
   readonly snapshotTerm: number;
+}
+
+/** `… [firstindex: …, commit: …] sent snapshot[index: …, term: …] to … […]`. DEBUG. */
+export interface SnapshotSent extends AboutSnapshot<typeof TraceKind.SnapshotSent> {
+  readonly firstIndex: number;
   /** The progress before sending. */
   readonly progress: ProgressStatus;
 }
@@ -36,48 +40,33 @@ export interface SnapshotReported extends Traced<typeof TraceKind.SnapshotReport
  * `log [committed=…, applied=…, applying=…, unstable.offset=…, unstable.offsetInProgress=…, len(unstable.Entries)=…]
  * starts to restore snapshot [index: …, term: …]`. INFO.
  */
-export interface SnapshotRestoreStarted extends Traced<typeof TraceKind.SnapshotRestoreStarted> {
-  readonly commit: number;
+export interface SnapshotRestoreStarted extends AboutSnapshot<typeof TraceKind.SnapshotRestoreStarted> {
   readonly applied: number;
   readonly applying: number;
   readonly unstableOffset: number;
   readonly unstableOffsetInProgress: number;
   readonly unstableCount: number;
-  readonly snapshotIndex: number;
-  readonly snapshotTerm: number;
 }
 
 /** `… [commit: …, lastindex: …, lastterm: …] restored snapshot [index: …, term: …]`. INFO. */
-export interface LogRestored extends Traced<typeof TraceKind.LogRestored> {
-  readonly commit: number;
+export interface LogRestored extends AboutSnapshot<typeof TraceKind.LogRestored> {
   readonly lastIndex: number;
   readonly lastTerm: number;
-  readonly snapshotIndex: number;
-  readonly snapshotTerm: number;
 }
 
 /** `… [commit: …] restored snapshot [index: …, term: …]`. INFO. */
-export interface SnapshotRestored extends Traced<typeof TraceKind.SnapshotRestored> {
-  readonly commit: number;
-  readonly snapshotIndex: number;
-  readonly snapshotTerm: number;
-}
+export interface SnapshotRestored extends AboutSnapshot<typeof TraceKind.SnapshotRestored> {}
 
 /** `… [commit: …] ignored snapshot [index: …, term: …]`. INFO. */
-export interface SnapshotIgnored extends Traced<typeof TraceKind.SnapshotIgnored> {
-  readonly commit: number;
-  readonly snapshotIndex: number;
-  readonly snapshotTerm: number;
-}
+export interface SnapshotIgnored extends AboutSnapshot<typeof TraceKind.SnapshotIgnored> {}
 
-/** `… [commit: …, lastindex: …, lastterm: …] fast-forwarded commit to snapshot [index: …, term: …]`. INFO. */
-export interface SnapshotFastForwarded extends Traced<typeof TraceKind.SnapshotFastForwarded> {
-  /** The commit index before it was raised. */
-  readonly commit: number;
+/**
+ * `… [commit: …, lastindex: …, lastterm: …] fast-forwarded commit to snapshot [index: …, term: …]`. INFO.
+ * `commit` is the index before it was raised.
+ */
+export interface SnapshotFastForwarded extends AboutSnapshot<typeof TraceKind.SnapshotFastForwarded> {
   readonly lastIndex: number;
   readonly lastTerm: number;
-  readonly snapshotIndex: number;
-  readonly snapshotTerm: number;
 }
 
 /** `… attempted to restore snapshot but it is not in the ConfState …; should never happen`. WARN. */

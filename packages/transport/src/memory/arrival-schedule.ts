@@ -1,12 +1,19 @@
 import type { Runtime, Timer } from '@flotilla/runtime';
-import { ArrivalQueue } from './arrival.js';
+import { Heap } from '@flotilla/runtime/internal';
 import type { Arrival } from './link.js';
+
+/** The order of arrival: by time, then source, then sequence. */
+function arrivesBefore(a: Arrival, b: Arrival): boolean {
+  if (a.at !== b.at) return a.at < b.at;
+  if (a.link.from !== b.link.from) return a.link.from < b.link.from;
+  return a.sequence < b.sequence;
+}
 
 /** The items in transit, and the timer or turn for the next arrival. */
 export class ArrivalSchedule {
   readonly #runtime: Runtime;
   readonly #arrived: (arrival: Arrival) => void;
-  readonly #queue = new ArrivalQueue();
+  readonly #queue = new Heap(arrivesBefore);
   #turnAsked = false;
   #timer: Timer | undefined;
   #timerAt = Infinity;

@@ -8,6 +8,8 @@ export interface Arrival {
   readonly link: Link;
   /** Counts the items sent by the source over all its links. */
   readonly sequence: number;
+  /** Its place in the heap of arrivals; -1 if it is not there. */
+  slot: number;
   /** Called when it arrives at a running node. */
   deliver(): void;
   /** Called when it is lost. */

@@ -1,11 +1,7 @@
-import type { MessageSocket, MessageSocketEvents } from '../multiplex/message-socket.js';
-import { LANE_ROOM_BYTES, UNSENT_BYTES_MAX } from '../multiplex/pieces.js';
+import { type MessageSocket, type MessageSocketEvents, WAITED_FOR_BYTES } from '../multiplex/message-socket.js';
 import type { CloseReason, RemoteIdentity } from '../transport.js';
 import type { Link } from './link.js';
 import type { MemoryNode } from './memory-node.js';
-
-/** With more unsent bytes than this, a sender may be waiting for `sent`. */
-const WAITED_FOR_BYTES = UNSENT_BYTES_MAX - LANE_ROOM_BYTES;
 
 /** Transports the messages of a socket. */
 export interface SocketCarrier {

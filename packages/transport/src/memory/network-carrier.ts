@@ -100,7 +100,7 @@ export class NetworkCarrier implements SocketCarrier {
     }
     const sequence = (this.#sequences.get(link.from) ?? 0) + 1;
     this.#sequences.set(link.from, sequence);
-    this.#arrivals.push({ at, link, sequence, deliver: () => sent.deliver(), lost });
+    this.#arrivals.push({ at, link, sequence, slot: -1, deliver: () => sent.deliver(), lost });
     this.#arrivals.schedule();
   }
 

@@ -50,7 +50,7 @@ export interface UdpProxy extends AsyncDisposable {
   close(): Promise<void>;
 }
 
-interface Way {
+interface Link {
   conditions: Conditions;
   readonly random: () => number;
   cut: boolean;
@@ -67,14 +67,14 @@ const MAX_CLIENTS = 4096;
  * @throws RangeError for invalid conditions, or the error of the system if the port cannot be bound
  */
 export async function startUdpProxy(options: UdpProxyOptions): Promise<UdpProxy> {
-  const proxy = new Proxying(options);
+  const proxy = new RunningProxy(options);
   await proxy.bind(options.hostname ?? '127.0.0.1', options.port ?? 0);
   return proxy;
 }
 
-class Proxying implements UdpProxy {
+class RunningProxy implements UdpProxy {
   #target: Address;
-  readonly #ways: Readonly<Record<Direction, Way>>;
+  readonly #links: Readonly<Record<Direction, Link>>;
   /** The socket of each client towards the target, the least recently used first. */
   readonly #clients = new Map<string, Promise<UdpSocket>>();
   readonly #timers = new Set<ReturnType<typeof setTimeout>>();
@@ -84,9 +84,9 @@ class Proxying implements UdpProxy {
   constructor(options: UdpProxyOptions) {
     const seed = options.seed ?? 1;
     this.#target = options.target;
-    this.#ways = {
-      'to-target': newWay(options.toTarget ?? options.conditions ?? {}, seed),
-      'to-client': newWay(options.toClient ?? options.conditions ?? {}, seed ^ 0x5bd1e995),
+    this.#links = {
+      'to-target': newLink(options.toTarget ?? options.conditions ?? {}, seed),
+      'to-client': newLink(options.toClient ?? options.conditions ?? {}, seed ^ 0x5bd1e995),
     };
   }
 
@@ -99,20 +99,20 @@ class Proxying implements UdpProxy {
   }
 
   counters(direction: Direction): Counters {
-    return { ...this.#ways[direction].counters };
+    return { ...this.#links[direction].counters };
   }
 
   setConditions(direction: Direction, conditions: Conditions): void {
     checkConditions(conditions);
-    this.#ways[direction].conditions = conditions;
+    this.#links[direction].conditions = conditions;
   }
 
   cut(direction: Direction): void {
-    this.#ways[direction].cut = true;
+    this.#links[direction].cut = true;
   }
 
   heal(direction: Direction): void {
-    this.#ways[direction].cut = false;
+    this.#links[direction].cut = false;
   }
 
   retarget(target: Address): void {
@@ -164,14 +164,14 @@ class Proxying implements UdpProxy {
   }
 
   #pass(direction: Direction, send: () => void): void {
-    const way = this.#ways[direction];
-    way.counters.received++;
-    const delays = fateOf(way.conditions, way.random);
-    if (delays.length === 0) way.counters.lost++;
-    if (delays.length === 2) way.counters.duplicated++;
+    const link = this.#links[direction];
+    link.counters.received++;
+    const delays = fateOf(link.conditions, link.random);
+    if (delays.length === 0) link.counters.lost++;
+    if (delays.length === 2) link.counters.duplicated++;
     for (const delay of delays) {
-      if (delay < 1) this.#send(way, send);
-      else this.#later(delay, () => this.#send(way, send));
+      if (delay < 1) this.#send(link, send);
+      else this.#later(delay, () => this.#send(link, send));
     }
   }
 
@@ -183,13 +183,13 @@ class Proxying implements UdpProxy {
     this.#timers.add(timer);
   }
 
-  #send(way: Way, send: () => void): void {
-    if (way.cut) {
-      way.counters.cut++;
+  #send(link: Link, send: () => void): void {
+    if (link.cut) {
+      link.counters.cut++;
       return;
     }
     if (this.#closed) return;
-    way.counters.forwarded++;
+    link.counters.forwarded++;
     send();
   }
 }
@@ -199,7 +199,7 @@ async function drop(client: Promise<UdpSocket>): Promise<void> {
   await socket?.close();
 }
 
-function newWay(conditions: Conditions, seed: number): Way {
+function newLink(conditions: Conditions, seed: number): Link {
   checkConditions(conditions);
   return {
     conditions,

@@ -1,4 +1,4 @@
-import { type Directive, type DirectiveArgument, DirectiveError } from './directive.js';
+import { type Directive, DirectiveError } from './directive.js';
 
 const TRUE_WORDS = new Set(['1', 't', 'T', 'TRUE', 'true', 'True']);
 const FALSE_WORDS = new Set(['0', 'f', 'F', 'FALSE', 'false', 'False']);
@@ -32,10 +32,6 @@ export function bareNumbers(directive: Directive): readonly number[] {
 /** The value of the argument with this key. Throws DirectiveError unless there is exactly one. */
 export function singleValue(directive: Directive, key: string): string {
   const argument = directive.arguments.find((candidate) => candidate.key === key);
-  return onlyValue(directive, key, argument);
-}
-
-function onlyValue(directive: Directive, key: string, argument: DirectiveArgument | undefined): string {
   const [value, ...more] = argument?.values ?? [];
   if (value === undefined || more.length > 0) {
     throw new DirectiveError(`${directive.command} requires exactly one value for ${key}`);

@@ -11,8 +11,8 @@ import { firstNumber, parseBoolean, parseNumber } from '../datadriven/arguments.
 import { type Directive, type DirectiveArgument, DirectiveError } from '../datadriven/directive.js';
 import { HistoryStorage, InteractionNode } from './node.js';
 
-const ELECTION_TICKS = 3;
-const HEARTBEAT_TICKS = 1;
+export const ELECTION_TICKS = 3;
+export const HEARTBEAT_TICKS = 1;
 /**
  * Maximum number of messages in flight to a follower, unless a directive sets another one: MaxInt32, as in etcd/raft.
  */
@@ -143,13 +143,5 @@ export function createNode(id: number, { options, start }: Omit<AddNodes, 'count
     ...options,
     trace,
   });
-  const usesAsyncStorageWrites = options.asyncStorageWrites ?? false;
-  return new InteractionNode({
-    id,
-    rawNode,
-    storage,
-    electionTicks: ELECTION_TICKS,
-    heartbeatTicks: HEARTBEAT_TICKS,
-    usesAsyncStorageWrites,
-  });
+  return new InteractionNode(id, rawNode, storage, options.asyncStorageWrites ?? false);
 }

@@ -14,7 +14,7 @@ import { parseConfChanges } from '../text/conf-change.js';
 import { describeMessage } from '../text/message.js';
 import { messageTypeOf, roleName } from '../text/names.js';
 import { describeProgressOfAll } from '../text/configuration.js';
-import { parseAddNodes } from './add-nodes.js';
+import { ELECTION_TICKS, HEARTBEAT_TICKS, parseAddNodes } from './add-nodes.js';
 import type { InteractionEnvironment, Recipient } from './environment.js';
 import { type InteractionNode, StorageError } from './node.js';
 import { LEVEL_NAMES } from './output.js';
@@ -48,8 +48,8 @@ const commands: ReadonlyMap<string, Command> = new Map<string, Command>([
   ['set-randomized-election-timeout', setRandomizedElectionTimeout],
   ['stabilize', stabilize],
   ['status', describeStatus],
-  ['tick-election', (environment, directive) => tick(firstNode(environment, directive), 'electionTicks')],
-  ['tick-heartbeat', (environment, directive) => tick(firstNode(environment, directive), 'heartbeatTicks')],
+  ['tick-election', (environment, directive) => tick(firstNode(environment, directive), ELECTION_TICKS)],
+  ['tick-heartbeat', (environment, directive) => tick(firstNode(environment, directive), HEARTBEAT_TICKS)],
   ['transfer-leadership', transferLeadership],
 ]);
 
@@ -230,8 +230,8 @@ function stabilize(environment: InteractionEnvironment, directive: Directive): v
   }
 }
 
-function tick(node: InteractionNode, timeout: 'electionTicks' | 'heartbeatTicks'): void {
-  for (let ticks = 0; ticks < node[timeout]; ticks++) node.rawNode.tick();
+function tick(node: InteractionNode, count: number): void {
+  for (let ticks = 0; ticks < count; ticks++) node.rawNode.tick();
 }
 
 function transferLeadership(environment: InteractionEnvironment, directive: Directive): void {

@@ -6,7 +6,7 @@ import { createNode, type AddNodes } from './add-nodes.js';
 import { MessagesInFlight } from './network.js';
 import type { InteractionNode } from './node.js';
 import { Output } from './output.js';
-import { storageMessagesOf, withoutResponses } from './storage-messages.js';
+import { storageMessagesOf } from './storage-messages.js';
 
 /** A node whose messages are delivered or dropped. */
 export interface Recipient {
@@ -66,30 +66,15 @@ export class InteractionEnvironment {
 
   /** Runs the oldest task of the node's append thread and sends its responses. */
   processAppendThread(node: InteractionNode): void {
-    const message = node.appendWork.shift();
-    if (message === undefined) {
-      this.output.write('no append work to perform');
-      return;
-    }
-    this.output.writeLine('Processing:');
-    this.output.writeLine(describeMessage(withoutResponses(message)));
-    const { term, vote, commit, entries, snapshot } = message;
-    const isEmpty = term === 0 && vote === 0 && commit === 0;
-    node.save(isEmpty ? undefined : { term, vote, commit }, entries, snapshot);
-    this.#sendResponses(message);
+    this.#processTask('append', node.appendWork.shift(), ({ term, vote, commit, entries, snapshot }) => {
+      const isEmpty = term === 0 && vote === 0 && commit === 0;
+      node.save(isEmpty ? undefined : { term, vote, commit }, entries, snapshot);
+    });
   }
 
   /** Runs the oldest task of the node's apply thread and sends its responses. */
   processApplyThread(node: InteractionNode): void {
-    const message = node.applyWork.shift();
-    if (message === undefined) {
-      this.output.write('no apply work to perform');
-      return;
-    }
-    this.output.writeLine('Processing:');
-    this.output.writeLine(describeMessage(withoutResponses(message)));
-    node.apply(message.entries);
-    this.#sendResponses(message);
+    this.#processTask('apply', node.applyWork.shift(), ({ entries }) => node.apply(entries));
   }
 
   /** Delivers or drops the messages to each recipient. Returns their number. */
@@ -150,7 +135,12 @@ export class InteractionEnvironment {
     this.output.write(typeof entries === 'string' ? entries : describeEntries(entries));
   }
 
-  #sendResponses({ responses }: Message): void {
+  #processTask(thread: 'append' | 'apply', task: Message | undefined, run: (task: Message) => void): void {
+    if (task === undefined) return this.output.write(`no ${thread} work to perform`);
+    const { responses } = task;
+    this.output.writeLine('Processing:');
+    this.output.writeLine(describeMessage({ ...task, responses: [] }));
+    run(task);
     this.output.writeLine('Responses:');
     for (const response of responses) this.output.writeLine(describeMessage(response));
     this.#messages.add(responses);

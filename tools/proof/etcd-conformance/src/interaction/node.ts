@@ -32,28 +32,17 @@ export class InteractionNode {
   readonly id: number;
   readonly rawNode: RawNode;
   readonly storage: HistoryStorage;
-  readonly electionTicks: number;
-  readonly heartbeatTicks: number;
   readonly usesAsyncStorageWrites: boolean;
   /** Messages waiting for the append thread. */
   readonly appendWork: Message[] = [];
   /** Messages waiting for the apply thread. */
   readonly applyWork: Message[] = [];
 
-  constructor(options: {
-    readonly id: number;
-    readonly rawNode: RawNode;
-    readonly storage: HistoryStorage;
-    readonly electionTicks: number;
-    readonly heartbeatTicks: number;
-    readonly usesAsyncStorageWrites: boolean;
-  }) {
-    this.id = options.id;
-    this.rawNode = options.rawNode;
-    this.storage = options.storage;
-    this.electionTicks = options.electionTicks;
-    this.heartbeatTicks = options.heartbeatTicks;
-    this.usesAsyncStorageWrites = options.usesAsyncStorageWrites;
+  constructor(id: number, rawNode: RawNode, storage: HistoryStorage, usesAsyncStorageWrites: boolean) {
+    this.id = id;
+    this.rawNode = rawNode;
+    this.storage = storage;
+    this.usesAsyncStorageWrites = usesAsyncStorageWrites;
   }
 
   /** Saves the data of an append. Throws StorageError. */

@@ -34,8 +34,3 @@ function appendMessageOf(nodeId: number, { entries, hardState, snapshot, respons
 function applyMessageOf(nodeId: number, { entries, responses }: ApplyWork): Message {
   return createMessage({ type: MessageType.StorageApply, to: LOCAL_APPLY_THREAD, from: nodeId, entries, responses });
 }
-
-/** The message as its thread processes it: without its responses. */
-export function withoutResponses(message: Message): Message {
-  return { ...message, responses: [] };
-}

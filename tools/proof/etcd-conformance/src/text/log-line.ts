@@ -1,5 +1,19 @@
-import { asConfChangeV2, Role, TraceKind, type TraceEvent } from '@flotilla/raft-core';
-import { type LogLevel } from '../interaction/output.js';
+import {
+  asConfChangeV2,
+  type CampaignIgnored,
+  type ConfChangeIgnored,
+  type ConfState,
+  type ProgressStatus,
+  type ProposalDropped,
+  Role,
+  type SnapshotIgnored,
+  type StableIgnored,
+  type TraceEvent,
+  TraceKind,
+  type TransferIgnored,
+  type VoteCast,
+} from '@flotilla/raft-core';
+import type { LogLevel } from '../interaction/output.js';
 import { describeConfChange } from './conf-change.js';
 import { describeConfiguration, describeProgress } from './configuration.js';
 import { hexId, messageTypeName, roleName } from './names.js';
@@ -8,16 +22,6 @@ export interface LogLine {
   readonly level: LogLevel;
   readonly text: string;
 }
-
-type ProposalDropped = Extract<TraceEvent, { kind: typeof TraceKind.ProposalDropped }>;
-type ConfChangeIgnored = Extract<TraceEvent, { kind: typeof TraceKind.ConfChangeIgnored }>;
-type CampaignIgnored = Extract<TraceEvent, { kind: typeof TraceKind.CampaignIgnored }>;
-type VoteJudged = Extract<
-  TraceEvent,
-  { kind: typeof TraceKind.VoteCast | typeof TraceKind.VoteRejected | typeof TraceKind.VoteIgnoredInLease }
->;
-type StableIgnored = Extract<TraceEvent, { kind: typeof TraceKind.StableIgnored }>;
-type TransferIgnored = Extract<TraceEvent, { kind: typeof TraceKind.TransferIgnored }>;
 
 const debug = (text: string): LogLine => ({ level: 'DEBUG', text });
 const info = (text: string): LogLine => ({ level: 'INFO', text });
@@ -63,11 +67,11 @@ export function logLineOf(event: TraceEvent): LogLine | undefined {
         `${id} has received ${event.granted} ${messageTypeName(event.type)} votes and ${event.rejected} vote rejections`,
       );
     case TraceKind.VoteCast:
-      return voteJudged(id, event, 'cast', 'for');
+      return voteLine(id, event, 'cast', 'for');
     case TraceKind.VoteRejected:
-      return voteJudged(id, event, 'rejected', 'from');
+      return voteLine(id, event, 'rejected', 'from');
     case TraceKind.VoteIgnoredInLease:
-      return voteJudged(
+      return voteLine(
         id,
         event,
         'ignored',
@@ -125,26 +129,21 @@ export function logLineOf(event: TraceEvent): LogLine | undefined {
     case TraceKind.SnapshotSent:
       return debug(
         `${id} [firstindex: ${event.firstIndex}, commit: ${event.commit}] ` +
-          `sent snapshot[index: ${event.snapshotIndex}, term: ${event.snapshotTerm}] ` +
-          `to ${hexId(event.progress.id)} [${describeProgress(event.progress)}]`,
+          `sent snapshot${snapshotText(event)} ` +
+          `to ${peerText(event)}`,
       );
     case TraceKind.ReplicationPaused:
-      return debug(
-        `${id} paused sending replication messages to ${hexId(event.progress.id)} [${describeProgress(event.progress)}]`,
-      );
+      return debug(`${id} paused sending replication messages to ${peerText(event)}`);
     case TraceKind.SnapshotNotSent:
       return event.reason === 'inactive'
         ? debug(`ignore sending snapshot to ${hexId(event.to)} since it is not recently active`)
         : debug(`${id} failed to send snapshot to ${hexId(event.to)} because snapshot is temporarily unavailable`);
     case TraceKind.SnapshotRecovered:
-      return debug(
-        `${id} recovered from needing snapshot, resumed sending replication messages ` +
-          `to ${hexId(event.progress.id)} [${describeProgress(event.progress)}]`,
-      );
+      return debug(`${id} recovered from needing snapshot, resumed sending replication messages to ${peerText(event)}`);
     case TraceKind.SnapshotReported:
       return debug(
         `${id} snapshot ${event.succeeded ? 'succeeded' : 'failed'}, resumed sending replication messages ` +
-          `to ${hexId(event.progress.id)} [${describeProgress(event.progress)}]`,
+          `to ${peerText(event)}`,
       );
     case TraceKind.PeerUnreachable:
       return debug(
@@ -166,28 +165,21 @@ export function logLineOf(event: TraceEvent): LogLine | undefined {
       return info(
         `log [committed=${event.commit}, applied=${event.applied}, applying=${event.applying}, ` +
           `unstable.offset=${event.unstableOffset}, unstable.offsetInProgress=${event.unstableOffsetInProgress}, ` +
-          `len(unstable.Entries)=${event.unstableCount}] ` +
-          `starts to restore snapshot [index: ${event.snapshotIndex}, term: ${event.snapshotTerm}]`,
+          `len(unstable.Entries)=${event.unstableCount}] starts to restore snapshot ${snapshotText(event)}`,
       );
     case TraceKind.LogRestored:
       return info(
         `${id} [commit: ${event.commit}, lastindex: ${event.lastIndex}, lastterm: ${event.lastTerm}] ` +
-          `restored snapshot [index: ${event.snapshotIndex}, term: ${event.snapshotTerm}]`,
+          `restored snapshot ${snapshotText(event)}`,
       );
     case TraceKind.SnapshotRestored:
-      return info(
-        `${id} [commit: ${event.commit}] ` +
-          `restored snapshot [index: ${event.snapshotIndex}, term: ${event.snapshotTerm}]`,
-      );
+      return info(`${id} [commit: ${event.commit}] restored snapshot ${snapshotText(event)}`);
     case TraceKind.SnapshotIgnored:
-      return info(
-        `${id} [commit: ${event.commit}] ` +
-          `ignored snapshot [index: ${event.snapshotIndex}, term: ${event.snapshotTerm}]`,
-      );
+      return info(`${id} [commit: ${event.commit}] ignored snapshot ${snapshotText(event)}`);
     case TraceKind.SnapshotFastForwarded:
       return info(
         `${id} [commit: ${event.commit}, lastindex: ${event.lastIndex}, lastterm: ${event.lastTerm}] ` +
-          `fast-forwarded commit to snapshot [index: ${event.snapshotIndex}, term: ${event.snapshotTerm}]`,
+          `fast-forwarded commit to snapshot ${snapshotText(event)}`,
       );
     case TraceKind.SnapshotRefused:
       return warn(
@@ -232,6 +224,14 @@ export function logLineOf(event: TraceEvent): LogLine | undefined {
   }
 }
 
+function peerText({ progress }: { readonly progress: ProgressStatus }): string {
+  return `${hexId(progress.id)} [${describeProgress(progress)}]`;
+}
+
+function snapshotText(event: Pick<SnapshotIgnored, 'snapshotIndex' | 'snapshotTerm'>): string {
+  return `[index: ${event.snapshotIndex}, term: ${event.snapshotTerm}]`;
+}
+
 function campaignIgnored(id: string, { reason, term }: CampaignIgnored): LogLine {
   switch (reason) {
     case 'already-leader':
@@ -243,7 +243,13 @@ function campaignIgnored(id: string, { reason, term }: CampaignIgnored): LogLine
   }
 }
 
-function voteJudged(id: string, event: VoteJudged, verb: string, preposition: string, suffix: string = ''): LogLine {
+function voteLine(
+  id: string,
+  event: Omit<VoteCast, 'kind'>,
+  verb: string,
+  preposition: string,
+  suffix: string = '',
+): LogLine {
   return info(
     `${id} [logterm: ${event.lastTerm}, index: ${event.lastIndex}, vote: ${hexId(event.vote)}] ` +
       `${verb} ${messageTypeName(event.type)} ${preposition} ${hexId(event.from)} ` +
@@ -307,7 +313,7 @@ function stableIgnored({ reason, index, term, existingTerm }: StableIgnored): Lo
 }
 
 /** The protobuf text format, which etcd/raft uses for a ConfState only in this line. */
-function protobufConfState(configuration: Parameters<typeof describeConfiguration>[0]): string {
+function protobufConfState(configuration: ConfState): string {
   const { voters, learners, votersOutgoing, learnersNext, autoLeave } = configuration;
   return [
     ...voters.map((voter) => `voters:${voter}`),

@@ -10,43 +10,24 @@ import {
   Role,
 } from '@flotilla/raft-core';
 
-/** Turns `{ App: 3 }` into `[3, 'MsgApp']`: the names of the core with the prefix of etcd/raft. */
-function namesOf(values: Readonly<Record<string, number>>, prefix: string): ReadonlyMap<number, string> {
-  return new Map(Object.entries(values).map(([name, value]) => [value, prefix + name]));
+type Namer = (value: number) => string;
+
+/** For `{ App: 3 }`, names 3 `MsgApp`: the name in the core with the prefix of etcd/raft. */
+function namer(values: Readonly<Record<string, number>>, prefix: string): Namer {
+  const names = new Map(Object.entries(values).map(([name, value]) => [value, prefix + name]));
+  return (value) => names.get(value) ?? String(value);
 }
 
-const messageTypes = namesOf(MessageType, 'Msg');
-const messageTypesByName = new Map([...messageTypes].map(([value, name]) => [name, value]));
-const entryTypes = namesOf(EntryType, 'Entry');
-const roles = namesOf(Role, 'State');
-const progressStates = namesOf(ProgressState, 'State');
-const confChangeTypes = namesOf(ConfChangeType, 'ConfChange');
-const transitions = namesOf(ConfChangeTransition, 'ConfChangeTransition');
-
-function nameOf(names: ReadonlyMap<number, string>, value: number): string {
-  return names.get(value) ?? String(value);
-}
-
-/** For example `MsgApp`. */
-export const messageTypeName = (type: number): string => nameOf(messageTypes, type);
+export const messageTypeName: Namer = namer(MessageType, 'Msg');
+export const entryTypeName: Namer = namer(EntryType, 'Entry');
+export const roleName: Namer = namer(Role, 'State');
+export const progressStateName: Namer = namer(ProgressState, 'State');
+export const confChangeTypeName: Namer = namer(ConfChangeType, 'ConfChange');
+export const transitionName: Namer = namer(ConfChangeTransition, 'ConfChangeTransition');
 
 /** The inverse of `messageTypeName`; `undefined` for an unknown name. */
-export const messageTypeOf = (name: string): number | undefined => messageTypesByName.get(name);
-
-/** `EntryNormal`, `EntryConfChange`, `EntryConfChangeV2`. */
-export const entryTypeName = (type: number): string => nameOf(entryTypes, type);
-
-/** For example `StateFollower`. */
-export const roleName = (role: number): string => nameOf(roles, role);
-
-/** `StateProbe`, `StateReplicate`, `StateSnapshot`. */
-export const progressStateName = (state: number): string => nameOf(progressStates, state);
-
-/** For example `ConfChangeAddNode`. */
-export const confChangeTypeName = (type: number): string => nameOf(confChangeTypes, type);
-
-/** For example `ConfChangeTransitionAuto`. */
-export const transitionName = (transition: number): string => nameOf(transitions, transition);
+export const messageTypeOf = (name: string): number | undefined =>
+  Object.values(MessageType).find((type) => messageTypeName(type) === name);
 
 /** Node ids are printed in hexadecimal. */
 export const hexId = (id: number): string => id.toString(16);

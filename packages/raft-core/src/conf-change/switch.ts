@@ -36,9 +36,7 @@ function switchConfiguration(raft: Raft, changed: ChangedConfiguration): ConfSta
   const { tracker } = raft;
   const { configuration } = changed;
   tracker.switchTo(configuration, changed.progress);
-  if (raft.trace !== undefined) {
-    raft.trace({ kind: TraceKind.ConfigurationSwitched, id: raft.id, configuration });
-  }
+  raft.trace?.({ kind: TraceKind.ConfigurationSwitched, id: raft.id, configuration });
   if (raft.role !== Role.Leader) return configuration;
   const own = tracker.find(raft.id);
   if (own === undefined || own.learner) {
@@ -68,8 +66,6 @@ function leadNewConfiguration(raft: Raft): void {
   const target = raft.transferee;
   if (target !== 0 && !voters.includes(target) && !votersOutgoing.includes(target)) {
     abortTransfer(raft);
-    if (raft.trace !== undefined) {
-      raft.trace({ kind: TraceKind.TransferEnded, id: raft.id, transferee: target, reason: 'removed' });
-    }
+    raft.trace?.({ kind: TraceKind.TransferEnded, id: raft.id, transferee: target, reason: 'removed' });
   }
 }

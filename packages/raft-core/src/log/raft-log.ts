@@ -154,7 +154,7 @@ export class RaftLog {
     if (index <= this.commit) return;
     invariant(index <= this.lastIndex, () => `commit ${index} is beyond the last index, ${this.lastIndex}`);
     this.commit = index;
-    if (this.trace !== undefined) this.trace({ kind: TraceKind.CommitAdvanced, id: this.id, commit: index });
+    this.trace?.({ kind: TraceKind.CommitAdvanced, id: this.id, commit: index });
   }
 
   /** Last index that may be given to the host to apply. */
@@ -203,20 +203,18 @@ export class RaftLog {
 
   /** Replaces the whole log by a snapshot. */
   restore(snapshot: Snapshot): void {
-    if (this.trace !== undefined) {
-      this.trace({
-        kind: TraceKind.SnapshotRestoreStarted,
-        id: this.id,
-        commit: this.commit,
-        applied: this.applied,
-        applying: this.applying,
-        unstableOffset: this.unstable.offset,
-        unstableOffsetInProgress: this.unstable.offsetInProgress,
-        unstableCount: this.unstable.entries.length,
-        snapshotIndex: snapshot.index,
-        snapshotTerm: snapshot.term,
-      });
-    }
+    this.trace?.({
+      kind: TraceKind.SnapshotRestoreStarted,
+      id: this.id,
+      commit: this.commit,
+      applied: this.applied,
+      applying: this.applying,
+      unstableOffset: this.unstable.offset,
+      unstableOffsetInProgress: this.unstable.offsetInProgress,
+      unstableCount: this.unstable.entries.length,
+      snapshotIndex: snapshot.index,
+      snapshotTerm: snapshot.term,
+    });
     this.commit = snapshot.index;
     this.unstable.restore(snapshot);
   }
@@ -256,15 +254,13 @@ export class RaftLog {
       if (entry.index > last) return i;
       const existingTerm = this.termOrZero(entry.index);
       if (existingTerm !== entry.term) {
-        if (this.trace !== undefined) {
-          this.trace({
-            kind: TraceKind.LogConflict,
-            id: this.id,
-            index: entry.index,
-            existingTerm,
-            conflictingTerm: entry.term,
-          });
-        }
+        this.trace?.({
+          kind: TraceKind.LogConflict,
+          id: this.id,
+          index: entry.index,
+          existingTerm,
+          conflictingTerm: entry.term,
+        });
         return i;
       }
     }
@@ -275,14 +271,12 @@ export class RaftLog {
     const first = entries[from] as Entry;
     invariant(first.index > this.commit, () => `append at ${first.index} would replace committed entries`);
     this.unstable.truncateAndAppend(entries, from);
-    if (this.trace !== undefined) {
-      this.trace({
-        kind: TraceKind.EntriesAppended,
-        id: this.id,
-        firstIndex: first.index,
-        lastIndex: this.lastIndex,
-        entries: from === 0 ? entries : entries.slice(from),
-      });
-    }
+    this.trace?.({
+      kind: TraceKind.EntriesAppended,
+      id: this.id,
+      firstIndex: first.index,
+      lastIndex: this.lastIndex,
+      entries: from === 0 ? entries : entries.slice(from),
+    });
   }
 }

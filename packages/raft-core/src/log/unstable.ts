@@ -121,12 +121,12 @@ export class Unstable {
 
   private truncate(index: number): void {
     if (index <= this.offset) {
-      if (this.trace !== undefined) this.trace({ kind: TraceKind.UnstableReplaced, id: this.id, index });
+      this.trace?.({ kind: TraceKind.UnstableReplaced, id: this.id, index });
       this.entries = [];
       this.offset = index;
       this.offsetInProgress = index;
     } else {
-      if (this.trace !== undefined) this.trace({ kind: TraceKind.UnstableTruncated, id: this.id, index });
+      this.trace?.({ kind: TraceKind.UnstableTruncated, id: this.id, index });
       this.entries.length = index - this.offset;
       if (this.offsetInProgress > index) this.offsetInProgress = index;
     }

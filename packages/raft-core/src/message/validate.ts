@@ -11,7 +11,7 @@ import { LOCAL_APPEND_THREAD, LOCAL_APPLY_THREAD, MessageType, type Message } fr
 export const NUMBER_LIMIT: number = 2 ** 52;
 
 /**
- * Whether a correct peer could have sent this message, judged by its form alone. Messages from the network are checked
+ * Whether a correct peer could have sent this message, by its form alone. Messages from the network are checked
  * here before they have any effect.
  */
 export function validateMessage(message: Message): StepResult {

@@ -69,25 +69,8 @@ export interface RawNodeConfig {
   readonly trace?: TraceSink;
 }
 
-export interface ResolvedConfig {
-  readonly id: number;
-  readonly electionTicks: number;
-  readonly heartbeatTicks: number;
-  readonly storage: Storage;
-  readonly electionJitter: (ticks: number) => number;
-  readonly applied: number;
-  readonly asyncStorageWrites: boolean;
-  readonly maxSizePerMessageBytes: number;
-  readonly maxCommittedSizePerReadyBytes: number;
-  readonly maxUncommittedSizeBytes: number;
-  readonly maxInflightMessages: number;
-  readonly maxInflightBytes: number;
-  readonly checkQuorum: boolean;
-  readonly preVote: boolean;
-  readonly readOnly: ReadOnlyOption;
-  readonly disableProposalForwarding: boolean;
-  readonly disableConfChangeValidation: boolean;
-  readonly stepDownOnRemoval: boolean;
+/** A configuration with all defaults filled in. */
+export interface ResolvedConfig extends Required<Omit<RawNodeConfig, 'trace'>> {
   readonly trace: TraceSink | undefined;
 }
 

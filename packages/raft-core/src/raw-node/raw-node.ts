@@ -321,7 +321,7 @@ export class RawNode {
     if (this.isQuiesced) return true;
     if (!canQuiesce(raft)) return false;
     this.isQuiesced = true;
-    if (raft.trace !== undefined) raft.trace({ kind: TraceKind.Quiesced, id: raft.id });
+    raft.trace?.({ kind: TraceKind.Quiesced, id: raft.id });
     return true;
   }
 
@@ -335,7 +335,7 @@ export class RawNode {
     this.isQuiesced = false;
     raft.electionElapsed = 0;
     raft.heartbeatElapsed = 0;
-    if (raft.trace !== undefined) raft.trace({ kind: TraceKind.Woken, id: raft.id });
+    raft.trace?.({ kind: TraceKind.Woken, id: raft.id });
     if (raft.role === Role.Leader) broadcastHeartbeat(raft);
   }
 

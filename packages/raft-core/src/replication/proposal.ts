@@ -35,16 +35,14 @@ export function proposeAsLeader(raft: Raft, entries: Entry[], hasConfChange: boo
 
 /** Traces a dropped proposal. */
 export function refuse(raft: Raft, reason: ProposalRefusal): LeaderProposal {
-  if (raft.trace !== undefined) {
-    raft.trace({
-      kind: TraceKind.ProposalDropped,
-      id: raft.id,
-      reason,
-      term: raft.term,
-      leader: raft.leader,
-      transferee: raft.transferee,
-    });
-  }
+  raft.trace?.({
+    kind: TraceKind.ProposalDropped,
+    id: raft.id,
+    reason,
+    term: raft.term,
+    leader: raft.leader,
+    transferee: raft.transferee,
+  });
   return { refusal: reason, replaced: undefined };
 }
 
@@ -80,17 +78,15 @@ function admitConfChanges(raft: Raft, entries: Entry[]): ConfChangeRefusal | und
       raft.pendingConfIndex = entry.index;
       continue;
     }
-    if (raft.trace !== undefined) {
-      raft.trace({
-        kind: TraceKind.ConfChangeIgnored,
-        id: raft.id,
-        change,
-        configuration: raft.tracker.configuration,
-        reason,
-        pendingConfIndex: raft.pendingConfIndex,
-        applied: raft.log.applied,
-      });
-    }
+    raft.trace?.({
+      kind: TraceKind.ConfChangeIgnored,
+      id: raft.id,
+      change,
+      configuration: raft.tracker.configuration,
+      reason,
+      pendingConfIndex: raft.pendingConfIndex,
+      applied: raft.log.applied,
+    });
     replaced = reason;
     entries[i] = { term: entry.term, index: entry.index, type: EntryType.Normal, data: NO_BYTES };
   }

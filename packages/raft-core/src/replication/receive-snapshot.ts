@@ -14,15 +14,13 @@ export function receiveSnapshot(raft: Raft, message: Message): void {
   const { snapshot } = message;
   invariant(snapshot !== undefined, () => 'snapshot message without snapshot passed validation');
   const restored = restore(raft, snapshot);
-  if (raft.trace !== undefined) {
-    raft.trace({
-      kind: restored ? TraceKind.SnapshotRestored : TraceKind.SnapshotIgnored,
-      id: raft.id,
-      commit: raft.log.commit,
-      snapshotIndex: snapshot.index,
-      snapshotTerm: snapshot.term,
-    });
-  }
+  raft.trace?.({
+    kind: restored ? TraceKind.SnapshotRestored : TraceKind.SnapshotIgnored,
+    id: raft.id,
+    commit: raft.log.commit,
+    snapshotIndex: snapshot.index,
+    snapshotTerm: snapshot.term,
+  });
   raft.acknowledge(message.from, restored ? raft.log.lastIndex : raft.log.commit);
 }
 
@@ -31,9 +29,7 @@ function restore(raft: Raft, snapshot: Snapshot): boolean {
   if (snapshot.index <= log.commit) return false;
   invariant(raft.role === Role.Follower, () => `snapshot for ${raft.id} in role ${raft.role}`);
   if (!isMember(snapshot.confState, raft.id)) {
-    if (raft.trace !== undefined) {
-      raft.trace({ kind: TraceKind.SnapshotRefused, id: raft.id, configuration: snapshot.confState });
-    }
+    raft.trace?.({ kind: TraceKind.SnapshotRefused, id: raft.id, configuration: snapshot.confState });
     return false;
   }
   if (log.matches(snapshot.index, snapshot.term)) {
@@ -59,8 +55,7 @@ function traceRestore(
   kind: typeof TraceKind.SnapshotFastForwarded | typeof TraceKind.LogRestored,
   snapshot: Snapshot,
 ): void {
-  if (raft.trace === undefined) return;
-  raft.trace({
+  raft.trace?.({
     kind,
     id: raft.id,
     commit: raft.log.commit,

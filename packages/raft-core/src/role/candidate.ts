@@ -28,15 +28,13 @@ export function stepCandidate(raft: Raft, message: Message): StepResult {
       if (raft.role === Role.PreCandidate) countVote(raft, message);
       return 'ok';
     case MessageType.TimeoutNow:
-      if (raft.trace !== undefined) {
-        raft.trace({
-          kind: TraceKind.TimeoutNowIgnored,
-          id: raft.id,
-          from: message.from,
-          term: raft.term,
-          role: raft.role,
-        });
-      }
+      raft.trace?.({
+        kind: TraceKind.TimeoutNowIgnored,
+        id: raft.id,
+        from: message.from,
+        term: raft.term,
+        role: raft.role,
+      });
       return 'ok';
     default:
       return 'ok';
@@ -45,21 +43,17 @@ export function stepCandidate(raft: Raft, message: Message): StepResult {
 
 function countVote(raft: Raft, message: Message): void {
   const { type, from } = message;
-  if (raft.trace !== undefined) {
-    raft.trace({
-      kind: TraceKind.VoteReceived,
-      id: raft.id,
-      type,
-      from,
-      granted: !message.reject,
-      term: raft.term,
-    });
-  }
+  raft.trace?.({
+    kind: TraceKind.VoteReceived,
+    id: raft.id,
+    type,
+    from,
+    granted: !message.reject,
+    term: raft.term,
+  });
   raft.tracker.recordVote(from, !message.reject);
   const { granted, rejected, result } = raft.tracker.tally();
-  if (raft.trace !== undefined) {
-    raft.trace({ kind: TraceKind.VotesCounted, id: raft.id, type, granted, rejected });
-  }
+  raft.trace?.({ kind: TraceKind.VotesCounted, id: raft.id, type, granted, rejected });
   if (result === 'won') {
     if (raft.role === Role.PreCandidate) {
       campaign(raft, 'election');

@@ -8,7 +8,7 @@ import { becomeFollower } from './transition.js';
  */
 export function checkQuorum(raft: Raft): void {
   if (!raft.tracker.quorumActive()) {
-    if (raft.trace !== undefined) raft.trace({ kind: TraceKind.QuorumLost, id: raft.id, term: raft.term });
+    raft.trace?.({ kind: TraceKind.QuorumLost, id: raft.id, term: raft.term });
     becomeFollower(raft, raft.term, 0);
   }
   for (const progress of raft.tracker.progress) {

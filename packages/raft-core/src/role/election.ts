@@ -19,7 +19,7 @@ export function startElection(raft: Raft, campaignType: Campaign): void {
   if (!raft.promotable) return ignoreCampaign(raft, 'unpromotable');
   // A committed membership change that is not applied yet may have removed this voter.
   if (raft.log.hasUnapplied(isConfChange)) return ignoreCampaign(raft, 'pending-conf-change');
-  if (raft.trace !== undefined) raft.trace({ kind: TraceKind.ElectionStarted, id: raft.id, term: raft.term });
+  raft.trace?.({ kind: TraceKind.ElectionStarted, id: raft.id, term: raft.term });
   campaign(raft, campaignType);
 }
 
@@ -44,17 +44,15 @@ export function campaign(raft: Raft, campaignType: Campaign): void {
       raft.sendAfterAppend(scalarMessage(responseType(type), id, raft.id, term, 0, 0, 0, 0));
       continue;
     }
-    if (raft.trace !== undefined) {
-      raft.trace({
-        kind: TraceKind.VoteRequested,
-        id: raft.id,
-        type,
-        to: id,
-        term: raft.term,
-        lastIndex,
-        lastTerm,
-      });
-    }
+    raft.trace?.({
+      kind: TraceKind.VoteRequested,
+      id: raft.id,
+      type,
+      to: id,
+      term: raft.term,
+      lastIndex,
+      lastTerm,
+    });
     raft.send(scalarMessage(type, id, raft.id, term, lastTerm, lastIndex, 0, context));
   }
 }
@@ -69,7 +67,7 @@ export function handleVoteRequest(raft: Raft, message: Message): void {
   const canVote =
     raft.vote === from || (raft.vote === 0 && raft.leader === 0) || (isPreVote && message.term > raft.term);
   if (!canVote || !raft.log.isUpToDate(message.index, message.logTerm)) return rejectVote(raft, message);
-  traceJudged(raft, TraceKind.VoteCast, message);
+  traceVote(raft, TraceKind.VoteCast, message);
   // Answer in the term of the request, which is ahead of ours for a pre-vote.
   raft.sendAfterAppend(scalarMessage(responseType(type), from, raft.id, message.term, 0, 0, 0, 0));
   if (isPreVote) return;
@@ -79,7 +77,7 @@ export function handleVoteRequest(raft: Raft, message: Message): void {
 
 /** Rejects a vote or pre-vote in this node's term, so that a candidate with an old term learns of it. */
 export function rejectVote(raft: Raft, message: Message): void {
-  traceJudged(raft, TraceKind.VoteRejected, message);
+  traceVote(raft, TraceKind.VoteRejected, message);
   raft.sendAfterAppend(rejection(responseType(message.type), message.from, raft.id, raft.term, 0, 0, 0));
 }
 
@@ -92,7 +90,7 @@ export function isInLease(raft: Raft, message: Message): boolean {
   if (message.type !== MessageType.Vote && message.type !== MessageType.PreVote) return false;
   if (!raft.config.checkQuorum || message.context === TRANSFER_CONTEXT) return false;
   if (raft.leader === 0 || raft.electionElapsed >= raft.config.electionTicks) return false;
-  traceJudged(raft, TraceKind.VoteIgnoredInLease, message);
+  traceVote(raft, TraceKind.VoteIgnoredInLease, message);
   return true;
 }
 
@@ -106,18 +104,16 @@ function isConfChange(entry: Entry): boolean {
 }
 
 function ignoreCampaign(raft: Raft, reason: 'already-leader' | 'unpromotable' | 'pending-conf-change'): void {
-  if (raft.trace !== undefined) {
-    raft.trace({ kind: TraceKind.CampaignIgnored, id: raft.id, reason, term: raft.term });
-  }
+  raft.trace?.({ kind: TraceKind.CampaignIgnored, id: raft.id, reason, term: raft.term });
 }
 
-function traceJudged(
+function traceVote(
   raft: Raft,
   kind: typeof TraceKind.VoteCast | typeof TraceKind.VoteRejected | typeof TraceKind.VoteIgnoredInLease,
   message: Message,
 ): void {
   if (raft.trace === undefined) return;
-  const judged = {
+  const decision = {
     id: raft.id,
     type: message.type,
     from: message.from,
@@ -129,8 +125,8 @@ function traceJudged(
     candidateIndex: message.index,
   };
   if (kind === TraceKind.VoteIgnoredInLease) {
-    raft.trace({ ...judged, kind, remainingTicks: raft.config.electionTicks - raft.electionElapsed });
+    raft.trace({ ...decision, kind, remainingTicks: raft.config.electionTicks - raft.electionElapsed });
   } else {
-    raft.trace({ ...judged, kind });
+    raft.trace({ ...decision, kind });
   }
 }

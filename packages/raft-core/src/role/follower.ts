@@ -31,9 +31,7 @@ export function stepFollower(raft: Raft, message: Message): StepResult {
       forgetLeader(raft);
       return 'ok';
     case MessageType.TimeoutNow:
-      if (raft.trace !== undefined) {
-        raft.trace({ kind: TraceKind.TimeoutNowReceived, id: raft.id, from: message.from, term: raft.term });
-      }
+      raft.trace?.({ kind: TraceKind.TimeoutNowReceived, id: raft.id, from: message.from, term: raft.term });
       // Without a pre-vote: the leader itself wants this node to take over (thesis, section 3.10).
       startElection(raft, 'transfer');
       return 'ok';
@@ -76,16 +74,14 @@ function receiveAppend(raft: Raft, message: Message): void {
     raft.acknowledge(from, last);
     return;
   }
-  if (raft.trace !== undefined) {
-    raft.trace({
-      kind: TraceKind.AppendRejected,
-      id: raft.id,
-      from,
-      index,
-      logTerm,
-      ownTerm: log.termOrZero(index),
-    });
-  }
+  raft.trace?.({
+    kind: TraceKind.AppendRejected,
+    id: raft.id,
+    from,
+    index,
+    logTerm,
+    ownTerm: log.termOrZero(index),
+  });
   const hint = log.findConflictByTerm(Math.min(index, log.lastIndex), logTerm);
   const hintTerm = log.termOrZero(hint);
   raft.sendAfterAppend(rejection(MessageType.AppResp, from, raft.id, raft.term, index, hint, hintTerm));
@@ -116,7 +112,7 @@ function forwardProposal(raft: Raft, message: Message): StepResult {
 
 function forwardRead(raft: Raft, message: Message): void {
   if (raft.leader === 0) {
-    if (raft.trace !== undefined) raft.trace({ kind: TraceKind.ReadIndexDropped, id: raft.id, term: raft.term });
+    raft.trace?.({ kind: TraceKind.ReadIndexDropped, id: raft.id, term: raft.term });
     return;
   }
   const from = message.from === 0 ? raft.id : message.from;
@@ -125,7 +121,7 @@ function forwardRead(raft: Raft, message: Message): void {
 
 function forwardTransfer(raft: Raft, message: Message): void {
   if (raft.leader === 0) {
-    if (raft.trace !== undefined) raft.trace({ kind: TraceKind.TransferDropped, id: raft.id, term: raft.term });
+    raft.trace?.({ kind: TraceKind.TransferDropped, id: raft.id, term: raft.term });
     return;
   }
   const { from } = message;
@@ -135,12 +131,10 @@ function forwardTransfer(raft: Raft, message: Message): void {
 function forgetLeader(raft: Raft): void {
   if (raft.config.readOnly === 'lease-based') {
     // The leader relies on this node to refuse votes during its lease.
-    if (raft.trace !== undefined) raft.trace({ kind: TraceKind.ForgetLeaderRefused, id: raft.id });
+    raft.trace?.({ kind: TraceKind.ForgetLeaderRefused, id: raft.id });
     return;
   }
   if (raft.leader === 0) return;
-  if (raft.trace !== undefined) {
-    raft.trace({ kind: TraceKind.LeaderForgotten, id: raft.id, leader: raft.leader, term: raft.term });
-  }
+  raft.trace?.({ kind: TraceKind.LeaderForgotten, id: raft.id, leader: raft.leader, term: raft.term });
   raft.leader = 0;
 }

@@ -36,9 +36,7 @@ export function stepLeader(raft: Raft, message: Message): StepResult {
 function stepForPeer(raft: Raft, message: Message): StepResult {
   const peer = raft.tracker.find(message.from);
   if (peer === undefined) {
-    if (raft.trace !== undefined) {
-      raft.trace({ kind: TraceKind.ProgressMissing, id: raft.id, from: message.from });
-    }
+    raft.trace?.({ kind: TraceKind.ProgressMissing, id: raft.id, from: message.from });
     return 'ok';
   }
   switch (message.type) {
@@ -77,23 +75,19 @@ function receiveAppendResponse(raft: Raft, peer: Progress, message: Message): St
  */
 function appendRejected(raft: Raft, peer: Progress, message: Message): void {
   const { index, rejectHint, logTerm } = message;
-  if (raft.trace !== undefined) {
-    raft.trace({
-      kind: TraceKind.AppendRejectionReceived,
-      id: raft.id,
-      from: peer.id,
-      index,
-      hintIndex: rejectHint,
-      hintTerm: logTerm,
-    });
-  }
+  raft.trace?.({
+    kind: TraceKind.AppendRejectionReceived,
+    id: raft.id,
+    from: peer.id,
+    index,
+    hintIndex: rejectHint,
+    hintTerm: logTerm,
+  });
   // Up to the hint, the follower has no entry with a term above `logTerm`, so the logs cannot match at such an entry.
   const hint =
     logTerm > 0 ? raft.log.findConflictByTerm(Math.min(rejectHint, raft.log.lastIndex), logTerm) : rejectHint;
   if (!peer.retreat(index, hint)) return;
-  if (raft.trace !== undefined) {
-    raft.trace({ kind: TraceKind.ProgressDecreased, id: raft.id, progress: peer.status() });
-  }
+  raft.trace?.({ kind: TraceKind.ProgressDecreased, id: raft.id, progress: peer.status() });
   if (peer.state === ProgressState.Replicate) peer.becomeProbe();
   sendAppend(raft, peer);
 }
@@ -123,9 +117,7 @@ function advanceState(raft: Raft, peer: Progress, index: number): void {
     case ProgressState.Snapshot:
       // Wherever the peer got its snapshot, the log can continue from there.
       if (peer.match + 1 < raft.log.firstIndex) break;
-      if (raft.trace !== undefined) {
-        raft.trace({ kind: TraceKind.SnapshotRecovered, id: raft.id, progress: peer.status() });
-      }
+      raft.trace?.({ kind: TraceKind.SnapshotRecovered, id: raft.id, progress: peer.status() });
       peer.becomeProbe();
       peer.becomeReplicate();
       break;
@@ -156,16 +148,12 @@ function snapshotReported(raft: Raft, peer: Progress, succeeded: boolean): void 
   // After a failure, the peer's state is unknown.
   if (!succeeded) peer.pendingSnapshot = 0;
   peer.becomeProbe();
-  if (raft.trace !== undefined) {
-    raft.trace({ kind: TraceKind.SnapshotReported, id: raft.id, succeeded, progress: peer.status() });
-  }
+  raft.trace?.({ kind: TraceKind.SnapshotReported, id: raft.id, succeeded, progress: peer.status() });
   peer.flowPaused = true;
 }
 
 /** Goes back to probing, since appends in flight were probably lost. */
 function peerUnreachable(raft: Raft, peer: Progress): void {
   if (peer.state === ProgressState.Replicate) peer.becomeProbe();
-  if (raft.trace !== undefined) {
-    raft.trace({ kind: TraceKind.PeerUnreachable, id: raft.id, progress: peer.status() });
-  }
+  raft.trace?.({ kind: TraceKind.PeerUnreachable, id: raft.id, progress: peer.status() });
 }

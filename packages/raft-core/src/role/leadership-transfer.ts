@@ -17,14 +17,10 @@ export function startTransfer(raft: Raft, target: Progress): void {
   if (raft.transferee !== 0) {
     const previous = raft.transferee;
     abortTransfer(raft);
-    if (raft.trace !== undefined) {
-      raft.trace({ kind: TraceKind.TransferAborted, id: raft.id, term: raft.term, transferee: previous });
-    }
+    raft.trace?.({ kind: TraceKind.TransferAborted, id: raft.id, term: raft.term, transferee: previous });
   }
   if (transferee === raft.id) return ignore(raft, 'self', transferee);
-  if (raft.trace !== undefined) {
-    raft.trace({ kind: TraceKind.TransferStarted, id: raft.id, term: raft.term, transferee });
-  }
+  raft.trace?.({ kind: TraceKind.TransferStarted, id: raft.id, term: raft.term, transferee });
   raft.electionElapsed = 0;
   raft.transferee = transferee;
   if (target.match === raft.log.lastIndex) {
@@ -47,11 +43,9 @@ function sendTimeoutNow(raft: Raft, to: number): void {
 }
 
 function traceTimeoutNow(raft: Raft, to: number, immediately: boolean): void {
-  if (raft.trace !== undefined) raft.trace({ kind: TraceKind.TimeoutNowSent, id: raft.id, to, immediately });
+  raft.trace?.({ kind: TraceKind.TimeoutNowSent, id: raft.id, to, immediately });
 }
 
 function ignore(raft: Raft, reason: 'learner' | 'same' | 'self', transferee: number): void {
-  if (raft.trace !== undefined) {
-    raft.trace({ kind: TraceKind.TransferIgnored, id: raft.id, reason, term: raft.term, transferee });
-  }
+  raft.trace?.({ kind: TraceKind.TransferIgnored, id: raft.id, reason, term: raft.term, transferee });
 }

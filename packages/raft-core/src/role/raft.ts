@@ -80,7 +80,7 @@ export class Raft {
       message.to !== this.id,
       () => `message of type ${message.type} is addressed to its own sender, ${this.id}`,
     );
-    if (this.trace !== undefined) this.trace({ kind: TraceKind.MessageSent, id: this.id, message });
+    this.trace?.({ kind: TraceKind.MessageSent, id: this.id, message });
     this.messages.push(message);
   }
 
@@ -89,7 +89,7 @@ export class Raft {
    * node itself is stepped then. Votes and acknowledgements are promises (Raft paper, figure 2, persistent state).
    */
   sendAfterAppend(message: Message): void {
-    if (this.trace !== undefined) this.trace({ kind: TraceKind.MessageSent, id: this.id, message });
+    this.trace?.({ kind: TraceKind.MessageSent, id: this.id, message });
     this.messagesAfterAppend.push(message);
   }
 
@@ -100,7 +100,7 @@ export class Raft {
 
   /** Tells the host that its read may be served once `index` is applied. */
   confirmRead(index: number, context: number): void {
-    if (this.trace !== undefined) this.trace({ kind: TraceKind.ReadConfirmed, id: this.id, index, context });
+    this.trace?.({ kind: TraceKind.ReadConfirmed, id: this.id, index, context });
     this.readStates.push({ index, context });
   }
 

@@ -14,7 +14,7 @@ import { becomeFollower } from './transition.js';
 
 /** Handles a message: first its term (Raft paper, figure 2, Rules for Servers, All Servers), then its content. */
 export function step(raft: Raft, message: Message): StepResult {
-  if (raft.trace !== undefined) raft.trace({ kind: TraceKind.MessageReceived, id: raft.id, message });
+  raft.trace?.({ kind: TraceKind.MessageReceived, id: raft.id, message });
   if (message.type === MessageType.StorageAppendResp) {
     writeStored(raft, message.term, message.index, message.logTerm, message.snapshot);
     return 'ok';
@@ -59,9 +59,7 @@ function receiveHigherTerm(raft: Raft, message: Message): void {
   const { type, from, term } = message;
   // A pre-vote never changes the term. A granted one is answered in the term that it asked about.
   if (type === MessageType.PreVote || (type === MessageType.PreVoteResp && !message.reject)) return;
-  if (raft.trace !== undefined) {
-    raft.trace({ kind: TraceKind.HigherTermReceived, id: raft.id, type, from, term: raft.term, messageTerm: term });
-  }
+  raft.trace?.({ kind: TraceKind.HigherTermReceived, id: raft.id, type, from, term: raft.term, messageTerm: term });
   const isLeader = type === MessageType.App || type === MessageType.Heartbeat || type === MessageType.Snap;
   becomeFollower(raft, term, isLeader ? from : 0);
 }

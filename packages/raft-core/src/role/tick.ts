@@ -38,7 +38,5 @@ function giveUpTransfer(raft: Raft): void {
   const { transferee } = raft;
   if (transferee === 0) return;
   abortTransfer(raft);
-  if (raft.trace !== undefined) {
-    raft.trace({ kind: TraceKind.TransferEnded, id: raft.id, transferee, reason: 'timeout' });
-  }
+  raft.trace?.({ kind: TraceKind.TransferEnded, id: raft.id, transferee, reason: 'timeout' });
 }

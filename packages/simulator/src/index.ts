@@ -4,9 +4,7 @@ export { ExactlyOnce } from './invariants/exactly-once.js';
 export { type Invariant, InvariantViolation } from './invariants/invariant.js';
 export type { NodeEnd, Observation, ObservationKind, Observer, ReplicaId } from './observation/observation.js';
 export { ObservedCluster } from './observation/observed-cluster.js';
-export type { ObservedGroup } from './observation/observed-group.js';
-export type { ObservedMachine } from './observation/observed-machine.js';
-export type { ObservedReplica } from './observation/observed-replica.js';
+export type { ObservedGroup, ObservedMachine, ObservedReplica } from './observation/observed-state.js';
 export { drawPlan, onlyActions, type PlanOverrides } from './plan/draw-plan.js';
 export type {
   PlannedConfig,

@@ -16,7 +16,7 @@ import {
 import type { GroupWrite, LogBatch, RecoveredGroup } from '@flotilla/storage';
 import type { NodeEnd, Observation, ReplicaId } from '../src/observation/observation.js';
 import { ObservedCluster } from '../src/observation/observed-cluster.js';
-import type { ObservedReplica } from '../src/observation/observed-replica.js';
+import type { ObservedReplica } from '../src/observation/observed-state.js';
 import type { Invariant } from '../src/invariants/invariant.js';
 import { InvariantSet } from '../src/invariants/invariant-set.js';
 

@@ -2,7 +2,7 @@ import type { Timer } from '@flotilla/runtime';
 import type { SimulatedNode } from '../world/simulated-node.js';
 import { activeFaults, undoFault } from './active/active-faults.js';
 import type { Fault } from './fault.js';
-import { drawAction, drawLogUniform, drawMachine, targetMachine } from './targets.js';
+import { drawAction, drawLogUniform, drawMachine, targetMachine } from './fault-builders.js';
 
 /** 20 %, which is more than any working clock drifts. */
 const DRIFT_PPM_MAX = 200_000;

@@ -29,9 +29,8 @@ import {
 } from './network/partitions.js';
 import { connectionFlood, foreignPeer, garbageFrames } from './overload.js';
 import { crashAtDiskCall, crashDuringStart, tornWrite } from './process/crash-at-disk-call.js';
-import { halfOpen, kill, killAll, powerCut, powerCutAll } from './process/kills.js';
+import { halfOpen, kill, killAll, pause, powerCut, powerCutAll, suspend } from './process/kills-and-pauses.js';
 import { allDisksMissing, diskMissing, lostDiskStartsFirst, wipe } from './process/missing-disks.js';
-import { pause, suspend } from './process/pauses.js';
 import { earlierRelease, restart, rollingRestart } from './process/restarts.js';
 import { heldBackFollower, snapshotNow } from './snapshots.js';
 

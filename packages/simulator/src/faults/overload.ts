@@ -6,7 +6,7 @@ import { decodeRefusal, encodeHello, encodeRefusal, type Hello, WIRE_VERSIONS } 
 import type { SimulatedCluster } from '../world/simulated-cluster.js';
 import { activeFaults, undoFault } from './active/active-faults.js';
 import type { Fault, FaultAction } from './fault.js';
-import { chosen, drawAction, drawMachine, targetMachine } from './targets.js';
+import { chosen, drawAction, drawMachine, targetMachine } from './fault-builders.js';
 
 const OUTSIDER = 'stranger';
 const FLOOD_CONNECTIONS = 40;

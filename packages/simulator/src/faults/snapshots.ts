@@ -3,7 +3,7 @@ import type { SimulatedCluster } from '../world/simulated-cluster.js';
 import type { SimulatedNode } from '../world/simulated-node.js';
 import { activeFaults, undoFault } from './active/active-faults.js';
 import type { Fault } from './fault.js';
-import { drawAction, drawMachine, drawNamedMachine, targetMachine } from './targets.js';
+import { drawAction, drawMachine, drawNamedMachine, targetMachine } from './fault-builders.js';
 
 const POLL_MS = 100;
 

@@ -2,7 +2,7 @@ import { EntryType } from '@flotilla/raft-core';
 import { digestOf } from '../observation/entry-register.js';
 import type { Observation, ObservationKind, ObservationOf } from '../observation/observation.js';
 import type { ObservedCluster } from '../observation/observed-cluster.js';
-import type { ObservedGroup } from '../observation/observed-group.js';
+import type { ObservedGroup } from '../observation/observed-state.js';
 import { type Invariant, violated } from './invariant.js';
 
 /** An acknowledged write. */

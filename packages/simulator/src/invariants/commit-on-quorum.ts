@@ -1,13 +1,13 @@
 import { TraceKind } from '@flotilla/raft-core';
 import type { Observation } from '../observation/observation.js';
 import type { ObservedCluster } from '../observation/observed-cluster.js';
-import type { ObservedReplica } from '../observation/observed-replica.js';
+import type { ObservedReplica } from '../observation/observed-state.js';
 import { halvesOf, holdersOf, list } from './election-safety.js';
 import { type Invariant, violated } from './invariant.js';
 
 /**
  * A leader commits an index only if the entry is from its own term (Raft paper, section 5.4.2, figure 8) and durable on
- * a quorum, in both halves of a joint configuration. Durability is judged by the observed disks. No other replica
+ * a quorum, in both halves of a joint configuration. The observed disks show what is durable. No other replica
  * commits further than a leader has.
  */
 export class CommitOnQuorum implements Invariant {

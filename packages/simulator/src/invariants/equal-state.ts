@@ -1,7 +1,7 @@
 import { crc32c } from '@flotilla/bytes';
 import type { Observation, ObservationKind, ObservationOf } from '../observation/observation.js';
 import type { ObservedCluster } from '../observation/observed-cluster.js';
-import type { ObservedReplica } from '../observation/observed-replica.js';
+import type { ObservedReplica } from '../observation/observed-state.js';
 import { type Invariant, violated } from './invariant.js';
 
 /**

@@ -2,7 +2,7 @@ import { type HardState, MessageType, Role, TraceKind } from '@flotilla/raft-cor
 import type { GroupWrite } from '@flotilla/storage';
 import type { Observation, ObservationKind } from '../observation/observation.js';
 import type { ObservedCluster } from '../observation/observed-cluster.js';
-import type { ObservedReplica } from '../observation/observed-replica.js';
+import type { ObservedReplica } from '../observation/observed-state.js';
 import { type Invariant, violated } from './invariant.js';
 
 /**

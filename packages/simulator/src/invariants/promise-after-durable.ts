@@ -2,7 +2,7 @@ import { type Message, MessageType } from '@flotilla/raft-core';
 import { DiskImage } from '../observation/disk-image.js';
 import type { Observation, ObservationKind } from '../observation/observation.js';
 import type { ObservedCluster } from '../observation/observed-cluster.js';
-import type { ObservedReplica } from '../observation/observed-replica.js';
+import type { ObservedReplica } from '../observation/observed-state.js';
 import { type Invariant, violated } from './invariant.js';
 import { hardStateText } from './monotonic-term-and-vote.js';
 

@@ -1,7 +1,7 @@
 import { MessageType, NO_NODE, TraceKind } from '@flotilla/raft-core';
 import type { Observation } from '../observation/observation.js';
 import type { ObservedCluster } from '../observation/observed-cluster.js';
-import type { ObservedReplica } from '../observation/observed-replica.js';
+import type { ObservedReplica } from '../observation/observed-state.js';
 import { type Invariant, violated } from './invariant.js';
 
 /**

@@ -3,8 +3,7 @@ import type { LogBatch, RecoveredGroup } from '@flotilla/storage';
 import { DiskImage } from '../observation/disk-image.js';
 import type { Observation, ObservationKind } from '../observation/observation.js';
 import type { ObservedCluster } from '../observation/observed-cluster.js';
-import type { ObservedMachine } from '../observation/observed-machine.js';
-import type { ObservedReplica } from '../observation/observed-replica.js';
+import type { ObservedMachine, ObservedReplica } from '../observation/observed-state.js';
 import { type Invariant, violated } from './invariant.js';
 import { hardStateText } from './monotonic-term-and-vote.js';
 

@@ -1,7 +1,7 @@
 import { type HardState, MessageType } from '@flotilla/raft-core';
 import type { Observation, ObservationKind } from '../observation/observation.js';
 import type { ObservedCluster } from '../observation/observed-cluster.js';
-import type { ObservedMachine } from '../observation/observed-machine.js';
+import type { ObservedMachine } from '../observation/observed-state.js';
 import { type Invariant, violated } from './invariant.js';
 import { hardStateText } from './monotonic-term-and-vote.js';
 

@@ -2,7 +2,7 @@ import { TraceKind } from '@flotilla/raft-core';
 import type { GroupWrite } from '@flotilla/storage';
 import type { Observation, ObservationKind } from '../observation/observation.js';
 import type { ObservedCluster } from '../observation/observed-cluster.js';
-import type { ObservedGroup } from '../observation/observed-group.js';
+import type { ObservedGroup } from '../observation/observed-state.js';
 import { type Invariant, violated } from './invariant.js';
 
 /**

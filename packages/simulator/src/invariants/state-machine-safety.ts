@@ -3,7 +3,7 @@ import { EntryType, TraceKind } from '@flotilla/raft-core';
 import { digestOf, isCommand } from '../observation/entry-register.js';
 import type { Observation, ObservationKind } from '../observation/observation.js';
 import type { ObservedCluster } from '../observation/observed-cluster.js';
-import type { ObservedReplica } from '../observation/observed-replica.js';
+import type { ObservedReplica } from '../observation/observed-state.js';
 import { type Invariant, violated } from './invariant.js';
 
 /**

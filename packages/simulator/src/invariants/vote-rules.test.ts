@@ -60,10 +60,10 @@ describe('yields to higher terms', () => {
 
   test('accepts ignoring a vote request while the leader is active', () => {
     const c = hears({ type: MessageType.Vote });
-    const judged = { type: MessageType.Vote, from: 1, lastTerm: 0, lastIndex: 0, vote: 0, term: 1 };
+    const request = { type: MessageType.Vote, from: 1, lastTerm: 0, lastIndex: 0, vote: 0, term: 1 };
     c.traces(2, {
       kind: TraceKind.VoteIgnoredInLease,
-      ...judged,
+      ...request,
       candidateTerm: 0,
       candidateIndex: 0,
       remainingTicks: 3,

@@ -1,8 +1,7 @@
 import { Prng } from '@flotilla/runtime/virtual';
 import { describe, expect, test } from 'vitest';
 import { ObservedCluster } from '../observation/observed-cluster.js';
-import { ObservedGroup } from '../observation/observed-group.js';
-import { ObservedMachine } from '../observation/observed-machine.js';
+import { ObservedGroup, ObservedMachine } from '../observation/observed-state.js';
 import { drawCore, whyNoQuorum } from './core.js';
 
 /** Machines n1, n2, … with nodes 1, 2, …, and a group of the voters given, one configuration after another. */

@@ -2,9 +2,7 @@ import { type Entry, EntryType, MessageType, type TraceEvent, TraceKind } from '
 import type { GroupWrite, LogBatch } from '@flotilla/storage';
 import { DiskImage } from './disk-image.js';
 import type { Observation, ObservationOf, ReplicaId } from './observation.js';
-import { ObservedGroup } from './observed-group.js';
-import { ObservedMachine } from './observed-machine.js';
-import { ObservedReplica } from './observed-replica.js';
+import { ObservedGroup, ObservedMachine, ObservedReplica } from './observed-state.js';
 
 /**
  * The cluster as reconstructed from observations: each replica's state, each disk's durable contents, and the committed

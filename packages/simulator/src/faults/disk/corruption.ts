@@ -8,7 +8,7 @@ import type { DamagedBytes } from '../active/damaged-disks.js';
 import type { Fault, FaultAction } from '../fault.js';
 import { crashAt } from '../process/crash-at-disk-call.js';
 import { startAgain, undoAndRestart } from '../process/machines-down.js';
-import { drawAction, drawLogUniform, drawMachine, targetMachine } from '../targets.js';
+import { drawAction, drawLogUniform, drawMachine, targetMachine } from '../fault-builders.js';
 
 const SECTOR_BYTES = 512;
 const EVERY_MS = 25_000;

@@ -1,7 +1,7 @@
 import type { FilesCall, FilesFault } from '@flotilla/storage/memory';
 import { activeFaults, undoFault } from '../active/active-faults.js';
 import type { Fault } from '../fault.js';
-import { drawAction, drawLogUniform, drawMachine, targetMachine } from '../targets.js';
+import { drawAction, drawLogUniform, drawMachine, targetMachine } from '../fault-builders.js';
 
 const SECTOR_BYTES = 512;
 

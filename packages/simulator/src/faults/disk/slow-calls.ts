@@ -1,7 +1,7 @@
 import { Prng } from '@flotilla/runtime/virtual';
 import { activeFaults, undoFault } from '../active/active-faults.js';
 import type { Fault } from '../fault.js';
-import { drawAction, drawLogUniform, drawMachine, targetMachine } from '../targets.js';
+import { drawAction, drawLogUniform, drawMachine, targetMachine } from '../fault-builders.js';
 
 /** Every call of a disk takes longer, up to a second. */
 export const slowDisk: Fault = {

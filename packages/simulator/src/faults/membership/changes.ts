@@ -11,7 +11,7 @@ import {
   drawNamedMachine,
   targetMachine,
   wholeCluster,
-} from '../targets.js';
+} from '../fault-builders.js';
 
 /** Maximum number of machines added during a run. */
 const MORE_MACHINES_MAX = 2;

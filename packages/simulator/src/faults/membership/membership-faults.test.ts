@@ -39,15 +39,15 @@ describe('membership changes', () => {
   test.each(['remove', 'remove-leader'])(
     '%s: a member is removed, and its machine joins as a new node',
     async (kind) => {
-      const struck = kind === 'remove' ? 'n2' : (faulty.cluster.leaderOf(1) ?? '');
-      const { nodeId } = faulty.node(struck);
+      const machine = kind === 'remove' ? 'n2' : (faulty.cluster.leaderOf(1) ?? '');
+      const { nodeId } = faulty.node(machine);
       const target =
         kind === 'remove' ? ({ kind: 'node', node: 'n2' } as const) : ({ kind: 'leader', group: 1 } as const);
       faulty.inject(faulty.action(kind, { target }));
       await faulty.until(() => faulty.count(kind) === 1);
       await faulty.until(() => !activeIds().includes(nodeId ?? 0));
       await faulty.until(() => {
-        const id = faulty.node(struck).nodeId;
+        const id = faulty.node(machine).nodeId;
         return id !== undefined && id !== nodeId && activeIds().includes(id);
       });
       await faulty.serves();

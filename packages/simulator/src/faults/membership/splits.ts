@@ -4,9 +4,9 @@ import type { Timer } from '@flotilla/runtime';
 import type { SimulatedCluster } from '../../world/simulated-cluster.js';
 import { activeFaults, undoFault } from '../active/active-faults.js';
 import type { Fault, FaultAction } from '../fault.js';
-import { survivalOf } from '../process/kills.js';
+import { survivalOf } from '../process/kills-and-pauses.js';
 import { bringUp, takeAllDown, takeDown } from '../process/machines-down.js';
-import { chosen, drawAction, drawLogUniform, wholeCluster } from '../targets.js';
+import { chosen, drawAction, drawLogUniform, wholeCluster } from '../fault-builders.js';
 
 /** Splits stop at this many groups, since each one slows the run down. */
 const GROUPS_MAX = 10;

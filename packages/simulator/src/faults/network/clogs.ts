@@ -2,9 +2,8 @@ import type { SimulatedCluster } from '../../world/simulated-cluster.js';
 import { activeFaults, undoFault } from '../active/active-faults.js';
 import type { LinkFault } from '../active/link-faults.js';
 import type { Fault, FaultAction } from '../fault.js';
-import { drawLogUniform } from '../targets.js';
+import { drawLogUniform, linkFault } from '../fault-builders.js';
 import { drawSlowLinks, slowLinks } from './delays.js';
-import { linkFault } from './link-fault.js';
 
 /** Holds back the messages of some links, then delivers them all at once. */
 export const clog: Fault = linkFault({

@@ -3,8 +3,7 @@ import { type Delay, exponentialDelay, heavyTailedDelay, uniformDelay } from '@f
 import type { SimulatedCluster } from '../../world/simulated-cluster.js';
 import type { LinkFault } from '../active/link-faults.js';
 import type { Fault, FaultAction, FaultScope, FaultTarget } from '../fault.js';
-import { drawLink, drawLogUniform, targetMachine } from '../targets.js';
-import { linkFault } from './link-fault.js';
+import { drawLink, drawLogUniform, linkFault, targetMachine } from '../fault-builders.js';
 
 const LASTS_MS = [500, 30_000] as const;
 

@@ -1,9 +1,8 @@
 import { uniformDelay } from '@flotilla/transport/memory';
 import { activeFaults } from '../active/active-faults.js';
 import type { Fault } from '../fault.js';
-import { drawAction, drawLink } from '../targets.js';
+import { drawAction, drawLink, linkFault } from '../fault-builders.js';
 import { drawSlowLinks, slowLinks } from './delays.js';
-import { linkFault } from './link-fault.js';
 
 const LASTS_MS = [500, 30_000] as const;
 

@@ -2,8 +2,7 @@ import type { Prng } from '@flotilla/runtime/virtual';
 import { activeFaults } from '../active/active-faults.js';
 import type { LinkFault } from '../active/link-faults.js';
 import type { Fault, FaultScope, FaultTarget } from '../fault.js';
-import { drawAction, drawLink, drawMachine, targetMachine } from '../targets.js';
-import { linkFault } from './link-fault.js';
+import { drawAction, drawLink, drawMachine, linkFault, targetMachine } from '../fault-builders.js';
 
 /** From shorter than a heartbeat to many election timeouts. */
 const LASTS_MS = [40, 20_000] as const;

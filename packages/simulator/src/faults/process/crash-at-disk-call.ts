@@ -4,7 +4,7 @@ import type { SimulatedCluster } from '../../world/simulated-cluster.js';
 import type { SimulatedNode } from '../../world/simulated-node.js';
 import { activeFaults } from '../active/active-faults.js';
 import type { Fault, FaultAction } from '../fault.js';
-import { drawAction, drawMachine, targetMachine } from '../targets.js';
+import { drawAction, drawMachine, targetMachine } from '../fault-builders.js';
 import { startAgain, takeDown, undoAndRestart } from './machines-down.js';
 
 const DOWN_MS = [200, 10_000] as const;

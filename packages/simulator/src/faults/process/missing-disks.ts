@@ -1,8 +1,8 @@
 import type { Prng } from '@flotilla/runtime/virtual';
 import { activeFaults } from '../active/active-faults.js';
 import type { Fault, FaultScope, FaultTarget } from '../fault.js';
-import { drawAction, drawMachine, targetMachine, wholeCluster } from '../targets.js';
-import { survivalOf } from './kills.js';
+import { drawAction, drawMachine, targetMachine, wholeCluster } from '../fault-builders.js';
+import { survivalOf } from './kills-and-pauses.js';
 import { bringUp, takeAllDown, takeDown, undoAndRestart } from './machines-down.js';
 
 /** The other machines start this much later than the first (virtual ms). */

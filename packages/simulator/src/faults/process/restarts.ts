@@ -2,7 +2,7 @@ import type { SimulatedCluster } from '../../world/simulated-cluster.js';
 import type { SimulatedNode } from '../../world/simulated-node.js';
 import { activeFaults, undoFault } from '../active/active-faults.js';
 import type { Fault, FaultAction } from '../fault.js';
-import { drawAction, drawMachine, targetMachine, wholeCluster } from '../targets.js';
+import { drawAction, drawMachine, targetMachine, wholeCluster } from '../fault-builders.js';
 import { startAgain } from './machines-down.js';
 
 /** Restarts a node gracefully. */

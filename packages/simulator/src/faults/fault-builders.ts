@@ -1,6 +1,8 @@
 import type { Prng } from '@flotilla/runtime/virtual';
 import type { SimulatedCluster } from '../world/simulated-cluster.js';
 import type { SimulatedNode } from '../world/simulated-node.js';
+import { activeFaults } from './active/active-faults.js';
+import type { LinkFault } from './active/link-faults.js';
 import type { Fault, FaultAction, FaultScope, FaultTarget } from './fault.js';
 
 /** The probability that a fault targets a group's leader, where it does the most harm. */
@@ -75,4 +77,23 @@ export function drawLogUniform(prng: Prng, low: number, high: number): number {
 /** Picks an item with the action's random number. */
 export function chosen<T>(action: Pick<FaultAction, 'choice'>, items: readonly T[]): T | undefined {
   return items[Math.floor(action.choice * items.length)];
+}
+
+export interface LinkFaultKind extends ActionShape {
+  readonly kind: string;
+  readonly everyMs: number;
+  /** The affected links and their faults; none if the fault is impossible now. */
+  links(cluster: SimulatedCluster, action: FaultAction): readonly LinkFault[];
+}
+
+/** Creates a kind of fault that affects links between machines until it is healed. */
+export function linkFault({ kind, everyMs, links, ...shape }: LinkFaultKind): Fault {
+  return {
+    kind,
+    family: 'network',
+    everyMs,
+    draw: drawAction(shape),
+    inject: (cluster, action) => activeFaults(cluster).links.inject(action, links(cluster, action)),
+    heal: (cluster, action) => activeFaults(cluster).links.heal(action),
+  };
 }

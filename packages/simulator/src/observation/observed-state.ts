@@ -1,7 +1,65 @@
 import { type ConfState, EMPTY_CONFIGURATION, Role } from '@flotilla/raft-core';
+import type { LogBatch } from '@flotilla/storage';
+import { CommittedLog } from './committed-log.js';
+import { ConfigurationHistory } from './configuration-history.js';
+import type { DiskImage } from './disk-image.js';
 import { EntryLog } from './entry-log.js';
-import type { ObservedGroup } from './observed-group.js';
-import type { ObservedMachine } from './observed-machine.js';
+import { EntryRegister } from './entry-register.js';
+import type { NodeEnd, NodeFigures } from './observation.js';
+
+/** The observed state of one machine, its disk and its processes. */
+export class ObservedMachine {
+  readonly name: string;
+  /** The number of the current or last process on this machine. 0 before the first start. */
+  life = 0;
+  isUp = false;
+  /** How the last process ended, if one has. */
+  ended: NodeEnd | undefined = undefined;
+  /** The id of the node in its cluster, or 0 if none was observed. */
+  nodeId = 0;
+  /** Replicas that are open in this life, by group. */
+  readonly replicas: Map<number, ObservedReplica> = new Map();
+  /** The durable contents of its disk, by group. */
+  readonly disk: Map<number, DiskImage> = new Map();
+  /** Batches handed to the log in this life that are not known to be durable, in order. */
+  inFlight: LogBatch[] = [];
+  /** The durable contents and the in-flight batches just before the last recovery. */
+  diskBefore: ReadonlyMap<number, DiskImage> = new Map();
+  inFlightBefore: readonly LogBatch[] = [];
+  /** The last polled status of the current process. */
+  figures: NodeFigures | undefined = undefined;
+
+  constructor(name: string) {
+    this.name = name;
+  }
+}
+
+/** Observations of all current and former replicas of a group. */
+export class ObservedGroup {
+  readonly id: number;
+  /** All entries that were ever in a log. */
+  readonly entries: EntryRegister = new EntryRegister();
+  readonly committed: CommittedLog = new CommittedLog();
+  readonly configurations: ConfigurationHistory = new ConfigurationHistory();
+  /** Disk images by node id, including those of wiped disks and dropped replicas. */
+  readonly disks: Map<number, DiskImage> = new Map();
+  /** Replicas that are open, by name of their machine. */
+  readonly replicas: Map<string, ObservedReplica> = new Map();
+  /**
+   * The number of initial membership entries, one per founder, or 0 if not observed. Founders apply them at once, and
+   * other replicas one by one.
+   */
+  foundingEntries = 0;
+
+  constructor(id: number) {
+    this.id = id;
+  }
+
+  /** The newest configuration that any replica has applied; undefined before the first. */
+  get configuration(): ConfState | undefined {
+    return this.configurations.latest?.configuration;
+  }
+}
 
 /**
  * The observed in-memory state of one replica. Reopening a replica creates a new instance. Only `ObservedCluster`

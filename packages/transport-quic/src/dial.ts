@@ -48,7 +48,7 @@ export async function connectSession(
       ...(hashes === undefined
         ? {}
         : { serverCertificateHashes: hashes.map((value) => ({ algorithm: 'sha-256' as const, value })) }),
-      ...(checked.backend === undefined ? {} : { backend: checked.backend }),
+      backend: checked.backend,
       signal: dialling.signal,
     });
     await session.ready;

@@ -196,7 +196,7 @@ async function bind(
         ? { alpn: ALPN }
         : { allowedOrigins: checked.allowedOrigins, paths: [WEB_TRANSPORT_PATH] }),
       tls: { ca: tls.ca, cert: tls.cert, key: tls.key, clientAuth },
-      ...(checked.backend === undefined ? {} : { backend: checked.backend }),
+      backend: checked.backend,
       onRefused: ({ remoteAddress, error }) =>
         reportRefusal(checked, addressOf(address, remoteAddress), asError(error).message),
       maxSessions: checked.limits.connectionsMax + unprovenMax(checked.limits),

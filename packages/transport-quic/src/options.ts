@@ -74,7 +74,7 @@ export interface CheckedOptions extends MultiplexOptions {
   readonly proof: PeerProof | undefined;
   readonly proofs: ProofVerifier | undefined;
   readonly certificateHashes: (address: string) => Promise<CertificateHashes | undefined>;
-  readonly backend: BackendChoice | undefined;
+  readonly backend: BackendChoice;
   readonly idleTimeoutMs: number;
 }
 
@@ -104,7 +104,7 @@ export function checkedOptions(options: QuicTransportOptions): CheckedOptions {
     proof: options.proof,
     proofs: options.proofs,
     certificateHashes: async (address) => checkedHashes(typeof hashes === 'function' ? await hashes(address) : hashes),
-    backend: options.backend,
+    backend: options.backend ?? 'auto',
     idleTimeoutMs: Math.max(IDLE_TIMEOUT_MIN_MS, 2 * silenceMs),
   };
 }

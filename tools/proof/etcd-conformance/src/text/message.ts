@@ -71,7 +71,7 @@ function describeConfState(state: ConfState): string {
 }
 
 /** `Index:11 Term:1 ConfState:…` */
-export function describeSnapshot({ index, term, confState }: Snapshot): string {
+function describeSnapshot({ index, term, confState }: Snapshot): string {
   return `Index:${index} Term:${term} ConfState:${describeConfState(confState)}`;
 }
 

@@ -6,18 +6,22 @@ import type { Catalog } from '@flotilla/storage';
 import { expect, test } from 'vitest';
 import { decodeSplitCommand, encodeSplitCommand } from '../src/host/split/split-command.js';
 import { PROPOSE_TO_GROUP } from '../src/host/standalone/leader-requests.js';
-import { FORWARDED_JOIN, JOIN } from '../src/manager/bootstrap/join-request.js';
-import { NodeCatalog } from '../src/manager/bootstrap/node-catalog.js';
-import * as requests from '../src/manager/control/member-requests.js';
-import { QUOTA_REPORT } from '../src/manager/members/full-members.js';
-import type { TopologyChange } from '../src/manager/metadata/cluster-change.js';
-import { decodeMetadataEntry, encodeMetadataEntry } from '../src/manager/metadata/metadata-entry.js';
-import { decodeMetadataResult, encodeMetadataResult } from '../src/manager/metadata/metadata-result.js';
-import { decodeMetadataState, EMPTY_METADATA, encodeMetadataState } from '../src/manager/metadata/metadata-state.js';
-import { NODE_LOAD, NODE_LOAD_WITH_MEMORY } from '../src/manager/rebalancer/node-load.js';
-import { REBALANCE } from '../src/manager/rebalancer/sweep-report.js';
-import { VSHARD_SIZES } from '../src/manager/rebalancer/vshard-sizes.js';
-import { REPLICA_SURVEY } from '../src/manager/repair/replica-survey.js';
+import { FORWARDED_JOIN, JOIN } from '../src/control-plane/bootstrap/join-request.js';
+import { NodeCatalog } from '../src/control-plane/bootstrap/node-catalog.js';
+import * as requests from '../src/control-plane/control/member-requests.js';
+import { QUOTA_REPORT } from '../src/control-plane/members/full-members.js';
+import type { TopologyChange } from '../src/control-plane/metadata/cluster-change.js';
+import { decodeMetadataEntry, encodeMetadataEntry } from '../src/control-plane/metadata/metadata-entry.js';
+import { decodeMetadataResult, encodeMetadataResult } from '../src/control-plane/metadata/metadata-result.js';
+import {
+  decodeMetadataState,
+  EMPTY_METADATA,
+  encodeMetadataState,
+} from '../src/control-plane/metadata/metadata-state.js';
+import { NODE_LOAD, NODE_LOAD_WITH_MEMORY } from '../src/control-plane/rebalancer/node-load.js';
+import { REBALANCE } from '../src/control-plane/rebalancer/sweep-report.js';
+import { VSHARD_SIZES } from '../src/control-plane/rebalancer/vshard-sizes.js';
+import { REPLICA_SURVEY } from '../src/control-plane/repair/replica-survey.js';
 
 function format<T>(write: (value: T) => Uint8Array, read: (bytes: Uint8Array) => T | undefined) {
   return (name: string, value: NoInfer<T>, hex: string) => ({ name, value, hex, write: () => write(value), read });

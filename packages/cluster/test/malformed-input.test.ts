@@ -4,9 +4,9 @@ import { isFlotillaError } from '@flotilla/errors';
 import type { Catalog } from '@flotilla/storage';
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { foundCluster, foundingGroups } from '../src/manager/bootstrap/founding.js';
-import { JOIN } from '../src/manager/bootstrap/join-request.js';
-import { NodeCatalog } from '../src/manager/bootstrap/node-catalog.js';
+import { foundCluster, foundingGroups } from '../src/control-plane/bootstrap/founding.js';
+import { JOIN } from '../src/control-plane/bootstrap/join-request.js';
+import { NodeCatalog } from '../src/control-plane/bootstrap/node-catalog.js';
 import {
   CHANGE_MEMBERSHIP,
   LEADER_ANNOUNCEMENT,
@@ -15,13 +15,13 @@ import {
   METADATA_PULL,
   OPEN_REPLICA,
   TRANSFER,
-} from '../src/manager/control/member-requests.js';
-import { decodeMetadataEntry, encodeMetadataEntry } from '../src/manager/metadata/metadata-entry.js';
-import { decodeMetadataResult, encodeMetadataResult } from '../src/manager/metadata/metadata-result.js';
-import { decodeMetadataState, encodeMetadataState } from '../src/manager/metadata/metadata-state.js';
-import { NODE_LOAD_WITH_MEMORY } from '../src/manager/rebalancer/node-load.js';
-import { VSHARD_SIZES } from '../src/manager/rebalancer/vshard-sizes.js';
-import { REPLICA_SURVEY } from '../src/manager/repair/replica-survey.js';
+} from '../src/control-plane/control/member-requests.js';
+import { decodeMetadataEntry, encodeMetadataEntry } from '../src/control-plane/metadata/metadata-entry.js';
+import { decodeMetadataResult, encodeMetadataResult } from '../src/control-plane/metadata/metadata-result.js';
+import { decodeMetadataState, encodeMetadataState } from '../src/control-plane/metadata/metadata-state.js';
+import { NODE_LOAD_WITH_MEMORY } from '../src/control-plane/rebalancer/node-load.js';
+import { VSHARD_SIZES } from '../src/control-plane/rebalancer/vshard-sizes.js';
+import { REPLICA_SURVEY } from '../src/control-plane/repair/replica-survey.js';
 
 /*
  * For any bytes, a decoder returns a value or throws its own error, and allocates no more than the input justifies.

@@ -80,13 +80,13 @@ test('portable packages import no module of a runtime', () => {
 
 test("the client and the store's protocol import no code of a server", () => {
   const found = [...importsOf('packages/client/src/'), ...importsOf('packages/kv/src/protocol')];
-  expect(found.filter(({ target }) => /^@flotilla\/(cluster|kv(?!\/protocol$))/.test(target))).toEqual([]);
+  expect(found.filter(({ target }) => /^@flotilla\/(cluster|kv(?!(\/internal)?\/protocol$))/.test(target))).toEqual([]);
   expect(
     importsOf('packages/kv/src/protocol').filter(({ target }) => target.startsWith('@flotilla/transport')),
   ).toEqual([]);
 });
 
-test('the Multi-Raft host imports nothing of the cluster manager', () => {
+test('the Multi-Raft host imports nothing of the control plane', () => {
   const outside = /^packages\/cluster\/src\/(?!host\/)/;
   expect(importsOf('packages/cluster/src/host/').filter(({ target }) => outside.test(target))).toEqual([]);
 });
@@ -111,8 +111,8 @@ const HOST_ORDER = [
   'multi-raft',
 ];
 
-/** The same for the manager. */
-const MANAGER_ORDER = [
+/** The same for the control plane. */
+const CONTROL_PLANE_ORDER = [
   'metadata',
   'config',
   'events',
@@ -133,7 +133,7 @@ const MANAGER_ORDER = [
 
 test.each([
   ['host', HOST_ORDER],
-  ['manager', MANAGER_ORDER],
+  ['control-plane', CONTROL_PLANE_ORDER],
 ])('the folders of the %s import only earlier ones', (name, order) => {
   const top = `packages/cluster/src/${name}/`;
   const rank = (path) => order.indexOf(path.slice(top.length).split(/[/.]/)[0]);

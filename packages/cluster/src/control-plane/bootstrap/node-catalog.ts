@@ -50,7 +50,7 @@ const STAGED_SNAPSHOT = struct<StagedSnapshot>({ group: varint, index: varint, t
 const STAGED = new CatalogKey('staged-snapshots', firstVersion('the list of staged snapshots', list(STAGED_SNAPSHOT)));
 const RECOVERY = new CatalogKey('refounding', struct<Recovery>({ replaces: trailing(hex(CLUSTER_ID_BYTES)) }));
 
-/** The catalog of a member of a cluster: the host's values, and those of the cluster manager. */
+/** The catalog of a member of a cluster: the host's values, and those of the control plane. */
 export class NodeCatalog extends HostCatalog {
   #offeredMetadata: MetadataState | undefined;
 

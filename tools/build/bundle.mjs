@@ -66,7 +66,7 @@ function librariesOf(name) {
 async function bundleDeclarations() {
   await using bundle = await rolldown({
     input: entries('.d.ts'),
-    checks: { pluginTimings: false },
+    checks: { bundlerTimings: false },
     plugins: [dts({ dtsInput: true, generator: 'oxc', tsconfig: false })],
   });
   for (const extension of ['ts', 'cts']) {

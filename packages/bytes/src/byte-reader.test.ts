@@ -1,6 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { ByteReader, ByteWriter, MalformedBytes, prefixedLength, VARINT_BYTES_MAX, varintLength } from './index.js';
+import { ByteReader, ByteWriter, MalformedBytes } from './index.js';
+import { prefixedLength, VARINT_BYTES_MAX, varintLength } from './internal.js';
 
 const safeInteger = fc.oneof(
   fc.nat(300),

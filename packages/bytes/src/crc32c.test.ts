@@ -1,6 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { crc32c, fromHex, toHex, utf8Encode } from './index.js';
+import { crc32c, toHex, utf8Encode } from './index.js';
+import { fromHex } from './internal.js';
 
 /** The definition, a bit at a time. */
 function bitwise(bytes: Uint8Array): number {

@@ -1,2 +1,5 @@
 // For the other packages of Flotilla only. These names may change in any release.
 export * from './codec.js';
+export { prefixedLength, VARINT_BYTES_MAX, varintLength } from './byte-writer.js';
+export { formatIpv6, parseIpv4, parseIpv6 } from './ip-address.js';
+export { fromHex, utf8Decode } from './text.js';

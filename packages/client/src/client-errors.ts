@@ -1,14 +1,15 @@
-import { FlotillaError, type Outcome, toFlotillaError } from '@flotilla/errors';
+import { FlotillaError, type Outcome } from '@flotilla/errors';
 import {
   aborted,
   connectionClosed,
   notReady,
   shutdown,
   timedOut,
+  toFlotillaError,
   unexpectedResponse,
   unreachable,
 } from '@flotilla/errors/internal';
-import { GROUP_WIDE_VSHARD } from '@flotilla/kv/protocol';
+import { GROUP_WIDE_VSHARD } from '@flotilla/kv/internal/protocol';
 
 /** The deadline passed. `cause` is the error of the previous attempt. */
 export function callTimedOut(operation: string, ms: number, outcome: Outcome, cause?: FlotillaError): FlotillaError {

@@ -1,5 +1,5 @@
-import { checkUnknownOptions, type FlotillaError } from '@flotilla/errors';
-import { invalidConfig } from '@flotilla/errors/internal';
+import type { FlotillaError } from '@flotilla/errors';
+import { checkUnknownOptions, invalidConfig } from '@flotilla/errors/internal';
 import type { Runtime } from '@flotilla/runtime';
 import type { Transport } from '@flotilla/transport';
 import { DURATION, FLAG, oneOf, POSITIVE, type Rule, type Rules, shown, SIGNAL } from './data/arguments.js';

@@ -1,5 +1,6 @@
-import { checkOptionNames, type FlotillaError, WHOLE } from '@flotilla/errors';
-import { groupOfKeyspace, LEASE_TTL_MS_MAX, LEASE_TTL_MS_MIN } from '@flotilla/kv/protocol';
+import type { FlotillaError } from '@flotilla/errors';
+import { checkOptionNames, WHOLE } from '@flotilla/errors/internal';
+import { groupOfKeyspace, LEASE_TTL_MS_MAX, LEASE_TTL_MS_MIN } from '@flotilla/kv/internal/protocol';
 import { vshardOfKey } from '@flotilla/routing';
 import type { KeyValueClient } from './client-api.js';
 import {

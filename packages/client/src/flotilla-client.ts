@@ -1,6 +1,7 @@
 import type { FlotillaError } from '@flotilla/errors';
-import { canonicalAddress } from '@flotilla/routing';
-import { type Command, groupOfKeyspace, putOperation, rangeOperation, vshardOfCommand } from '@flotilla/kv/protocol';
+import { canonicalAddress } from '@flotilla/routing/internal';
+import { type Command, putOperation, rangeOperation } from '@flotilla/kv/protocol';
+import { groupOfKeyspace, vshardOfCommand } from '@flotilla/kv/internal/protocol';
 import type { Runtime } from '@flotilla/runtime';
 import { basicRuntime } from '@flotilla/runtime/system';
 import type { AdminClient } from './admin/admin-api.js';

@@ -1,9 +1,8 @@
 export type { AdminClient, GroupSummary, MembersAdmin, NodeAnswer, NodeReport } from './admin/admin-api.js';
 export { type AdminOptions, FlotillaAdmin } from './admin/flotilla-admin.js';
-export { groupsOf } from './admin/group-summaries.js';
 export type { GroupReport, MoveReport, OtherGroupReport, PeerReport } from '@flotilla/wire';
 export type { KeyValueClient } from './client-api.js';
-export { CLIENT_OPTION_NAMES, type ClientLimits, type ClientOptions, DEFAULT_CLIENT_LIMITS } from './client-options.js';
+export { type ClientLimits, type ClientOptions, DEFAULT_CLIENT_LIMITS } from './client-options.js';
 export { FlotillaClient } from './flotilla-client.js';
 export type { BytesLike } from './data/arguments.js';
 export type { ClusterLayout, ExportOptions, GroupPage, GroupReplica } from './data/group-export.js';
@@ -50,3 +49,8 @@ export type {
   StoreReport,
   VshardReport,
 } from '@flotilla/kv/protocol';
+
+export {
+  /** @deprecated Internal to Flotilla. */ CLIENT_OPTION_NAMES,
+  /** @deprecated Internal to Flotilla. */ groupsOf,
+} from './internal.js';

@@ -1,3 +1,5 @@
 // For the other packages of Flotilla only. These names may change in any release.
-export { bytesOf } from './data/arguments.js';
 export { callerOf } from './admin/flotilla-admin.js';
+export { groupsOf } from './admin/group-summaries.js';
+export { CLIENT_OPTION_NAMES } from './client-options.js';
+export { bytesOf } from './data/arguments.js';

@@ -1,4 +1,6 @@
-import { FlotillaError, toFlotillaError } from '@flotilla/errors';
+import { FlotillaError } from '@flotilla/errors';
+import { toFlotillaError } from '@flotilla/errors/internal';
+import type { WatchMessage } from '@flotilla/kv/protocol';
 import {
   type ClientMessage,
   decodeLaneRequest,
@@ -9,9 +11,9 @@ import {
   type LaneRequest,
   readClientFrame,
   ServerFrameWriter,
-  type WatchMessage,
-} from '@flotilla/kv/protocol';
-import { createRoutingTable, type ClusterTopology, uniformVshardMap, vshardOfKey } from '@flotilla/routing';
+} from '@flotilla/kv/internal/protocol';
+import { type ClusterTopology, vshardOfKey } from '@flotilla/routing';
+import { createRoutingTable, uniformVshardMap } from '@flotilla/routing/internal';
 import { type VirtualRuntime, VirtualWorld } from '@flotilla/runtime/virtual';
 import type { Connection, Transport } from '@flotilla/transport';
 import { MemoryNetwork } from '@flotilla/transport/memory';

@@ -1,16 +1,14 @@
 import { compare, toHex } from '@flotilla/bytes';
 import { FlotillaError } from '@flotilla/errors';
-import {
-  type Command,
-  type CommandAnswer,
-  decodeCommand,
-  encodeAnswer,
-  encodeErrorAnswer,
-  type KeyValue,
-  type Operation,
-  type OperationAnswer,
-  type RangeOperation,
+import type {
+  Command,
+  CommandAnswer,
+  KeyValue,
+  Operation,
+  OperationAnswer,
+  RangeOperation,
 } from '@flotilla/kv/protocol';
+import { decodeCommand, encodeAnswer, encodeErrorAnswer } from '@flotilla/kv/internal/protocol';
 import { decodeSessionEnvelope } from '@flotilla/wire';
 
 interface Session {

@@ -1,4 +1,5 @@
-import { keyspaceOfGroup, readStoredPairs, type StoredPair } from '@flotilla/kv/protocol';
+import { keyspaceOfGroup } from '@flotilla/kv/protocol';
+import { readStoredPairs, type StoredPair } from '@flotilla/kv/internal/protocol';
 import { expect, test } from 'vitest';
 import type { FlotillaClient } from '../src/index.js';
 import { RealCluster } from './real-cluster.js';

@@ -1,5 +1,5 @@
-import { ClusterRecovery } from '@flotilla/cluster';
-import { groupsWithSessions } from '@flotilla/kv/endpoint';
+import { ClusterRecovery } from '@flotilla/cluster/internal';
+import { groupsWithSessions } from '@flotilla/kv/internal/endpoint';
 import { uniformDelay } from '@flotilla/transport/memory';
 import { KvWorld, type KvWorldNode, type KvWorldOptions } from '../../kv/test/kv-world.js';
 import { type ClientOptions, FlotillaAdmin, FlotillaClient } from '../src/index.js';

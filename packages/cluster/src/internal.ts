@@ -1,2 +1,22 @@
 // For the other packages of Flotilla only. These names may change in any release.
-export {};
+export { SERVERS_MAX } from './control-plane/bootstrap/node-limits.js';
+export { checkClusterConfig, GROUPS_MAX, HEARTBEATS_PER_ELECTION_MIN } from './control-plane/config/cluster-config.js';
+export { LIFECYCLE_PHASES, oneHot } from './control-plane/events/lifecycle.js';
+export { histogramSamples, SERIES_MAX } from './control-plane/observability/metrics-registry.js';
+export { RebalancerLoop } from './control-plane/rebalancer/rebalancer-loop.js';
+export type { SplitThresholds } from './control-plane/rebalancer/split-plan.js';
+export type { RebalancerLoopOptions, RebalancerMetrics } from './control-plane/rebalancer/sweeper.js';
+export {
+  ClusterRecovery,
+  type ClusterRecoveryOptions,
+  type RecoverOptions,
+} from './control-plane/recovery/cluster-recovery.js';
+export type { ClusterRecoveryReport, ReplicaRecovery } from './control-plane/recovery/recovery-report.js';
+export { restoreCluster, type RestoreClusterOptions } from './control-plane/recovery/restored-cluster.js';
+export type { StoppedNode } from './control-plane/recovery/stopped-node.js';
+export { DEFAULT_GROUP_LIMITS, DEFAULT_GROUP_RULES, DEFAULT_GROUP_TIMING } from './host/group/group-options.js';
+export { isSetting } from './host/options/config-setting.js';
+export { DEFAULT_SESSION_LIMITS } from './host/session/session-table.js';
+export { DEFAULT_SNAPSHOT_OPTIONS } from './host/snapshot/snapshot-options.js';
+export { DEFAULT_SNAPSHOT_POLICY } from './host/snapshot/snapshot-policy.js';
+export { decodeSplitCommand, type SplitCommand } from './host/split/split-command.js';

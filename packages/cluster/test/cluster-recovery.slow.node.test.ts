@@ -1,7 +1,7 @@
 import { utf8Encode } from '@flotilla/bytes';
 import { openStorage } from '@flotilla/storage';
 import { expect, test } from 'vitest';
-import { ClusterRecovery } from '../src/index.js';
+import { ClusterRecovery } from '../src/internal.js';
 import { ClusterWorld, type ClusterWorldNode } from './world/cluster-world.js';
 import { RecordingMachine } from './world/recording-machine.js';
 

@@ -98,7 +98,7 @@ describe('groups on a running node', () => {
     await world.until(() => world.node(1).leads(1));
     await world.settle(groups.proposeToGroup(1, utf8Encode('old')));
     const removal = groups.removeGroup(1);
-    expect(() => groups.addGroup(1, [1])).toThrowError(/NotReady/);
+    expect(() => groups.addGroup(1, [1])).toThrow(/NotReady/);
     await world.settle(removal);
     groups.addGroup(1, [1], { incarnation: 9 });
     groups.campaign(1);
@@ -115,11 +115,11 @@ describe('groups on a running node', () => {
   test('invalid group ids are rejected, and no group is added', async () => {
     const world = await RaftWorld.of(1, []);
     const { groups } = world.node(1);
-    expect(() => groups.addGroup(-1, [1])).toThrowError(/InvalidArgument/);
-    expect(() => groups.addGroup(1, [])).toThrowError(/InvalidArgument/);
-    expect(() => groups.addGroup(1, [2])).toThrowError(/InvalidArgument/);
-    expect(() => groups.addGroup(1, [1, 0.5])).toThrowError(/InvalidArgument/);
-    expect(() => groups.status(1)).toThrowError(/GroupNotFound/);
+    expect(() => groups.addGroup(-1, [1])).toThrow(/InvalidArgument/);
+    expect(() => groups.addGroup(1, [])).toThrow(/InvalidArgument/);
+    expect(() => groups.addGroup(1, [2])).toThrow(/InvalidArgument/);
+    expect(() => groups.addGroup(1, [1, 0.5])).toThrow(/InvalidArgument/);
+    expect(() => groups.status(1)).toThrow(/GroupNotFound/);
     expect(groups.groupCount).toBe(0);
   });
 

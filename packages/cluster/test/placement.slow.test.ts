@@ -1,4 +1,4 @@
-import { domainRisks } from '@flotilla/routing';
+import { domainRisks } from '@flotilla/routing/internal';
 import { describe, expect, test } from 'vitest';
 import type { ClusterNodeConfig } from '../src/index.js';
 import { ClusterWorld, type ClusterWorldNode } from './world/cluster-world.js';

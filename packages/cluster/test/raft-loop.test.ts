@@ -1,4 +1,5 @@
-import { utf8Decode, utf8Encode } from '@flotilla/bytes';
+import { utf8Encode } from '@flotilla/bytes';
+import { utf8Decode } from '@flotilla/bytes/internal';
 import { ConfChangeType } from '@flotilla/raft-core';
 import { describe, expect, test } from 'vitest';
 import { change, numbered, proposeAll } from './world/proposals.js';
@@ -260,7 +261,7 @@ test('stop fails pending requests with Shutdown, and rejects new ones', async ()
   await world.settle(stop);
   expect(await watcher).toMatchObject({ code: 'Shutdown' });
   expect(await world.outcome(leader.groups.proposeToGroup(1, utf8Encode('x')))).toMatchObject({ code: 'Shutdown' });
-  expect(() => leader.groups.addGroup(7, [1])).toThrowError(/Shutdown/);
+  expect(() => leader.groups.addGroup(7, [1])).toThrow(/Shutdown/);
 });
 
 test('a group’s load counts pending requests, and drops to zero when all have completed', async () => {

@@ -1,4 +1,5 @@
-import { utf8Decode, utf8Encode } from '@flotilla/bytes';
+import { utf8Encode } from '@flotilla/bytes';
+import { utf8Decode } from '@flotilla/bytes/internal';
 import { VirtualWorld } from '@flotilla/runtime/virtual';
 import { openStorage } from '@flotilla/storage';
 import { MemoryFiles } from '@flotilla/storage/memory';
@@ -130,7 +131,7 @@ describe('RaftNode: a single group', () => {
     const node = await trio.start(1);
     await trio.settle(node.stop());
     await trio.settle(node.stop());
-    expect(() => node.status()).toThrowError(/Shutdown/);
+    expect(() => node.status()).toThrow(/Shutdown/);
     for (const call of [node.submit(utf8Encode('x')), node.read(), node.start()]) {
       expect(await call.catch((error: unknown) => error)).toMatchObject({ code: 'Shutdown' });
     }
@@ -145,7 +146,7 @@ describe('RaftNode: a single group', () => {
     };
     const make = (id: number, members: Map<number, string>): RaftNode =>
       new RaftNode({ id, members, ...rest, log: undefined as never, snapshots: undefined as never });
-    expect(() => make(4, MEMBERS)).toThrowError(/InvalidArgument/);
+    expect(() => make(4, MEMBERS)).toThrow(/InvalidArgument/);
     expect(() =>
       make(
         1,
@@ -154,7 +155,7 @@ describe('RaftNode: a single group', () => {
           [0.5, 'mem://b:1'],
         ]),
       ),
-    ).toThrowError(/InvalidArgument/);
+    ).toThrow(/InvalidArgument/);
   });
 });
 

@@ -1,8 +1,8 @@
 import { utf8Encode } from '@flotilla/bytes';
-import { uniformVshardMap } from '@flotilla/routing';
+import { uniformVshardMap } from '@flotilla/routing/internal';
 import { openStorage } from '@flotilla/storage';
 import { describe, expect, test } from 'vitest';
-import { restoreCluster, type RestoreClusterOptions } from '../src/index.js';
+import { restoreCluster, type RestoreClusterOptions } from '../src/internal.js';
 import { ClusterWorld, type ClusterWorldNode } from './world/cluster-world.js';
 import { RecordingMachine } from './world/recording-machine.js';
 

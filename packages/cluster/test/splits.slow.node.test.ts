@@ -2,7 +2,8 @@ import { utf8Encode } from '@flotilla/bytes';
 import { openStorage } from '@flotilla/storage';
 import { encodeSessionEnvelope } from '@flotilla/wire';
 import { expect, test, vi } from 'vitest';
-import { ClusterRecovery, SessionStateMachine, type StateMachine } from '../src/index.js';
+import { SessionStateMachine, type StateMachine } from '../src/index.js';
+import { ClusterRecovery } from '../src/internal.js';
 import { ClusterWorld, type ClusterWorldNode } from './world/cluster-world.js';
 import { RecordingMachine } from './world/recording-machine.js';
 

@@ -1,14 +1,6 @@
 import { describe, expect, test } from 'vitest';
-import {
-  assertNever,
-  ERROR_CODES,
-  FlotillaError,
-  invariant,
-  InvariantViolation,
-  isErrorCode,
-  isFlotillaError,
-  maybe,
-} from './index.js';
+import { assertNever, ERROR_CODES, FlotillaError, invariant, isErrorCode, isFlotillaError, maybe } from './index.js';
+import { InvariantViolation } from './internal.js';
 
 describe('an error', () => {
   test('carries its code, details, cause and outcome, and names the code in its text', () => {

@@ -1,2 +1,27 @@
 // For the other packages of Flotilla only. These names may change in any release.
 export * from './named-errors.js';
+export {
+  badArgument,
+  BYTES,
+  check,
+  checkOptionNames,
+  checkOptions,
+  DURATION,
+  FLAG,
+  FUNCTION,
+  isBytes,
+  LIST,
+  oneOf,
+  PATH,
+  POSITIVE,
+  record,
+  type Rules,
+  shown,
+  SIGNAL,
+  TEXT,
+  WHOLE,
+} from './argument-rules.js';
+export type { DetailKind } from './error-codes.js';
+export { InvariantViolation } from './flotilla-error.js';
+export { checkUnknownOptions, type KnownOptions } from './unknown-options.js';
+export { ENCODED_ERROR_BYTES_MAX, toFlotillaError } from './wire-form.js';

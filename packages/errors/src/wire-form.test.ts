@@ -2,7 +2,6 @@ import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import {
   decodeError,
-  ENCODED_ERROR_BYTES_MAX,
   encodeError,
   ERROR_CODES,
   type ErrorCode,
@@ -10,8 +9,8 @@ import {
   FlotillaError,
   isErrorCode,
   type Outcome,
-  toFlotillaError,
 } from './index.js';
+import { ENCODED_ERROR_BYTES_MAX, toFlotillaError } from './internal.js';
 
 const codes = Object.keys(ERROR_CODES).filter(isErrorCode);
 

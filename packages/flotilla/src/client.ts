@@ -1,5 +1,5 @@
 import type { FlotillaClient } from '@flotilla/client';
-import { record } from '@flotilla/errors';
+import { record } from '@flotilla/errors/internal';
 import { basicRuntime } from '@flotilla/runtime/system';
 import type { PeerProof } from '@flotilla/transport';
 import { webSocketClientTransport } from '@flotilla/transport-ws/browser';

@@ -1,4 +1,5 @@
-import { CLIENT_OPTION_NAMES, type ClientOptions, FlotillaClient } from '@flotilla/client';
+import { type ClientOptions, FlotillaClient } from '@flotilla/client';
+import { CLIENT_OPTION_NAMES } from '@flotilla/client/internal';
 import { invalidConfig } from '@flotilla/errors/internal';
 import type { Transport } from '@flotilla/transport';
 

@@ -1,5 +1,5 @@
 import type { FlotillaClient } from '@flotilla/client';
-import { checkOptions, FLAG } from '@flotilla/errors';
+import { checkOptions, FLAG } from '@flotilla/errors/internal';
 import { transportsOf } from '@flotilla/node';
 import { connectBy, type ConnectedClientOptions } from './connect-by.js';
 import { type Credentials, readCredentials } from './credentials.js';

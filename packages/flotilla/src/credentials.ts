@@ -1,6 +1,5 @@
 import { join } from 'node:path';
-import { check, record, TEXT } from '@flotilla/errors';
-import { invalidConfig } from '@flotilla/errors/internal';
+import { check, invalidConfig, record, TEXT } from '@flotilla/errors/internal';
 import { parsePath, readPemFile } from '@flotilla/node/internal';
 
 /** Certificates in PEM: contents of files, not their names. */

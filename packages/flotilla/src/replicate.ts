@@ -1,6 +1,6 @@
 import { resolve } from 'node:path';
 import { RaftNode, type RaftNodeOptions, type StateMachine } from '@flotilla/cluster';
-import { check, checkOptions, FLAG, PATH, record } from '@flotilla/errors';
+import { check, checkOptions, FLAG, PATH, record } from '@flotilla/errors/internal';
 import { transportsOf } from '@flotilla/node';
 import { denoHere, parsePath, requireServePermissions } from '@flotilla/node/internal';
 import { systemRuntime } from '@flotilla/runtime/system';

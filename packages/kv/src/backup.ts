@@ -1,5 +1,8 @@
-export type { BackupHead } from './backup/backup-format.js';
-export { type BackupPart, readBackup } from './backup/backup-reader.js';
-export { type BackupMark, BackupWriter } from './backup/backup-writer.js';
-export { type PairCount, restoredMemory, RestoredState } from './backup/restored-state.js';
-export { quotaBounds } from './quota/quota-bounds.js';
+export {
+  /** @deprecated Internal to Flotilla. */ type BackupHead,
+  /** @deprecated Internal to Flotilla. */ type BackupMark,
+  /** @deprecated Internal to Flotilla. */ type BackupPart,
+  /** @deprecated Internal to Flotilla. */ BackupWriter,
+  /** @deprecated Internal to Flotilla. */ readBackup,
+  /** @deprecated Internal to Flotilla. */ RestoredState,
+} from './internal-backup.js';

@@ -1,6 +1,12 @@
-export { DEFAULT_ENDPOINT_LIMITS, type EndpointLimits } from './endpoint/endpoint-limits.js';
+export type { EndpointLimits } from './endpoint/endpoint-limits.js';
 export type { EndpointNode } from './endpoint/endpoint-node.js';
-export { DEFAULT_HISTORY_POLICY, type HistoryPolicy } from './endpoint/history-compactor.js';
+export type { HistoryPolicy } from './endpoint/history-compactor.js';
 export { type EndpointStats, KvEndpoint, type KvEndpointOptions } from './endpoint/kv-endpoint.js';
-export { storeMetrics } from './endpoint/store-metrics.js';
-export { groupsWithSessions, type KvNode, type KvNodeOptions, startKvNode } from './endpoint/kv-node.js';
+export { type KvNode, type KvNodeOptions, startKvNode } from './endpoint/kv-node.js';
+
+export {
+  /** @deprecated Internal to Flotilla. */ DEFAULT_ENDPOINT_LIMITS,
+  /** @deprecated Internal to Flotilla. */ DEFAULT_HISTORY_POLICY,
+  /** @deprecated Internal to Flotilla. */ groupsWithSessions,
+  /** @deprecated Internal to Flotilla. */ storeMetrics,
+} from './internal-endpoint.js';

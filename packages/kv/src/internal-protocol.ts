@@ -7,3 +7,71 @@ export {
   readAdminRequest,
   type TypesOf,
 } from './protocol/admin-operations.js';
+export {
+  encodeAnswer,
+  encodeErrorAnswer,
+  errorOfAnswer,
+  KEY_VALUE_BYTES_MIN,
+  readKeyValue,
+  writeAnswer,
+  writeKeyValue,
+} from './protocol/answer-codec.js';
+export {
+  answerOf,
+  type CancelMessage,
+  CLIENT_FRAME_BYTES_TARGET,
+  CLIENT_FRAME_VERSION,
+  type ClientMessage,
+  type ProgressMessage,
+  type ProposeMessage,
+  readClientFrame,
+  type ReadMessage,
+  ServerFrameWriter,
+  type UnwatchMessage,
+} from './protocol/client-frame.js';
+export { encodeClusterMap } from './protocol/cluster-map.js';
+export { checkCommand, checkRange, invalidArgument, limitExceeded } from './protocol/command-check.js';
+export { COMMAND_VERSION, decodeCommand, LEASE_COMMAND_VERSION, writeCommand } from './protocol/command-codec.js';
+export { type Cursor, cursorScope, decodeCursor, encodeCursor, type GroupPosition } from './protocol/cursor.js';
+export {
+  decodeExportPage,
+  encodeExportPage,
+  type ExportPage,
+  readStoredPairs,
+  STORED_KEY_BYTES_MAX,
+  type StoredPair,
+  writeStoredPair,
+} from './protocol/group-export.js';
+export { isOpenEnd, prefixEnd, prefixRange, RANGE_END_OPEN } from './protocol/key-range.js';
+export { checkKeyspace, groupOfKeyspace, SHARDED_KEYSPACE } from './protocol/keyspace.js';
+export {
+  LEASE_KEYS_MAX,
+  LEASE_TTL_MS_MAX,
+  LEASE_TTL_MS_MIN,
+  leaseOfVshard,
+  LEASES_AT_ONCE_MAX,
+  vshardOfLease,
+} from './protocol/lease-operation.js';
+export {
+  COMMAND_ANSWER_BYTES_MAX,
+  COMMAND_KEYS_READ_MAX,
+  COMMAND_KEYS_WRITTEN_MAX,
+  KEYSPACE_MAX,
+  RANGE_PAGE_BYTES,
+  TXN_TOTAL_MAX,
+} from './protocol/limits.js';
+export { deleteRangeOperation } from './protocol/operation.js';
+export {
+  decodeJsonReply,
+  decodeLaneRequest,
+  decodeReply,
+  encodeAdminRequest,
+  encodeErrorReply,
+  encodeExportRequest,
+  encodeJsonReply,
+  encodePing,
+  encodeReply,
+  type LaneRequest,
+} from './protocol/request-lane.js';
+export { GROUP_WIDE_VSHARD, vshardOfCommand, vshardOfRange } from './protocol/vshard-of-command.js';
+export { readWatchEvent, WATCH_EVENT_BYTES_MIN, writeWatchEvent } from './protocol/watch-event.js';

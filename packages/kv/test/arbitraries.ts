@@ -6,11 +6,10 @@ import {
   type CompareRelation,
   type KeyRange,
   type Operation,
-  prefixRange,
   putOperation,
-  RANGE_END_OPEN,
   rangeOperation,
 } from '../src/protocol.js';
+import { prefixRange, RANGE_END_OPEN } from '../src/internal-protocol.js';
 import { bytes } from './naive-store.js';
 
 /** Few keys, so that they collide: prefixes of each other, a NUL, a 255. */

@@ -7,12 +7,12 @@ import {
   type CommandAnswer,
   type Consistency,
   encodeCommand,
-  GROUP_WIDE_VSHARD,
   putOperation,
   type RangeAnswer,
   rangeOperation,
   type ServerMessage,
 } from '../src/protocol.js';
+import { GROUP_WIDE_VSHARD } from '../src/internal-protocol.js';
 import { KvWorld, type KvWorldNode } from './kv-world.js';
 import { RawClient } from './raw-client.js';
 

@@ -1,10 +1,12 @@
 // The bytes that earlier releases store and send. Never change them: a new version of a format gets a new row.
-import { fromHex, toHex, utf8Decode, utf8Encode } from '@flotilla/bytes';
-import { decode, encode } from '@flotilla/bytes/internal';
-import { EMPTY_ROUTING_TABLE, EMPTY_TOPOLOGY, VSHARD_COUNT } from '@flotilla/routing';
+import { toHex, utf8Encode } from '@flotilla/bytes';
+import { decode, encode, fromHex, utf8Decode } from '@flotilla/bytes/internal';
+import { VSHARD_COUNT } from '@flotilla/routing';
+import { EMPTY_ROUTING_TABLE, EMPTY_TOPOLOGY } from '@flotilla/routing/internal';
 import { expect, test } from 'vitest';
 import { type BackupHead, HEAD } from '../src/backup/backup-format.js';
 import { BackupWriter } from '../src/backup/backup-writer.js';
+import * as internal from '../src/internal-protocol.js';
 import * as protocol from '../src/protocol.js';
 import { decodeExportBody, encodeExportBody } from '../src/protocol/group-export.js';
 
@@ -12,19 +14,19 @@ function format<T>(write: (value: T) => Uint8Array, read: (bytes: Uint8Array) =>
   return (name: string, value: NoInfer<T>, hex: string) => ({ name, value, hex, write: () => write(value), read });
 }
 const command = (operation: protocol.Command['operation'], hex: string) =>
-  format(protocol.encodeCommand, protocol.decodeCommand)(operation.kind, { keyspace: 1, operation }, hex);
+  format(protocol.encodeCommand, internal.decodeCommand)(operation.kind, { keyspace: 1, operation }, hex);
 const answer = (value: protocol.CommandAnswer['answer'], hex: string) =>
-  format(protocol.encodeAnswer, protocol.decodeAnswer)(`answer to ${value.kind}`, { revision: 9, answer: value }, hex);
-const clusterMap = format(protocol.encodeClusterMap, protocol.decodeClusterMap);
+  format(internal.encodeAnswer, protocol.decodeAnswer)(`answer to ${value.kind}`, { revision: 9, answer: value }, hex);
+const clusterMap = format(internal.encodeClusterMap, protocol.decodeClusterMap);
 const exportRequest = format(encodeExportBody, decodeExportBody);
-const exportPage = format(protocol.encodeExportPage, protocol.decodeExportPage);
+const exportPage = format(internal.encodeExportPage, internal.decodeExportPage);
 const backupHead = format(
   (value: BackupHead) => encode(HEAD, value),
   (bytes) => decode(HEAD, bytes),
 );
 const cursor = format(
-  (value: protocol.Cursor) => utf8Encode(protocol.encodeCursor(value)),
-  (bytes) => protocol.decodeCursor(utf8Decode(bytes), 7),
+  (value: internal.Cursor) => utf8Encode(internal.encodeCursor(value)),
+  (bytes) => internal.decodeCursor(utf8Decode(bytes), 7),
 );
 
 const key = Uint8Array.of(7, 8);
@@ -84,7 +86,7 @@ test.each(GOLDEN)('$name is written and read as in earlier releases', ({ value, 
 });
 
 test('the scope of a cursor is computed as in earlier releases', () => {
-  expect([protocol.cursorScope(1, key, undefined), protocol.cursorScope(1, key, key)]).toEqual([736140745, 883034174]);
+  expect([internal.cursorScope(1, key, undefined), internal.cursorScope(1, key, key)]).toEqual([736140745, 883034174]);
 });
 
 test('the preamble and the blocks of a backup are written as in earlier releases', () => {

@@ -1,6 +1,7 @@
 import { encodeSessionEnvelope } from '@flotilla/wire';
 import { expect, test } from 'vitest';
-import { ALL_KEYS, type Command, deleteRangeOperation, encodeCommand, putOperation } from '../src/protocol.js';
+import { ALL_KEYS, type Command, encodeCommand, putOperation } from '../src/protocol.js';
+import { deleteRangeOperation } from '../src/internal-protocol.js';
 import { KvWorld } from './kv-world.js';
 import { RawClient } from './raw-client.js';
 

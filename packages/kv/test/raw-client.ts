@@ -3,19 +3,18 @@ import type { VirtualRuntime } from '@flotilla/runtime/virtual';
 import type { Connection } from '@flotilla/transport';
 import { decodeRefusal, encodeHello, encodeRefusal, WIRE_VERSIONS } from '@flotilla/wire';
 import {
-  answerOf,
   ClientFrameWriter,
   type ClusterMap,
   type CommandAnswer,
   type Consistency,
   decodeAnswer,
   decodeClusterMap,
-  decodeReply,
   encodeMapRequest,
   readServerFrame,
   type ServerMessage,
   type WatchMessage,
 } from '../src/protocol.js';
+import { answerOf, decodeReply } from '../src/internal-protocol.js';
 import type { KvWorld, KvWorldNode } from './kv-world.js';
 
 interface Pending {

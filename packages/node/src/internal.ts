@@ -2,10 +2,16 @@
 // Every command loads this entry point, so it must import neither the server, nor QUIC, nor the X.509 library.
 export { certificateFacts, type CertificateFacts, readCertificates } from './certificates/certificate-facts.js';
 export { certificateHosts } from './certificates/certificate-hosts.js';
-export { type CertificateStatus } from './certificates/certificate-reloader.js';
+export type { CertificateStatus } from './certificates/certificate-reloader.js';
 export { CleanupStack } from './cleanup-stack.js';
-export { type Deno, denoHere, type DenoPermission, isNotCapable } from './deno/deno.js';
-export { isMissingPermission, notPermitted } from './deno/deno.js';
+export {
+  type Deno,
+  denoHere,
+  type DenoPermission,
+  isMissingPermission,
+  isNotCapable,
+  notPermitted,
+} from './deno/deno.js';
 export { requireServePermissions } from './deno/serve-permissions.js';
 export { parsePath, PATH_HOST, type PathHost } from './files/parse-path.js';
 export { readPemFile, readTextFile } from './files/read-text.js';

@@ -1,6 +1,17 @@
 import { join, resolve } from 'node:path';
 import type { ClusterNode, ClusterNodeConfig } from '@flotilla/cluster';
-import { check, checkOptions, FLAG, FUNCTION, LIST, oneOf, PATH, record, type Rules, WHOLE } from '@flotilla/errors';
+import {
+  check,
+  checkOptions,
+  FLAG,
+  FUNCTION,
+  LIST,
+  oneOf,
+  PATH,
+  record,
+  type Rules,
+  WHOLE,
+} from '@flotilla/errors/internal';
 import { systemRuntime } from '@flotilla/runtime/system';
 import { CleanupStack } from './cleanup-stack.js';
 import { parsePath } from './files/parse-path.js';

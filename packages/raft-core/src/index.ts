@@ -6,38 +6,28 @@ export {
   encodeConfChangeV2,
   type MalformedConfChange,
 } from './conf-change/codec.js';
-export * from './conf-change/conf-change.js';
 export {
-  Changer,
-  type ChangedConfiguration,
-  type ChangeResult,
-  type ConfChangeError,
-  type RefusedConfiguration,
-} from './conf-change/changer.js';
-export {
-  allVoters,
-  confStatesEqual,
-  EMPTY_CONFIGURATION,
-  isJoint,
-  type Configuration,
-} from './conf-change/configuration.js';
-export { isPossibleConfState, restoreConfiguration } from './conf-change/restore.js';
-export { invariant, RaftInvariantError } from './invariant.js';
-export * from './log/entry.js';
-export { countWithin, entriesSize, entrySize, payloadSize } from './log/entry-size.js';
+  type ConfChange,
+  type ConfChangeSingle,
+  ConfChangeTransition,
+  ConfChangeType,
+  type ConfChangeV2,
+} from './conf-change/conf-change.js';
+export type { ConfChangeError } from './conf-change/changer.js';
+export type { Configuration } from './conf-change/configuration.js';
+export { RaftInvariantError } from './invariant.js';
+export { type Entry, EntryType } from './log/entry.js';
 export { EMPTY_HARD_STATE, EMPTY_SNAPSHOT, MemoryStorage } from './log/memory-storage.js';
-export * from './log/snapshot.js';
-export * from './log/storage.js';
-export { createMessage, isLocalType, isResponseType, NO_ENTRIES, NO_MESSAGES } from './message/create.js';
-export * from './message/message.js';
-export { NUMBER_LIMIT, validateMessage } from './message/validate.js';
-export { jointCommittedIndex, jointVoteResult } from './quorum/joint.js';
-export { majorityCommittedIndex, majorityVoteResult, type VoteResult } from './quorum/majority.js';
+export type { ConfState, Snapshot } from './log/snapshot.js';
+export type { HardState, Storage } from './log/storage.js';
+export { createMessage, isLocalType } from './message/create.js';
+export { LOCAL_APPEND_THREAD, LOCAL_APPLY_THREAD, type Message, MessageType, NO_NODE } from './message/message.js';
+export { validateMessage } from './message/validate.js';
 export type { RawNodeConfig, ReadOnlyOption } from './raw-node/config.js';
 export type * from './raw-node/propose-result.js';
 export type { BootstrapPeer } from './raw-node/bootstrap.js';
 export { RawNode } from './raw-node/raw-node.js';
-export * from './raw-node/ready.js';
+export { type AppendWork, type ApplyWork, type ReadState, type Ready, Role, type SoftState } from './raw-node/ready.js';
 export type { Status } from './raw-node/status.js';
 export type { StepResult } from './raw-node/step-result.js';
 export type * from './trace/election-events.js';
@@ -49,5 +39,35 @@ export type * from './trace/snapshot-events.js';
 export type * from './trace/trace-event.js';
 export type * from './trace/transfer-events.js';
 export { TraceKind } from './trace/trace-kind.js';
-export { Progress, ProgressState, type ProgressStatus } from './tracker/progress.js';
-export { ProgressTracker, type Tally } from './tracker/progress-tracker.js';
+export { ProgressState, type ProgressStatus } from './tracker/progress.js';
+
+export {
+  /** @deprecated Internal to Flotilla. */ allVoters,
+  /** @deprecated Internal to Flotilla. */ type ChangedConfiguration,
+  /** @deprecated Internal to Flotilla. */ Changer,
+  /** @deprecated Internal to Flotilla. */ type ChangeResult,
+  /** @deprecated Internal to Flotilla. */ confStatesEqual,
+  /** @deprecated Internal to Flotilla. */ countWithin,
+  /** @deprecated Internal to Flotilla. */ EMPTY_CONFIGURATION,
+  /** @deprecated Internal to Flotilla. */ entriesSize,
+  /** @deprecated Internal to Flotilla. */ entrySize,
+  /** @deprecated Internal to Flotilla. */ invariant,
+  /** @deprecated Internal to Flotilla. */ isJoint,
+  /** @deprecated Internal to Flotilla. */ isPossibleConfState,
+  /** @deprecated Internal to Flotilla. */ isResponseType,
+  /** @deprecated Internal to Flotilla. */ jointCommittedIndex,
+  /** @deprecated Internal to Flotilla. */ jointVoteResult,
+  /** @deprecated Internal to Flotilla. */ majorityCommittedIndex,
+  /** @deprecated Internal to Flotilla. */ majorityVoteResult,
+  /** @deprecated Internal to Flotilla. */ NO_BYTES,
+  /** @deprecated Internal to Flotilla. */ NO_ENTRIES,
+  /** @deprecated Internal to Flotilla. */ NO_MESSAGES,
+  /** @deprecated Internal to Flotilla. */ NUMBER_LIMIT,
+  /** @deprecated Internal to Flotilla. */ payloadSize,
+  /** @deprecated Internal to Flotilla. */ Progress,
+  /** @deprecated Internal to Flotilla. */ ProgressTracker,
+  /** @deprecated Internal to Flotilla. */ type RefusedConfiguration,
+  /** @deprecated Internal to Flotilla. */ restoreConfiguration,
+  /** @deprecated Internal to Flotilla. */ type Tally,
+  /** @deprecated Internal to Flotilla. */ type VoteResult,
+} from './internal.js';

@@ -1,20 +1,17 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import {
-  Changer,
   ConfChangeTransition,
   ConfChangeType,
   decodeConfChange,
   decodeConfChangeV2,
   encodeConfChange,
   encodeConfChangeV2,
-  ProgressTracker,
-  type ChangedConfiguration,
-  type ChangeResult,
   type ConfChangeSingle,
   type Configuration,
   type ProgressStatus,
 } from '../src/index.js';
+import { type ChangedConfiguration, Changer, type ChangeResult, ProgressTracker } from '../src/internal.js';
 
 const nodeId = fc.integer({ min: 1, max: 6 });
 const change = fc.record<ConfChangeSingle>({

@@ -1,5 +1,4 @@
 import {
-  countWithin,
   EMPTY_HARD_STATE,
   EMPTY_SNAPSHOT,
   type ConfState,
@@ -8,6 +7,7 @@ import {
   type Snapshot,
   type Storage,
 } from '../src/index.js';
+import { countWithin } from '../src/internal.js';
 
 /** What a disk holds at one moment. Never changed: each write makes a new one. */
 export interface DiskImage {

@@ -1,5 +1,6 @@
 import { describe, expect, test } from 'vitest';
-import { createMessage, entriesSize, entrySize, MessageType, type Message } from '../src/index.js';
+import { createMessage, MessageType, type Message } from '../src/index.js';
+import { entriesSize, entrySize } from '../src/internal.js';
 import { entryOf, TestCluster, type NodeOptions } from './test-cluster.js';
 
 const two = { voters: [1, 2] } as const;

@@ -6,11 +6,11 @@ import {
   LOCAL_APPEND_THREAD,
   LOCAL_APPLY_THREAD,
   MessageType,
-  NUMBER_LIMIT,
   type Entry,
   type Message,
   type Snapshot,
 } from '../src/index.js';
+import { NUMBER_LIMIT } from '../src/internal.js';
 import { RaftInvariants } from './raft-invariants.js';
 import { Random } from './random.js';
 import { entryOf, TestCluster } from './test-cluster.js';

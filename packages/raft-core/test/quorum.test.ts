@@ -6,7 +6,7 @@ import {
   majorityCommittedIndex,
   majorityVoteResult,
   type VoteResult,
-} from '../src/index.js';
+} from '../src/internal.js';
 
 const indexes = fc.array(fc.nat({ max: 20 }), { maxLength: 11 });
 const largeIndexes = fc.array(fc.nat({ max: Number.MAX_SAFE_INTEGER }), { maxLength: 11 });

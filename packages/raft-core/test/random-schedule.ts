@@ -1,5 +1,4 @@
 import {
-  confStatesEqual,
   ConfChangeTransition,
   ConfChangeType,
   MessageType,
@@ -7,6 +6,7 @@ import {
   type ConfChangeSingle,
   type Message,
 } from '../src/index.js';
+import { confStatesEqual } from '../src/internal.js';
 import { Random } from './random.js';
 import { RaftInvariants } from './raft-invariants.js';
 import { TestCluster, type CrashPoint, type NodeOptions, type TestNode } from './test-cluster.js';

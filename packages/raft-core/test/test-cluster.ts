@@ -2,7 +2,6 @@ import {
   asConfChangeV2,
   decodeConfChange,
   decodeConfChangeV2,
-  EMPTY_CONFIGURATION,
   EntryType,
   MessageType,
   ProgressState,
@@ -23,6 +22,7 @@ import {
   type StepResult,
   type TraceEvent,
 } from '../src/index.js';
+import { EMPTY_CONFIGURATION } from '../src/internal.js';
 import { Disk } from './disk.js';
 
 /** Options of all nodes of a cluster, or of one of them. */

@@ -1,9 +1,10 @@
-import { fromHex, toHex } from '@flotilla/bytes';
+import { toHex } from '@flotilla/bytes';
+import { fromHex } from '@flotilla/bytes/internal';
 import { isFlotillaError } from '@flotilla/errors';
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
+import { type ClusterTopology, initialRoutingTable, type NodeInfo, type RoutingTable } from './index.js';
 import {
-  type ClusterTopology,
   createRoutingTable,
   decodeNodeInfo,
   decodeRoutingTable,
@@ -13,13 +14,10 @@ import {
   encodeNodeInfo,
   encodeRoutingTable,
   encodeTopology,
-  initialRoutingTable,
-  type NodeInfo,
-  type RoutingTable,
   withGroupMembership,
   withNode,
   withVshardMoved,
-} from './index.js';
+} from './internal.js';
 import { GOLDEN_V1 } from './testdata/golden-v1.js';
 
 const hex = (bytes: number): fc.Arbitrary<string> =>

@@ -1,2 +1,67 @@
 // For the other packages of Flotilla only. These names may change in any release.
-export { SPLIT } from './split/split-history.js';
+export {
+  type Address,
+  canonicalAddress,
+  compareAddresses,
+  isAdvertisable,
+  parseAddress,
+  smallestSeed,
+  sortedAddresses,
+} from './address/address.js';
+export {
+  decodeNodeInfo,
+  decodeRoutingTable,
+  decodeTopology,
+  encodeNodeInfo,
+  encodeRoutingTable,
+  encodeTopology,
+} from './codec.js';
+export {
+  type DeparturePlanInput,
+  planDeparture,
+  planReturn,
+  type ReturnPlanInput,
+} from './placement/departure-plan.js';
+export { type DomainRisk, domainRisks } from './placement/failure-domains.js';
+export { hasQuorum, isOnItsWay, isSettled } from './placement/group-progress.js';
+export { type InitialPlacement, initialPlacement } from './placement/initial-placement.js';
+export {
+  isSteadyVoterCount,
+  mayPromote,
+  METADATA_VOTERS_MAX,
+  type PromotionInput,
+  votersAtRest,
+  votersMax,
+} from './placement/join-placement.js';
+export { type LoadPiece, type PieceMove, planLoadExchange } from './placement/load-exchange.js';
+export { targetAfterStep } from './placement/membership-plan.js';
+export { isShortOfMemory } from './placement/memory-ledger.js';
+export { type GroupTarget, targetsAfter } from './placement/replica-move.js';
+export { planReplicaLoad, type ReplicaLoadPlanInput } from './placement/replica-plan.js';
+export { hasSpareHome, planMigration, planReplicaCount } from './placement/requested-plans.js';
+export {
+  createRoutingTable,
+  EMPTY_ROUTING_TABLE,
+  type GroupMembership,
+  groupsOfNode,
+  routingTableFault,
+  vshardCounts,
+  vshardsOfGroup,
+  withGroupCreated,
+  withGroupMembership,
+  withGroupRemoved,
+  withVshardMoved,
+} from './routing-table/routing-table.js';
+export { NO_SPLITS, readSplit, SPLIT, writeSplit } from './split/split-history.js';
+export { childrenOf, leavingHalf, lineageOf, parentOf, withChild, withSplitRouted } from './split/splits.js';
+export {
+  EMPTY_TOPOLOGY,
+  nodeFault,
+  nodeOfIncarnation,
+  nodesInState,
+  TOPOLOGY_LIMITS,
+  withNode,
+  withNodeAddresses,
+  withNodeState,
+} from './topology/topology.js';
+export { uniformVshardMap } from './vshard/vshard.js';

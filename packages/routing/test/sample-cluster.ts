@@ -1,4 +1,5 @@
-import { type ClusterTopology, EMPTY_TOPOLOGY, type NodeInfo, type RoutingTable, withNode } from '../src/index.js';
+import type { ClusterTopology, NodeInfo, RoutingTable } from '../src/index.js';
+import { EMPTY_TOPOLOGY, withNode } from '../src/internal.js';
 
 /** An active node for tests, with an incarnation derived from its id. */
 export function nodeOf(id: number, fields: Partial<NodeInfo> = {}): NodeInfo {

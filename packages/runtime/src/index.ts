@@ -1,7 +1,11 @@
-export { type Backoff, backoffMs } from './backoff.js';
 export type { HostMemory } from './host-memory.js';
 export { onAbort } from './on-abort.js';
 export { promptTimers } from './prompt-timers.js';
 export type { Runtime, Timer } from './runtime.js';
 export { type Deadline, delay, turn, withDeadline } from './waits.js';
-export { DeadlineSweep } from './deadline-sweep.js';
+
+export {
+  /** @deprecated Internal to Flotilla. */ type Backoff,
+  /** @deprecated Internal to Flotilla. */ backoffMs,
+  /** @deprecated Internal to Flotilla. */ DeadlineSweep,
+} from './internal.js';

@@ -1,2 +1,4 @@
 // For the other packages of Flotilla only. These names may change in any release.
+export { type Backoff, backoffMs } from './backoff.js';
+export { DeadlineSweep } from './deadline-sweep.js';
 export { Heap } from './heap.js';

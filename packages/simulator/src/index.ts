@@ -1,11 +1,22 @@
+export type { ElectionTime } from './elections/election-cluster.js';
+export type { ElectionFigure, ElectionSetup } from './elections/election-setup.js';
+export { compareWithThesis, type ElectionComparison, ElectionTimes } from './elections/election-times.js';
 export type { Fault, FaultAction, FaultFamily, FaultScope, FaultTarget } from './faults/fault.js';
+export { FAULTS } from './faults/faults.js';
+export type { GraphOutcome } from './graphs/graph-run.js';
+export {
+  runFiveNodeGraphs,
+  type RunFiveNodeGraphsOptions,
+  type RunGraphsOptions,
+  runLinkCuts,
+} from './graphs/run-graphs.js';
 export type { QueueBounds } from './invariants/bounded-queues.js';
-export { ExactlyOnce } from './invariants/exactly-once.js';
-export { type Invariant, InvariantViolation } from './invariants/invariant.js';
+export type { Invariant } from './invariants/invariant.js';
+export { INVARIANTS } from './invariants/invariants.js';
 export type { NodeEnd, Observation, ObservationKind, Observer, ReplicaId } from './observation/observation.js';
 export { ObservedCluster } from './observation/observed-cluster.js';
 export type { ObservedGroup, ObservedMachine, ObservedReplica } from './observation/observed-state.js';
-export { drawPlan, onlyActions, type PlanOverrides } from './plan/draw-plan.js';
+export { drawPlan, type PlanOverrides } from './plan/draw-plan.js';
 export type {
   PlannedConfig,
   PlannedDelay,
@@ -13,45 +24,38 @@ export type {
   SimulationPlan,
   WorkloadPlan,
 } from './plan/simulation-plan.js';
-export { faultOf, FAULTS } from './faults/faults.js';
-export { drawFaults, type DrawFaultsOptions } from './faults/draw-faults.js';
-export { InvariantSet } from './invariants/invariant-set.js';
-export { INVARIANTS } from './invariants/invariants.js';
-export { type SeedRange, simulate, type SimulateOptions } from './simulate.js';
-export { type SimulateResult, SimulationTally } from './simulation-tally.js';
-export { Simulation, type SimulationOptions, type SimulationResult } from './simulation.js';
-export type { StoryLine, StoryPlace } from './story/story.js';
-export { Story } from './story/story.js';
-export { replayArguments, storyText } from './story/story-text.js';
 export type { Violation } from './run/run-checker.js';
-export { connectKvClient, kvEntry, kvRevisionOf } from './subjects/kv-access.js';
-export { kvSubject } from './subjects/kv-subject.js';
+export { type SeedRange, simulate, type SimulateOptions } from './simulate.js';
+export type { SimulateResult } from './simulation-tally.js';
+export { Simulation, type SimulationOptions, type SimulationResult } from './simulation.js';
+export { replayArguments, storyText } from './story/story-text.js';
+export { Story, type StoryLine, type StoryPlace } from './story/story.js';
+export { connectKvClient, kvEntry } from './subjects/kv-access.js';
 export { stateMachineSubject, type StateMachineSubjectOptions } from './subjects/state-machine-subject.js';
 export type { Subject, Workload, WorkloadContext } from './subjects/subject.js';
-export {
-  type Application,
-  type ApplicationInstance,
-  type ApplicationLife,
-  kvApplication,
-} from './world/application.js';
+export type { Application, ApplicationInstance, ApplicationLife } from './world/application.js';
 export { type PlannedStart, SimulatedCluster, type SimulatedClusterOptions } from './world/simulated-cluster.js';
 export { SimulatedDisk, type SimulatedDiskOptions } from './world/simulated-disk.js';
 export { SimulatedNode, type SimulatedNodeOptions, type SimulatedNodeState } from './world/simulated-node.js';
-export { unrest } from './liveness/rest.js';
-export { ElectionCluster, type ElectionTime } from './elections/election-cluster.js';
-export { type ElectionFigure, type ElectionSetup, THESIS_FIGURES } from './elections/election-setup.js';
+
 export {
-  compareWithThesis,
-  type ElectionComparison,
-  ElectionTimes,
-  measureElections,
-} from './elections/election-times.js';
-export type { GraphOutcome } from './graphs/graph-run.js';
-export { graphSummary, graphTable } from './graphs/graph-table.js';
-export {
-  type RunFiveNodeGraphsOptions,
-  runFiveNodeGraphs,
-  type RunGraphsOptions,
-  runLinkCuts,
-} from './graphs/run-graphs.js';
-export { type HeartbeatCost, measureHeartbeats } from './heartbeats/heartbeat-cost.js';
+  /** @deprecated Internal to Flotilla. */ drawFaults,
+  /** @deprecated Internal to Flotilla. */ type DrawFaultsOptions,
+  /** @deprecated Internal to Flotilla. */ ElectionCluster,
+  /** @deprecated Internal to Flotilla. */ ExactlyOnce,
+  /** @deprecated Internal to Flotilla. */ faultOf,
+  /** @deprecated Internal to Flotilla. */ graphSummary,
+  /** @deprecated Internal to Flotilla. */ graphTable,
+  /** @deprecated Internal to Flotilla. */ type HeartbeatCost,
+  /** @deprecated Internal to Flotilla. */ InvariantSet,
+  /** @deprecated Internal to Flotilla. */ InvariantViolation,
+  /** @deprecated Internal to Flotilla. */ kvApplication,
+  /** @deprecated Internal to Flotilla. */ kvRevisionOf,
+  /** @deprecated Internal to Flotilla. */ kvSubject,
+  /** @deprecated Internal to Flotilla. */ measureElections,
+  /** @deprecated Internal to Flotilla. */ measureHeartbeats,
+  /** @deprecated Internal to Flotilla. */ onlyActions,
+  /** @deprecated Internal to Flotilla. */ SimulationTally,
+  /** @deprecated Internal to Flotilla. */ THESIS_FIGURES,
+  /** @deprecated Internal to Flotilla. */ unrest,
+} from './internal.js';

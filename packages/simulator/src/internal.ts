@@ -1,4 +1,19 @@
 // For the other packages of Flotilla only. These names may change in any release.
+export { ElectionCluster } from './elections/election-cluster.js';
+export { THESIS_FIGURES } from './elections/election-setup.js';
+export { measureElections } from './elections/election-times.js';
+export { drawFaults, type DrawFaultsOptions } from './faults/draw-faults.js';
+export { faultOf } from './faults/faults.js';
+export { graphSummary, graphTable } from './graphs/graph-table.js';
+export { type HeartbeatCost, measureHeartbeats } from './heartbeats/heartbeat-cost.js';
+export { ExactlyOnce } from './invariants/exactly-once.js';
+export { InvariantSet } from './invariants/invariant-set.js';
+export { InvariantViolation } from './invariants/invariant.js';
+export { unrest } from './liveness/rest.js';
+export { onlyActions } from './plan/draw-plan.js';
+export { SimulationTally } from './simulation-tally.js';
+export { kvRevisionOf } from './subjects/kv-access.js';
+export { kvSubject } from './subjects/kv-subject.js';
 export { ClientHistory, type ClientInput, type ClientOutput } from './workload/client-history.js';
 export { ClientLoop, type Mix } from './workload/client-loop.js';
 export { Counters } from './workload/counters.js';
@@ -6,3 +21,4 @@ export { EventOrderCheck } from './workload/event-order-check.js';
 export { KeyRing } from './workload/keys.js';
 export { checkLinearizable } from './workload/linearizable.js';
 export { Watcher } from './workload/watcher.js';
+export { kvApplication } from './world/application.js';

@@ -1,5 +1,6 @@
 import type { ClusterNodeConfig } from '@flotilla/cluster';
-import { type FlotillaError, toFlotillaError } from '@flotilla/errors';
+import type { FlotillaError } from '@flotilla/errors';
+import { toFlotillaError } from '@flotilla/errors/internal';
 import { VirtualWorld } from '@flotilla/runtime/virtual';
 import { Story } from '../src/story/story.js';
 import { SimulatedCluster } from '../src/world/simulated-cluster.js';

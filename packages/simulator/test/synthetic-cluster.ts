@@ -3,7 +3,6 @@ import type { GroupLoad, NodeStatus } from '@flotilla/cluster';
 import {
   type ConfState,
   createMessage,
-  EMPTY_CONFIGURATION,
   type Entry,
   EntryType,
   type HardState,
@@ -13,6 +12,7 @@ import {
   type TraceEvent,
   TraceKind,
 } from '@flotilla/raft-core';
+import { EMPTY_CONFIGURATION } from '@flotilla/raft-core/internal';
 import type { GroupWrite, LogBatch, RecoveredGroup } from '@flotilla/storage';
 import type { NodeEnd, Observation, ReplicaId } from '../src/observation/observation.js';
 import { ObservedCluster } from '../src/observation/observed-cluster.js';

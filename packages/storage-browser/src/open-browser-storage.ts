@@ -1,9 +1,9 @@
-import { checkUnknownOptions } from '@flotilla/errors';
+import { checkUnknownOptions } from '@flotilla/errors/internal';
 import { systemRuntime } from '@flotilla/runtime/system';
 import { get } from 'idb-keyval';
 import type { Runtime } from '@flotilla/runtime';
 import { type LogEngine, type NodeStorage, openStorage } from '@flotilla/storage';
-import { corrupt, failed, OpenLogs } from '@flotilla/storage/engine';
+import { corrupt, failed, OpenLogs } from '@flotilla/storage/internal/engine';
 import { StrictDatabase } from './database/strict-database.js';
 import { ChunkContents } from './files/chunk-contents.js';
 import { DatabaseFiles } from './files/database-files.js';

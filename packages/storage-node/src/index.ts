@@ -1,4 +1,7 @@
-export { makeFolders } from './make-folders.js';
-export { storageError } from './node-error.js';
 export { nodeFiles, type NodeFilesOptions } from './node-files.js';
 export { openNodeStorage, type OpenNodeStorageOptions } from './open-node-storage.js';
+
+export {
+  /** @deprecated Internal to Flotilla. */ makeFolders,
+  /** @deprecated Internal to Flotilla. */ storageError,
+} from './internal.js';

@@ -1,4 +1,5 @@
-import { FlotillaError, toFlotillaError } from '@flotilla/errors';
+import { FlotillaError } from '@flotilla/errors';
+import { toFlotillaError } from '@flotilla/errors/internal';
 
 const PERMISSIONS = 'Give this user access to it, and to the folders above it';
 const DESCRIPTORS = 'Raise the limit on open files (ulimit -n)';

@@ -1,6 +1,6 @@
 import { statfs, writeFile } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
-import { check, checkUnknownOptions, record, TEXT } from '@flotilla/errors';
+import { check, checkUnknownOptions, record, TEXT } from '@flotilla/errors/internal';
 import type { Runtime } from '@flotilla/runtime';
 import { systemRuntime } from '@flotilla/runtime/system';
 import { type Durability, type NodeStorage, openStorage } from '@flotilla/storage';

@@ -6,14 +6,13 @@ export {
   type CatalogUnderTest,
 } from './conformance/catalog-suite.js';
 export { filesConformance, type FilesConformanceOptions, type FilesUnderTest } from './conformance/files-suite.js';
-export { type OpenLogEngine, prefixOf } from './conformance/log-crash.js';
+export type { OpenLogEngine } from './conformance/log-crash.js';
 export { logEngineCrashConformance, type LogEngineCrashOptions } from './conformance/log-engine-crash-suite.js';
 export {
   logEngineConformance,
   type LogEngineConformanceOptions,
   type LogEngineUnderTest,
 } from './conformance/log-engine-suite.js';
-export { type LogWorkload, randomBatches, scriptedBatches, workloadOf } from './conformance/log-workload.js';
 export {
   snapshotStoreCrashConformance,
   type SnapshotStoreCrashOptions,
@@ -24,4 +23,12 @@ export {
   type SnapshotStoreUnderTest,
 } from './conformance/snapshot-store-suite.js';
 export type { ConformanceRunner } from '@flotilla/runtime/conformance';
-export { differenceOf } from './log/tee-log-engine.js';
+
+export {
+  /** @deprecated Internal to Flotilla. */ differenceOf,
+  /** @deprecated Internal to Flotilla. */ type LogWorkload,
+  /** @deprecated Internal to Flotilla. */ prefixOf,
+  /** @deprecated Internal to Flotilla. */ randomBatches,
+  /** @deprecated Internal to Flotilla. */ scriptedBatches,
+  /** @deprecated Internal to Flotilla. */ workloadOf,
+} from './internal-conformance.js';

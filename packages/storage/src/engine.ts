@@ -1,6 +1,16 @@
-export { GroupState } from './log/group-state.js';
-export { LogShape } from './log/log-shape.js';
-export { OpenLogs } from './log/open-logs.js';
-export { decodeGroupWrite, encodeGroupWrite, groupWriteBytesMax } from './segmented-log/group-record.js';
-export { asStorageError, corrupt, failed, full, incompatible, invalid } from './storage-errors.js';
 export { PackedEntries } from './log/packed-entries.js';
+
+export {
+  /** @deprecated Internal to Flotilla. */ asStorageError,
+  /** @deprecated Internal to Flotilla. */ corrupt,
+  /** @deprecated Internal to Flotilla. */ decodeGroupWrite,
+  /** @deprecated Internal to Flotilla. */ encodeGroupWrite,
+  /** @deprecated Internal to Flotilla. */ failed,
+  /** @deprecated Internal to Flotilla. */ full,
+  /** @deprecated Internal to Flotilla. */ GroupState,
+  /** @deprecated Internal to Flotilla. */ groupWriteBytesMax,
+  /** @deprecated Internal to Flotilla. */ incompatible,
+  /** @deprecated Internal to Flotilla. */ invalid,
+  /** @deprecated Internal to Flotilla. */ LogShape,
+  /** @deprecated Internal to Flotilla. */ OpenLogs,
+} from './internal-engine.js';

@@ -1,13 +1,6 @@
 export type { Catalog, CatalogRecord } from './catalog.js';
 export { FileCatalog, type FileCatalogOptions } from './catalog/file-catalog.js';
-export {
-  type Durability,
-  type FileHandle,
-  type Files,
-  type FolderLock,
-  type OpenOptions,
-  SECTOR_BYTES,
-} from './files.js';
+export type { Durability, FileHandle, Files, FolderLock, OpenOptions } from './files.js';
 export type { GroupWrite, LogBatch, LogEngine, LogEngineStats, RecoveredGroup, SnapshotMark } from './log-engine.js';
 export { checkedLogEngine } from './log/checked-log-engine.js';
 export { teeLogEngine } from './log/tee-log-engine.js';
@@ -15,3 +8,5 @@ export { type NodeStorage, openStorage, type OpenStorageOptions } from './open-s
 export { FileLogEngine, type FileLogEngineOptions } from './segmented-log/file-log-engine.js';
 export type { SnapshotReadOptions, SnapshotStore, SnapshotWriter, StoredSnapshot } from './snapshot-store.js';
 export { FileSnapshotStore, type FileSnapshotStoreOptions } from './snapshots/file-snapshot-store.js';
+
+export { /** @deprecated Internal to Flotilla. */ SECTOR_BYTES } from './internal.js';

@@ -1,4 +1,5 @@
-import { utf8Decode, utf8Encode } from '@flotilla/bytes';
+import { utf8Encode } from '@flotilla/bytes';
+import { utf8Decode } from '@flotilla/bytes/internal';
 import type { Runtime } from '@flotilla/runtime';
 import { systemRuntime } from '@flotilla/runtime/system';
 import type { Catalog } from './catalog.js';

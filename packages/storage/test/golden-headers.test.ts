@@ -1,5 +1,6 @@
 // The bytes that earlier releases store. Never change them: a new version of a format gets a new row.
-import { fromHex, toHex } from '@flotilla/bytes';
+import { toHex } from '@flotilla/bytes';
+import { fromHex } from '@flotilla/bytes/internal';
 import { expect, test } from 'vitest';
 import { decodeCatalog, encodeCatalog } from '../src/catalog/catalog-format.js';
 import { decodeSegmentHeader, encodeSegmentHeader, type SegmentHeader } from '../src/segmented-log/segment-header.js';

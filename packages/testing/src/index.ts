@@ -1,2 +1,4 @@
 export { LocalCluster, type LocalClusterOptions } from './local-cluster.js';
-export { type LocalDisk, MemoryDisk } from './local-disk.js';
+export type { LocalDisk } from './local-disk.js';
+
+export { /** @deprecated Internal to Flotilla. */ MemoryDisk } from './internal.js';

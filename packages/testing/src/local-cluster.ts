@@ -1,8 +1,16 @@
 import { utf8Encode } from '@flotilla/bytes';
 import { FlotillaClient } from '@flotilla/client';
 import { CLUSTER_LEVEL, type ClusterEvent, type ClusterNode, type ClusterNodeConfig } from '@flotilla/cluster';
-import { badArgument, checkOptionNames, checkOptions, FUNCTION, isBytes } from '@flotilla/errors';
-import { invalidArgument, notReady, timedOut } from '@flotilla/errors/internal';
+import {
+  badArgument,
+  checkOptionNames,
+  checkOptions,
+  FUNCTION,
+  invalidArgument,
+  isBytes,
+  notReady,
+  timedOut,
+} from '@flotilla/errors/internal';
 import { type KvNode, type KvNodeOptions, startKvNode } from '@flotilla/kv/endpoint';
 import { groupOfVshard, vshardOfKey } from '@flotilla/routing';
 import { delay, type Runtime } from '@flotilla/runtime';

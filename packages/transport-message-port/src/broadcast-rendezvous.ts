@@ -1,7 +1,7 @@
 import { toHex } from '@flotilla/bytes';
 import type { Runtime } from '@flotilla/runtime';
 import { systemRuntime } from '@flotilla/runtime/system';
-import { abortError, shutdown } from '@flotilla/transport/multiplex';
+import { abortError, shutdown } from '@flotilla/transport/internal/multiplex';
 import { type BroadcastMessage, broadcastMessage } from './broadcast-message.js';
 import { nameInUse, type PortListening, type PortRendezvous, noListener } from './rendezvous.js';
 import type { PortLike, PortMessage } from './port.js';

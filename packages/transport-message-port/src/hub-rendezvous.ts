@@ -1,4 +1,4 @@
-import { abortError, shutdown } from '@flotilla/transport/multiplex';
+import { abortError, shutdown } from '@flotilla/transport/internal/multiplex';
 import { type ControlMessage, controlMessage } from './control-message.js';
 import { nameInUse, type PortListening, type PortRendezvous, noListener } from './rendezvous.js';
 import { newPortPair, type PortLike, type PortMessage } from './port.js';

@@ -1,16 +1,13 @@
 import type { Connection, Listener, RemoteIdentity, Transport, TransportMetrics } from '@flotilla/transport';
 import { Acceptor, ListeningTransport, type ListenOptions } from '@flotilla/transport/internal';
+import type { CarrierOptions, DialOptions, KeepAlive, MultiplexOptions } from '@flotilla/transport/multiplex';
 import {
-  type CarrierOptions,
-  type DialOptions,
   formatAddress,
   invalidConfig,
-  type KeepAlive,
   multiplexOptions,
-  type MultiplexOptions,
   overloaded,
   parseAddress,
-} from '@flotilla/transport/multiplex';
+} from '@flotilla/transport/internal/multiplex';
 import { PortMessageSocket } from './port-message-socket.js';
 import type { PortRendezvous } from './rendezvous.js';
 

@@ -1,12 +1,8 @@
 import { connectionClosed } from '@flotilla/errors/internal';
 import type { CloseReason, RemoteIdentity, TransportMetrics } from '@flotilla/transport';
 import { WAITED_FOR_BYTES } from '@flotilla/transport/internal';
-import {
-  malformedFrame,
-  MESSAGE_BYTES_MAX,
-  type MessageSocket,
-  type MessageSocketEvents,
-} from '@flotilla/transport/multiplex';
+import type { MessageSocket, MessageSocketEvents } from '@flotilla/transport/multiplex';
+import { malformedFrame, MESSAGE_BYTES_MAX } from '@flotilla/transport/internal/multiplex';
 import { isArrayBuffer, type PortLike, type PortMessage } from './port.js';
 
 /**

@@ -1,4 +1,5 @@
-import { formatAddress, invalidConfig, parseAddress, type ParsedAddress } from '@flotilla/transport/multiplex';
+import type { ParsedAddress } from '@flotilla/transport/multiplex';
+import { formatAddress, invalidConfig, parseAddress } from '@flotilla/transport/internal/multiplex';
 
 /** A parsed address of this transport. */
 export interface QuicAddress {

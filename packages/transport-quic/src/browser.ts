@@ -1,5 +1,6 @@
 import type { Connection } from '@flotilla/transport';
-import { ConnectionSet, PageTransport, type DialOptions, invalidConfig } from '@flotilla/transport/multiplex';
+import { ConnectionSet, type DialOptions } from '@flotilla/transport/multiplex';
+import { invalidConfig, PageTransport } from '@flotilla/transport/internal/multiplex';
 import { quicAddress } from './address.js';
 import { connectSession } from './dial.js';
 import { type CheckedOptions, checkedOptions, type QuicTransport, type QuicTransportOptions } from './options.js';

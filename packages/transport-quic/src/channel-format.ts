@@ -1,4 +1,4 @@
-import { limitExceeded, malformedFrame } from '@flotilla/transport/multiplex';
+import { limitExceeded, malformedFrame } from '@flotilla/transport/internal/multiplex';
 
 /**
  * How messages are sent over QUIC streams, version 1. All streams are bidirectional. The opener begins with one byte

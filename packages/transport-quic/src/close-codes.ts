@@ -1,5 +1,5 @@
 import { connectionClosed } from '@flotilla/errors/internal';
-import { overloaded } from '@flotilla/transport/multiplex';
+import { overloaded } from '@flotilla/transport/internal/multiplex';
 
 /** Codes for closing a QUIC connection (application codes of CONNECTION_CLOSE, RFC 9000 section 19.19). */
 export const CloseCode = {

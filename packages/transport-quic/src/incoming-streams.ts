@@ -1,5 +1,5 @@
 import type { BidirectionalStream } from '@flotilla/quic-transport-ponyfill';
-import { asError } from '@flotilla/transport/multiplex';
+import { asError } from '@flotilla/transport/internal/multiplex';
 import { type OpenStream, openStream } from './stream-channel.js';
 
 /** Handles the streams that the other side opens. */

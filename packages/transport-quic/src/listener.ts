@@ -13,7 +13,7 @@ import {
   unprovenMax,
   withPort,
 } from '@flotilla/transport/internal';
-import { asError } from '@flotilla/transport/multiplex';
+import { asError } from '@flotilla/transport/internal/multiplex';
 import { ALPN, type QuicAddress, WEB_TRANSPORT_PATH } from './address.js';
 import { CloseCode } from './close-codes.js';
 import { type CheckedOptions, sessionLimits } from './options.js';

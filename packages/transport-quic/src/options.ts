@@ -1,16 +1,9 @@
-import { checkUnknownOptions } from '@flotilla/errors';
+import { checkUnknownOptions } from '@flotilla/errors/internal';
 import type { BackendChoice, SessionLimits } from '@flotilla/quic-transport-ponyfill';
 import type { PeerProof, ProofVerifier, Transport, TransportMetrics } from '@flotilla/transport';
 import type { TlsCredentials } from '@flotilla/transport/internal';
-import {
-  canonicalOrigin,
-  type CarrierOptions,
-  invalidConfig,
-  type KeepAlive,
-  type MultiplexOptions,
-  multiplexOptions,
-  STREAMS_MAX,
-} from '@flotilla/transport/multiplex';
+import type { CarrierOptions, KeepAlive, MultiplexOptions } from '@flotilla/transport/multiplex';
+import { canonicalOrigin, invalidConfig, multiplexOptions, STREAMS_MAX } from '@flotilla/transport/internal/multiplex';
 
 /** TLS certificates of this side and trusted authorities, all as PEM text, not as file names. */
 export interface QuicTls extends TlsCredentials {

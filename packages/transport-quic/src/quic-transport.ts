@@ -1,7 +1,8 @@
 import type { ConnectTlsOptions } from '@flotilla/quic-transport-ponyfill';
 import type { Connection, Listener, PeerProof } from '@flotilla/transport';
 import { ListeningTransport, type ListenOptions, requireTls } from '@flotilla/transport/internal';
-import { type DialOptions, invalidConfig } from '@flotilla/transport/multiplex';
+import type { DialOptions } from '@flotilla/transport/multiplex';
+import { invalidConfig } from '@flotilla/transport/internal/multiplex';
 import { certificateProof } from '@flotilla/transport/proof';
 import { type QuicAddress, quicAddress } from './address.js';
 import { connectSession } from './dial.js';

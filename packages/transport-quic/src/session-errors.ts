@@ -1,8 +1,8 @@
-import { type FlotillaError, toFlotillaError } from '@flotilla/errors';
-import { connectionClosed, unauthorized, unreachable } from '@flotilla/errors/internal';
+import type { FlotillaError } from '@flotilla/errors';
+import { connectionClosed, toFlotillaError, unauthorized, unreachable } from '@flotilla/errors/internal';
 import { isQuicError, type QuicError } from '@flotilla/quic-transport-ponyfill';
 import { bindFailed } from '@flotilla/transport/internal';
-import { asError, invalidConfig, malformedFrame } from '@flotilla/transport/multiplex';
+import { asError, invalidConfig, malformedFrame } from '@flotilla/transport/internal/multiplex';
 
 /** @returns the typed error for a session that failed to open, or ended. @param url The address of the other side. */
 export function sessionError(url: string, error: unknown): Error {

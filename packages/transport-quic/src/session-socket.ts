@@ -1,15 +1,13 @@
 import type { QuicSession } from '@flotilla/quic-transport-ponyfill';
 import type { Runtime, Timer } from '@flotilla/runtime';
 import type { CloseReason, RemoteIdentity, TransportMetrics } from '@flotilla/transport';
-import {
-  HANDSHAKE_BYTES_MAX,
-  malformedFrame,
-  MESSAGE_BYTES_MAX,
-  type MessageChannel,
-  type MessageChannels,
-  type MessageSocket,
-  type MessageSocketEvents,
+import type {
+  MessageChannel,
+  MessageChannels,
+  MessageSocket,
+  MessageSocketEvents,
 } from '@flotilla/transport/multiplex';
+import { HANDSHAKE_BYTES_MAX, malformedFrame, MESSAGE_BYTES_MAX } from '@flotilla/transport/internal/multiplex';
 import { isFlotillaError } from '@flotilla/errors';
 import { StreamKind } from './channel-format.js';
 import { CloseCode, closeError } from './close-codes.js';

@@ -1,6 +1,7 @@
 import type { BidirectionalStream } from '@flotilla/quic-transport-ponyfill';
 import { WAITED_FOR_BYTES } from '@flotilla/transport/internal';
-import { asError, type ChannelEvents, type MessageChannel } from '@flotilla/transport/multiplex';
+import type { ChannelEvents, MessageChannel } from '@flotilla/transport/multiplex';
+import { asError } from '@flotilla/transport/internal/multiplex';
 import { joinMessages, MessageSplitter } from './channel-format.js';
 
 /** An open QUIC stream with the data that was already read from it. */

@@ -1,7 +1,8 @@
 import { createHash, createPrivateKey, X509Certificate } from 'node:crypto';
 import type { QuicSession } from '@flotilla/quic-transport-ponyfill';
-import { NODE_CERTIFICATE_NAME, type TlsIdentity } from '@flotilla/transport';
-import { checkCredentials } from '@flotilla/transport/multiplex';
+import type { TlsIdentity } from '@flotilla/transport';
+import { NODE_CERTIFICATE_NAME } from '@flotilla/transport/internal';
+import { checkCredentials } from '@flotilla/transport/internal/multiplex';
 import type { QuicTls } from './options.js';
 
 /** TLS options for both sides of a connection. */

@@ -1,23 +1,17 @@
 import { FlotillaError } from '@flotilla/errors';
 import { systemRuntime } from '@flotilla/runtime/system';
-import {
-  type Connection,
-  type Handshake,
-  type Listener,
-  type RemoteIdentity,
-  type Transport,
-  type TransportEvent,
-  transportLimits,
-  type TransportLimits,
-  transportMetrics,
+import type {
+  Connection,
+  Handshake,
+  Listener,
+  RemoteIdentity,
+  Transport,
+  TransportEvent,
+  TransportLimits,
 } from '@flotilla/transport';
-import {
-  type AcceptOptions,
-  ConnectionSet,
-  type DialOptions,
-  type KeepAlive,
-  shutdown,
-} from '@flotilla/transport/multiplex';
+import { transportLimits, transportMetrics } from '@flotilla/transport/internal';
+import { type AcceptOptions, ConnectionSet, type DialOptions, type KeepAlive } from '@flotilla/transport/multiplex';
+import { shutdown } from '@flotilla/transport/internal/multiplex';
 import { CloseCode } from '../src/close-codes.js';
 import { SessionSocket } from '../src/session-socket.js';
 import { type FakePair, fakeSessions } from './fake-sessions.js';

@@ -2,7 +2,13 @@ import { ByteWriter } from '@flotilla/bytes';
 import { systemRuntime } from '@flotilla/runtime/system';
 import type { CloseReason, Connection } from '@flotilla/transport';
 import { TestHandshake } from '@flotilla/transport/conformance';
-import { FORMAT_VERSION_MAX, MAGIC, MESSAGE_BYTES_MAX, Piece, STREAMS_MAX } from '@flotilla/transport/multiplex';
+import {
+  FORMAT_VERSION_MAX,
+  MAGIC,
+  MESSAGE_BYTES_MAX,
+  Piece,
+  STREAMS_MAX,
+} from '@flotilla/transport/internal/multiplex';
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { joinMessages, StreamKind } from '../src/channel-format.js';

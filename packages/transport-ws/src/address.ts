@@ -1,5 +1,6 @@
 import type { FlotillaError } from '@flotilla/errors';
-import { formatAddress, invalidConfig, parseAddress, type ParsedAddress } from '@flotilla/transport/multiplex';
+import type { ParsedAddress } from '@flotilla/transport/multiplex';
+import { formatAddress, invalidConfig, parseAddress } from '@flotilla/transport/internal/multiplex';
 import type { CheckedOptions } from './options.js';
 
 /** A parsed address of this transport. */

@@ -1,16 +1,8 @@
-import { type FlotillaError, toFlotillaError } from '@flotilla/errors';
-import { unreachable } from '@flotilla/errors/internal';
+import type { FlotillaError } from '@flotilla/errors';
+import { toFlotillaError, unreachable } from '@flotilla/errors/internal';
 import { isLoopbackAddress, type Connection } from '@flotilla/transport';
-import {
-  abortError,
-  asError,
-  ConnectionSet,
-  DialledConnections,
-  PageTransport,
-  type DialOptions,
-  invalidConfig,
-  type MessageSocket,
-} from '@flotilla/transport/multiplex';
+import { ConnectionSet, DialledConnections, type DialOptions, type MessageSocket } from '@flotilla/transport/multiplex';
+import { abortError, asError, invalidConfig, PageTransport } from '@flotilla/transport/internal/multiplex';
 import { requirePlainAllowed, type WebSocketAddress, webSocketAddress } from './address.js';
 import {
   type CheckedOptions,

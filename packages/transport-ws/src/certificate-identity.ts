@@ -1,6 +1,6 @@
 import { createHash, X509Certificate } from 'node:crypto';
 import type { TlsIdentity } from '@flotilla/transport';
-import { invalidConfig } from '@flotilla/transport/multiplex';
+import { invalidConfig } from '@flotilla/transport/internal/multiplex';
 
 /**
  * The identity that others see in a certificate: the hash of its public key, and its names. If the PEM contains several

@@ -1,11 +1,12 @@
 import type { IncomingMessage } from 'node:http';
 import type { LookupFunction, Socket } from 'node:net';
 import type { TLSSocket } from 'node:tls';
-import { FlotillaError, toFlotillaError } from '@flotilla/errors';
-import { unauthorized, unreachable } from '@flotilla/errors/internal';
+import { FlotillaError } from '@flotilla/errors';
+import { toFlotillaError, unauthorized, unreachable } from '@flotilla/errors/internal';
 import { isLoopbackAddress, type RemoteIdentity } from '@flotilla/transport';
 import { requireTls, unauthorizedPeer } from '@flotilla/transport/internal';
-import { abortError, type MessageSocket } from '@flotilla/transport/multiplex';
+import type { MessageSocket } from '@flotilla/transport/multiplex';
+import { abortError } from '@flotilla/transport/internal/multiplex';
 import type { Runtime } from '@flotilla/runtime';
 import { WebSocket } from 'ws';
 import { plainRefused, type WebSocketAddress } from './address.js';

@@ -1,4 +1,3 @@
-export { hasLastDescriptor } from './descriptors.js';
 export { webSocketTransport } from './web-socket-transport.js';
 export type {
   PlainOffLoopback,
@@ -8,3 +7,5 @@ export type {
   WebSocketTransportOptions,
 } from './options.js';
 export { certificateIdentity } from './certificate-identity.js';
+
+export { /** @deprecated Internal to Flotilla. */ hasLastDescriptor } from './internal.js';

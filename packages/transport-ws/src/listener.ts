@@ -14,7 +14,7 @@ import {
   unprovenMax,
   withPort,
 } from '@flotilla/transport/internal';
-import { HANDSHAKE_BYTES_MAX, PROOF_BYTES_MAX } from '@flotilla/transport/multiplex';
+import { HANDSHAKE_BYTES_MAX, PROOF_BYTES_MAX } from '@flotilla/transport/internal/multiplex';
 import { WebSocketServer } from 'ws';
 import { plainRefused, type WebSocketAddress } from './address.js';
 import { requireNetPermission } from './resolve.js';

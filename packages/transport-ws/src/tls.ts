@@ -1,7 +1,7 @@
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { createSecureContext, type PeerCertificate, type TLSSocket } from 'node:tls';
 import type { TlsIdentity } from '@flotilla/transport';
-import { asError, checkCredentials, invalidConfig } from '@flotilla/transport/multiplex';
+import { asError, checkCredentials, invalidConfig } from '@flotilla/transport/internal/multiplex';
 import { certificateIdentity } from './certificate-identity.js';
 import type { WebSocketTls } from './options.js';
 

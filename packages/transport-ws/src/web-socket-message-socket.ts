@@ -1,7 +1,8 @@
 import type { Runtime, Timer } from '@flotilla/runtime';
 import type { CloseReason, RemoteIdentity, TransportMetrics } from '@flotilla/transport';
 import { WAITED_FOR_BYTES } from '@flotilla/transport/internal';
-import { malformedFrame, type MessageSocket, type MessageSocketEvents } from '@flotilla/transport/multiplex';
+import type { MessageSocket, MessageSocketEvents } from '@flotilla/transport/multiplex';
+import { malformedFrame } from '@flotilla/transport/internal/multiplex';
 import { CLOSE_BROKEN, CLOSE_NORMAL, closeReason } from './close-codes.js';
 
 /** Polling interval for a full socket, in ms: the web's WebSocket has no event for free space. */

@@ -1,6 +1,7 @@
 import type { Connection, Listener, PeerProof } from '@flotilla/transport';
 import { ListeningTransport, type ListenOptions, requireTls } from '@flotilla/transport/internal';
-import { type DialOptions, invalidConfig } from '@flotilla/transport/multiplex';
+import type { DialOptions } from '@flotilla/transport/multiplex';
+import { invalidConfig } from '@flotilla/transport/internal/multiplex';
 import { certificateProof } from '@flotilla/transport/proof';
 import { type WebSocketAddress, webSocketAddress } from './address.js';
 import { connect } from './dial.js';

@@ -1,5 +1,5 @@
 import { EventEmitter } from 'node:events';
-import { transportMetrics } from '@flotilla/transport';
+import { transportMetrics } from '@flotilla/transport/internal';
 import { expect, test } from 'vitest';
 import type { WebSocket } from 'ws';
 import { WsMessageSocket } from './ws-message-socket.js';

@@ -1,12 +1,8 @@
 import { ByteWriter } from '@flotilla/bytes';
 import type { CloseReason, RemoteIdentity, TransportMetrics } from '@flotilla/transport';
 import { Queue, WAITED_FOR_BYTES } from '@flotilla/transport/internal';
-import {
-  malformedFrame,
-  MESSAGE_BYTES_MAX,
-  type MessageSocket,
-  type MessageSocketEvents,
-} from '@flotilla/transport/multiplex';
+import type { MessageSocket, MessageSocketEvents } from '@flotilla/transport/multiplex';
+import { malformedFrame, MESSAGE_BYTES_MAX } from '@flotilla/transport/internal/multiplex';
 import type { ClientOptions, RawData, ServerOptions, WebSocket } from 'ws';
 import { CLOSE_NORMAL, closeReason } from './close-codes.js';
 

@@ -1,5 +1,6 @@
 import type { ProofVerifier } from '@flotilla/transport';
-import { certificateProof, decodeProof } from '@flotilla/transport/proof';
+import { certificateProof } from '@flotilla/transport/proof';
+import { decodeProof } from '@flotilla/transport/internal/proof';
 import { certificateIdentity, type WebSocketTls } from '@flotilla/transport-ws';
 import { beforeAll, describe, expect, test } from 'vitest';
 import { makeCertificate, type TestCertificate } from './certificates.js';

@@ -2,7 +2,7 @@ import { connect, type Socket } from 'node:net';
 import { until } from '@flotilla/fleet';
 import { systemRuntime } from '@flotilla/runtime/system';
 import { TestHandshake } from '@flotilla/transport/conformance';
-import { FORMAT_VERSION_MAX, MAGIC, MESSAGE_BYTES_MAX, Piece } from '@flotilla/transport/multiplex';
+import { FORMAT_VERSION_MAX, MAGIC, MESSAGE_BYTES_MAX, Piece } from '@flotilla/transport/internal/multiplex';
 import { webSocketTransport as browserTransport } from '@flotilla/transport-ws/browser';
 import { describe, expect, test } from 'vitest';
 import { rawPeer, type RawWebSocket } from './raw-peers.js';

@@ -1,14 +1,11 @@
-import { fromHex, toHex } from '@flotilla/bytes';
+import { toHex } from '@flotilla/bytes';
+import { fromHex } from '@flotilla/bytes/internal';
 import type { Message, MessageType } from '@flotilla/raft-core';
 import { describe, expect, test } from 'vitest';
 import {
-  decodeControlPush,
   decodeHello,
-  decodeHostHeartbeat,
   decodeRaftBatch,
   decodeSessionEnvelope,
-  decodeSnapshotStreamAnswer,
-  decodeSnapshotStreamHeader,
   encodeControlPush,
   encodeHello,
   encodeHostHeartbeat,
@@ -17,6 +14,12 @@ import {
   encodeSnapshotStreamHeader,
   RaftBatchEncoder,
 } from './index.js';
+import {
+  decodeControlPush,
+  decodeHostHeartbeat,
+  decodeSnapshotStreamAnswer,
+  decodeSnapshotStreamHeader,
+} from './internal.js';
 import { GOLDEN_V1 } from './testdata/golden-v1.js';
 
 function messageOf(type: MessageType, fields: Partial<Message>): Message {

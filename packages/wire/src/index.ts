@@ -1,32 +1,18 @@
+export { type VersionRange, WIRE_VERSIONS } from './format-constants.js';
+export { type ControlPush, encodeControlPush } from './frame/control-push.js';
+export { encodeOpaqueFrame, frameKind, FrameKind } from './frame/frame-kind.js';
+export { encodeHostHeartbeat, type HostHeartbeat } from './frame/host-heartbeat.js';
 export {
-  BATCH_BYTES_TARGET,
-  CLIENT_ID_BYTES,
-  CLUSTER_ID_BYTES,
-  FRAME_BYTES_MAX,
-  HEARTBEATS_PER_FRAME_MAX,
-  HELLO_BYTES_MAX,
-  INCARNATION_BYTES,
-  type VersionRange,
-  WIRE_VERSIONS,
-} from './format-constants.js';
-export { type ControlPush, decodeControlPush, encodeControlPush } from './frame/control-push.js';
-export { encodeOpaqueFrame, frameKind, FrameKind, opaqueFrameBody } from './frame/frame-kind.js';
-export { decodeHostHeartbeat, encodeHostHeartbeat, type HostHeartbeat } from './frame/host-heartbeat.js';
-export { isLaterIncarnation, nextIncarnation } from './hello/cluster-lineage.js';
-export {
-  CLUSTER_LEVEL_MAX,
   decodeHello,
   decodeRefusal,
   encodeHello,
   encodeRefusal,
   type Hello,
-  levelCapabilities,
   negotiateVersion,
   type Role,
-  understoodLevel,
 } from './hello/hello.js';
 export { decodeRaftBatch, type RaftBatch } from './raft-batch/raft-batch-decoder.js';
-export { RAFT_BATCH_VERSION, RaftBatchEncoder, type RaftBatchEncoderOptions } from './raft-batch/raft-batch-encoder.js';
+export { RaftBatchEncoder, type RaftBatchEncoderOptions } from './raft-batch/raft-batch-encoder.js';
 export { readConfState, writeConfState } from './raft-message/conf-state-codec.js';
 export {
   type BareCommand,
@@ -39,11 +25,30 @@ export {
   type SessionEnvelope,
 } from './session-envelope/session-envelope.js';
 export {
-  decodeSnapshotStreamAnswer,
-  decodeSnapshotStreamHeader,
   encodeSnapshotStreamAnswer,
   encodeSnapshotStreamHeader,
   type SnapshotStreamAnswer,
   type SnapshotStreamHeader,
 } from './snapshot-stream/snapshot-stream.js';
 export type { GroupReport, MoveReport, NodeReport, OtherGroupReport, PeerReport } from './status/node-report.js';
+
+export {
+  /** @deprecated Internal to Flotilla. */ BATCH_BYTES_TARGET,
+  /** @deprecated Internal to Flotilla. */ CLIENT_ID_BYTES,
+  /** @deprecated Internal to Flotilla. */ CLUSTER_ID_BYTES,
+  /** @deprecated Internal to Flotilla. */ CLUSTER_LEVEL_MAX,
+  /** @deprecated Internal to Flotilla. */ decodeControlPush,
+  /** @deprecated Internal to Flotilla. */ decodeHostHeartbeat,
+  /** @deprecated Internal to Flotilla. */ decodeSnapshotStreamAnswer,
+  /** @deprecated Internal to Flotilla. */ decodeSnapshotStreamHeader,
+  /** @deprecated Internal to Flotilla. */ FRAME_BYTES_MAX,
+  /** @deprecated Internal to Flotilla. */ HEARTBEATS_PER_FRAME_MAX,
+  /** @deprecated Internal to Flotilla. */ HELLO_BYTES_MAX,
+  /** @deprecated Internal to Flotilla. */ INCARNATION_BYTES,
+  /** @deprecated Internal to Flotilla. */ isLaterIncarnation,
+  /** @deprecated Internal to Flotilla. */ levelCapabilities,
+  /** @deprecated Internal to Flotilla. */ nextIncarnation,
+  /** @deprecated Internal to Flotilla. */ opaqueFrameBody,
+  /** @deprecated Internal to Flotilla. */ RAFT_BATCH_VERSION,
+  /** @deprecated Internal to Flotilla. */ understoodLevel,
+} from './internal.js';

@@ -1,6 +1,6 @@
-import { utf8Decode } from '@flotilla/bytes';
-import { decodeSplitCommand } from '@flotilla/cluster';
-import { decodeCommand } from '@flotilla/kv/protocol';
+import { utf8Decode } from '@flotilla/bytes/internal';
+import { decodeSplitCommand } from '@flotilla/cluster/internal';
+import { decodeCommand } from '@flotilla/kv/internal/protocol';
 import {
   asConfChangeV2,
   type ConfChangeSingle,

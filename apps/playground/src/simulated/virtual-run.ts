@@ -1,6 +1,7 @@
 import { FlotillaClient } from '@flotilla/client';
 import { VirtualWorld } from '@flotilla/runtime/virtual';
-import { kvApplication, SimulatedCluster, Story } from '@flotilla/simulator';
+import { SimulatedCluster, Story } from '@flotilla/simulator';
+import { kvApplication } from '@flotilla/simulator/internal';
 import { callClient } from '../run/call-client.js';
 import type { ClientCall, RunEvent } from '../run/run-event.js';
 import type { Action, LinkState, RunSetup, TimedAction } from '../run/run-plan.js';

@@ -4,8 +4,8 @@ import { pipeline, Readable } from 'node:stream';
 import { isatty } from 'node:tty';
 import { createGunzip } from 'node:zlib';
 import { FlotillaError } from '@flotilla/errors';
-import { type BackupPart, readBackup } from '@flotilla/kv/backup';
-import { storageError } from '@flotilla/storage-node';
+import { type BackupPart, readBackup } from '@flotilla/kv/internal/backup';
+import { storageError } from '@flotilla/storage-node/internal';
 import { openError, transferError, unusable } from './file-errors.js';
 
 type Chunks = AsyncGenerator<Uint8Array, void, undefined>;

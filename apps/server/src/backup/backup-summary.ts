@@ -1,4 +1,4 @@
-import type { BackupHead, BackupPart, PairCount } from '@flotilla/kv/backup';
+import type { BackupHead, BackupPart, PairCount } from '@flotilla/kv/internal/backup';
 
 /** A group in a backup. */
 export interface GroupSummary {

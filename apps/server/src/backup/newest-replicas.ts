@@ -2,7 +2,7 @@ import { ByteWriter } from '@flotilla/bytes';
 import type { ClusterLayout, FlotillaClient, GroupPage, GroupReplica, NodeAnswer, NodeReport } from '@flotilla/client';
 import { FlotillaError } from '@flotilla/errors';
 import { timedOut, unreachable } from '@flotilla/errors/internal';
-import { readStoredPairs, writeStoredPair } from '@flotilla/kv/protocol';
+import { readStoredPairs, writeStoredPair } from '@flotilla/kv/internal/protocol';
 import { METADATA_GROUP, vshardOfKey } from '@flotilla/routing';
 import { delay, type Runtime } from '@flotilla/runtime';
 

@@ -1,9 +1,10 @@
 import { join } from 'node:path';
-import { restoreCluster, type RestoreClusterOptions, SessionStateMachine } from '@flotilla/cluster';
+import { SessionStateMachine } from '@flotilla/cluster';
+import { restoreCluster, type RestoreClusterOptions } from '@flotilla/cluster/internal';
 import { aborted } from '@flotilla/errors/internal';
-import { revisionFloor } from '@flotilla/kv';
-import { type BackupPart, RestoredState } from '@flotilla/kv/backup';
-import type { StoredPair } from '@flotilla/kv/protocol';
+import { revisionFloor } from '@flotilla/kv/internal';
+import { type BackupPart, RestoredState } from '@flotilla/kv/internal/backup';
+import type { StoredPair } from '@flotilla/kv/internal/protocol';
 import type { Runtime } from '@flotilla/runtime';
 import { BackupInput } from './backup-input.js';
 import { type BackupContent, inspectBackup } from './backup-summary.js';

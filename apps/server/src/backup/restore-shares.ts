@@ -1,6 +1,6 @@
 import { FlotillaError } from '@flotilla/errors';
-import { type PairCount, restoredMemory } from '@flotilla/kv/backup';
-import { votersAtRest } from '@flotilla/routing';
+import { type PairCount, restoredMemory } from '@flotilla/kv/internal/backup';
+import { votersAtRest } from '@flotilla/routing/internal';
 import { byteSize } from '../output/numbers.js';
 import { sum } from './backup-summary.js';
 

@@ -1,4 +1,4 @@
-import { readBackup } from '@flotilla/kv/backup';
+import { readBackup } from '@flotilla/kv/internal/backup';
 import { vshardOfKey } from '@flotilla/routing';
 import { VirtualWorld } from '@flotilla/runtime/virtual';
 import { LocalCluster, type LocalClusterOptions } from '@flotilla/testing';

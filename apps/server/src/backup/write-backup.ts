@@ -1,8 +1,8 @@
 import type { ClusterLayout, GroupPage, NodeAnswer } from '@flotilla/client';
 import { isFlotillaError } from '@flotilla/errors';
 import { notReady } from '@flotilla/errors/internal';
-import { type BackupHead, type BackupMark, BackupWriter } from '@flotilla/kv/backup';
-import { readStoredPairs } from '@flotilla/kv/protocol';
+import { type BackupHead, type BackupMark, BackupWriter } from '@flotilla/kv/internal/backup';
+import { readStoredPairs } from '@flotilla/kv/internal/protocol';
 import { VERSION } from '@flotilla/node/internal';
 import type { BackupOutput } from './backup-output.js';
 import { type BackupSummary, type GroupSummary, summaryOf } from './backup-summary.js';

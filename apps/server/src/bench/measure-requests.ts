@@ -1,4 +1,4 @@
-import { toFlotillaError } from '@flotilla/errors';
+import { toFlotillaError } from '@flotilla/errors/internal';
 import { delay, type Runtime } from '@flotilla/runtime';
 import { Latencies, type LatencyBucket } from './latencies.js';
 

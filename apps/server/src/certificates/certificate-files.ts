@@ -3,7 +3,7 @@ import { basename, dirname, join } from 'node:path';
 import type { FlotillaError } from '@flotilla/errors';
 import { invalidArgument } from '@flotilla/errors/internal';
 import { readPemFile } from '@flotilla/node/internal';
-import { makeFolders } from '@flotilla/storage-node';
+import { makeFolders } from '@flotilla/storage-node/internal';
 
 /** Files of an authority's folder. */
 export const AUTHORITY_FILES = { cert: 'ca.pem', key: 'ca.key' } as const;

@@ -1,7 +1,8 @@
 import { join, resolve } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
-import { groupsOf, type NodeAnswer } from '@flotilla/client';
+import type { NodeAnswer } from '@flotilla/client';
+import { groupsOf } from '@flotilla/client/internal';
 import { denoHere } from '@flotilla/node/internal';
 import { Command } from 'commander';
 import { endpointsOf } from '../cli/endpoints.js';

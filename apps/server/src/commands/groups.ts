@@ -1,4 +1,5 @@
-import { groupsOf, type GroupSummary } from '@flotilla/client';
+import type { GroupSummary } from '@flotilla/client';
+import { groupsOf } from '@flotilla/client/internal';
 import type { Command } from 'commander';
 import { clusterCommand, type ConnectionOptions } from '../cli/command-options.js';
 import { withClient } from '../cli/connection.js';

@@ -1,6 +1,5 @@
 import type { FlotillaAdmin, NodeReport } from '@flotilla/client';
-import { toFlotillaError } from '@flotilla/errors';
-import { unreachable } from '@flotilla/errors/internal';
+import { toFlotillaError, unreachable } from '@flotilla/errors/internal';
 import { isMissingPermission, printable } from '@flotilla/node/internal';
 import type { Command } from 'commander';
 import { clusterCommand, type ConnectionOptions } from '../cli/command-options.js';

@@ -1,6 +1,8 @@
-import { groupsOf, type GroupSummary } from '@flotilla/client';
+import type { GroupSummary } from '@flotilla/client';
+import { groupsOf } from '@flotilla/client/internal';
 import { invalidArgument } from '@flotilla/errors/internal';
-import { checkKeyspace, groupOfKeyspace, KEY_BYTES_MAX } from '@flotilla/kv/protocol';
+import { KEY_BYTES_MAX } from '@flotilla/kv/protocol';
+import { checkKeyspace, groupOfKeyspace } from '@flotilla/kv/internal/protocol';
 import { vshardOfKey } from '@flotilla/routing';
 import type { Command } from 'commander';
 import { withClient } from '../cli/connection.js';

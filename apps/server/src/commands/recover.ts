@@ -1,9 +1,9 @@
 import { appendFile, stat } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
-import { ClusterRecovery, type ClusterRecoveryReport } from '@flotilla/cluster';
+import { ClusterRecovery, type ClusterRecoveryReport } from '@flotilla/cluster/internal';
 import { invalidArgument } from '@flotilla/errors/internal';
-import { revisionAfterLoss, revisionFloor } from '@flotilla/kv';
-import { groupsWithSessions } from '@flotilla/kv/endpoint';
+import { revisionAfterLoss, revisionFloor } from '@flotilla/kv/internal';
+import { groupsWithSessions } from '@flotilla/kv/internal/endpoint';
 import { systemRuntime } from '@flotilla/runtime/system';
 import { openNodeStorage } from '@flotilla/storage-node';
 import { Command } from 'commander';

@@ -1,8 +1,8 @@
 import { resolve } from 'node:path';
-import { SERVERS_MAX } from '@flotilla/cluster';
+import { SERVERS_MAX } from '@flotilla/cluster/internal';
 import { invalidArgument } from '@flotilla/errors/internal';
-import { quotaBounds } from '@flotilla/kv/backup';
-import { canonicalAddress } from '@flotilla/routing';
+import { quotaBounds } from '@flotilla/kv/internal/backup';
+import { canonicalAddress } from '@flotilla/routing/internal';
 import { systemRuntime } from '@flotilla/runtime/system';
 import { Command, Option } from 'commander';
 import { sum } from '../backup/backup-summary.js';

@@ -1,4 +1,5 @@
-import { groupsOf, type GroupSummary, type NodeAnswer } from '@flotilla/client';
+import type { GroupSummary, NodeAnswer } from '@flotilla/client';
+import { groupsOf } from '@flotilla/client/internal';
 import type { Command } from 'commander';
 import { clusterCommand, type ConnectionOptions } from '../cli/command-options.js';
 import { statusesOf } from '../cli/connection.js';

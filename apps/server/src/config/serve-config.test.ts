@@ -1,4 +1,4 @@
-import { DEFAULT_GROUP_LIMITS } from '@flotilla/cluster';
+import { DEFAULT_GROUP_LIMITS } from '@flotilla/cluster/internal';
 import type { ServerConfig } from '@flotilla/node/internal/server';
 import { expect, test } from 'vitest';
 import { serveConfig } from './serve-config.js';

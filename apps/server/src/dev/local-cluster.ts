@@ -3,7 +3,7 @@ import { createServer } from 'node:net';
 import { dirname, join, resolve } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { FlotillaError } from '@flotilla/errors';
-import { makeFolders } from '@flotilla/storage-node';
+import { makeFolders } from '@flotilla/storage-node/internal';
 import type { ServerStatus } from '../serve/host-status.js';
 import { CLUSTER_FILE, type ClusterFile, lastClusterFile, type LocalNode, readClusterFile } from './cluster-file.js';
 import { adoptServer, endReason, isAlive, type ServerProcess, startServer } from './server-process.js';

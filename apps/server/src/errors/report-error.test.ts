@@ -1,5 +1,5 @@
 import { FlotillaError } from '@flotilla/errors';
-import { storageError } from '@flotilla/storage-node';
+import { storageError } from '@flotilla/storage-node/internal';
 import { expect, test } from 'vitest';
 import { sendsChanges } from '../program.js';
 import { reportError } from './report-error.js';

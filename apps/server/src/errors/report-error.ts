@@ -1,4 +1,5 @@
-import { FlotillaError, isFlotillaError, toFlotillaError } from '@flotilla/errors';
+import { FlotillaError, isFlotillaError } from '@flotilla/errors';
+import { toFlotillaError } from '@flotilla/errors/internal';
 import { isNotCapable, printable, printableJson } from '@flotilla/node/internal';
 import { CommanderError } from 'commander';
 import { ExitCode, exitCodeOf, NotFound, WithExitCode } from './exit-code.js';

@@ -2,7 +2,8 @@ import { type FileHandle, link, open, rename, rm, stat } from 'node:fs/promises'
 import { basename, dirname, join, resolve } from 'node:path';
 import type { FlotillaError } from '@flotilla/errors';
 import { invalidArgument } from '@flotilla/errors/internal';
-import { nodeFiles, storageError } from '@flotilla/storage-node';
+import { nodeFiles } from '@flotilla/storage-node';
+import { storageError } from '@flotilla/storage-node/internal';
 
 /** Only the owner may read it: it holds data. */
 const MODE = 0o600;

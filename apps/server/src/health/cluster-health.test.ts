@@ -1,4 +1,5 @@
-import { groupsOf, type NodeAnswer, type NodeReport } from '@flotilla/client';
+import type { NodeAnswer, NodeReport } from '@flotilla/client';
+import { groupsOf } from '@flotilla/client/internal';
 import { FlotillaError } from '@flotilla/errors';
 import { describe, expect, test } from 'vitest';
 import { healthCheck, healthMetric, ownHealth } from '../serve/host-status.js';

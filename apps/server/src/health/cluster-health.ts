@@ -1,4 +1,5 @@
-import { groupsOf, type NodeAnswer } from '@flotilla/client';
+import type { NodeAnswer } from '@flotilla/client';
+import { groupsOf } from '@flotilla/client/internal';
 import { groupProblems } from './group-problems.js';
 import { nodeNames, reportsOf, withoutRemoved } from './known-nodes.js';
 import { labelProblems } from './label-problems.js';

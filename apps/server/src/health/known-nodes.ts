@@ -1,4 +1,5 @@
-import { groupsOf, type MemberReport, type NodeAnswer, type NodeReport, type PeerReport } from '@flotilla/client';
+import type { MemberReport, NodeAnswer, NodeReport, PeerReport } from '@flotilla/client';
+import { groupsOf } from '@flotilla/client/internal';
 import { unreachable } from '@flotilla/errors/internal';
 
 /** The reports of the nodes that answered. */

@@ -1,5 +1,5 @@
 import type { GroupSummary, NodeReport } from '@flotilla/client';
-import { domainRisks } from '@flotilla/routing';
+import { domainRisks } from '@flotilla/routing/internal';
 import { distance } from 'fastest-levenshtein';
 import { groupList, type Problem, problem } from './problem.js';
 

@@ -4,7 +4,7 @@ import type { MetricFamily, ReadinessCheck } from '@flotilla/cluster';
 import { FlotillaError } from '@flotilla/errors';
 import { invalidConfig } from '@flotilla/errors/internal';
 import { printable, printableJson } from '@flotilla/node/internal';
-import { hasLastDescriptor } from '@flotilla/transport-ws';
+import { hasLastDescriptor } from '@flotilla/transport-ws/internal';
 import { isAllowedHost, parseHttpAddress } from './http-address.js';
 import { ProcessMetrics } from './process-metrics.js';
 import { prometheusText, TEXT_FORMAT_TYPE } from './prometheus.js';

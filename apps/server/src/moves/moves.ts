@@ -1,4 +1,5 @@
-import { groupsOf, type MoveReport, type NodeAnswer, type NodeReport } from '@flotilla/client';
+import type { MoveReport, NodeAnswer, NodeReport } from '@flotilla/client';
+import { groupsOf } from '@flotilla/client/internal';
 import { latestReport, reportsOf } from '../health/known-nodes.js';
 
 /** The latest report among the nodes that report moves; those of earlier releases do not. */

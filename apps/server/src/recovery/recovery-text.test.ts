@@ -1,4 +1,4 @@
-import type { ClusterRecoveryReport, ReplicaRecovery } from '@flotilla/cluster';
+import type { ClusterRecoveryReport, ReplicaRecovery } from '@flotilla/cluster/internal';
 import { expect, test } from 'vitest';
 import { recoveryText } from './recovery-text.js';
 

@@ -1,4 +1,4 @@
-import type { ClusterRecoveryReport, ReplicaRecovery } from '@flotilla/cluster';
+import type { ClusterRecoveryReport, ReplicaRecovery } from '@flotilla/cluster/internal';
 import { printable } from '@flotilla/node/internal';
 import { METADATA_GROUP, VSHARD_COUNT } from '@flotilla/routing';
 import { table } from '../output/table.js';

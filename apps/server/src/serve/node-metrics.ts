@@ -1,6 +1,6 @@
 import { statfs } from 'node:fs/promises';
 import type { MetricFamily } from '@flotilla/cluster';
-import { storeMetrics } from '@flotilla/kv/endpoint';
+import { storeMetrics } from '@flotilla/kv/internal/endpoint';
 import { VERSION } from '@flotilla/node/internal';
 import type { OpenNode } from '@flotilla/node/internal/server';
 import { delay, type Runtime } from '@flotilla/runtime';

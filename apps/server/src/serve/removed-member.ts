@@ -4,7 +4,7 @@ import type { Logger } from '@flotilla/node/internal';
 import type { OpenNode, ServerConfig } from '@flotilla/node/internal/server';
 import { METADATA_GROUP } from '@flotilla/routing';
 import { systemRuntime } from '@flotilla/runtime/system';
-import { storageError } from '@flotilla/storage-node';
+import { storageError } from '@flotilla/storage-node/internal';
 
 /** Whether the node failed because it was removed. Only the message distinguishes that from a wiped or copied disk. */
 export function isRemoved({ lifecycle }: ClusterNode): boolean {

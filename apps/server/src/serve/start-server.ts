@@ -1,5 +1,6 @@
 import type { ClusterNode, MetricFamily, ReadinessCheck } from '@flotilla/cluster';
-import { type FlotillaError, toFlotillaError } from '@flotilla/errors';
+import type { FlotillaError } from '@flotilla/errors';
+import { toFlotillaError } from '@flotilla/errors/internal';
 import type { QuotaUse } from '@flotilla/kv';
 import { CleanupStack, type Logger, VERSION } from '@flotilla/node/internal';
 import {

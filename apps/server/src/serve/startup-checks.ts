@@ -2,7 +2,8 @@ import type { ClusterNode } from '@flotilla/cluster';
 import { invalidConfig } from '@flotilla/errors/internal';
 import type { Logger } from '@flotilla/node/internal';
 import { bindError, type ServerConfig } from '@flotilla/node/internal/server';
-import { METADATA_GROUP, parentOf, parseAddress } from '@flotilla/routing';
+import { METADATA_GROUP } from '@flotilla/routing';
+import { parentOf, parseAddress } from '@flotilla/routing/internal';
 
 /**
  * Refuses seeds that mean this server by an address at which it does not listen: it would wait for itself for ever. The

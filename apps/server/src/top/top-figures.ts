@@ -1,12 +1,5 @@
-import {
-  type FlotillaClient,
-  groupsOf,
-  type GroupSummary,
-  type MoveReport,
-  type NodeAnswer,
-  type NodeReport,
-  type StoreReport,
-} from '@flotilla/client';
+import type { FlotillaClient, GroupSummary, MoveReport, NodeAnswer, NodeReport, StoreReport } from '@flotilla/client';
+import { groupsOf } from '@flotilla/client/internal';
 import { SHORT_WAIT_MS } from '../cli/connection.js';
 import { type ClusterHealth, clusterHealth } from '../health/cluster-health.js';
 import { nodeNames, reportsOf, votersWithoutAddress, withoutRemoved } from '../health/known-nodes.js';

@@ -1,5 +1,7 @@
-import { type FlotillaClient, groupsOf, type NodeAnswer, type VshardReport } from '@flotilla/client';
-import { isFlotillaError, toFlotillaError } from '@flotilla/errors';
+import type { FlotillaClient, NodeAnswer, VshardReport } from '@flotilla/client';
+import { groupsOf } from '@flotilla/client/internal';
+import { isFlotillaError } from '@flotilla/errors';
+import { toFlotillaError } from '@flotilla/errors/internal';
 import { delay, type Runtime } from '@flotilla/runtime';
 import { withoutRemoved } from '../health/known-nodes.js';
 

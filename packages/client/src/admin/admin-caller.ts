@@ -1,14 +1,16 @@
-import { FlotillaError, isFlotillaError, type Outcome, toFlotillaError } from '@flotilla/errors';
-import { incompatibleVersion } from '@flotilla/errors/internal';
+import { FlotillaError, isFlotillaError, type Outcome } from '@flotilla/errors';
+import { incompatibleVersion, toFlotillaError } from '@flotilla/errors/internal';
+import type { AdminRequest, MemberReport } from '@flotilla/kv/protocol';
 import {
   type AnyOperation,
   checkShape,
+  decodeJsonReply,
+  encodeAdminRequest,
   type OperationName,
   operationOf,
   readAdminRequest,
   type TypesOf,
 } from '@flotilla/kv/internal/protocol';
-import { type AdminRequest, decodeJsonReply, encodeAdminRequest, type MemberReport } from '@flotilla/kv/protocol';
 import { delay, type Runtime, withDeadline } from '@flotilla/runtime';
 import { callAborted, callTimedOut, invalidAnswer, reasonOf, withOutcome } from '../client-errors.js';
 import { backoffMs, RETRY_BACKOFF, skipLateRetry } from '../connection/backoff.js';

@@ -1,5 +1,5 @@
-import { type FlotillaError, toFlotillaError } from '@flotilla/errors';
-import { invalidArgument, timedOut } from '@flotilla/errors/internal';
+import type { FlotillaError } from '@flotilla/errors';
+import { invalidArgument, timedOut, toFlotillaError } from '@flotilla/errors/internal';
 import type {
   MigrationReport,
   RebalanceReport,
@@ -8,7 +8,7 @@ import type {
   StoreReport,
   VshardReport,
 } from '@flotilla/kv/protocol';
-import { canonicalAddress } from '@flotilla/routing';
+import { canonicalAddress } from '@flotilla/routing/internal';
 import { basicRuntime } from '@flotilla/runtime/system';
 import type { PeerReport } from '@flotilla/wire';
 import { clientClosed } from '../client-errors.js';

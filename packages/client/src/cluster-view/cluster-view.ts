@@ -1,7 +1,9 @@
 import type { FlotillaError } from '@flotilla/errors';
 import { notReady, timedOut } from '@flotilla/errors/internal';
-import { type ClusterMap, decodeClusterMap, decodeReply, encodeMapRequest } from '@flotilla/kv/protocol';
-import { childrenOf, type ClusterTopology, groupOfVshard, type NodeInfo, type RoutingTable } from '@flotilla/routing';
+import { type ClusterMap, decodeClusterMap, encodeMapRequest } from '@flotilla/kv/protocol';
+import { decodeReply } from '@flotilla/kv/internal/protocol';
+import { type ClusterTopology, groupOfVshard, type NodeInfo, type RoutingTable } from '@flotilla/routing';
+import { childrenOf } from '@flotilla/routing/internal';
 import { type Runtime, type Timer, withDeadline } from '@flotilla/runtime';
 import { adoptCluster } from '../connection/client-handshake.js';
 import type { NodeLink } from '../connection/node-link.js';

@@ -1,5 +1,5 @@
-import { type FlotillaError, type ErrorCode, isFlotillaError, toFlotillaError } from '@flotilla/errors';
-import { unreachable } from '@flotilla/errors/internal';
+import { type FlotillaError, type ErrorCode, isFlotillaError } from '@flotilla/errors';
+import { toFlotillaError, unreachable } from '@flotilla/errors/internal';
 import { delay, type Runtime, withDeadline } from '@flotilla/runtime';
 import { callAborted, reasonOf } from '../client-errors.js';
 import { type Backoff, backoffMs } from '../connection/backoff.js';

@@ -1,4 +1,4 @@
-import { nextIncarnation } from '@flotilla/wire';
+import { nextIncarnation } from '@flotilla/wire/internal';
 import { expect, test } from 'vitest';
 import { FakeCluster } from '../../test/fake-cluster.js';
 

@@ -1,4 +1,5 @@
-import { type Backoff, backoffMs as waitMs, type Runtime } from '@flotilla/runtime';
+import type { Runtime } from '@flotilla/runtime';
+import { type Backoff, backoffMs as waitMs } from '@flotilla/runtime/internal';
 
 export type { Backoff };
 

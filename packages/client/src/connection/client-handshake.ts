@@ -1,14 +1,7 @@
 import { FlotillaError, isFlotillaError } from '@flotilla/errors';
 import type { Handshake } from '@flotilla/transport';
-import {
-  decodeHello,
-  decodeRefusal,
-  encodeHello,
-  encodeRefusal,
-  isLaterIncarnation,
-  levelCapabilities,
-  WIRE_VERSIONS,
-} from '@flotilla/wire';
+import { decodeHello, decodeRefusal, encodeHello, encodeRefusal, WIRE_VERSIONS } from '@flotilla/wire';
+import { isLaterIncarnation, levelCapabilities } from '@flotilla/wire/internal';
 
 /** The cluster that a client belongs to; undefined until a node reports it. */
 export interface ClusterIdentity {

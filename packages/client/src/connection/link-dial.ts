@@ -1,4 +1,5 @@
-import { type FlotillaError, toFlotillaError } from '@flotilla/errors';
+import type { FlotillaError } from '@flotilla/errors';
+import { toFlotillaError } from '@flotilla/errors/internal';
 import type { Runtime } from '@flotilla/runtime';
 import type { Connection, Handshake, Transport } from '@flotilla/transport';
 import { dialFailed, withOutcome } from '../client-errors.js';

@@ -1,13 +1,7 @@
-import { type FlotillaError, toFlotillaError } from '@flotilla/errors';
-import { connectionClosed, invalidArgument } from '@flotilla/errors/internal';
-import {
-  CLIENT_FRAME_BYTES_TARGET,
-  ClientFrameWriter,
-  encodePing,
-  readServerFrame,
-  type ServerMessage,
-  type WatchMessage,
-} from '@flotilla/kv/protocol';
+import type { FlotillaError } from '@flotilla/errors';
+import { connectionClosed, invalidArgument, toFlotillaError } from '@flotilla/errors/internal';
+import { ClientFrameWriter, readServerFrame, type ServerMessage, type WatchMessage } from '@flotilla/kv/protocol';
+import { CLIENT_FRAME_BYTES_TARGET, encodePing } from '@flotilla/kv/internal/protocol';
 import type { Runtime } from '@flotilla/runtime';
 import type { CloseReason, Connection, Handshake, Transport } from '@flotilla/transport';
 import { decodeHello } from '@flotilla/wire';

@@ -1,7 +1,8 @@
 import type { ErrorCode, FlotillaError } from '@flotilla/errors';
 import { connectionClosed, invalidConfig } from '@flotilla/errors/internal';
 import type { Runtime } from '@flotilla/runtime';
-import { canonicalAddress, type NodeInfo } from '@flotilla/routing';
+import type { NodeInfo } from '@flotilla/routing';
+import { canonicalAddress } from '@flotilla/routing/internal';
 import type { Handshake, Transport } from '@flotilla/transport';
 import { clientHandshake } from './client-handshake.js';
 import { NodeLink } from './node-link.js';

@@ -1,7 +1,9 @@
 import { utf8Encode } from '@flotilla/bytes';
-import { badArgument, DURATION, isBytes, type Rule, type Rules, SIGNAL } from '@flotilla/errors';
-import { checkKeyspace } from '@flotilla/kv/protocol';
+import type { Rule } from '@flotilla/errors';
+import { badArgument, DURATION, isBytes, type Rules, SIGNAL } from '@flotilla/errors/internal';
+import { checkKeyspace } from '@flotilla/kv/internal/protocol';
 
+export type { Rule } from '@flotilla/errors';
 export {
   badArgument,
   check,
@@ -13,13 +15,12 @@ export {
   oneOf,
   POSITIVE,
   record,
-  type Rule,
   type Rules,
   shown,
   SIGNAL,
   TEXT,
   WHOLE,
-} from '@flotilla/errors';
+} from '@flotilla/errors/internal';
 
 /** A key or a value: bytes, or text that is taken as UTF-8. */
 export type BytesLike = string | Uint8Array;

@@ -1,12 +1,6 @@
 import type { FlotillaError } from '@flotilla/errors';
-import {
-  checkCommand,
-  type Command,
-  type Consistency,
-  encodeCommand,
-  GROUP_WIDE_VSHARD,
-  groupOfKeyspace,
-} from '@flotilla/kv/protocol';
+import { type Command, type Consistency, encodeCommand } from '@flotilla/kv/protocol';
+import { checkCommand, GROUP_WIDE_VSHARD, groupOfKeyspace } from '@flotilla/kv/internal/protocol';
 import { vshardOfKey } from '@flotilla/routing';
 import type { Runtime } from '@flotilla/runtime';
 import type { AnswerReader } from '../request/pending-request.js';

@@ -1,9 +1,8 @@
-import { checkUnknownOptions, type FlotillaError } from '@flotilla/errors';
-import { limitExceeded } from '@flotilla/errors/internal';
+import type { FlotillaError } from '@flotilla/errors';
+import { checkUnknownOptions, limitExceeded } from '@flotilla/errors/internal';
 import {
   type Compare,
   type CompareRelation,
-  deleteRangeOperation,
   type KeyRange,
   type Operation,
   putOperation,
@@ -12,6 +11,7 @@ import {
   TXN_OPERATIONS_MAX,
   type TxnOperation,
 } from '@flotilla/kv/protocol';
+import { deleteRangeOperation } from '@flotilla/kv/internal/protocol';
 import { rangeOf } from './key-selector.js';
 import { badArgument, type BytesLike, bytesOf, check, oneOf, record, WHOLE } from './arguments.js';
 import {

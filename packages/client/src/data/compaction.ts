@@ -1,5 +1,6 @@
-import { toFlotillaError } from '@flotilla/errors';
-import { type Command, cursorScope, decodeCursor, groupOfKeyspace } from '@flotilla/kv/protocol';
+import { toFlotillaError } from '@flotilla/errors/internal';
+import type { Command } from '@flotilla/kv/protocol';
+import { cursorScope, decodeCursor, groupOfKeyspace } from '@flotilla/kv/internal/protocol';
 import { withOutcome } from '../client-errors.js';
 import { readCompact } from './answers.js';
 import { badArgument, check, checkOptions, POSITIVE, record } from './arguments.js';

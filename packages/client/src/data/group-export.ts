@@ -1,13 +1,13 @@
-import { FlotillaError, isFlotillaError, toFlotillaError } from '@flotilla/errors';
-import { incompatibleVersion } from '@flotilla/errors/internal';
+import { FlotillaError, isFlotillaError } from '@flotilla/errors';
+import { incompatibleVersion, toFlotillaError } from '@flotilla/errors/internal';
+import type { ExportRequest } from '@flotilla/kv/protocol';
 import {
   decodeExportPage,
   decodeReply,
   encodeExportRequest,
   type ExportPage,
-  type ExportRequest,
   STORED_KEY_BYTES_MAX,
-} from '@flotilla/kv/protocol';
+} from '@flotilla/kv/internal/protocol';
 import { METADATA_GROUP } from '@flotilla/routing';
 import { delay, type Runtime, withDeadline } from '@flotilla/runtime';
 import { callTimedOut } from '../client-errors.js';

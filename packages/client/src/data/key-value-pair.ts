@@ -1,4 +1,4 @@
-import { utf8Decode } from '@flotilla/bytes';
+import { utf8Decode } from '@flotilla/bytes/internal';
 import type { KeyValue } from '@flotilla/kv/protocol';
 
 /** A key with its value and revisions. */

@@ -1,4 +1,4 @@
-import { checkUnknownOptions, type KnownOptions } from '@flotilla/errors';
+import { checkUnknownOptions, type KnownOptions } from '@flotilla/errors/internal';
 import {
   CALL_RULES,
   checkOptions,

@@ -1,6 +1,8 @@
 import { compare } from '@flotilla/bytes';
-import { FlotillaError, isFlotillaError, toFlotillaError } from '@flotilla/errors';
-import { deleteRangeOperation, type KeyRange, rangeOperation, vshardOfRange } from '@flotilla/kv/protocol';
+import { FlotillaError, isFlotillaError } from '@flotilla/errors';
+import { toFlotillaError } from '@flotilla/errors/internal';
+import { type KeyRange, rangeOperation } from '@flotilla/kv/protocol';
+import { deleteRangeOperation, vshardOfRange } from '@flotilla/kv/internal/protocol';
 import { reasonOf } from '../client-errors.js';
 import type { ClusterView } from '../cluster-view/cluster-view.js';
 import { type GroupDelete, type GroupRange, readDelete, readRange } from './answers.js';

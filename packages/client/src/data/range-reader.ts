@@ -1,16 +1,12 @@
 import {
-  checkRange,
   type Command,
   type Consistency,
-  cursorScope,
-  decodeCursor,
-  encodeCursor,
   KEY_BYTES_MAX,
   type KeyRange,
   type KeyValue,
-  prefixEnd,
   type RangeOperation,
 } from '@flotilla/kv/protocol';
+import { checkRange, cursorScope, decodeCursor, encodeCursor, prefixEnd } from '@flotilla/kv/internal/protocol';
 import { invalidAnswer } from '../client-errors.js';
 import type { ClusterView } from '../cluster-view/cluster-view.js';
 import { type GroupRange, readRange } from './answers.js';

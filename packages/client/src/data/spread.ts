@@ -1,6 +1,7 @@
 import { isFlotillaError } from '@flotilla/errors';
-import { GROUP_WIDE_VSHARD, groupOfKeyspace, type KeyRange, vshardOfRange } from '@flotilla/kv/protocol';
-import { lineageOf } from '@flotilla/routing';
+import type { KeyRange } from '@flotilla/kv/protocol';
+import { GROUP_WIDE_VSHARD, groupOfKeyspace, vshardOfRange } from '@flotilla/kv/internal/protocol';
+import { lineageOf } from '@flotilla/routing/internal';
 import type { ClusterView } from '../cluster-view/cluster-view.js';
 import type { Destination } from './call.js';
 

@@ -1,5 +1,6 @@
 import { isFlotillaError } from '@flotilla/errors';
-import { type LeaseGrantOperation, LEASES_AT_ONCE_MAX, type TxnOperation } from '@flotilla/kv/protocol';
+import type { LeaseGrantOperation, TxnOperation } from '@flotilla/kv/protocol';
+import { LEASES_AT_ONCE_MAX } from '@flotilla/kv/internal/protocol';
 import type { Runtime, Timer } from '@flotilla/runtime';
 import type { CallOptions } from '../data/requests.js';
 import { DONE, type LongCalls, pause } from '../request/long-calls.js';

@@ -1,16 +1,14 @@
 import { vshardOfKey } from '@flotilla/routing';
-import {
-  type CommandAnswer,
-  type Consistency,
-  groupOfKeyspace,
-  type KeyValue,
-  type LeaseGrantOperation,
-  leaseOfVshard,
-  type Operation,
-  type RangeOperation,
-  type TxnAnswer,
-  vshardOfLease,
+import type {
+  CommandAnswer,
+  Consistency,
+  KeyValue,
+  LeaseGrantOperation,
+  Operation,
+  RangeOperation,
+  TxnAnswer,
 } from '@flotilla/kv/protocol';
+import { groupOfKeyspace, leaseOfVshard, vshardOfLease } from '@flotilla/kv/internal/protocol';
 import type { Runtime } from '@flotilla/runtime';
 import type { ClusterView } from '../cluster-view/cluster-view.js';
 import { type Caller, type Destination, groupWide } from '../data/call.js';

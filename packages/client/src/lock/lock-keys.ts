@@ -1,12 +1,6 @@
 import { utf8Encode } from '@flotilla/bytes';
-import {
-  KEY_BYTES_MAX,
-  type KeyRange,
-  limitExceeded,
-  prefixRange,
-  type RangeOperation,
-  rangeOperation,
-} from '@flotilla/kv/protocol';
+import { KEY_BYTES_MAX, type KeyRange, type RangeOperation, rangeOperation } from '@flotilla/kv/protocol';
+import { limitExceeded, prefixRange } from '@flotilla/kv/internal/protocol';
 import { badArgument, type BytesLike, bytesOf } from '../data/arguments.js';
 import { losslessText } from '../data/key-value-pair.js';
 

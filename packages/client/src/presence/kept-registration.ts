@@ -1,5 +1,6 @@
 import { isFlotillaError } from '@flotilla/errors';
-import { checkCommand, type Compare, putOperation } from '@flotilla/kv/protocol';
+import { type Compare, putOperation } from '@flotilla/kv/protocol';
+import { checkCommand } from '@flotilla/kv/internal/protocol';
 import { type BytesLike, bytesOf } from '../data/arguments.js';
 import type { CallOptions, KeyCallOptions } from '../data/requests.js';
 import type { Grant, KeptLeases, LeaseRequest } from '../lease/kept-leases.js';

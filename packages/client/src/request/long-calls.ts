@@ -1,5 +1,5 @@
 import { type ErrorCode, type FlotillaError, isFlotillaError } from '@flotilla/errors';
-import { groupOfKeyspace } from '@flotilla/kv/protocol';
+import { groupOfKeyspace } from '@flotilla/kv/internal/protocol';
 import { delay, onAbort, type Runtime } from '@flotilla/runtime';
 import { callAborted, callTimedOut, clientClosed } from '../client-errors.js';
 import type { ClusterView } from '../cluster-view/cluster-view.js';

@@ -1,6 +1,8 @@
 import { decodeError, type FlotillaError, isFlotillaError, type Outcome } from '@flotilla/errors';
-import { answerOf, type ClientFrameWriter, decodeAnswer, errorOfAnswer } from '@flotilla/kv/protocol';
-import { DeadlineSweep, onAbort, type Runtime } from '@flotilla/runtime';
+import { type ClientFrameWriter, decodeAnswer } from '@flotilla/kv/protocol';
+import { answerOf, errorOfAnswer } from '@flotilla/kv/internal/protocol';
+import { onAbort, type Runtime } from '@flotilla/runtime';
+import { DeadlineSweep } from '@flotilla/runtime/internal';
 import {
   callAborted,
   callTimedOut,

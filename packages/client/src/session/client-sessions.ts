@@ -1,7 +1,9 @@
 import type { FlotillaError } from '@flotilla/errors';
-import { type ClientFrameWriter, GROUP_WIDE_VSHARD } from '@flotilla/kv/protocol';
+import type { ClientFrameWriter } from '@flotilla/kv/protocol';
+import { GROUP_WIDE_VSHARD } from '@flotilla/kv/internal/protocol';
 import type { Runtime } from '@flotilla/runtime';
-import { CLIENT_ID_BYTES, encodeSessionEnvelope } from '@flotilla/wire';
+import { encodeSessionEnvelope } from '@flotilla/wire';
+import { CLIENT_ID_BYTES } from '@flotilla/wire/internal';
 import { clientClosed } from '../client-errors.js';
 import type { LinkRequest } from '../connection/node-link.js';
 import { PendingRequest, type RequestOwner, type RequestSpec } from '../request/pending-request.js';

@@ -1,5 +1,6 @@
 import type { FlotillaError } from '@flotilla/errors';
-import { type KeyRange, prefixRange, rangeOperation } from '@flotilla/kv/protocol';
+import { type KeyRange, rangeOperation } from '@flotilla/kv/protocol';
+import { prefixRange } from '@flotilla/kv/internal/protocol';
 import { onAbort, type Runtime } from '@flotilla/runtime';
 import type { ClusterView } from '../cluster-view/cluster-view.js';
 import type { Destination } from '../data/call.js';

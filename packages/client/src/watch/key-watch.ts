@@ -1,5 +1,6 @@
 import type { FlotillaError } from '@flotilla/errors';
-import { checkRange, cursorScope, decodeCursor, encodeCursor, type WatchEvent } from '@flotilla/kv/protocol';
+import type { WatchEvent } from '@flotilla/kv/protocol';
+import { checkRange, cursorScope, decodeCursor, encodeCursor } from '@flotilla/kv/internal/protocol';
 import type { Runtime } from '@flotilla/runtime';
 import { callAborted, clientClosed } from '../client-errors.js';
 import type { ClusterView } from '../cluster-view/cluster-view.js';

@@ -1,5 +1,15 @@
-import { check, checkOptionNames, checkOptions, FLAG, FlotillaError, LIST, SIGNAL, WHOLE } from '@flotilla/errors';
-import { invalidArgument, unexpectedResponse } from '@flotilla/errors/internal';
+import { FlotillaError } from '@flotilla/errors';
+import {
+  check,
+  checkOptionNames,
+  checkOptions,
+  FLAG,
+  invalidArgument,
+  LIST,
+  SIGNAL,
+  unexpectedResponse,
+  WHOLE,
+} from '@flotilla/errors/internal';
 import {
   type ClusterTopology,
   groupOfVshard,
@@ -55,9 +65,6 @@ export interface MetadataApi {
    */
   propose(command: Uint8Array, options?: WaitOptions): Promise<MetadataProposed>;
 }
-
-/** @deprecated Use `ClusterNode['metadata']`. */
-export type MetadataFace = MetadataApi;
 
 /**
  * A node of a cluster: the groups that it holds, its view of the cluster, and the admin operations.

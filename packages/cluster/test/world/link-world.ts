@@ -1,4 +1,5 @@
-import { utf8Decode, utf8Encode } from '@flotilla/bytes';
+import { utf8Encode } from '@flotilla/bytes';
+import { utf8Decode } from '@flotilla/bytes/internal';
 import type { FlotillaError } from '@flotilla/errors';
 import type { NodeInfo } from '@flotilla/routing';
 import { type VirtualRuntime, VirtualWorld } from '@flotilla/runtime/virtual';

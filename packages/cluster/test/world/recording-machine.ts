@@ -1,4 +1,5 @@
-import { utf8Decode, utf8Encode } from '@flotilla/bytes';
+import { utf8Encode } from '@flotilla/bytes';
+import { utf8Decode } from '@flotilla/bytes/internal';
 import type { Command, PinnedSnapshot, StateMachine } from '../../src/host/state-machine.js';
 
 /** A command as it was applied. */

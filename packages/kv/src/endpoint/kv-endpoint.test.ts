@@ -10,14 +10,9 @@ import { type EndpointLimits, KvEndpoint } from '../endpoint.js';
 import { KvGroups } from '../index.js';
 import {
   ALL_KEYS,
-  answerOf,
   type CommandAnswer,
   decodeAnswer,
   decodeClusterMap,
-  decodeJsonReply,
-  decodeReply,
-  deleteRangeOperation,
-  encodeAdminRequest,
   encodeCommand,
   encodeMapRequest,
   type KeyRange,
@@ -28,6 +23,13 @@ import {
   VALUE_BYTES_MAX,
   type WatchMessage,
 } from '../protocol.js';
+import {
+  answerOf,
+  decodeJsonReply,
+  decodeReply,
+  deleteRangeOperation,
+  encodeAdminRequest,
+} from '../internal-protocol.js';
 
 const utf8 = (text: string): Uint8Array => new TextEncoder().encode(text);
 const text = (bytes: Uint8Array): string => new TextDecoder().decode(bytes);

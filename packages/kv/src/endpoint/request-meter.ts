@@ -1,4 +1,5 @@
-import { DurationHistogram, histogramSamples, type MetricFamily, type MetricSample } from '@flotilla/cluster';
+import { DurationHistogram, type MetricFamily, type MetricSample } from '@flotilla/cluster';
+import { histogramSamples } from '@flotilla/cluster/internal';
 import { isFlotillaError } from '@flotilla/errors';
 import type { Runtime } from '@flotilla/runtime';
 import type { Command } from '../protocol/operation.js';

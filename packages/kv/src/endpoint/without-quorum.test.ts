@@ -6,17 +6,8 @@ import { FakeConnection } from '../../test/fake-connection.js';
 import { FakeNode } from '../../test/fake-node.js';
 import { KvEndpoint } from '../endpoint.js';
 import { KvGroups } from '../index.js';
-import {
-  ALL_KEYS,
-  answerOf,
-  type Consistency,
-  decodeAnswer,
-  decodeJsonReply,
-  encodeAdminRequest,
-  encodeCommand,
-  putOperation,
-  rangeOperation,
-} from '../protocol.js';
+import { ALL_KEYS, type Consistency, decodeAnswer, encodeCommand, putOperation, rangeOperation } from '../protocol.js';
+import { answerOf, decodeJsonReply, encodeAdminRequest } from '../internal-protocol.js';
 
 const KEYSPACE = 1;
 const utf8 = (text: string) => new TextEncoder().encode(text);

@@ -1,16 +1,7 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import {
-  type Command,
-  type CommandAnswer,
-  COMMAND_VERSION,
-  decodeAnswer,
-  decodeCommand,
-  encodeAnswer,
-  encodeCommand,
-  LEASE_COMMAND_VERSION,
-  putOperation,
-} from '../protocol.js';
+import { type Command, type CommandAnswer, decodeAnswer, encodeCommand, putOperation } from '../protocol.js';
+import { COMMAND_VERSION, decodeCommand, encodeAnswer, LEASE_COMMAND_VERSION } from '../internal-protocol.js';
 
 const anyNumber = fc.maxSafeNat();
 const anyBytes = fc.uint8Array({ maxLength: 8 });

@@ -7,11 +7,11 @@ import {
   type CommandAnswer,
   decodeAnswer,
   encodeCommand,
-  leaseOfVshard,
   type Operation,
   putOperation,
   rangeOperation,
 } from '../protocol.js';
+import { leaseOfVshard } from '../internal-protocol.js';
 import { KvStateMachine } from '../state-machine/kv-state-machine.js';
 import { roundedTtl } from './lease.js';
 

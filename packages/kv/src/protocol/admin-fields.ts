@@ -1,6 +1,6 @@
 // How the arguments and the results of admin operations are checked.
-import { FLAG as BOOLEAN, LIST, type Rule, WHOLE } from '@flotilla/errors';
-import { invalidArgument } from '@flotilla/errors/internal';
+import type { Rule } from '@flotilla/errors';
+import { FLAG as BOOLEAN, invalidArgument, LIST, WHOLE } from '@flotilla/errors/internal';
 
 /** One field of an admin request. */
 export interface Field<T> {

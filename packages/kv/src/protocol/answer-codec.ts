@@ -1,6 +1,7 @@
 import { ByteReader, ByteWriter } from '@flotilla/bytes';
 import { blob, flag, list, struct, union, varint } from '@flotilla/bytes/internal';
-import { assertNever, decodeError, encodeError, type FlotillaError, ENCODED_ERROR_BYTES_MAX } from '@flotilla/errors';
+import { assertNever, decodeError, encodeError, type FlotillaError } from '@flotilla/errors';
+import { ENCODED_ERROR_BYTES_MAX } from '@flotilla/errors/internal';
 import { malformedAsFrame } from './command-codec.js';
 import type { LeaseState } from './lease-operation.js';
 import { TXN_OPERATIONS_MAX } from './limits.js';

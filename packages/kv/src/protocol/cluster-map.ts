@@ -11,14 +11,8 @@ import {
   varint,
   versioned,
 } from '@flotilla/bytes/internal';
-import {
-  type ClusterTopology,
-  decodeRoutingTable,
-  decodeTopology,
-  encodeRoutingTable,
-  encodeTopology,
-  type RoutingTable,
-} from '@flotilla/routing';
+import type { ClusterTopology, RoutingTable } from '@flotilla/routing';
+import { decodeRoutingTable, decodeTopology, encodeRoutingTable, encodeTopology } from '@flotilla/routing/internal';
 import { unreadable } from './command-codec.js';
 
 const MAP_VERSION = 1;

@@ -1,31 +1,33 @@
 import { isFlotillaError } from '@flotilla/errors';
-import { EMPTY_ROUTING_TABLE, EMPTY_TOPOLOGY } from '@flotilla/routing';
+import { EMPTY_ROUTING_TABLE, EMPTY_TOPOLOGY } from '@flotilla/routing/internal';
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { anyCommand, anyRange } from '../../test/arbitraries.js';
 import {
   type AdminRequest,
-  answerOf,
   ClientFrameWriter,
-  type ClientMessage,
   decodeAnswer,
   decodeClusterMap,
+  encodeCommand,
+  encodeMapRequest,
+  readServerFrame,
+  type ServerMessage,
+} from '../protocol.js';
+import {
+  answerOf,
+  type ClientMessage,
   decodeCommand,
   decodeCursor,
   decodeJsonReply,
   decodeLaneRequest,
   encodeAdminRequest,
   encodeClusterMap,
-  encodeCommand,
   encodeCursor,
   encodeErrorReply,
   encodeJsonReply,
-  encodeMapRequest,
   readClientFrame,
-  readServerFrame,
   ServerFrameWriter,
-  type ServerMessage,
-} from '../protocol.js';
+} from '../internal-protocol.js';
 
 const anyNumber = fc.nat(Number.MAX_SAFE_INTEGER);
 const anyBytes = fc.uint8Array({ maxLength: 40 });

@@ -1,4 +1,5 @@
-import { utf8Decode, utf8Encode } from '@flotilla/bytes';
+import { utf8Encode } from '@flotilla/bytes';
+import { utf8Decode } from '@flotilla/bytes/internal';
 import { decodeError, encodeError } from '@flotilla/errors';
 import { limitExceeded, malformedFrame } from '@flotilla/errors/internal';
 import { type AdminRequest, readAdminRequest } from './admin-operations.js';

@@ -1,13 +1,6 @@
 import { describe, expect, test } from 'vitest';
-import {
-  ALL_KEYS,
-  type Command,
-  deleteRangeOperation,
-  encodeCommand,
-  type Operation,
-  putOperation,
-  rangeOperation,
-} from '../protocol.js';
+import { ALL_KEYS, type Command, encodeCommand, type Operation, putOperation, rangeOperation } from '../protocol.js';
+import { deleteRangeOperation } from '../internal-protocol.js';
 import { quotaBounds } from './quota-bounds.js';
 import { type QuotaState, StorageQuota } from './storage-quota.js';
 

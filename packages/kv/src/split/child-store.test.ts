@@ -3,7 +3,8 @@ import type { PinnedSnapshot } from '@flotilla/cluster';
 import { VSHARD_COUNT, vshardOfKey } from '@flotilla/routing';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { type Command, deleteRangeOperation, encodeCommand, putOperation } from '../protocol.js';
+import { type Command, encodeCommand, putOperation } from '../protocol.js';
+import { deleteRangeOperation } from '../internal-protocol.js';
 import { KvStateMachine } from '../state-machine/kv-state-machine.js';
 
 const KEYS = Array.from({ length: 8 }, (_, at) => utf8Encode(`k${at}`));

@@ -1,4 +1,5 @@
-import { NO_SPLITS, type Split, type SplitHistory } from '@flotilla/routing';
+import type { Split, SplitHistory } from '@flotilla/routing';
+import { NO_SPLITS } from '@flotilla/routing/internal';
 import { KvStore } from '../store/kv-store.js';
 import type { ForkedContents, KvStoreMemory, StoreContents } from '../store/store-contents.js';
 import { baseOf, Version } from '../store/version.js';

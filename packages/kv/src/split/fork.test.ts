@@ -1,4 +1,5 @@
-import { utf8Decode, utf8Encode } from '@flotilla/bytes';
+import { utf8Encode } from '@flotilla/bytes';
+import { utf8Decode } from '@flotilla/bytes/internal';
 import type { PinnedSnapshot } from '@flotilla/cluster';
 import { vshardOfKey } from '@flotilla/routing';
 import fc from 'fast-check';
@@ -6,14 +7,12 @@ import { expect, test } from 'vitest';
 import {
   type Command,
   decodeAnswer,
-  deleteRangeOperation,
   encodeCommand,
-  errorOfAnswer,
-  prefixRange,
   putOperation,
   type RangeAnswer,
   rangeOperation,
 } from '../protocol.js';
+import { deleteRangeOperation, errorOfAnswer, prefixRange } from '../internal-protocol.js';
 import { KvGroups } from '../state-machine/kv-groups.js';
 import { KvStateMachine } from '../state-machine/kv-state-machine.js';
 

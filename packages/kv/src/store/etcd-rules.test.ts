@@ -2,21 +2,18 @@ import { FlotillaError } from '@flotilla/errors';
 import { beforeEach, describe, expect, test } from 'vitest';
 import {
   ALL_KEYS,
-  checkCommand,
   type CommandAnswer,
   type Compare,
-  deleteRangeOperation,
   type KeyRange,
   type Operation,
-  prefixRange,
   putOperation,
-  RANGE_END_OPEN,
   type RangeAnswer,
   type RangeOperation,
   rangeOperation,
   TXN_OPERATIONS_MAX,
   type TxnAnswer,
 } from '../protocol.js';
+import { checkCommand, deleteRangeOperation, prefixRange, RANGE_END_OPEN } from '../internal-protocol.js';
 import { KvStore } from './kv-store.js';
 import { executeCommand } from './command-execution.js';
 

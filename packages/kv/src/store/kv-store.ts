@@ -1,5 +1,6 @@
 import { invariant } from '@flotilla/errors';
-import { NO_SPLITS, type Split, type SplitHistory } from '@flotilla/routing';
+import type { Split, SplitHistory } from '@flotilla/routing';
+import { NO_SPLITS } from '@flotilla/routing/internal';
 import { LeaseTable } from '../lease/lease-table.js';
 import { keyspaceOfKey } from '../protocol/keyspace.js';
 import { ForeignKeys, isForeign } from '../split/foreign-keys.js';

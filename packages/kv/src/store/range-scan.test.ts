@@ -1,7 +1,8 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { anyCommand, anyRangeOperation } from '../../test/arbitraries.js';
-import { checkCommand, putOperation, rangeOperation } from '../protocol.js';
+import { putOperation, rangeOperation } from '../protocol.js';
+import { checkCommand } from '../internal-protocol.js';
 import { executeCommand } from './command-execution.js';
 import { compositeRange } from './key-index.js';
 import { KvStore } from './kv-store.js';

@@ -1,8 +1,10 @@
-import { fromHex, toHex } from '@flotilla/bytes';
+import { toHex } from '@flotilla/bytes';
+import { fromHex } from '@flotilla/bytes/internal';
 import { isFlotillaError } from '@flotilla/errors';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { deleteRangeOperation, putOperation } from '../protocol.js';
+import { putOperation } from '../protocol.js';
+import { deleteRangeOperation } from '../internal-protocol.js';
 import { executeCommand } from './command-execution.js';
 import { KvStore } from './kv-store.js';
 import { encodeSnapshot, RecentKeys, SnapshotDecoder } from './snapshot-codec.js';

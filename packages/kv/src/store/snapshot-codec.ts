@@ -1,7 +1,8 @@
 import { ByteReader, ByteWriter, bulkCrc32c, MalformedBytes } from '@flotilla/bytes';
 import { FlotillaError } from '@flotilla/errors';
 import { incompatibleVersion } from '@flotilla/errors/internal';
-import { NO_SPLITS, SplitHistory } from '@flotilla/routing';
+import { SplitHistory } from '@flotilla/routing';
+import { NO_SPLITS } from '@flotilla/routing/internal';
 import type { PinnedLease } from '../lease/lease-table.js';
 import { toOneByteString } from '../protocol/keyspace.js';
 import { NO_DEADLINE } from '../protocol/lease-operation.js';

@@ -1,6 +1,7 @@
 import { createHash, X509Certificate } from 'node:crypto';
 import { invalidArgument } from '@flotilla/errors/internal';
-import { type CertificateClaims, certificateClaims, CLIENT_CERTIFICATE_NAME } from '@flotilla/transport';
+import { type CertificateClaims, certificateClaims } from '@flotilla/transport';
+import { CLIENT_CERTIFICATE_NAME } from '@flotilla/transport/internal';
 import { certificateIdentity } from '@flotilla/transport-ws';
 
 /** The role of a certificate in a cluster. `other`: it has no name under `flotilla`. */

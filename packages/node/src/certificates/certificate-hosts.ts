@@ -1,6 +1,6 @@
 import { isIP } from 'node:net';
 import { invalidArgument } from '@flotilla/errors/internal';
-import { isReservedName } from '@flotilla/transport';
+import { isReservedName } from '@flotilla/transport/internal';
 
 export interface CertificateHost {
   readonly type: 'dns' | 'ip';

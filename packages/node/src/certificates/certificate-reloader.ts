@@ -1,6 +1,5 @@
 import type { MetricFamily } from '@flotilla/cluster';
-import { toFlotillaError } from '@flotilla/errors';
-import { invalidConfig } from '@flotilla/errors/internal';
+import { invalidConfig, toFlotillaError } from '@flotilla/errors/internal';
 import type { Runtime, Timer } from '@flotilla/runtime';
 import type { Logger } from '../log/logger.js';
 import type { CertificateFacts } from './certificate-facts.js';

@@ -7,7 +7,7 @@ import {
   isReservedName,
   NODE_CERTIFICATE_NAME,
   nodeCertificateName,
-} from '@flotilla/transport';
+} from '@flotilla/transport/internal';
 import * as x509 from '@peculiar/x509';
 import { certificateFacts, type CertificateFacts, readCertificates } from './certificate-facts.js';
 import type { CertificateHost } from './certificate-hosts.js';

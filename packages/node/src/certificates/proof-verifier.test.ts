@@ -1,5 +1,6 @@
 import { FlotillaError } from '@flotilla/errors';
-import { certificateProof, decodeProof, encodeProof, provenBytes } from '@flotilla/transport/proof';
+import { certificateProof } from '@flotilla/transport/proof';
+import { decodeProof, encodeProof, provenBytes } from '@flotilla/transport/internal/proof';
 import { beforeAll, describe, expect, test } from 'vitest';
 import { makeCertificate, type TestCertificate } from '../../../../packages/transport-ws/test/certificates.js';
 import { CertificateProofVerifier } from './proof-verifier.js';

@@ -2,8 +2,8 @@ import { verify, X509Certificate } from 'node:crypto';
 import { unauthorized } from '@flotilla/errors/internal';
 import type { ProofVerifier, TlsIdentity } from '@flotilla/transport';
 import { certificateIdentity } from '@flotilla/transport-ws';
-import { parseAddress } from '@flotilla/transport/multiplex';
-import { decodeProof, provenBytes } from '@flotilla/transport/proof';
+import { parseAddress } from '@flotilla/transport/internal/multiplex';
+import { decodeProof, provenBytes } from '@flotilla/transport/internal/proof';
 import { certificateFacts, readCertificates } from './certificate-facts.js';
 import { type IdentityTexts, namesHost } from './server-identity.js';
 

@@ -2,7 +2,7 @@ import { createPrivateKey, type KeyObject, type X509Certificate } from 'node:cry
 import { isIP } from 'node:net';
 import { isFlotillaError } from '@flotilla/errors';
 import { invalidConfig } from '@flotilla/errors/internal';
-import { NODE_CERTIFICATE_NAME } from '@flotilla/transport';
+import { NODE_CERTIFICATE_NAME } from '@flotilla/transport/internal';
 import { readPemFile } from '../files/read-text.js';
 import { type CertificateFacts, certificateFacts, readCertificates } from './certificate-facts.js';
 

@@ -1,5 +1,5 @@
-import { type FlotillaError, isFlotillaError, toFlotillaError } from '@flotilla/errors';
-import { invalidConfig } from '@flotilla/errors/internal';
+import { type FlotillaError, isFlotillaError } from '@flotilla/errors';
+import { invalidConfig, toFlotillaError } from '@flotilla/errors/internal';
 
 /** A permission as `Deno.permissions` names it. */
 export type DenoPermission =

@@ -1,11 +1,12 @@
 import type { ClusterEvent, ClusterNode } from '@flotilla/cluster';
 import type { KvGroups } from '@flotilla/kv';
-import { groupsWithSessions, type KvEndpoint, startKvNode } from '@flotilla/kv/endpoint';
+import { type KvEndpoint, startKvNode } from '@flotilla/kv/endpoint';
+import { groupsWithSessions } from '@flotilla/kv/internal/endpoint';
 import type { HostMemory } from '@flotilla/runtime';
 import { systemRuntime } from '@flotilla/runtime/system';
 import type { SnapshotStore } from '@flotilla/storage';
 import { openNodeStorage } from '@flotilla/storage-node';
-import { parseAddress } from '@flotilla/transport/multiplex';
+import { parseAddress } from '@flotilla/transport/internal/multiplex';
 import type { CertificateReloader, CertificateStatus } from '../certificates/certificate-reloader.js';
 import { CertificateProofVerifier } from '../certificates/proof-verifier.js';
 import { CleanupStack } from '../cleanup-stack.js';

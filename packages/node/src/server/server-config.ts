@@ -1,8 +1,9 @@
-import { checkClusterConfig, type ClusterNodeConfig } from '@flotilla/cluster';
+import type { ClusterNodeConfig } from '@flotilla/cluster';
+import { checkClusterConfig } from '@flotilla/cluster/internal';
 import { invalidConfig } from '@flotilla/errors/internal';
-import { canonicalAddress } from '@flotilla/routing';
+import { canonicalAddress } from '@flotilla/routing/internal';
 import { isLoopbackAddress } from '@flotilla/transport';
-import { parseAddress } from '@flotilla/transport/multiplex';
+import { parseAddress } from '@flotilla/transport/internal/multiplex';
 import type { IdentityFiles } from '../certificates/server-identity.js';
 import { denoHere } from '../deno/deno.js';
 import { requireServePermissions } from '../deno/serve-permissions.js';

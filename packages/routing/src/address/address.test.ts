@@ -7,7 +7,7 @@ import {
   parseAddress,
   smallestSeed,
   sortedAddresses,
-} from '../index.js';
+} from '../internal.js';
 
 describe('the canonical form', () => {
   test.each([

@@ -1,4 +1,4 @@
-import { formatIpv6, parseIpv4, parseIpv6 } from '@flotilla/bytes';
+import { formatIpv6, parseIpv4, parseIpv6 } from '@flotilla/bytes/internal';
 import { FlotillaError } from '@flotilla/errors';
 import { invalidArgument } from '@flotilla/errors/internal';
 

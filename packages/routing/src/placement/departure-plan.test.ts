@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { planReturn } from '../index.js';
+import { planReturn } from '../internal.js';
 import { nodeOf, tableOf } from '../../test/sample-cluster.js';
 
 describe('cancelling a drain', () => {

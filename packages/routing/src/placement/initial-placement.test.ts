@@ -1,6 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { initialPlacement, initialRoutingTable, routingTableFault } from '../index.js';
+import { initialRoutingTable } from '../index.js';
+import { initialPlacement, routingTableFault } from '../internal.js';
 
 describe('initial placement', () => {
   test('data group k takes consecutive nodes from (k · factor) mod N, and group 0 the first nodes', () => {

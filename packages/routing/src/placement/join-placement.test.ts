@@ -1,12 +1,6 @@
 import { describe, expect, test } from 'vitest';
-import {
-  initialRoutingTable,
-  type JoinStep,
-  mayPromote,
-  planJoin,
-  type RoutingTable,
-  withGroupMembership,
-} from '../index.js';
+import { initialRoutingTable, type JoinStep, planJoin, type RoutingTable } from '../index.js';
+import { mayPromote, withGroupMembership } from '../internal.js';
 import { nodeOf, tableOf, topologyOf } from '../../test/sample-cluster.js';
 
 const entered = (table: RoutingTable, node: number, steps: readonly JoinStep[]): RoutingTable =>

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { type LoadPiece, planLoadExchange } from '../index.js';
+import { type LoadPiece, planLoadExchange } from '../internal.js';
 
 const anywhere = (): boolean => true;
 const piece = (group: number, node: number, load: number): LoadPiece => ({ group, node, load, mayGoTo: anywhere });

@@ -2,17 +2,19 @@ import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import {
   type GroupPlacement,
-  type GroupTarget,
   type NodeMemory,
   placementObstacles,
+  planReplicaMoves,
+  type ReplicaPlanInput,
+} from '../index.js';
+import {
+  type GroupTarget,
   planDeparture,
   planMigration,
   planReplicaCount,
-  planReplicaMoves,
-  type ReplicaPlanInput,
   targetsAfter,
   votersAtRest,
-} from '../index.js';
+} from '../internal.js';
 import { tableOf, topologyOf } from '../../test/sample-cluster.js';
 
 /** Nodes 1, 2, 3 and so on, and groups 0, 1, 2 and so on, at rest. */

@@ -4,12 +4,11 @@ import {
   type ClusterTopology,
   type GroupPlacement,
   type NodeInfo,
-  planReplicaLoad,
   planReplicaMoves,
   type ReplicaPlanInput,
   type RoutingTable,
-  targetsAfter,
 } from '../index.js';
+import { planReplicaLoad, targetsAfter } from '../internal.js';
 import { nodeOf, tableOf, topologyOf } from '../../test/sample-cluster.js';
 
 interface Cluster {

@@ -1,12 +1,10 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
+import { groupOfVshard, initialRoutingTable, type RoutingTable } from '../index.js';
 import {
   createRoutingTable,
   EMPTY_ROUTING_TABLE,
-  groupOfVshard,
   groupsOfNode,
-  initialRoutingTable,
-  type RoutingTable,
   uniformVshardMap,
   vshardCounts,
   vshardsOfGroup,
@@ -14,7 +12,7 @@ import {
   withGroupMembership,
   withGroupRemoved,
   withVshardMoved,
-} from '../index.js';
+} from '../internal.js';
 
 const table = initialRoutingTable({ nodes: [1, 2, 3], dataGroups: 4, replicationFactor: 3 });
 

@@ -1,14 +1,13 @@
 import { describe, expect, test } from 'vitest';
+import type { NodeInfo, NodeState } from '../index.js';
 import {
   EMPTY_TOPOLOGY,
-  type NodeInfo,
   nodeOfIncarnation,
   nodesInState,
-  type NodeState,
   withNode,
   withNodeAddresses,
   withNodeState,
-} from '../index.js';
+} from '../internal.js';
 
 const node = (id: number, fields: Partial<NodeInfo> = {}): NodeInfo => ({
   id,

@@ -1,7 +1,8 @@
 import { crc32c, utf8Encode } from '@flotilla/bytes';
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { uniformVshardMap, VSHARD_COUNT, vshardOfKey } from '../index.js';
+import { VSHARD_COUNT, vshardOfKey } from '../index.js';
+import { uniformVshardMap } from '../internal.js';
 
 const of = (text: string): number => vshardOfKey(utf8Encode(text));
 

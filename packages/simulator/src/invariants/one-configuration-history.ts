@@ -1,5 +1,6 @@
 import type { AppliedConfChange } from '@flotilla/cluster';
-import { type ConfState, confStatesEqual, isJoint, MessageType, TraceKind } from '@flotilla/raft-core';
+import { type ConfState, MessageType, TraceKind } from '@flotilla/raft-core';
+import { confStatesEqual, isJoint } from '@flotilla/raft-core/internal';
 import type { Observation, ObservationKind } from '../observation/observation.js';
 import type { ObservedCluster } from '../observation/observed-cluster.js';
 import type { ObservedGroup, ObservedReplica } from '../observation/observed-state.js';

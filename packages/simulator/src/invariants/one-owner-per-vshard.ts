@@ -1,4 +1,4 @@
-import { decodeCommand, errorOfAnswer, vshardOfCommand } from '@flotilla/kv/protocol';
+import { decodeCommand, errorOfAnswer, vshardOfCommand } from '@flotilla/kv/internal/protocol';
 import { METADATA_GROUP, type Split } from '@flotilla/routing';
 import type { Observation, ObservationKind } from '../observation/observation.js';
 import type { ObservedCluster } from '../observation/observed-cluster.js';

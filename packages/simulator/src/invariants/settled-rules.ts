@@ -1,5 +1,6 @@
 import { isFlotillaError } from '@flotilla/errors';
-import { type ConfState, isJoint } from '@flotilla/raft-core';
+import type { ConfState } from '@flotilla/raft-core';
+import { isJoint } from '@flotilla/raft-core/internal';
 import { METADATA_GROUP } from '@flotilla/routing';
 import type { Observation, ObservationKind } from '../observation/observation.js';
 import type { ObservedCluster } from '../observation/observed-cluster.js';

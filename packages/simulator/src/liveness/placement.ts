@@ -1,4 +1,5 @@
-import { METADATA_GROUP, votersAtRest, votersMax } from '@flotilla/routing';
+import { METADATA_GROUP } from '@flotilla/routing';
+import { votersAtRest, votersMax } from '@flotilla/routing/internal';
 import { rackOf, zoneOf } from '../world/machine-layout.js';
 import type { SimulatedCluster } from '../world/simulated-cluster.js';
 

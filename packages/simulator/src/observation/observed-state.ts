@@ -1,4 +1,5 @@
-import { type ConfState, EMPTY_CONFIGURATION, Role } from '@flotilla/raft-core';
+import { type ConfState, Role } from '@flotilla/raft-core';
+import { EMPTY_CONFIGURATION } from '@flotilla/raft-core/internal';
 import type { LogBatch } from '@flotilla/storage';
 import { CommittedLog } from './committed-log.js';
 import { ConfigurationHistory } from './configuration-history.js';

@@ -1,5 +1,5 @@
 import { toHex } from '@flotilla/bytes';
-import { decodeSplitCommand } from '@flotilla/cluster';
+import { decodeSplitCommand } from '@flotilla/cluster/internal';
 import { isFlotillaError } from '@flotilla/errors';
 import { type Split, VSHARD_COUNT } from '@flotilla/routing';
 import { decodeSessionEnvelope, type SessionEnvelope } from '@flotilla/wire';

@@ -1,5 +1,5 @@
-import { checkClusterConfig } from '@flotilla/cluster';
-import { canonicalAddress } from '@flotilla/routing';
+import { checkClusterConfig } from '@flotilla/cluster/internal';
+import { canonicalAddress } from '@flotilla/routing/internal';
 import { describe, expect, test } from 'vitest';
 import { FAULTS } from '../faults/faults.js';
 import { drawPlan, onlyActions } from './draw-plan.js';

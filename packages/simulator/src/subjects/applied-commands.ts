@@ -2,11 +2,10 @@ import {
   type Command,
   type CommandAnswer,
   decodeAnswer,
-  decodeCommand,
-  errorOfAnswer,
   type KeyValue,
   type OperationAnswer,
 } from '@flotilla/kv/protocol';
+import { decodeCommand, errorOfAnswer } from '@flotilla/kv/internal/protocol';
 import { METADATA_GROUP } from '@flotilla/routing';
 import { violated } from '../invariants/invariant.js';
 import type { Observation, ObservationOf } from '../observation/observation.js';

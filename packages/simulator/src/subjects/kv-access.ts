@@ -1,5 +1,6 @@
 import { FlotillaClient } from '@flotilla/client';
-import { type Command, decodeAnswer, encodeCommand, SHARDED_KEYSPACE } from '@flotilla/kv/protocol';
+import { type Command, decodeAnswer, encodeCommand } from '@flotilla/kv/protocol';
+import { SHARDED_KEYSPACE } from '@flotilla/kv/internal/protocol';
 import { encodeSessionEnvelope } from '@flotilla/wire';
 import type { SimulatedCluster } from '../world/simulated-cluster.js';
 

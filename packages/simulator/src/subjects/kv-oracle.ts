@@ -1,6 +1,8 @@
-import { utf8Decode, utf8Encode } from '@flotilla/bytes';
+import { utf8Encode } from '@flotilla/bytes';
+import { utf8Decode } from '@flotilla/bytes/internal';
 import type { KeyValuePair, WriteResult } from '@flotilla/client';
-import { type KeyValue, prefixRange } from '@flotilla/kv/protocol';
+import type { KeyValue } from '@flotilla/kv/protocol';
+import { prefixRange } from '@flotilla/kv/internal/protocol';
 import { violated } from '../invariants/invariant.js';
 import type { Observer } from '../observation/observation.js';
 import {

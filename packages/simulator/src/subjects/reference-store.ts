@@ -1,14 +1,15 @@
-import { compare, equals, utf8Decode, utf8Encode } from '@flotilla/bytes';
-import {
-  type Compare,
-  isOpenEnd,
-  type KeyRange,
-  type KeyValue,
-  type Operation,
-  type OperationAnswer,
-  type RangeOperation,
-  type TxnOperation,
+import { compare, equals, utf8Encode } from '@flotilla/bytes';
+import { utf8Decode } from '@flotilla/bytes/internal';
+import type {
+  Compare,
+  KeyRange,
+  KeyValue,
+  Operation,
+  OperationAnswer,
+  RangeOperation,
+  TxnOperation,
 } from '@flotilla/kv/protocol';
+import { isOpenEnd } from '@flotilla/kv/internal/protocol';
 import { type Split, vshardOfKey } from '@flotilla/routing';
 
 /** One version of a key. */

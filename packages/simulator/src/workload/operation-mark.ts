@@ -1,4 +1,4 @@
-import { utf8Decode } from '@flotilla/bytes';
+import { utf8Decode } from '@flotilla/bytes/internal';
 import { compare, type CompareSpec } from '@flotilla/client';
 import type { Command } from '@flotilla/kv/protocol';
 

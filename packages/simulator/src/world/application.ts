@@ -1,5 +1,6 @@
 import type { ClusterNode, ClusterNodeOptions, StateMachine } from '@flotilla/cluster';
-import { groupsWithSessions, KvEndpoint, startKvNode } from '@flotilla/kv/endpoint';
+import { KvEndpoint, startKvNode } from '@flotilla/kv/endpoint';
+import { groupsWithSessions } from '@flotilla/kv/internal/endpoint';
 import type { Runtime } from '@flotilla/runtime';
 
 /** What runs on the nodes of a simulated cluster. */

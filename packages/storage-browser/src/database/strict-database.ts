@@ -2,7 +2,7 @@ import { get, promisifyRequest, type UseStore } from 'idb-keyval';
 import { FlotillaError, isFlotillaError } from '@flotilla/errors';
 import type { Runtime } from '@flotilla/runtime';
 import type { Durability } from '@flotilla/storage';
-import { failed, full } from '@flotilla/storage/engine';
+import { failed, full } from '@flotilla/storage/internal/engine';
 import { takeWebLock, type WebLock } from './web-lock.js';
 
 const OBJECT_STORE = 'flotilla';

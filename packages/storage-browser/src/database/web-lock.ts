@@ -1,6 +1,6 @@
 import { FlotillaError } from '@flotilla/errors';
 import type { Runtime } from '@flotilla/runtime';
-import { failed } from '@flotilla/storage/engine';
+import { failed } from '@flotilla/storage/internal/engine';
 
 /** How long to wait for a lock that is held (ms). Its owner may be a page or worker that is just being closed. */
 const WAIT_MS = 1_000;

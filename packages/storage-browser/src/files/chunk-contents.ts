@@ -1,6 +1,6 @@
 import { get } from 'idb-keyval';
 import type { Durability } from '@flotilla/storage';
-import { failed } from '@flotilla/storage/engine';
+import { failed } from '@flotilla/storage/internal/engine';
 import { keysUnder, type StrictDatabase } from '../database/strict-database.js';
 import type { FileContent, FileContents } from './database-files.js';
 

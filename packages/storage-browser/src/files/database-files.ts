@@ -1,6 +1,6 @@
 import { FlotillaError } from '@flotilla/errors';
 import type { Durability, FileHandle, Files, FolderLock, OpenOptions } from '@flotilla/storage';
-import { failed, invalid } from '@flotilla/storage/engine';
+import { failed, invalid } from '@flotilla/storage/internal/engine';
 import { keysUnder, type StrictDatabase } from '../database/strict-database.js';
 
 /** The bytes of one file, independent of its name. */

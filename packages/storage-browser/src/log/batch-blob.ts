@@ -1,6 +1,6 @@
 import { ByteReader, ByteWriter, crc32c, MalformedBytes } from '@flotilla/bytes';
 import type { GroupWrite, LogBatch } from '@flotilla/storage';
-import { corrupt, decodeGroupWrite, encodeGroupWrite, incompatible } from '@flotilla/storage/engine';
+import { corrupt, decodeGroupWrite, encodeGroupWrite, incompatible } from '@flotilla/storage/internal/engine';
 
 /*
  * A blob: u32 magic, u8 version, u8 kind, varint sequence of its first batch, varint number of batches, then each batch

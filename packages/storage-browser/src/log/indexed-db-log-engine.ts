@@ -1,7 +1,7 @@
 import { get } from 'idb-keyval';
 import { type FlotillaError, isFlotillaError } from '@flotilla/errors';
 import type { Durability, GroupWrite, LogBatch, LogEngine, LogEngineStats, RecoveredGroup } from '@flotilla/storage';
-import { corrupt, failed, GroupState, groupWriteBytesMax, invalid, LogShape } from '@flotilla/storage/engine';
+import { corrupt, failed, GroupState, groupWriteBytesMax, invalid, LogShape } from '@flotilla/storage/internal/engine';
 import { keysUnder, type StrictDatabase } from '../database/strict-database.js';
 import { BlobKind, decodeBlob, encodeBlob } from './batch-blob.js';
 

@@ -1,6 +1,6 @@
 import type { Runtime, Timer } from '@flotilla/runtime';
 import { isFlotillaError } from '@flotilla/errors';
-import { failed } from '@flotilla/storage/engine';
+import { failed } from '@flotilla/storage/internal/engine';
 import type { Durability, GroupWrite, LogBatch, LogEngine, LogEngineStats, RecoveredGroup } from '@flotilla/storage';
 
 /** Options for `AgeingLogEngine`. */

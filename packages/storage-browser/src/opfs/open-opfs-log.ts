@@ -1,7 +1,7 @@
 import { get } from 'idb-keyval';
 import type { Runtime } from '@flotilla/runtime';
 import { FileLogEngine, type LogEngine } from '@flotilla/storage';
-import { corrupt } from '@flotilla/storage/engine';
+import { corrupt } from '@flotilla/storage/internal/engine';
 import { keysUnder, type StrictDatabase } from '../database/strict-database.js';
 import { DatabaseFiles } from '../files/database-files.js';
 import { IndexedDbLogEngine } from '../log/indexed-db-log-engine.js';

@@ -1,5 +1,5 @@
 import type { Durability } from '@flotilla/storage';
-import { full } from '@flotilla/storage/engine';
+import { full } from '@flotilla/storage/internal/engine';
 import { browserStorageError } from '../database/strict-database.js';
 import type { FileContent, FileContents } from '../files/database-files.js';
 import type { OpfsPool, SyncAccessHandle } from './opfs-pool.js';

@@ -1,4 +1,4 @@
-import { parseIpv4, parseIpv6 } from '@flotilla/bytes';
+import { parseIpv4, parseIpv6 } from '@flotilla/bytes/internal';
 import { isFlotillaError } from '@flotilla/errors';
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';

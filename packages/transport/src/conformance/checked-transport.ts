@@ -1,5 +1,5 @@
 import { crc32c } from '@flotilla/bytes';
-import { InvariantViolation } from '@flotilla/errors';
+import { InvariantViolation } from '@flotilla/errors/internal';
 import type { Runtime } from '@flotilla/runtime';
 import type {
   CloseReason,

@@ -1,5 +1,5 @@
-import { type FlotillaError, InvariantViolation } from '@flotilla/errors';
-import { internalError } from '@flotilla/errors/internal';
+import type { FlotillaError } from '@flotilla/errors';
+import { internalError, InvariantViolation } from '@flotilla/errors/internal';
 import type { Timer } from '@flotilla/runtime';
 import type { TransportMetrics } from '../observe.js';
 import type {

@@ -2,16 +2,14 @@ import { isFlotillaError } from '@flotilla/errors';
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import {
-  decodeControlPush,
-  decodeHostHeartbeat,
   encodeControlPush,
   encodeHostHeartbeat,
   encodeOpaqueFrame,
   FrameKind,
   frameKind,
-  opaqueFrameBody,
   RaftBatchEncoder,
 } from '../index.js';
+import { decodeControlPush, decodeHostHeartbeat, opaqueFrameBody } from '../internal.js';
 import { count, heartbeat, mutated } from '../../test/arbitraries.js';
 
 const hostHeartbeat = fc.record({

@@ -1,7 +1,7 @@
 import { toHex } from '@flotilla/bytes';
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { isLaterIncarnation, nextIncarnation } from '../index.js';
+import { isLaterIncarnation, nextIncarnation } from '../internal.js';
 
 const clusterId = fc.uint8Array({ minLength: 16, maxLength: 16 }).map(toHex);
 const random = fc.uint8Array({ minLength: 5, maxLength: 5 });

@@ -1,4 +1,5 @@
-import { fromHex, toHex } from '@flotilla/bytes';
+import { toHex } from '@flotilla/bytes';
+import { fromHex } from '@flotilla/bytes/internal';
 import { CLUSTER_ID_BYTES } from '../format-constants.js';
 
 /*

@@ -3,18 +3,15 @@ import { FlotillaError, isFlotillaError } from '@flotilla/errors';
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import {
-  CLUSTER_LEVEL_MAX,
   decodeHello,
   decodeRefusal,
   encodeHello,
   encodeRefusal,
   type Hello,
-  HELLO_BYTES_MAX,
-  levelCapabilities,
   negotiateVersion,
-  understoodLevel,
   type VersionRange,
 } from '../index.js';
+import { CLUSTER_LEVEL_MAX, HELLO_BYTES_MAX, levelCapabilities, understoodLevel } from '../internal.js';
 import { count, mutated } from '../../test/arbitraries.js';
 
 const hex = (length: number): fc.Arbitrary<string> =>

@@ -1,4 +1,5 @@
-import { type ByteReader, type ByteWriter, varintLength } from '@flotilla/bytes';
+import type { ByteReader, ByteWriter } from '@flotilla/bytes';
+import { varintLength } from '@flotilla/bytes/internal';
 import { HEARTBEATS_PER_FRAME_MAX } from '../format-constants.js';
 
 /**

@@ -1,4 +1,5 @@
-import { ByteWriter, varintLength } from '@flotilla/bytes';
+import { ByteWriter } from '@flotilla/bytes';
+import { varintLength } from '@flotilla/bytes/internal';
 import { type FlotillaError, invariant } from '@flotilla/errors';
 import { limitExceeded } from '@flotilla/errors/internal';
 import type { Message } from '@flotilla/raft-core';

@@ -2,7 +2,8 @@ import { FlotillaError, isFlotillaError } from '@flotilla/errors';
 import type { Message, MessageType } from '@flotilla/raft-core';
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { decodeRaftBatch, FRAME_BYTES_MAX, HEARTBEATS_PER_FRAME_MAX, RaftBatchEncoder } from '../index.js';
+import { decodeRaftBatch, RaftBatchEncoder } from '../index.js';
+import { FRAME_BYTES_MAX, HEARTBEATS_PER_FRAME_MAX } from '../internal.js';
 import { batchItems, heartbeat, mutated } from '../../test/arbitraries.js';
 
 const PROP = 2;

@@ -1,6 +1,6 @@
 import type { ByteReader, ByteWriter } from '@flotilla/bytes';
 import type { ConfState, Snapshot } from '@flotilla/raft-core';
-import { varintLength } from '@flotilla/bytes';
+import { varintLength } from '@flotilla/bytes/internal';
 
 /** Size of what `writeConfState` writes, in bytes. */
 function confStateLength(state: ConfState): number {

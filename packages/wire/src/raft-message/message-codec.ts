@@ -1,4 +1,5 @@
-import { type ByteReader, type ByteWriter, varintLength } from '@flotilla/bytes';
+import type { ByteReader, ByteWriter } from '@flotilla/bytes';
+import { varintLength } from '@flotilla/bytes/internal';
 import { invariant } from '@flotilla/errors';
 import type { Entry, EntryType, Message } from '@flotilla/raft-core';
 import { readSnapshot, snapshotLength, writeSnapshot } from './conf-state-codec.js';

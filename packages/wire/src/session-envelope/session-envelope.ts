@@ -1,4 +1,5 @@
-import { type ByteReader, ByteWriter, prefixedLength } from '@flotilla/bytes';
+import { type ByteReader, ByteWriter } from '@flotilla/bytes';
+import { prefixedLength } from '@flotilla/bytes/internal';
 import { invariant } from '@flotilla/errors';
 import { decodeAll, protocolViolation } from '../decoding.js';
 import { CLIENT_ID_BYTES } from '../format-constants.js';

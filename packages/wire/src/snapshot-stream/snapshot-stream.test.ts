@@ -2,13 +2,12 @@ import { isFlotillaError } from '@flotilla/errors';
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import {
-  decodeSnapshotStreamAnswer,
-  decodeSnapshotStreamHeader,
   encodeSnapshotStreamAnswer,
   encodeSnapshotStreamHeader,
   type SnapshotStreamAnswer,
   type SnapshotStreamHeader,
 } from '../index.js';
+import { decodeSnapshotStreamAnswer, decodeSnapshotStreamHeader } from '../internal.js';
 import { count, message, mutated } from '../../test/arbitraries.js';
 
 const SNAP = 7;

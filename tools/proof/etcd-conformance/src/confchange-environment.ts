@@ -1,4 +1,5 @@
-import { Changer, type ChangeResult, type ConfChangeSingle, ProgressTracker } from '@flotilla/raft-core';
+import type { ConfChangeSingle } from '@flotilla/raft-core';
+import { Changer, type ChangeResult, ProgressTracker } from '@flotilla/raft-core/internal';
 import { parseBoolean, singleValue } from './datadriven/arguments.js';
 import { type Directive, DirectiveError } from './datadriven/directive.js';
 import { parseConfChanges } from './text/conf-change.js';

@@ -4,7 +4,7 @@ import {
   majorityCommittedIndex,
   majorityVoteResult,
   type VoteResult,
-} from '@flotilla/raft-core';
+} from '@flotilla/raft-core/internal';
 import { parseNumber } from './datadriven/arguments.js';
 import { type Directive, DirectiveError } from './datadriven/directive.js';
 import { describeMajority } from './text/configuration.js';

@@ -1,12 +1,5 @@
-import {
-  compareWithThesis,
-  type ElectionComparison,
-  graphSummary,
-  graphTable,
-  measureHeartbeats,
-  runFiveNodeGraphs,
-  runLinkCuts,
-} from '@flotilla/simulator';
+import { compareWithThesis, type ElectionComparison, runFiveNodeGraphs, runLinkCuts } from '@flotilla/simulator';
+import { graphSummary, graphTable, measureHeartbeats } from '@flotilla/simulator/internal';
 
 const WITHIN_999 = 0.999;
 

@@ -1,7 +1,8 @@
 import { randomInt } from 'node:crypto';
 import { availableParallelism } from 'node:os';
 import { systemRuntime } from '@flotilla/runtime/system';
-import { type SeedRange, SimulationTally } from '@flotilla/simulator';
+import type { SeedRange } from '@flotilla/simulator';
+import { SimulationTally } from '@flotilla/simulator/internal';
 import { Command, Option } from 'commander';
 import { positiveNumber, seedRange, wholeNumber } from './arguments.js';
 import { faultTable, missedFaults, row, violationText } from './report.js';

@@ -1,4 +1,5 @@
-import { EMPTY_TOPOLOGY, initialRoutingTable, withNode } from '@flotilla/routing';
+import { initialRoutingTable } from '@flotilla/routing';
+import { EMPTY_TOPOLOGY, withNode } from '@flotilla/routing/internal';
 import { expect, test } from 'vitest';
 import { applyMetadata, targetsOf } from '../metadata/apply-metadata.js';
 import { MetadataView } from '../metadata/metadata-view.js';

@@ -1,15 +1,7 @@
-import { FlotillaError, toFlotillaError } from '@flotilla/errors';
-import { aborted, invalidArgument, notReady, shutdown } from '@flotilla/errors/internal';
-import {
-  groupOfVshard,
-  leavingHalf,
-  METADATA_GROUP,
-  planMigration,
-  type Split,
-  VSHARD_COUNT,
-  vshardCounts,
-  vshardsOfGroup,
-} from '@flotilla/routing';
+import { FlotillaError } from '@flotilla/errors';
+import { aborted, invalidArgument, notReady, shutdown, toFlotillaError } from '@flotilla/errors/internal';
+import { groupOfVshard, METADATA_GROUP, type Split, VSHARD_COUNT } from '@flotilla/routing';
+import { leavingHalf, planMigration, vshardCounts, vshardsOfGroup } from '@flotilla/routing/internal';
 import type { MetadataAuthority } from '../control/metadata-group.js';
 import { checkLevel } from '../metadata/cluster-level.js';
 import { type MetadataView, sameVersions } from '../metadata/metadata-view.js';

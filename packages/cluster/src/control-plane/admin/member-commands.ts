@@ -1,6 +1,7 @@
-import { aborted, invalidArgument } from '@flotilla/errors/internal';
-import { check, checkOptions, type FlotillaError, WHOLE } from '@flotilla/errors';
-import { METADATA_GROUP, nodesInState } from '@flotilla/routing';
+import type { FlotillaError } from '@flotilla/errors';
+import { aborted, check, checkOptions, invalidArgument, WHOLE } from '@flotilla/errors/internal';
+import { METADATA_GROUP } from '@flotilla/routing';
+import { nodesInState } from '@flotilla/routing/internal';
 import { checkDrainLevel } from '../members/drain-changes.js';
 import type { MetadataView } from '../metadata/metadata-view.js';
 import type { WaitOptions } from '../../host/group-set/hosted-groups.js';

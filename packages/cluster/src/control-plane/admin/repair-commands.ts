@@ -1,6 +1,7 @@
 import { FlotillaError } from '@flotilla/errors';
 import { aborted, notReady } from '@flotilla/errors/internal';
-import { hasQuorum, METADATA_GROUP } from '@flotilla/routing';
+import { METADATA_GROUP } from '@flotilla/routing';
+import { hasQuorum } from '@flotilla/routing/internal';
 import { delay, type Runtime } from '@flotilla/runtime';
 import type { HostedGroups, WaitOptions } from '../../host/group-set/hosted-groups.js';
 import type { MetadataAuthority } from '../control/metadata-group.js';

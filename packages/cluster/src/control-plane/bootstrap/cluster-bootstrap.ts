@@ -1,6 +1,7 @@
 import { FlotillaError } from '@flotilla/errors';
 import { unexpectedResponse } from '@flotilla/errors/internal';
-import { METADATA_GROUP, type NodeInfo, sortedAddresses } from '@flotilla/routing';
+import { METADATA_GROUP, type NodeInfo } from '@flotilla/routing';
+import { sortedAddresses } from '@flotilla/routing/internal';
 import type { Runtime } from '@flotilla/runtime';
 import { WIRE_VERSIONS } from '@flotilla/wire';
 import type { HeldGroup } from '../../host/catalog/host-catalog.js';

@@ -1,6 +1,6 @@
 import { toHex } from '@flotilla/bytes';
 import { delay, type Runtime } from '@flotilla/runtime';
-import { CLUSTER_ID_BYTES } from '@flotilla/wire';
+import { CLUSTER_ID_BYTES } from '@flotilla/wire/internal';
 import { joinRejected } from '../metadata/cluster-errors.js';
 import { decideFounding, type FoundingDecision } from './founding-decision.js';
 import type { SeedFindings } from './seed-survey.js';

@@ -1,7 +1,8 @@
-import { type ErrorCode, FlotillaError, isFlotillaError, toFlotillaError } from '@flotilla/errors';
-import { notReady } from '@flotilla/errors/internal';
-import { canonicalAddress, sortedAddresses } from '@flotilla/routing';
-import { backoffMs, delay, type Runtime } from '@flotilla/runtime';
+import { type ErrorCode, FlotillaError, isFlotillaError } from '@flotilla/errors';
+import { notReady, toFlotillaError } from '@flotilla/errors/internal';
+import { canonicalAddress, sortedAddresses } from '@flotilla/routing/internal';
+import { delay, type Runtime } from '@flotilla/runtime';
+import { backoffMs } from '@flotilla/runtime/internal';
 import type { JoinRetryConfig } from '../config/cluster-config.js';
 import type { ClusterEventListener } from '../events/cluster-event.js';
 import { joinRejected } from '../metadata/cluster-errors.js';

@@ -1,6 +1,7 @@
 import { FlotillaError } from '@flotilla/errors';
 import { delay, type Runtime } from '@flotilla/runtime';
-import { type Hello, isLaterIncarnation } from '@flotilla/wire';
+import type { Hello } from '@flotilla/wire';
+import { isLaterIncarnation } from '@flotilla/wire/internal';
 
 /** Options for `RivalClusters`. */
 export interface RivalClustersOptions {

@@ -1,7 +1,6 @@
-import type { FlotillaError } from '@flotilla/errors';
-import { type ErrorCode, toFlotillaError } from '@flotilla/errors';
-import { timedOut } from '@flotilla/errors/internal';
-import { parseAddress } from '@flotilla/routing';
+import type { ErrorCode, FlotillaError } from '@flotilla/errors';
+import { timedOut, toFlotillaError } from '@flotilla/errors/internal';
+import { parseAddress } from '@flotilla/routing/internal';
 import { type Runtime, withDeadline } from '@flotilla/runtime';
 import type { Hello } from '@flotilla/wire';
 import type { PeerLinks } from '../../host/peers/peer-links.js';

@@ -1,4 +1,4 @@
-import { toFlotillaError } from '@flotilla/errors';
+import { toFlotillaError } from '@flotilla/errors/internal';
 import type { EpochMark } from '../../host/peers/peer-network.js';
 import type { ClusterEventListener } from '../events/cluster-event.js';
 

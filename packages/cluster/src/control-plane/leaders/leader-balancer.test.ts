@@ -1,4 +1,5 @@
-import { EMPTY_TOPOLOGY, initialRoutingTable, type NodeState, withNode } from '@flotilla/routing';
+import { initialRoutingTable, type NodeState } from '@flotilla/routing';
+import { EMPTY_TOPOLOGY, withNode } from '@flotilla/routing/internal';
 import { VirtualWorld } from '@flotilla/runtime/virtual';
 import { expect, test } from 'vitest';
 import { ReconcileLoop } from '../control/reconcile-loop.js';

@@ -1,11 +1,5 @@
-import {
-  type LeaderTransfer,
-  type LedGroup,
-  METADATA_GROUP,
-  nodesInState,
-  planLeaderTransfers,
-  planLoadExchange,
-} from '@flotilla/routing';
+import { type LeaderTransfer, type LedGroup, METADATA_GROUP, planLeaderTransfers } from '@flotilla/routing';
+import { nodesInState, planLoadExchange } from '@flotilla/routing/internal';
 import type { Runtime } from '@flotilla/runtime';
 import type { MetadataAuthority } from '../control/metadata-group.js';
 import type { Change, Pass } from '../control/reconcile-loop.js';

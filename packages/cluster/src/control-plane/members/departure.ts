@@ -1,6 +1,7 @@
 import type { FlotillaError } from '@flotilla/errors';
 import { isFlotillaError } from '@flotilla/errors';
-import { type GroupTarget, METADATA_GROUP, planDeparture } from '@flotilla/routing';
+import { METADATA_GROUP } from '@flotilla/routing';
+import { type GroupTarget, planDeparture } from '@flotilla/routing/internal';
 import type { WaitOptions } from '../../host/group-set/hosted-groups.js';
 import type { MemberCommand, MemberDecision } from '../control/member-requests.js';
 import { quorumLost, unsafeChange } from '../metadata/cluster-errors.js';

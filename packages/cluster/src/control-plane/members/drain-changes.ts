@@ -1,5 +1,5 @@
 import { invalidArgument } from '@flotilla/errors/internal';
-import { type GroupTarget, planReturn } from '@flotilla/routing';
+import { type GroupTarget, planReturn } from '@flotilla/routing/internal';
 import type { WaitOptions } from '../../host/group-set/hosted-groups.js';
 import type { MemberDecision } from '../control/member-requests.js';
 import type { MetadataGroup } from '../control/metadata-group.js';

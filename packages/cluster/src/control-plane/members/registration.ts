@@ -1,4 +1,4 @@
-import { toFlotillaError } from '@flotilla/errors';
+import { toFlotillaError } from '@flotilla/errors/internal';
 import { METADATA_GROUP, type NodeInfo } from '@flotilla/routing';
 import type { ControlContext } from '../control/control-context.js';
 import type { Step } from '../control/reconcile-loop.js';

@@ -1,5 +1,6 @@
 import { isFlotillaError } from '@flotilla/errors';
-import { type ClusterTopology, type NodeInfo, nodesInState } from '@flotilla/routing';
+import type { ClusterTopology, NodeInfo } from '@flotilla/routing';
+import { nodesInState } from '@flotilla/routing/internal';
 import type { ControlContext } from '../control/control-context.js';
 import type { Pass } from '../control/reconcile-loop.js';
 import type { MetadataState } from '../metadata/metadata-state.js';

@@ -5,19 +5,21 @@ import {
   type ClusterTopology,
   decideAdmission,
   type GroupPlacement,
-  type GroupTarget,
   type NodeInfo,
   planJoin,
   planRemoval,
   planReplacement,
   type RoutingTable,
+} from '@flotilla/routing';
+import {
+  type GroupTarget,
   targetAfterStep,
   withGroupMembership,
   withNode,
   withNodeAddresses,
   withNodeState,
   withVshardMoved,
-} from '@flotilla/routing';
+} from '@flotilla/routing/internal';
 import { ascends, type ClusterChange, type TopologyChange } from './cluster-change.js';
 import type { MetadataEntry } from './metadata-entry.js';
 import { APPLIED, type MetadataResult } from './metadata-result.js';

@@ -1,5 +1,6 @@
 import { toHex } from '@flotilla/bytes';
-import { EMPTY_TOPOLOGY, initialRoutingTable, type NodeInfo, withNode } from '@flotilla/routing';
+import { initialRoutingTable, type NodeInfo } from '@flotilla/routing';
+import { EMPTY_TOPOLOGY, withNode } from '@flotilla/routing/internal';
 import { describe, expect, test } from 'vitest';
 import type { ClusterChange } from './cluster-change.js';
 import { decodeMetadataEntry, encodeMetadataEntry, type MetadataEntry } from './metadata-entry.js';

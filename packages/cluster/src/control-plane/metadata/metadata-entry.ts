@@ -1,6 +1,7 @@
 import { blob, type Codec, decode, encode, list, struct, union, varint } from '@flotilla/bytes/internal';
 import { malformed, unsupportedVersion } from '@flotilla/errors/internal';
-import type { AdmissionRequest, ClusterTopology, GroupTarget, RoutingTable } from '@flotilla/routing';
+import type { AdmissionRequest, ClusterTopology, RoutingTable } from '@flotilla/routing';
+import type { GroupTarget } from '@flotilla/routing/internal';
 import {
   ADMISSION_REQUEST,
   type ClusterChange,

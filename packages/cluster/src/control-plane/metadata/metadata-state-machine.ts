@@ -1,7 +1,7 @@
 import { concat } from '@flotilla/bytes';
 import { decode, encode, u32, versioned } from '@flotilla/bytes/internal';
-import { type FlotillaError, toFlotillaError } from '@flotilla/errors';
-import { malformedFrame, unsupportedVersion } from '@flotilla/errors/internal';
+import type { FlotillaError } from '@flotilla/errors';
+import { malformedFrame, toFlotillaError, unsupportedVersion } from '@flotilla/errors/internal';
 import type { Command, PinnedSnapshot, StateMachine } from '../../host/state-machine.js';
 import { applyMetadata } from './apply-metadata.js';
 import { entryRefusal } from './entry-refusal.js';

@@ -14,19 +14,16 @@ import {
   varint,
 } from '@flotilla/bytes/internal';
 import { malformed, unsupportedVersion } from '@flotilla/errors/internal';
+import type { ClusterTopology, GroupPlacement, RoutingTable, Split } from '@flotilla/routing';
 import {
-  type ClusterTopology,
   decodeRoutingTable,
   decodeTopology,
   EMPTY_ROUTING_TABLE,
   EMPTY_TOPOLOGY,
   encodeRoutingTable,
   encodeTopology,
-  type GroupPlacement,
-  type RoutingTable,
-  type Split,
-} from '@flotilla/routing';
-import { SPLIT } from '@flotilla/routing/internal';
+  SPLIT,
+} from '@flotilla/routing/internal';
 import { ascends, IDS } from './cluster-change.js';
 
 /** A split that has begun and not ended. It cannot be cancelled. */

@@ -1,12 +1,6 @@
 import { invalidArgument, notReady } from '@flotilla/errors/internal';
-import {
-  type GroupPlacement,
-  METADATA_GROUP,
-  type Split,
-  vshardCounts,
-  withChild,
-  withSplitRouted,
-} from '@flotilla/routing';
+import { type GroupPlacement, METADATA_GROUP, type Split } from '@flotilla/routing';
+import { vshardCounts, withChild, withSplitRouted } from '@flotilla/routing/internal';
 import type { Changed } from './metadata-changes.js';
 import type { SplitEntry } from './metadata-entry.js';
 import { APPLIED } from './metadata-result.js';

@@ -1,5 +1,7 @@
-import { type FlotillaError, toFlotillaError } from '@flotilla/errors';
-import { METADATA_GROUP, vshardCounts } from '@flotilla/routing';
+import type { FlotillaError } from '@flotilla/errors';
+import { toFlotillaError } from '@flotilla/errors/internal';
+import { METADATA_GROUP } from '@flotilla/routing';
+import { vshardCounts } from '@flotilla/routing/internal';
 import type { LogEngine } from '@flotilla/storage';
 import type { HeldGroup } from '../../host/catalog/host-catalog.js';
 import { nodeStops } from '../../host/errors.js';

@@ -1,10 +1,11 @@
 import { toHex } from '@flotilla/bytes';
-import { type FlotillaError, isFlotillaError, toFlotillaError } from '@flotilla/errors';
-import { notReady } from '@flotilla/errors/internal';
+import { type FlotillaError, isFlotillaError } from '@flotilla/errors';
+import { notReady, toFlotillaError } from '@flotilla/errors/internal';
 import type { NodeMemory } from '@flotilla/routing';
 import type { LogEngine } from '@flotilla/storage';
 import type { Connection } from '@flotilla/transport';
-import { decodeHello, FrameKind, frameKind, INCARNATION_BYTES } from '@flotilla/wire';
+import { decodeHello, FrameKind, frameKind } from '@flotilla/wire';
+import { INCARNATION_BYTES } from '@flotilla/wire/internal';
 import type { HeldGroup } from '../../host/catalog/host-catalog.js';
 import { nodeStops } from '../../host/errors.js';
 import { Observers } from '../../host/group-set/observers.js';

@@ -1,6 +1,5 @@
-import { check, FUNCTION, LIST, record } from '@flotilla/errors';
-import { invalidConfig } from '@flotilla/errors/internal';
-import { canonicalAddress } from '@flotilla/routing';
+import { check, FUNCTION, invalidConfig, LIST, record } from '@flotilla/errors/internal';
+import { canonicalAddress } from '@flotilla/routing/internal';
 import { finishStaged, NodeCatalog, type NodeRecord } from '../bootstrap/node-catalog.js';
 import { checkClusterConfig, type CheckedClusterConfig } from '../config/cluster-config.js';
 import { NodeLifecycle } from './node-lifecycle.js';

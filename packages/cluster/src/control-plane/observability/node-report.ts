@@ -1,4 +1,4 @@
-import { isSettled, vshardCounts } from '@flotilla/routing';
+import { isSettled, vshardCounts } from '@flotilla/routing/internal';
 import type {
   GroupReport as WireGroupReport,
   MoveReport,

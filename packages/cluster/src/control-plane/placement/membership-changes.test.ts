@@ -1,4 +1,4 @@
-import { EMPTY_CONFIGURATION } from '@flotilla/raft-core';
+import { EMPTY_CONFIGURATION } from '@flotilla/raft-core/internal';
 import { expect, test } from 'vitest';
 import type { HostedGroups } from '../../host/group-set/hosted-groups.js';
 import { changeMembership } from './membership-changes.js';

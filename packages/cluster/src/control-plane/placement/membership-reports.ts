@@ -1,5 +1,5 @@
 import { isFlotillaError } from '@flotilla/errors';
-import type { GroupMembership } from '@flotilla/routing';
+import type { GroupMembership } from '@flotilla/routing/internal';
 import type { GroupStatus } from '../../host/group/group-status.js';
 import type { ControlContext } from '../control/control-context.js';
 import type { Step } from '../control/reconcile-loop.js';

@@ -1,5 +1,5 @@
 import { isFlotillaError } from '@flotilla/errors';
-import { nodesInState } from '@flotilla/routing';
+import { nodesInState } from '@flotilla/routing/internal';
 import type { MetadataAuthority } from '../control/metadata-group.js';
 import type { Peers } from '../control/peers.js';
 import type { Pass } from '../control/reconcile-loop.js';

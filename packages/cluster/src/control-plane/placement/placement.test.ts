@@ -1,5 +1,6 @@
 import { ConfChangeTransition, ConfChangeType, type ConfState } from '@flotilla/raft-core';
-import { EMPTY_TOPOLOGY, type GroupPlacement, initialRoutingTable, type NodeState, withNode } from '@flotilla/routing';
+import { type GroupPlacement, initialRoutingTable, type NodeState } from '@flotilla/routing';
+import { EMPTY_TOPOLOGY, withNode } from '@flotilla/routing/internal';
 import { describe, expect, test } from 'vitest';
 import { EMPTY_METADATA, type MetadataState } from '../metadata/metadata-state.js';
 import { belongsTo, groupsMissing, isDrained, placementActions } from './placement-plan.js';

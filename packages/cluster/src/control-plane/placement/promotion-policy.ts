@@ -6,7 +6,7 @@ import {
   type ConfChangeV2,
   type ConfState,
 } from '@flotilla/raft-core';
-import { isSteadyVoterCount, votersMax } from '@flotilla/routing';
+import { isSteadyVoterCount, votersMax } from '@flotilla/routing/internal';
 import type { LearnerPromotion } from '../../host/raft-loop/learner-promotion.js';
 import { CATCH_UP, CATCH_UP_LEVEL } from '../control/member-requests.js';
 import type { Peers } from '../control/peers.js';

@@ -1,5 +1,5 @@
 import { ConfChangeType } from '@flotilla/raft-core';
-import { isSteadyVoterCount } from '@flotilla/routing';
+import { isSteadyVoterCount } from '@flotilla/routing/internal';
 import type { ControlContext } from '../control/control-context.js';
 import type { Step } from '../control/reconcile-loop.js';
 import type { MetadataState } from '../metadata/metadata-state.js';

@@ -1,4 +1,4 @@
-import { hasQuorum } from '@flotilla/routing';
+import { hasQuorum } from '@flotilla/routing/internal';
 import type { MetadataAuthority } from '../control/metadata-group.js';
 import type { Peers } from '../control/peers.js';
 import type { LeaderFinder } from '../control/through-leader.js';

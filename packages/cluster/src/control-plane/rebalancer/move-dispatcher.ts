@@ -1,4 +1,5 @@
-import { type PlannedMove, type ReplicaMove, targetsAfter } from '@flotilla/routing';
+import type { PlannedMove, ReplicaMove } from '@flotilla/routing';
+import { targetsAfter } from '@flotilla/routing/internal';
 import type { MetadataAuthority } from '../control/metadata-group.js';
 import type { MetadataEntry } from '../metadata/metadata-entry.js';
 import type { MetadataState } from '../metadata/metadata-state.js';

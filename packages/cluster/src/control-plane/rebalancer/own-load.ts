@@ -1,6 +1,7 @@
 import { type NodeMemory, VSHARD_COUNT } from '@flotilla/routing';
 import type { Runtime } from '@flotilla/runtime';
-import { type Hello, understoodLevel } from '@flotilla/wire';
+import type { Hello } from '@flotilla/wire';
+import { understoodLevel } from '@flotilla/wire/internal';
 import type { HostedGroups } from '../../host/group-set/hosted-groups.js';
 import { canFork } from '../../host/split/group-splits.js';
 import type { Peers } from '../control/peers.js';

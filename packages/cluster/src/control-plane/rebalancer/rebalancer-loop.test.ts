@@ -1,11 +1,5 @@
-import {
-  EMPTY_TOPOLOGY,
-  initialRoutingTable,
-  type PlannedMove,
-  withChild,
-  withNode,
-  withSplitRouted,
-} from '@flotilla/routing';
+import { initialRoutingTable, type PlannedMove } from '@flotilla/routing';
+import { EMPTY_TOPOLOGY, withChild, withNode, withSplitRouted } from '@flotilla/routing/internal';
 import { type VirtualRuntime, VirtualWorld } from '@flotilla/runtime/virtual';
 import { describe, expect, test } from 'vitest';
 import { targetsOf } from '../metadata/apply-metadata.js';

@@ -1,4 +1,5 @@
-import { isShortOfMemory, METADATA_GROUP, type NodeMemory, votersMax } from '@flotilla/routing';
+import { METADATA_GROUP, type NodeMemory } from '@flotilla/routing';
+import { isShortOfMemory, votersMax } from '@flotilla/routing/internal';
 import { onAbort } from '@flotilla/runtime';
 import type { WaitOptions } from '../../host/group-set/hosted-groups.js';
 import type { ControlContext } from '../control/control-context.js';

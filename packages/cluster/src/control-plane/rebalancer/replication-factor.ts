@@ -1,6 +1,7 @@
 import type { FlotillaError } from '@flotilla/errors';
 import { invalidArgument } from '@flotilla/errors/internal';
-import { hasQuorum, isSettled, METADATA_GROUP, nodesInState, planReplicaCount } from '@flotilla/routing';
+import { METADATA_GROUP } from '@flotilla/routing';
+import { hasQuorum, isSettled, nodesInState, planReplicaCount } from '@flotilla/routing/internal';
 import { quorumLost, unsafeChange } from '../metadata/cluster-errors.js';
 import { factorRefusal } from '../metadata/entry-refusal.js';
 import type { MetadataEntry } from '../metadata/metadata-entry.js';

@@ -6,7 +6,7 @@ import {
   parentOf,
   vshardCounts,
   vshardsOfGroup,
-} from '@flotilla/routing';
+} from '@flotilla/routing/internal';
 import type { MetadataState } from '../metadata/metadata-state.js';
 import { isAtRest, targetOf } from '../metadata/split-changes.js';
 import { dataGroups } from '../placement/placement-plan.js';

@@ -1,13 +1,11 @@
 import {
-  isOnItsWay,
   METADATA_GROUP,
-  nodesInState,
   placementObstacles,
   type PlannedMove,
-  planReplicaLoad,
   planReplicaMoves,
   type ReplicaPlanInput,
 } from '@flotilla/routing';
+import { isOnItsWay, nodesInState, planReplicaLoad } from '@flotilla/routing/internal';
 import type { MetadataState } from '../metadata/metadata-state.js';
 import { dataGroups } from '../placement/placement-plan.js';
 import type { GroupRates } from './load-rates.js';

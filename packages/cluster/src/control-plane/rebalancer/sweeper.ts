@@ -1,5 +1,5 @@
 import type { FlotillaError } from '@flotilla/errors';
-import { toFlotillaError } from '@flotilla/errors';
+import { toFlotillaError } from '@flotilla/errors/internal';
 import { delay, type Runtime } from '@flotilla/runtime';
 import type { MetadataAuthority } from '../control/metadata-group.js';
 import type { LeaderFinder } from '../control/through-leader.js';

@@ -2,7 +2,7 @@ import type { FlotillaError } from '@flotilla/errors';
 import { invalidArgument } from '@flotilla/errors/internal';
 import { METADATA_GROUP, type NodeInfo, type RoutingTable } from '@flotilla/routing';
 import type { Runtime } from '@flotilla/runtime';
-import { nextIncarnation } from '@flotilla/wire';
+import { nextIncarnation } from '@flotilla/wire/internal';
 import type { HeldGroup } from '../../host/catalog/host-catalog.js';
 import { onlyVoters, type StagedSnapshot, stageSnapshot } from '../../host/snapshot/staged-snapshot.js';
 import type { PinnedSnapshot, StateMachine } from '../../host/state-machine.js';

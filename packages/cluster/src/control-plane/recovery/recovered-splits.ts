@@ -1,4 +1,5 @@
-import { childrenOf, lineageOf, type RoutingTable, withChild, withSplitRouted } from '@flotilla/routing';
+import type { RoutingTable } from '@flotilla/routing';
+import { childrenOf, lineageOf, withChild, withSplitRouted } from '@flotilla/routing/internal';
 import { canFork, type SplittingMachine } from '../../host/split/group-splits.js';
 import { encodeSplitCommand } from '../../host/split/split-command.js';
 import type { PinnedSnapshot, StateMachine } from '../../host/state-machine.js';

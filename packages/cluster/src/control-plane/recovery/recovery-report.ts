@@ -1,4 +1,5 @@
-import { type GroupPlacement, METADATA_GROUP, type NodeInfo, vshardsOfGroup } from '@flotilla/routing';
+import { type GroupPlacement, METADATA_GROUP, type NodeInfo } from '@flotilla/routing';
+import { vshardsOfGroup } from '@flotilla/routing/internal';
 import type { MetadataState } from '../metadata/metadata-state.js';
 import type { StoredReplica } from './stopped-node.js';
 

@@ -1,18 +1,12 @@
 import { toHex } from '@flotilla/bytes';
 import type { FlotillaError } from '@flotilla/errors';
 import { invalidArgument } from '@flotilla/errors/internal';
-import {
-  createRoutingTable,
-  EMPTY_TOPOLOGY,
-  type GroupPlacement,
-  METADATA_GROUP,
-  type NodeInfo,
-  votersAtRest,
-  withNode,
-} from '@flotilla/routing';
+import { type GroupPlacement, METADATA_GROUP, type NodeInfo } from '@flotilla/routing';
+import { createRoutingTable, EMPTY_TOPOLOGY, votersAtRest, withNode } from '@flotilla/routing/internal';
 import type { Runtime } from '@flotilla/runtime';
 import type { Catalog, SnapshotStore } from '@flotilla/storage';
-import { CLUSTER_ID_BYTES, INCARNATION_BYTES, nextIncarnation, WIRE_VERSIONS } from '@flotilla/wire';
+import { WIRE_VERSIONS } from '@flotilla/wire';
+import { CLUSTER_ID_BYTES, INCARNATION_BYTES, nextIncarnation } from '@flotilla/wire/internal';
 import { onlyVoters, type StagedSnapshot, stageSnapshot } from '../../host/snapshot/staged-snapshot.js';
 import type { PinnedSnapshot } from '../../host/state-machine.js';
 import { FOUNDER_ID } from '../bootstrap/cluster-bootstrap.js';

@@ -1,5 +1,4 @@
-import { toFlotillaError } from '@flotilla/errors';
-import { notReady } from '@flotilla/errors/internal';
+import { notReady, toFlotillaError } from '@flotilla/errors/internal';
 import { delay } from '@flotilla/runtime';
 import type { FirstSnapshots } from '../../host/snapshot/first-snapshots.js';
 import { onlyVoters } from '../../host/snapshot/staged-snapshot.js';

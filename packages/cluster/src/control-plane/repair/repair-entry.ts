@@ -1,4 +1,5 @@
-import { type GroupPlacement, planReplicaCount, withNodeState } from '@flotilla/routing';
+import type { GroupPlacement } from '@flotilla/routing';
+import { planReplicaCount, withNodeState } from '@flotilla/routing/internal';
 import type { RepairEntry } from '../metadata/metadata-entry.js';
 import type { MetadataState } from '../metadata/metadata-state.js';
 import { inputOfLoads } from '../rebalancer/node-facts.js';

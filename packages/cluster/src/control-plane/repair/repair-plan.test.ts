@@ -1,4 +1,5 @@
-import { EMPTY_TOPOLOGY, initialRoutingTable, withGroupMembership, withNode } from '@flotilla/routing';
+import { initialRoutingTable } from '@flotilla/routing';
+import { EMPTY_TOPOLOGY, withGroupMembership, withNode } from '@flotilla/routing/internal';
 import { expect, test } from 'vitest';
 import { targetsOf } from '../metadata/apply-metadata.js';
 import { EMPTY_METADATA } from '../metadata/metadata-state.js';

@@ -1,6 +1,7 @@
 import type { FlotillaError } from '@flotilla/errors';
 import { invalidArgument } from '@flotilla/errors/internal';
-import { type GroupPlacement, METADATA_GROUP, parentOf, vshardCounts, withSplitRouted } from '@flotilla/routing';
+import { type GroupPlacement, METADATA_GROUP } from '@flotilla/routing';
+import { parentOf, vshardCounts, withSplitRouted } from '@flotilla/routing/internal';
 import { unsafeChange } from '../metadata/cluster-errors.js';
 import type { GroupRepair, MetadataState } from '../metadata/metadata-state.js';
 import { repairOf } from '../metadata/repair-changes.js';

@@ -1,4 +1,5 @@
-import { type GroupPlacement, parentOf } from '@flotilla/routing';
+import type { GroupPlacement } from '@flotilla/routing';
+import { parentOf } from '@flotilla/routing/internal';
 import { delay } from '@flotilla/runtime';
 import type { FirstSnapshots } from '../../host/snapshot/first-snapshots.js';
 import { canFork } from '../../host/split/group-splits.js';

@@ -1,4 +1,4 @@
-import { toFlotillaError } from '@flotilla/errors';
+import { toFlotillaError } from '@flotilla/errors/internal';
 import { canFork } from '../../host/split/group-splits.js';
 import { encodeSplitCommand } from '../../host/split/split-command.js';
 import type { Pass } from '../control/reconcile-loop.js';

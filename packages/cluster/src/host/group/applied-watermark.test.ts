@@ -16,7 +16,7 @@ describe('AppliedWatermark', () => {
 
   test('never decreases', () => {
     const mark = new AppliedWatermark(3);
-    expect(() => mark.advance(2)).toThrowError(/would fall from 3 to 2/);
+    expect(() => mark.advance(2)).toThrow(/would fall from 3 to 2/);
   });
 
   test('after the group is dropped, current and later waiters get gone', async () => {

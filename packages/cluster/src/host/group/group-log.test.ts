@@ -36,10 +36,10 @@ describe('GroupLog', () => {
   test('a gap, or an append below the first index, violates an invariant', () => {
     const log = new GroupLog();
     log.append(entries(1, 3, 1));
-    expect(() => log.append([entry(5, 1)])).toThrowError(/append at 5/);
+    expect(() => log.append([entry(5, 1)])).toThrow(/append at 5/);
     log.snapshotTaken(mark(2, 1));
     log.compact(2);
-    expect(() => log.append([entry(2, 1)])).toThrowError(/append at 2/);
+    expect(() => log.append([entry(2, 1)])).toThrow(/append at 2/);
   });
 
   test('compaction keeps the term of the entry before the first', () => {
@@ -58,7 +58,7 @@ describe('GroupLog', () => {
     const log = new GroupLog();
     log.append(entries(1, 6, 1));
     log.snapshotTaken(mark(3, 1));
-    expect(() => log.compact(4)).toThrowError(/beyond the snapshot at 3/);
+    expect(() => log.compact(4)).toThrow(/beyond the snapshot at 3/);
   });
 
   test('an installed snapshot replaces the log', () => {
@@ -100,11 +100,9 @@ describe('GroupLog', () => {
 
   test('recovery refuses a gap, and a commit index beyond the last entry', () => {
     const hardState = { term: 3, vote: 1, commit: 5 };
-    expect(() => new GroupLog({ hardState, snapshot: mark(4, 2), entries: entries(6, 8, 3) })).toThrowError(
-      /begins at 6/,
-    );
-    expect(() => new GroupLog({ hardState, snapshot: mark(4, 2), entries: [] })).toThrowError(/commit 5/);
-    expect(() => new GroupLog({ hardState, snapshot: undefined, entries: [entry(1, 1), entry(3, 1)] })).toThrowError(
+    expect(() => new GroupLog({ hardState, snapshot: mark(4, 2), entries: entries(6, 8, 3) })).toThrow(/begins at 6/);
+    expect(() => new GroupLog({ hardState, snapshot: mark(4, 2), entries: [] })).toThrow(/commit 5/);
+    expect(() => new GroupLog({ hardState, snapshot: undefined, entries: [entry(1, 1), entry(3, 1)] })).toThrow(
       /entry 3/,
     );
   });

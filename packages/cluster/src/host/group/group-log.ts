@@ -1,14 +1,13 @@
 import { invariant } from '@flotilla/errors';
 import {
   type ConfState,
-  countWithin,
-  EMPTY_CONFIGURATION,
   EMPTY_HARD_STATE,
   type Entry,
   type HardState,
   type Snapshot,
   type Storage,
 } from '@flotilla/raft-core';
+import { countWithin, EMPTY_CONFIGURATION } from '@flotilla/raft-core/internal';
 import type { SnapshotMark } from '@flotilla/storage';
 import { PackedEntries } from '@flotilla/storage/engine';
 

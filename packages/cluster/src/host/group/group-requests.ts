@@ -1,5 +1,5 @@
-import { badArgument, BYTES, FlotillaError } from '@flotilla/errors';
-import { invalidArgument, limitExceeded } from '@flotilla/errors/internal';
+import { FlotillaError } from '@flotilla/errors';
+import { badArgument, BYTES, invalidArgument, limitExceeded } from '@flotilla/errors/internal';
 import {
   type ConfChange,
   type ConfChangeRefusal,

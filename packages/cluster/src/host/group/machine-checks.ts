@@ -1,5 +1,5 @@
-import { type FlotillaError, isBytes, isFlotillaError, shown } from '@flotilla/errors';
-import { invalidArgument } from '@flotilla/errors/internal';
+import { type FlotillaError, isFlotillaError } from '@flotilla/errors';
+import { invalidArgument, isBytes, shown } from '@flotilla/errors/internal';
 import type { Command, PinnedSnapshot, StateMachine } from '../state-machine.js';
 
 /**

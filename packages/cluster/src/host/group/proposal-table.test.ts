@@ -70,7 +70,7 @@ describe('ProposalTable', () => {
     const table = new ProposalTable(1);
     const outcomes = new Outcomes();
     table.add(5, 1, outcomes, 0);
-    expect(() => table.add(5, 1, outcomes, 1)).toThrowError(/proposal at 5 after one at 5/);
-    expect(() => table.applied(6, 1, RESULT)).toThrowError(/has no outcome/);
+    expect(() => table.add(5, 1, outcomes, 1)).toThrow(/proposal at 5 after one at 5/);
+    expect(() => table.applied(6, 1, RESULT)).toThrow(/has no outcome/);
   });
 });

@@ -56,7 +56,7 @@ describe('queued appends merge in order', () => {
   test('a gap violates an invariant', () => {
     const queue = new AppendQueue();
     queue.add(1, work({ entries: entries(1, 2, 1) }));
-    expect(() => queue.add(1, work({ entries: entries(4, 4, 1) }))).toThrowError(/leave a gap/);
+    expect(() => queue.add(1, work({ entries: entries(4, 4, 1) }))).toThrow(/leave a gap/);
   });
 
   test('an installed snapshot replaces what came before it, in one write with the hard state', () => {

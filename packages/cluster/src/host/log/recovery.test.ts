@@ -67,12 +67,12 @@ describe('recovery reconciles log and snapshot', () => {
 
   test('a compacted log is corrupt if its snapshot is missing or too old', () => {
     const cut = found({ snapshotMark: mark(5, 2), entries: entries(6, 8, 3) });
-    expect(() => planRecovery(1, cut, undefined)).toThrowError(/StorageCorrupt/);
-    expect(() => planRecovery(1, cut, stored(4, 2))).toThrowError(/StorageCorrupt/);
+    expect(() => planRecovery(1, cut, undefined)).toThrow(/StorageCorrupt/);
+    expect(() => planRecovery(1, cut, stored(4, 2))).toThrow(/StorageCorrupt/);
   });
 
   test('a commit beyond the end of the log is corrupt', () => {
     const short = found({ hardState: { term: 3, vote: 0, commit: 9 }, entries: entries(1, 8, 3) });
-    expect(() => planRecovery(1, short, undefined)).toThrowError(/StorageCorrupt/);
+    expect(() => planRecovery(1, short, undefined)).toThrow(/StorageCorrupt/);
   });
 });

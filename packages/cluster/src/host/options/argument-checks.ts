@@ -9,7 +9,7 @@ import {
   record,
   type Rules,
   SIGNAL,
-} from '@flotilla/errors';
+} from '@flotilla/errors/internal';
 
 const WAIT_RULES: Rules = { signal: SIGNAL, timeoutMs: DURATION };
 const UNTIMED: KnownOptions = { call: 'a call that waits without a timeout', names: ['signal'] };

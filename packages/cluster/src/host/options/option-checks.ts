@@ -1,5 +1,4 @@
-import { shown } from '@flotilla/errors';
-import { invalidConfig } from '@flotilla/errors/internal';
+import { invalidConfig, shown } from '@flotilla/errors/internal';
 
 /** @throws InvalidConfig naming the option and what is wrong with it */
 export function refuseOption(key: string, reason: string): never {

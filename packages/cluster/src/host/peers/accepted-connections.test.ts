@@ -1,4 +1,5 @@
-import { utf8Decode, utf8Encode } from '@flotilla/bytes';
+import { utf8Encode } from '@flotilla/bytes';
+import { utf8Decode } from '@flotilla/bytes/internal';
 import { encodeHello, WIRE_VERSIONS } from '@flotilla/wire';
 import { describe, expect, test } from 'vitest';
 import { addressOf, CLUSTER, LinkWorld } from '../../../test/world/link-world.js';

@@ -1,4 +1,4 @@
-import { toFlotillaError } from '@flotilla/errors';
+import { toFlotillaError } from '@flotilla/errors/internal';
 import type { Connection } from '@flotilla/transport';
 import { decodeHello, type Hello } from '@flotilla/wire';
 import { unexpected } from './link-errors.js';

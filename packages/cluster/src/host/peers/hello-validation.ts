@@ -3,7 +3,8 @@ import { FlotillaError } from '@flotilla/errors';
 import { incompatibleVersion, notReady, unauthorized, unexpectedResponse } from '@flotilla/errors/internal';
 import type { NodeInfo } from '@flotilla/routing';
 import { certificateClaims, type RemoteIdentity } from '@flotilla/transport';
-import { type Hello, isLaterIncarnation, understoodLevel } from '@flotilla/wire';
+import type { Hello } from '@flotilla/wire';
+import { isLaterIncarnation, understoodLevel } from '@flotilla/wire/internal';
 
 /** The identity in this node's hello. */
 export interface LocalIdentity {

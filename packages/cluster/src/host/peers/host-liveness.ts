@@ -1,5 +1,6 @@
 import type { Runtime, Timer } from '@flotilla/runtime';
-import { decodeHostHeartbeat, encodeHostHeartbeat, type HostHeartbeat } from '@flotilla/wire';
+import { encodeHostHeartbeat, type HostHeartbeat } from '@flotilla/wire';
+import { decodeHostHeartbeat } from '@flotilla/wire/internal';
 
 /** The links, as liveness uses them. */
 export interface HeartbeatCarrier {

@@ -1,5 +1,7 @@
-import { type FlotillaError, isFlotillaError, toFlotillaError } from '@flotilla/errors';
-import type { Backoff, Runtime } from '@flotilla/runtime';
+import { type FlotillaError, isFlotillaError } from '@flotilla/errors';
+import { toFlotillaError } from '@flotilla/errors/internal';
+import type { Runtime } from '@flotilla/runtime';
+import type { Backoff } from '@flotilla/runtime/internal';
 import type { Connection } from '@flotilla/transport';
 import { decodeHello, type Hello } from '@flotilla/wire';
 import { excludedByRecovery, type LocalIdentity } from './hello-validation.js';

@@ -1,14 +1,8 @@
-import { type FlotillaError, isFlotillaError, toFlotillaError } from '@flotilla/errors';
+import { type FlotillaError, isFlotillaError } from '@flotilla/errors';
+import { toFlotillaError } from '@flotilla/errors/internal';
 import type { Handshake, RemoteIdentity } from '@flotilla/transport';
-import {
-  decodeHello,
-  decodeRefusal,
-  encodeHello,
-  encodeRefusal,
-  type Hello,
-  levelCapabilities,
-  WIRE_VERSIONS,
-} from '@flotilla/wire';
+import { decodeHello, decodeRefusal, encodeHello, encodeRefusal, type Hello, WIRE_VERSIONS } from '@flotilla/wire';
+import { levelCapabilities } from '@flotilla/wire/internal';
 import {
   isUnknownPeer,
   type LocalIdentity,

@@ -1,6 +1,8 @@
-import type { Backoff, Runtime } from '@flotilla/runtime';
+import type { Runtime } from '@flotilla/runtime';
+import type { Backoff } from '@flotilla/runtime/internal';
 import type { Connection } from '@flotilla/transport';
-import { type Hello, understoodLevel } from '@flotilla/wire';
+import type { Hello } from '@flotilla/wire';
+import { understoodLevel } from '@flotilla/wire/internal';
 import { Redial } from './redial.js';
 
 /** A node to be linked to. */

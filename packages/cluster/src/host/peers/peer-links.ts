@@ -1,4 +1,5 @@
-import { type FlotillaError, toFlotillaError } from '@flotilla/errors';
+import type { FlotillaError } from '@flotilla/errors';
+import { toFlotillaError } from '@flotilla/errors/internal';
 import type { Connection, Listener, OutgoingStream } from '@flotilla/transport';
 import type { Hello } from '@flotilla/wire';
 import { nodeStops } from '../errors.js';

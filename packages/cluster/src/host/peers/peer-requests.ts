@@ -1,10 +1,11 @@
 import { ByteReader, ByteWriter, MalformedBytes } from '@flotilla/bytes';
 import type { Codec } from '@flotilla/bytes/internal';
-import { decodeError, encodeError, FlotillaError, toFlotillaError } from '@flotilla/errors';
+import { decodeError, encodeError, FlotillaError } from '@flotilla/errors';
 import {
   incompatibleVersion,
   malformedFrame,
   timedOut,
+  toFlotillaError,
   unauthorized,
   unexpectedResponse,
 } from '@flotilla/errors/internal';

@@ -1,4 +1,5 @@
-import { type Backoff, backoffMs, type Runtime, type Timer } from '@flotilla/runtime';
+import type { Runtime, Timer } from '@flotilla/runtime';
+import { type Backoff, backoffMs } from '@flotilla/runtime/internal';
 
 /**
  * Redials until it is stopped, with exponential backoff. The waits have jitter, so that nodes that lost each other at

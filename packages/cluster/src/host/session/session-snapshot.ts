@@ -1,7 +1,7 @@
 import { ByteReader, ByteWriter, concat, MalformedBytes } from '@flotilla/bytes';
 import type { FlotillaError } from '@flotilla/errors';
 import { incompatibleVersion, malformedFrame } from '@flotilla/errors/internal';
-import { CLIENT_ID_BYTES } from '@flotilla/wire';
+import { CLIENT_ID_BYTES } from '@flotilla/wire/internal';
 import { NEVER_SPLIT, pinSplits, readSplits, type SplitState } from '../split/group-splits.js';
 import type { PinnedSnapshot } from '../state-machine.js';
 import { type Session, type SessionLimits, SessionTable } from './session-table.js';

@@ -1,4 +1,5 @@
-import { concat, utf8Decode, utf8Encode } from '@flotilla/bytes';
+import { concat, utf8Encode } from '@flotilla/bytes';
+import { utf8Decode } from '@flotilla/bytes/internal';
 import { encodeSessionEnvelope, type SessionEnvelope } from '@flotilla/wire';
 import { describe, expect, test } from 'vitest';
 import type { Command, StateMachine } from '../state-machine.js';
@@ -139,7 +140,7 @@ describe('exactly once (thesis, section 6.3)', () => {
   test('a command without a session gets a definite SessionExpired, and is not applied', () => {
     const log = new Log();
     const [result] = log.machine.apply([{ index: 1, term: 1, data: encodeSessionEnvelope(command(9, 1, 'x')) }]);
-    expect(() => decodeSessionResult(result as Uint8Array)).toThrowError(
+    expect(() => decodeSessionResult(result as Uint8Array)).toThrow(
       expect.objectContaining({ code: 'SessionExpired', outcome: 'definite' }),
     );
     expect(log.inner.count).toBe(0);
@@ -275,7 +276,7 @@ describe('invalid envelopes', () => {
       { index: 2, term: 1, data: encodeSessionEnvelope({ kind: 'bare', command: utf8Encode('n') }) },
     ]);
     expect(results.map(shown)).toEqual(['MalformedFrame', 'n=1']);
-    expect(() => log.machine.apply([{ index: 3, term: 1, data: new Uint8Array([77]) }])).toThrowError(/MalformedFrame/);
+    expect(() => log.machine.apply([{ index: 3, term: 1, data: new Uint8Array([77]) }])).toThrow(/MalformedFrame/);
     expect(log.machine.refusal(new Uint8Array([77]))).toMatchObject({ code: 'MalformedFrame' });
     expect(log.machine.refusal(encodeSessionEnvelope(command(1, 1, 'a')))).toBeUndefined();
   });

@@ -1,5 +1,6 @@
 import { isFlotillaError } from '@flotilla/errors';
-import { backoffMs, delay, type Runtime } from '@flotilla/runtime';
+import { delay, type Runtime } from '@flotilla/runtime';
+import { backoffMs } from '@flotilla/runtime/internal';
 import { abortable } from '../async/waits.js';
 import type { StateMachine } from '../state-machine.js';
 

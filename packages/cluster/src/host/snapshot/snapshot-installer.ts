@@ -1,14 +1,10 @@
-import { encodeError, FlotillaError, toFlotillaError } from '@flotilla/errors';
-import { malformedFrame } from '@flotilla/errors/internal';
+import { encodeError, FlotillaError } from '@flotilla/errors';
+import { malformedFrame, toFlotillaError } from '@flotilla/errors/internal';
 import type { Message, Snapshot } from '@flotilla/raft-core';
 import type { StoredSnapshot } from '@flotilla/storage';
 import type { IncomingStream } from '@flotilla/transport';
-import {
-  decodeSnapshotStreamHeader,
-  encodeSnapshotStreamAnswer,
-  type SnapshotStreamAnswer,
-  type SnapshotStreamHeader,
-} from '@flotilla/wire';
+import { encodeSnapshotStreamAnswer, type SnapshotStreamAnswer, type SnapshotStreamHeader } from '@flotilla/wire';
+import { decodeSnapshotStreamHeader } from '@flotilla/wire/internal';
 import { Exclusive, Semaphore } from '../async/task-queues.js';
 import { overloaded } from '../errors.js';
 import type { Group } from '../group/group.js';

@@ -1,14 +1,11 @@
 import { decodeError, FlotillaError } from '@flotilla/errors';
 import { internalError, unexpectedResponse } from '@flotilla/errors/internal';
 import { createMessage, type Message, MessageType } from '@flotilla/raft-core';
-import { backoffMs, delay } from '@flotilla/runtime';
+import { delay } from '@flotilla/runtime';
+import { backoffMs } from '@flotilla/runtime/internal';
 import type { StoredSnapshot } from '@flotilla/storage';
-import {
-  decodeSnapshotStreamAnswer,
-  encodeSnapshotStreamHeader,
-  type SnapshotStreamAnswer,
-  type SnapshotStreamHeader,
-} from '@flotilla/wire';
+import { encodeSnapshotStreamHeader, type SnapshotStreamAnswer, type SnapshotStreamHeader } from '@flotilla/wire';
+import { decodeSnapshotStreamAnswer } from '@flotilla/wire/internal';
 import { Semaphore } from '../async/task-queues.js';
 import type { Group } from '../group/group.js';
 import { chunkHeader } from './chunk-framing.js';

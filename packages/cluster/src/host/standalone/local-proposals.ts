@@ -1,5 +1,6 @@
 import type { FlotillaError } from '@flotilla/errors';
-import { DeadlineSweep, type Runtime } from '@flotilla/runtime';
+import type { Runtime } from '@flotilla/runtime';
+import { DeadlineSweep } from '@flotilla/runtime/internal';
 import type { HostedGroups } from '../group-set/hosted-groups.js';
 import type { ProposalSink, Proposed } from '../group/completion-sink.js';
 

@@ -1,5 +1,5 @@
 import { crc32c, toHex, utf8Encode } from '@flotilla/bytes';
-import { badArgument, check, record, shown, TEXT } from '@flotilla/errors';
+import { badArgument, check, record, shown, TEXT } from '@flotilla/errors/internal';
 import { argumentError } from '../errors.js';
 
 /**

@@ -1,5 +1,5 @@
-import { type FlotillaError, isFlotillaError, toFlotillaError } from '@flotilla/errors';
-import { notReady, shutdown, unexpectedResponse } from '@flotilla/errors/internal';
+import { type FlotillaError, isFlotillaError } from '@flotilla/errors';
+import { notReady, shutdown, toFlotillaError, unexpectedResponse } from '@flotilla/errors/internal';
 import type { NodeInfo } from '@flotilla/routing';
 import type { Runtime } from '@flotilla/runtime';
 import { systemRuntime } from '@flotilla/runtime/system';

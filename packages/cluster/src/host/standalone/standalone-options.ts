@@ -1,4 +1,5 @@
-import { type FlotillaError, record } from '@flotilla/errors';
+import type { FlotillaError } from '@flotilla/errors';
+import { record } from '@flotilla/errors/internal';
 import type { Runtime } from '@flotilla/runtime';
 import type { GroupObserver, GroupTraceSink } from '../group/group-observer.js';
 import {

@@ -1,6 +1,6 @@
 import { equals } from '@flotilla/bytes';
 import type { Prng } from '@flotilla/runtime/virtual';
-import { SECTOR_BYTES } from '@flotilla/storage';
+import { SECTOR_BYTES } from '@flotilla/storage/internal';
 import type { MemoryFiles } from '@flotilla/storage/memory';
 
 /**

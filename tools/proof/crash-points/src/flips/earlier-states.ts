@@ -1,4 +1,5 @@
-import { type RecoveredGroup, SECTOR_BYTES } from '@flotilla/storage';
+import type { RecoveredGroup } from '@flotilla/storage';
+import { SECTOR_BYTES } from '@flotilla/storage/internal';
 import type { MemoryFiles } from '@flotilla/storage/memory';
 import { type FileHistory, applyDamage } from './damage.js';
 import { type OpenReplica, readReplica, type ReplicaState } from './replica-state.js';

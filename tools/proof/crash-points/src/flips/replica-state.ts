@@ -1,7 +1,7 @@
 import { crc32c, equals } from '@flotilla/bytes';
 import { isFlotillaError } from '@flotilla/errors';
 import type { NodeStorage, RecoveredGroup, SnapshotMark, StoredSnapshot } from '@flotilla/storage';
-import { differenceOf } from '@flotilla/storage/conformance';
+import { differenceOf } from '@flotilla/storage/internal/conformance';
 import type { MemoryFiles } from '@flotilla/storage/memory';
 
 /** Opens the folder of a replica in the same way as its node. */

@@ -4,17 +4,14 @@ import { equals } from '@flotilla/bytes';
 import type { Survival } from '@flotilla/storage/memory';
 import {
   INVARIANTS,
-  InvariantSet,
-  kvApplication,
   type Observation,
   ObservedCluster,
   SimulatedCluster,
   type SimulatedNode,
   Story,
-  unrest,
 } from '@flotilla/simulator';
+import { Counters, InvariantSet, kvApplication, unrest } from '@flotilla/simulator/internal';
 import { VirtualWorld } from '@flotilla/runtime/virtual';
-import { Counters } from '@flotilla/simulator/internal';
 
 /** Small, so that a scenario fills and reuses several segments. */
 export const SEGMENT_BYTES = 8192;

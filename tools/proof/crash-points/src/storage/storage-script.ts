@@ -5,7 +5,7 @@ import {
   type SnapshotMark,
   type SnapshotWriter,
 } from '@flotilla/storage';
-import { type LogWorkload, scriptedBatches, workloadOf } from '@flotilla/storage/conformance';
+import { type LogWorkload, scriptedBatches, workloadOf } from '@flotilla/storage/internal/conformance';
 import type { MemoryFiles } from '@flotilla/storage/memory';
 import { Prng } from '@flotilla/runtime/virtual';
 import { MARKED_GROUP, type ExpectedState, type WrittenSnapshot } from './expected-state.js';

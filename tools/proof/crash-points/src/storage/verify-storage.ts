@@ -1,6 +1,6 @@
 import { equals } from '@flotilla/bytes';
 import type { NodeStorage, RecoveredGroup, StoredSnapshot } from '@flotilla/storage';
-import { prefixOf } from '@flotilla/storage/conformance';
+import { prefixOf } from '@flotilla/storage/internal/conformance';
 import type { MemoryFiles } from '@flotilla/storage/memory';
 import { catalogAfter, openEngines, ScriptRun, type StorageScript } from './storage-script.js';
 import {

@@ -1,5 +1,4 @@
 import {
-  allVoters,
   type ConfChange,
   ConfChangeTransition,
   type ConfChangeV2,
@@ -8,6 +7,7 @@ import {
   type ProposeResult,
   Role,
 } from '@flotilla/raft-core';
+import { allVoters } from '@flotilla/raft-core/internal';
 import { bareNumbers, firstNumber, parseBoolean, parseNumber, singleValue } from '../datadriven/arguments.js';
 import { type Directive, DirectiveError } from '../datadriven/directive.js';
 import { parseConfChanges } from '../text/conf-change.js';

@@ -1,4 +1,5 @@
-import { kvRevisionOf, type SimulatedNode } from '@flotilla/simulator';
+import type { SimulatedNode } from '@flotilla/simulator';
+import { kvRevisionOf } from '@flotilla/simulator/internal';
 import { compactEntry, putEntry } from './kv-operations.js';
 import { ONE_GROUP, type Scenario } from './scenario.js';
 import { leaderOf, statusOf, until } from './steps.js';

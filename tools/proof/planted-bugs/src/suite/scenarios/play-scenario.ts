@@ -1,12 +1,5 @@
-import {
-  drawPlan,
-  type Fault,
-  INVARIANTS,
-  kvSubject,
-  Simulation,
-  type SimulationPlan,
-  type Violation,
-} from '@flotilla/simulator';
+import { drawPlan, type Fault, INVARIANTS, Simulation, type SimulationPlan, type Violation } from '@flotilla/simulator';
+import { kvSubject } from '@flotilla/simulator/internal';
 import { SCENARIOS } from './all-scenarios.js';
 import type { Scenario } from './scenario.js';
 

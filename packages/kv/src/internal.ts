@@ -1,0 +1,12 @@
+// For the other packages of Flotilla only. These names may change in any release.
+export { executeCommand } from './store/command-execution.js';
+export { revisionAfterLoss, revisionFloor, SKIPPED_REVISIONS } from './store/revisions.js';
+export { encodeSnapshot, SNAPSHOT_VERSION, SnapshotDecoder } from './store/snapshot-codec.js';
+export {
+  type WatchChunk,
+  Watcher,
+  WatchHub,
+  type WatchHubLimits,
+  type WatchSink,
+  type WatchSpec,
+} from './watch/watch-hub.js';

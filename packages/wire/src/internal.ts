@@ -1,0 +1,17 @@
+// For the other packages of Flotilla only. These names may change in any release.
+export {
+  BATCH_BYTES_TARGET,
+  CLIENT_ID_BYTES,
+  CLUSTER_ID_BYTES,
+  FRAME_BYTES_MAX,
+  HEARTBEATS_PER_FRAME_MAX,
+  HELLO_BYTES_MAX,
+  INCARNATION_BYTES,
+} from './format-constants.js';
+export { decodeControlPush } from './frame/control-push.js';
+export { opaqueFrameBody } from './frame/frame-kind.js';
+export { decodeHostHeartbeat } from './frame/host-heartbeat.js';
+export { isLaterIncarnation, nextIncarnation } from './hello/cluster-lineage.js';
+export { CLUSTER_LEVEL_MAX, levelCapabilities, understoodLevel } from './hello/hello.js';
+export { RAFT_BATCH_VERSION } from './raft-batch/raft-batch-encoder.js';
+export { decodeSnapshotStreamAnswer, decodeSnapshotStreamHeader } from './snapshot-stream/snapshot-stream.js';

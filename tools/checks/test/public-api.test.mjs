@@ -1,0 +1,15 @@
+// Each exported name is a promise, so a change of the public API must show in a review.
+import { join } from 'node:path';
+import { expect, test } from 'vitest';
+import { apiReports } from '../src/public-api.mjs';
+import { filesBelow, root } from '../src/workspace.mjs';
+
+const reports = apiReports();
+
+test.for([...reports])('%s describes what is exported (to accept a change: npm run api)', async ([path, report]) => {
+  await expect(report).toMatchFileSnapshot(join(root, path));
+});
+
+test('every report in api/ belongs to a package', () => {
+  expect(filesBelow('api').filter((path) => !reports.has(path))).toEqual([]);
+});

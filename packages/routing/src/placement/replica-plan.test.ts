@@ -169,6 +169,7 @@ describe('healing', () => {
   });
 });
 
+// oxlint-disable typescript/no-deprecated -- `domains` is released, so it stays tested.
 describe('failure domains', () => {
   const zones = (...names: readonly string[]): ReadonlyMap<number, string> =>
     new Map(names.map((name, at) => [at + 1, name]));

@@ -1,3 +1,4 @@
+import type { ClusterNode } from '@flotilla/cluster';
 import { FlotillaError } from '@flotilla/errors';
 import { VSHARD_COUNT } from '@flotilla/routing';
 import { type Runtime, turn } from '@flotilla/runtime';
@@ -11,7 +12,7 @@ import {
 import type { MemberReport, StoreReport, VshardReport } from '../protocol/admin-reports.js';
 import { vshardSizes } from '../split/vshard-sizes.js';
 import type { KvGroups } from '../state-machine/kv-groups.js';
-import type { FullNode } from './endpoint-node.js';
+import { forAdmin, type FullNode } from './endpoint-node.js';
 import { groupNotFound, quorumLost } from './refusals.js';
 import type { Watches } from './watches.js';
 
@@ -25,7 +26,7 @@ export interface AdminServices {
 }
 
 type Handler<Name extends OperationName> = (
-  services: AdminServices,
+  services: AdminServices & { readonly node: ClusterNode },
   request: FieldsOf<Name> & { readonly signal: AbortSignal },
 ) => TypesOf<Name>['result'] | Promise<TypesOf<Name>['result']>;
 
@@ -58,10 +59,10 @@ export function serveAdmin(services: AdminServices, { op, ...fields }: AdminRequ
   const lost = group === undefined ? undefined : quorumLost(services.node, group);
   if (lost !== undefined) throw lost;
   const handler = HANDLERS[op] as (services: AdminServices, request: object) => unknown;
-  return handler(services, { ...fields, signal });
+  return handler({ ...services, node: forAdmin(services.node) }, { ...fields, signal });
 }
 
-function checkGroup(node: FullNode, group: number): void {
+function checkGroup(node: ClusterNode, group: number): void {
   if (node.routing().groups.has(group)) return;
   throw new FlotillaError('GroupNotFound', {
     message: `there is no group ${group} in this cluster, as far as this node knows`,
@@ -69,7 +70,7 @@ function checkGroup(node: FullNode, group: number): void {
   });
 }
 
-function memberReports(node: FullNode): MemberReport[] {
+function memberReports(node: ClusterNode): MemberReport[] {
   return node.members.list().map(({ node: info, voterOf, learnerOf, leaderOf }) => ({
     id: info.id,
     name: info.name ?? '',

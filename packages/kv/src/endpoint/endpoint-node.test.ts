@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { type EndpointNode, withDefaults } from './endpoint-node.js';
+import { type EndpointNode, forAdmin, withDefaults } from './endpoint-node.js';
 
 /** A node of the first release, with only the members that this test uses. */
 class OldNode {
@@ -19,5 +19,5 @@ test('a node without the optional members keeps its own, and refuses newer admin
   const node = withDefaults(new OldNode() as unknown as EndpointNode);
   await node.transfer(1, 7);
   expect([node.nodeId, node.isDiskStuck, node.mayUse(3)]).toEqual([7, false, true]);
-  expect(() => node.split(1)).toThrow('this node does not support split');
+  expect(() => forAdmin(node).split(1)).toThrow('this node does not support split');
 });

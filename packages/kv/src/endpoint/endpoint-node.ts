@@ -10,10 +10,6 @@ type OptionalMembers = Pick<
   | 'measureMemory'
   | 'fullVoterOf'
   | 'mayUse'
-  | 'split'
-  | 'migrate'
-  | 'repair'
-  | 'setReplicationFactor'
   | 'pendingSplits'
   | 'countRequest'
   | 'requestCounts'
@@ -42,14 +38,10 @@ export type EndpointNode = Pick<
   | 'serveClients'
   | 'status'
 > &
-  Partial<OptionalMembers>;
+  Partial<OptionalMembers & Pick<ClusterNode, 'split' | 'migrate' | 'repair' | 'setReplicationFactor'>>;
 
-/** An `EndpointNode` with all its optional members. */
+/** An `EndpointNode` with the optional members that reads and writes use. */
 export type FullNode = EndpointNode & OptionalMembers;
-
-const unsupported = (op: string) => (): never => {
-  throw invalidArgument('op', `this node does not support ${op}`);
-};
 
 const DEFAULTS: OptionalMembers = {
   groupLoads: () => [],
@@ -59,10 +51,6 @@ const DEFAULTS: OptionalMembers = {
   measureMemory: () => undefined,
   fullVoterOf: () => undefined,
   mayUse: () => true,
-  split: unsupported('split'),
-  migrate: unsupported('migrate'),
-  repair: unsupported('repair'),
-  setReplicationFactor: unsupported('setReplicationFactor'),
   pendingSplits: () => [],
   countRequest: () => undefined,
   requestCounts: () => [],
@@ -72,10 +60,23 @@ const DEFAULTS: OptionalMembers = {
 export function withDefaults(node: EndpointNode): FullNode {
   const defaults: Partial<FullNode> = DEFAULTS;
   if (Object.keys(DEFAULTS).every((name) => node[name as keyof FullNode] !== undefined)) return node as FullNode;
-  // Not a copy: the node's getters change, and its methods may use private fields.
-  return new Proxy({} as FullNode, {
-    get: (_, name: keyof FullNode): unknown => {
-      const member = node[name] ?? defaults[name];
+  return withFallback(node, (name) => defaults[name as keyof FullNode]);
+}
+
+/** The node as admin handlers see it. It refuses an operation that it lacks, so a new one needs no line in this file. */
+export function forAdmin(node: FullNode): ClusterNode {
+  return withFallback(node, (name) => () => {
+    throw invalidArgument('op', `this node does not support ${name}`);
+  });
+}
+
+/** Not a copy: the node's getters change, and its methods may use private fields. */
+function withFallback<Node extends object>(node: EndpointNode, fallback: (name: string) => unknown): Node {
+  return new Proxy({} as Node, {
+    get: (_, name: keyof EndpointNode): unknown => {
+      // Only this member can be undefined without being absent.
+      if (name === 'clusterId') return node.clusterId;
+      const member = node[name] ?? fallback(name);
       return typeof member === 'function' ? member.bind(node) : member;
     },
   });

@@ -127,6 +127,17 @@ describe('redirects', () => {
     expect(cluster.received('read')).toBeLessThan(100);
   });
 
+  test('retries at a leader that is not ready are slowed by backoff', async () => {
+    const cluster = await FakeCluster.start();
+    const client = await cluster.connect();
+    const error = new FlotillaError('NotReady', { message: 'not yet', details: { reason: 'not yet' } });
+    for (const node of cluster.nodes) node.script = ({ kind }) => (kind === 'read' ? error : undefined);
+    // With this latency each refusal fetches the map, which names the same leader.
+    cluster.network.setLatency(15);
+    await cluster.failure(client.get('a', { timeoutMs: 10_000 }));
+    expect(cluster.received('read')).toBeLessThan(60);
+  });
+
   test('a request waits for an election, and continues once there is a leader', async () => {
     const cluster = await FakeCluster.start();
     const client = await cluster.connect();

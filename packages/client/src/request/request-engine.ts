@@ -110,7 +110,10 @@ export class RequestEngine implements RequestOwner {
   mapLearned(): void {
     const waiting = Array.from(this.#leaderless);
     for (const request of waiting) {
-      if (this.#view.leaderOf(request.group) === undefined) continue;
+      const leader = this.#view.leaderOf(request.group);
+      if (leader === undefined) continue;
+      // That the node which is not ready still leads is no news, so the backoff applies.
+      if (leader.node === request.targetNode && request.lastError?.code === 'NotReady') continue;
       request.retryTimer?.cancel();
       this.#attempt(request);
     }

@@ -118,6 +118,7 @@ describe('locks of real processes', () => {
   );
 
   test('flotilla elect reports the leader', async () => {
+    expect((await flotilla('elect', 'boss', '--observe', 'true').ended).code).toBe(2);
     const observer = flotilla('elect', 'boss', '--observe', '--json');
     await until('the status shows no leader', () => observer.stdout.includes('null'));
     const leader = flotilla('elect', 'boss', '--value', 'ada');

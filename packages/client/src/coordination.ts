@@ -170,7 +170,7 @@ export class Coordination implements Leases {
   // Presence
 
   async register(key: BytesLike, value: BytesLike, options: RegisterOptions = {}): Promise<Registration> {
-    checkLeaseOptions(options);
+    checkLeaseOptions('register', options);
     const { keyspace = 0, ttlMs = TTL_MS_DEFAULT } = options;
     const request = { keyspace, key: bytesOf(key, 'key').slice(), ttlMs };
     return KeptRegistration.start(this.#parts, request, bytesOf(value, 'value').slice(), options);
@@ -195,7 +195,7 @@ export class Coordination implements Leases {
 }
 
 function leaseRequestOf(options: LeaseOptions): LeaseRequest {
-  checkLeaseOptions(options);
+  checkLeaseOptions('a lease', options, 'key');
   const { keyspace = 0, ttlMs = TTL_MS_DEFAULT, key } = options;
   if (keyspace === 0 && key === undefined) {
     throw badArgument('key', 'be given in keyspace 0, where a lease belongs to keys of one hash tag', key);
@@ -204,13 +204,13 @@ function leaseRequestOf(options: LeaseOptions): LeaseRequest {
 }
 
 function requestOf(kind: QueueKind, name: BytesLike, options: LockOptions): LockRequest {
-  checkLeaseOptions(options);
+  checkLeaseOptions(kind, options, 'shared', 'value');
   const { keyspace = 0, shared = false, ttlMs = TTL_MS_DEFAULT, value = '' } = options;
   return { keys: new LockKeys(kind, name), keyspace, shared, ttlMs, value: bytesOf(value, 'value').slice() };
 }
 
-/** A misspelt `ttlMs` must not silently become the default. */
-function checkLeaseOptions(options: unknown): void {
+/** A misspelt `ttlMs` must not silently become the default. An option of another of these calls gets a warning. */
+function checkLeaseOptions(call: string, options: unknown, ...ownNames: readonly string[]): void {
   checkOptionNames(options, OPTION_NAMES);
-  checkOptions(options, RULES);
+  checkCall(options, { call, rules: RULES, names: [...Object.keys(KEY_CALL_RULES), 'ttlMs', ...ownNames] });
 }

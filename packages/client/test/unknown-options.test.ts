@@ -53,3 +53,10 @@ test('one options object can be reused across calls, and a key-value pair from a
   expect(await cluster.settle(db.delete(loose(pair as object), options))).toMatchObject({ deleted: 1 });
   expect(warn.mock.calls.flat()).toEqual(Array(3).fill(expect.stringContaining('"consistency", and ignores it')));
 });
+
+test('a lease warns about an option of locks', async () => {
+  const warn = vi.spyOn(console, 'warn').mockImplementation(() => undefined);
+  const lease = await cluster.settle(db.leases.grant(loose({ key: 'job', value: 'mine' })));
+  await cluster.settle(db.leases.revoke(lease.id));
+  expect(warn.mock.calls.flat()).toEqual([expect.stringContaining('a lease does not take "value", and ignores it')]);
+});

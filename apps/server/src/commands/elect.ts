@@ -2,7 +2,7 @@ import { isFlotillaError } from '@flotilla/errors';
 import type { Command } from 'commander';
 import { interruption, withClient } from '../cli/connection.js';
 import { hold } from '../held-command/hold.js';
-import { holdCommand, type HoldOptions } from '../held-command/hold-options.js';
+import { holdCommand, type HoldOptions, usage } from '../held-command/hold-options.js';
 import { printResult, stdoutDrained } from '../output/print.js';
 
 interface ElectOptions extends HoldOptions {
@@ -24,7 +24,10 @@ export function electCommand(): Command {
 The command runs as under flotilla lock, with the same exit codes.`,
     )
     .action(async (name: string, command: readonly string[], options: ElectOptions) => {
-      if (options.observe === true) return await observe(name, options);
+      if (options.observe === true) {
+        if (command.length > 0 || options.command !== undefined) throw usage('--observe runs no command');
+        return await observe(name, options);
+      }
       await hold({ name, election: true, shared: false, value: options.value ?? '' }, command, options);
     });
 }

@@ -55,7 +55,7 @@ export function commandOf(words: readonly string[], { command, oncePer }: HoldOp
   return [process.env['SHELL'] || '/bin/sh', '-c', command];
 }
 
-function usage(message: string): CommanderError {
+export function usage(message: string): CommanderError {
   return new CommanderError(ExitCode.usage, 'flotilla.command', message);
 }
 

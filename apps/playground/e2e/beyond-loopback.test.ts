@@ -55,7 +55,7 @@ describe.skipIf(executablePath === undefined)('pages that authenticate to server
   };
 
   /** Fills in a certificate and its key, as a visitor does; the page then restarts. */
-  const give = async (page: Page, certificate: string): Promise<void> => {
+  const loadCertificate = async (page: Page, certificate: string): Promise<void> => {
     await page.getByText('Certificate, for servers').click();
     await page
       .getByLabel('Certificate', { exact: true })
@@ -154,7 +154,7 @@ describe.skipIf(executablePath === undefined)('pages that authenticate to server
 
   test('a page with a certificate of the cluster joins over wss:, and its key is pinned', async () => {
     const page = await open('near', webSocket);
-    await give(page, 'page');
+    await loadCertificate(page, 'page');
     await shows(page, 'ready');
     await page.getByRole('button', { name: 'Put into the cluster' }).click();
     await page.getByTestId('answer').filter({ hasText: 'written' }).waitFor();
@@ -177,7 +177,7 @@ describe.skipIf(executablePath === undefined)('pages that authenticate to server
 
   test('a page joins over WebTransport with certificate hashes, and keeps working when a server is killed', async () => {
     const page = await open('far', webTransport);
-    await give(page, 'far-page');
+    await loadCertificate(page, 'far-page');
     await shows(page, 'ready');
     const put = (count: number, key: string): Promise<void> =>
       page.evaluate(
@@ -208,11 +208,11 @@ describe.skipIf(executablePath === undefined)('pages that authenticate to server
   test('a page cannot join with a client certificate or a certificate of another authority', async () => {
     const before = await memberCount();
     const foreign = await open('foreign', webSocket);
-    await give(foreign, 'foreign');
+    await loadCertificate(foreign, 'foreign');
     await shows(foreign, 'untrusted authority');
     expect(await clientError(foreign)).toContain('untrusted authority');
     const client = await open('client', webTransport);
-    await give(client, 'person');
+    await loadCertificate(client, 'person');
     await shows(client, "its certificate is not a node's");
     expect(await clientError(client)).toBe('connected');
     expect(await memberCount()).toBe(before);

@@ -60,7 +60,7 @@ export class RaftInvariants {
       this.#seen.set(node.id, seen);
     }
     if (seen.raw !== node.raw) {
-      // A new life: what its disk says is committed was judged before.
+      // After a restart: the entries that its disk marks as committed were checked before.
       const { commit } = node.disk.image.hardState;
       Object.assign(seen, { raw: node.raw, commit, leaderTerm: 0, leaderLog: new Map(), leaderLast: 0 });
     }

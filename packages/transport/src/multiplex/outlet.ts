@@ -53,7 +53,7 @@ export class Outlet implements LaneOutlet {
   readonly #lanes: Lane[];
   readonly #writer = new ByteWriter(0);
   /** Whether it is in the connection's list of outlets that send at the end of the turn. */
-  due = false;
+  isScheduled = false;
   #retired = false;
 
   constructor(channel: OutletChannel, owner: OutletOwner) {

@@ -20,7 +20,7 @@ export class Outlets implements OutletOwner {
   readonly #events: OutletEvents;
   readonly #outlets = new Set<Outlet>();
   /** Outlets with data that was queued in this turn. */
-  #due: Outlet[] = [];
+  #scheduled: Outlet[] = [];
   readonly #turnEnd: TurnEnd;
   #stopped = false;
 
@@ -28,8 +28,8 @@ export class Outlets implements OutletOwner {
     this.metrics = metrics;
     this.#events = events;
     this.#turnEnd = new TurnEnd(
-      () => this.#dueBytes >= UNSENT_BYTES_MAX,
-      () => this.#sendDue(),
+      () => this.#scheduledBytes >= UNSENT_BYTES_MAX,
+      () => this.#sendScheduled(),
     );
   }
 
@@ -47,34 +47,34 @@ export class Outlets implements OutletOwner {
     return bytes;
   }
 
-  get #dueBytes(): number {
+  get #scheduledBytes(): number {
     let bytes = 0;
-    for (const outlet of this.#due) bytes += outlet.pendingBytes;
+    for (const outlet of this.#scheduled) bytes += outlet.pendingBytes;
     return bytes;
   }
 
   woken(outlet: Outlet): void {
     if (this.#stopped) return;
-    if (!outlet.due) {
-      outlet.due = true;
-      this.#due.push(outlet);
+    if (!outlet.isScheduled) {
+      outlet.isScheduled = true;
+      this.#scheduled.push(outlet);
     }
     this.#turnEnd.queued();
   }
 
   /** The channel of an outlet has room again. */
   roomAgain(outlet: Outlet): void {
-    if (this.#stopped || outlet.due) return;
+    if (this.#stopped || outlet.isScheduled) return;
     outlet.send();
     this.#events.sent();
   }
 
-  #sendDue(): void {
+  #sendScheduled(): void {
     if (this.#stopped) return;
-    const due = this.#due;
-    this.#due = [];
-    for (const outlet of due) {
-      outlet.due = false;
+    const scheduled = this.#scheduled;
+    this.#scheduled = [];
+    for (const outlet of scheduled) {
+      outlet.isScheduled = false;
       outlet.send();
     }
     this.#events.sent();

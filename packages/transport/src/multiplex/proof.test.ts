@@ -73,7 +73,7 @@ class Scene {
   };
   readonly handshake = new TestHandshake('victim');
   readonly accepted: Connection[] = [];
-  readonly judged: { readonly proof: string; readonly nonce: Uint8Array }[] = [];
+  readonly verified: { readonly proof: string; readonly nonce: Uint8Array }[] = [];
   verdict: TlsIdentity | Error = IDENTITY;
 
   listener(challenges: 'challenges' | 'challenges nobody' = 'challenges'): End {
@@ -83,7 +83,7 @@ class Scene {
     there.other = here;
     const verifier: ProofVerifier = {
       verify: (proof, nonce) => {
-        this.judged.push({ proof: new TextDecoder().decode(proof), nonce });
+        this.verified.push({ proof: new TextDecoder().decode(proof), nonce });
         if (this.verdict instanceof Error) throw this.verdict;
         return this.verdict;
       },
@@ -145,8 +145,8 @@ describe('proofs within the handshake', () => {
     const proof = proofOf('here it is');
     await scene.dial(scene.listener(), proof);
     await scene.world.advance(10);
-    expect(scene.judged.map(({ proof: text }) => text)).toEqual(['here it is']);
-    expect(proof.asked).toEqual([[scene.judged[0]?.nonce, 'wss://flotilla.example:7101']]);
+    expect(scene.verified.map(({ proof: text }) => text)).toEqual(['here it is']);
+    expect(proof.asked).toEqual([[scene.verified[0]?.nonce, 'wss://flotilla.example:7101']]);
     expect(proof.asked[0]?.[0]).toHaveLength(32);
     expect(scene.handshake.verified).toMatchObject([{ hello: 'dialler', remote: { tls: IDENTITY } }]);
     expect(scene.accepted[0]?.remote).toMatchObject({ tls: IDENTITY, address: 'wss://10.0.0.9:50000' });
@@ -165,7 +165,7 @@ describe('proofs within the handshake', () => {
       code: 'Unauthorized',
       message: expect.stringContaining('no certificate is configured'),
     });
-    expect([scene.accepted, scene.handshake.verified, scene.judged]).toEqual([[], [], []]);
+    expect([scene.accepted, scene.handshake.verified, scene.verified]).toEqual([[], [], []]);
   });
 
   test('a dialler that is not challenged sends no proof', async () => {
@@ -173,7 +173,7 @@ describe('proofs within the handshake', () => {
     const proof = proofOf('x');
     await scene.dial(scene.listener('challenges nobody'), proof);
     await scene.world.advance(10);
-    expect([proof.asked, scene.judged, scene.accepted[0]?.remote.tls]).toEqual([[], [], undefined]);
+    expect([proof.asked, scene.verified, scene.accepted[0]?.remote.tls]).toEqual([[], [], undefined]);
   });
 
   test('an invalid proof is refused with the reason, and the hello is not validated', async () => {
@@ -190,7 +190,7 @@ describe('proofs within the handshake', () => {
     await expect(scene.dial(scene.listener(), broken)).rejects.toThrow('no key');
     const long: PeerProof = { prove: () => Promise.resolve(new Uint8Array(PROOF_BYTES_MAX + 1)) };
     await expect(scene.dial(scene.listener(), long)).rejects.toMatchObject({ code: 'LimitExceeded' });
-    expect(scene.judged).toEqual([]);
+    expect(scene.verified).toEqual([]);
   });
 
   const u32 = (value: number): number[] => [0, 8, 16, 24].map((shift) => (value >> shift) & 255);
@@ -223,7 +223,7 @@ describe('proofs within the handshake', () => {
     end.attach({ message: () => undefined, sent: () => undefined, closed: () => undefined });
     for (const message of [hello, proof, ready]) end.send(message);
     await scene.world.advance(100);
-    expect([scene.accepted, scene.judged]).toEqual([[], []]);
+    expect([scene.accepted, scene.verified]).toEqual([[], []]);
   });
 
   test('a dialler that sends no proof in time is disconnected', async () => {

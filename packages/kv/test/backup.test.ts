@@ -4,7 +4,7 @@ import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { uniformVshardMap } from '@flotilla/routing/internal';
 import { type BackupPart, BackupWriter, readBackup, RestoredState } from '../src/internal-backup.js';
-import { DEFAULT_ENDPOINT_LIMITS } from '../src/endpoint/endpoint-limits.js';
+import { DEFAULT_ENDPOINT_LIMITS } from '../src/endpoint/endpoint-context.js';
 import { withDefaults } from '../src/endpoint/endpoint-node.js';
 import { GroupExports } from '../src/endpoint/group-exports.js';
 import { KvGroups, type KvStateMachine, type KvStore } from '../src/index.js';

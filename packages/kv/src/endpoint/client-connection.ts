@@ -5,7 +5,7 @@ import type { Connection } from '@flotilla/transport';
 import { type ClientMessage, readClientFrame, type WatchMessage } from '../protocol/client-frame.js';
 import type { CommandAnswer } from '../protocol/operation.js';
 import type { WatchChunk, Watcher } from '../watch/watch-hub.js';
-import { type EndpointLimits, overloaded } from './endpoint-limits.js';
+import { type EndpointLimits, overloaded } from './endpoint-context.js';
 import { SendBuffer } from './send-buffer.js';
 import type { Proposals } from './proposals.js';
 import type { Reads } from './reads.js';

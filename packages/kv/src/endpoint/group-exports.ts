@@ -8,7 +8,7 @@ import type { KvGroups } from '../state-machine/kv-groups.js';
 import type { KvStore } from '../store/kv-store.js';
 import type { Pin } from '../store/store-contents.js';
 import { versionAt } from '../store/version.js';
-import { type EndpointLimits, overloaded } from './endpoint-limits.js';
+import { type EndpointLimits, overloaded } from './endpoint-context.js';
 import type { FullNode } from './endpoint-node.js';
 import type { Reads } from './reads.js';
 import { diskStuck, withCause, groupNotFound } from './refusals.js';

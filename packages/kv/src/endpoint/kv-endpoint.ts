@@ -6,7 +6,7 @@ import { systemRuntime } from '@flotilla/runtime/system';
 import type { Connection } from '@flotilla/transport';
 import type { KvGroups } from '../state-machine/kv-groups.js';
 import { ClientConnection, type ClientServices } from './client-connection.js';
-import { DEFAULT_ENDPOINT_LIMITS, type EndpointLimits } from './endpoint-limits.js';
+import { DEFAULT_ENDPOINT_LIMITS, type EndpointLimits } from './endpoint-context.js';
 import { type EndpointNode, withDefaults } from './endpoint-node.js';
 import { GroupExports } from './group-exports.js';
 import { DEFAULT_HISTORY_POLICY, HistoryCompactor, type HistoryPolicy } from './history-compactor.js';

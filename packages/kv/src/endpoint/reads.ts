@@ -16,7 +16,7 @@ import { compositeRange } from '../store/key-index.js';
 import type { KvStore } from '../store/kv-store.js';
 import type { Pin } from '../store/store-contents.js';
 import { RangeScan } from '../store/range-scan.js';
-import { type EndpointLimits, overloaded } from './endpoint-limits.js';
+import { type EndpointLimits, overloaded } from './endpoint-context.js';
 import type { FullNode } from './endpoint-node.js';
 import type { HistoryReaders } from './history-readers.js';
 import type { LeaseKeeper } from './lease-keeper.js';

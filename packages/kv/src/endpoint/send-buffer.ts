@@ -1,6 +1,6 @@
 import type { Connection } from '@flotilla/transport';
 import { CLIENT_FRAME_BYTES_TARGET, ServerFrameWriter } from '../protocol/client-frame.js';
-import { overloaded } from './endpoint-limits.js';
+import { overloaded } from './endpoint-context.js';
 
 const RESOLVED = Promise.resolve();
 

@@ -7,7 +7,7 @@ import { checkKeyspace, SHARDED_KEYSPACE } from '../protocol/keyspace.js';
 import { vshardOfRange } from '../protocol/vshard-of-command.js';
 import type { KvGroups } from '../state-machine/kv-groups.js';
 import type { Watcher } from '../watch/watch-hub.js';
-import type { EndpointLimits } from './endpoint-limits.js';
+import type { EndpointLimits } from './endpoint-context.js';
 import type { FullNode } from './endpoint-node.js';
 import { GroupWatches, type GroupWatchSink } from './group-watches.js';
 import type { HistoryReaders } from './history-readers.js';

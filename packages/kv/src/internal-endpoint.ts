@@ -2,4 +2,4 @@
 export { DEFAULT_ENDPOINT_LIMITS } from './endpoint/endpoint-context.js';
 export { DEFAULT_HISTORY_POLICY } from './endpoint/history-compactor.js';
 export { groupsWithSessions } from './endpoint/kv-node.js';
-export { storeMetrics } from './endpoint/store-metrics.js';
+export { gauge, storeMetrics } from './endpoint/store-metrics.js';

@@ -26,6 +26,7 @@ export {
   type ProposeMessage,
   readClientFrame,
   type ReadMessage,
+  refusalOf,
   ServerFrameWriter,
   type UnwatchMessage,
 } from './protocol/client-frame.js';

@@ -1,12 +1,6 @@
 // For the other packages of Flotilla only. These names may change in any release.
+export type { WatchSpec } from './protocol/client-frame.js';
 export { executeCommand } from './store/command-execution.js';
 export { revisionAfterLoss, revisionFloor, SKIPPED_REVISIONS } from './store/revisions.js';
 export { encodeSnapshot, SNAPSHOT_VERSION, SnapshotDecoder } from './store/snapshot-codec.js';
-export {
-  type WatchChunk,
-  Watcher,
-  WatchHub,
-  type WatchHubLimits,
-  type WatchSink,
-  type WatchSpec,
-} from './watch/watch-hub.js';
+export { type WatchChunk, Watcher, WatchHub, type WatchHubLimits, type WatchSink } from './watch/watch-hub.js';

@@ -8,7 +8,7 @@ import { type BackupHead, HEAD } from '../src/backup/backup-format.js';
 import { BackupWriter } from '../src/backup/backup-writer.js';
 import * as internal from '../src/internal-protocol.js';
 import * as protocol from '../src/protocol.js';
-import { decodeExportBody, encodeExportBody } from '../src/protocol/group-export.js';
+import { EXPORT_REQUEST } from '../src/protocol/group-export.js';
 
 function format<T>(write: (value: T) => Uint8Array, read: (bytes: Uint8Array) => T) {
   return (name: string, value: NoInfer<T>, hex: string) => ({ name, value, hex, write: () => write(value), read });
@@ -18,7 +18,10 @@ const command = (operation: protocol.Command['operation'], hex: string) =>
 const answer = (value: protocol.CommandAnswer['answer'], hex: string) =>
   format(internal.encodeAnswer, protocol.decodeAnswer)(`answer to ${value.kind}`, { revision: 9, answer: value }, hex);
 const clusterMap = format(internal.encodeClusterMap, protocol.decodeClusterMap);
-const exportRequest = format(encodeExportBody, decodeExportBody);
+const exportRequest = format(
+  (request: protocol.ExportRequest) => encode(EXPORT_REQUEST, request),
+  (bytes) => decode(EXPORT_REQUEST, bytes),
+);
 const exportPage = format(internal.encodeExportPage, internal.decodeExportPage);
 const backupHead = format(
   (value: BackupHead) => encode(HEAD, value),

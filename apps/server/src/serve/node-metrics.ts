@@ -1,6 +1,6 @@
 import { statfs } from 'node:fs/promises';
 import type { MetricFamily } from '@flotilla/cluster';
-import { storeMetrics } from '@flotilla/kv/internal/endpoint';
+import { gauge, storeMetrics } from '@flotilla/kv/internal/endpoint';
 import { VERSION } from '@flotilla/node/internal';
 import type { OpenNode } from '@flotilla/node/internal/server';
 import { delay, type Runtime } from '@flotilla/runtime';
@@ -19,7 +19,7 @@ export async function nodeMetrics({
   // Listing fails while the store is being closed.
   const stored = await snapshots.list().catch(() => []);
   return [
-    gauge('flotilla_node_info', 'Always 1: what the node is, for joins with other metrics.', 1, labels),
+    gauge('flotilla_node_info', 'Always 1: what the node is, for joins with other metrics.', [{ labels, value: 1 }]),
     ...node.metrics,
     gauge(
       'flotilla_snapshot_bytes',
@@ -30,10 +30,6 @@ export async function nodeMetrics({
     ...storeMetrics(groups, systemRuntime.memory?.()),
     ...(reloader?.metrics() ?? []),
   ];
-}
-
-function gauge(name: string, help: string, value: number, labels: Readonly<Record<string, string>> = {}): MetricFamily {
-  return { name, help, type: 'gauge', samples: [{ labels, value }] };
 }
 
 /** A disk that hangs must not make a scrape wait for longer (ms). */

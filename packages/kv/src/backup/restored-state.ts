@@ -69,6 +69,5 @@ export class RestoredState implements StateMachine {
 }
 
 function readOnly(): FlotillaError<'Internal'> {
-  const reason = 'the state of a backup is only read';
-  return internalError(reason);
+  return internalError('the state of a backup is only read');
 }

@@ -1,23 +1,21 @@
 import type { FlotillaError } from '@flotilla/errors';
 import { invalidArgument, malformedFrame } from '@flotilla/errors/internal';
-import type { Runtime, Timer } from '@flotilla/runtime';
+import type { Timer } from '@flotilla/runtime';
 import type { Connection } from '@flotilla/transport';
 import { type ClientMessage, readClientFrame, type WatchMessage } from '../protocol/client-frame.js';
 import type { CommandAnswer } from '../protocol/operation.js';
 import type { WatchChunk, Watcher } from '../watch/watch-hub.js';
-import { type EndpointLimits, overloaded } from './endpoint-context.js';
+import { type EndpointContext, overloaded } from './endpoint-context.js';
 import { SendBuffer } from './send-buffer.js';
 import type { Proposals } from './proposals.js';
 import type { Reads } from './reads.js';
 import type { Requester } from './pending-requests.js';
 import type { Watches, WatchRequester } from './watches.js';
 
-export interface ClientServices {
+export interface ClientServices extends EndpointContext {
   readonly proposals: Proposals;
   readonly reads: Reads;
   readonly watches: Watches;
-  readonly runtime: Runtime;
-  readonly limits: EndpointLimits;
   /** Answers a request of the request lane. */
   lane(body: Uint8Array, signal: AbortSignal): Promise<Uint8Array>;
   /** The connection is gone. */
@@ -31,6 +29,7 @@ export class ClientConnection implements Requester {
   readonly #buffer: SendBuffer;
   readonly #watches = new Map<number, ConnectionWatch>();
   readonly #onMessage = (message: ClientMessage): void => this.#dispatch(message);
+  /** Requests without an answer. */
   #inFlight = 0;
   #progressTimer: Timer | undefined;
   closed = false;
@@ -50,11 +49,6 @@ export class ClientConnection implements Requester {
       drained: () => this.#drained(),
       closed: () => this.#closed(),
     });
-  }
-
-  /** Requests without an answer. */
-  get inFlight(): number {
-    return this.#inFlight;
   }
 
   /** Watches that have not ended. */
@@ -89,7 +83,8 @@ export class ClientConnection implements Requester {
       case 'watch':
         return this.#watch(message);
       case 'unwatch':
-        return this.#unwatch(id);
+        this.#watches.get(id)?.cancel();
+        return void this.#watches.delete(id);
       case 'progress':
         return this.#watches.get(id)?.wantProgress();
     }
@@ -141,11 +136,6 @@ export class ClientConnection implements Requester {
     this.#watches.set(id, watch);
     watches.begin(message, watch);
     if (message.progress) this.#armProgress();
-  }
-
-  #unwatch(id: number): void {
-    this.#watches.get(id)?.cancel();
-    this.#watches.delete(id);
   }
 
   #armProgress(): void {

@@ -1,4 +1,21 @@
 import { FlotillaError } from '@flotilla/errors';
+import type { Runtime } from '@flotilla/runtime';
+import type { KvGroups } from '../state-machine/kv-groups.js';
+import type { FullNode } from './endpoint-node.js';
+import type { HistoryReaders } from './history-readers.js';
+import type { LeaderCache } from './leader-cache.js';
+import type { RequestMeter } from './request-meter.js';
+
+/** The parts of an endpoint that its services share. */
+export interface EndpointContext {
+  readonly node: FullNode;
+  readonly groups: KvGroups;
+  readonly runtime: Runtime;
+  readonly limits: EndpointLimits;
+  readonly leaders: LeaderCache;
+  readonly readers: HistoryReaders;
+  readonly meter: RequestMeter;
+}
 
 /** Limits of the endpoint. A request that would exceed one is refused with `Overloaded` and has no effect. */
 export interface EndpointLimits {

@@ -1,25 +1,17 @@
 import { ByteWriter } from '@flotilla/bytes';
-import type { Runtime, Timer } from '@flotilla/runtime';
+import { type Timer, turn } from '@flotilla/runtime';
 import { encodeExportPage, type ExportRequest, writeStoredPair } from '../protocol/group-export.js';
 import { fromOneByteString, toOneByteString } from '../protocol/keyspace.js';
 import { RANGE_PAGE_BYTES } from '../protocol/limits.js';
 import { spreadRefusal } from '../split/ownership.js';
-import type { KvGroups } from '../state-machine/kv-groups.js';
 import type { KvStore } from '../store/kv-store.js';
 import type { Pin } from '../store/store-contents.js';
 import { versionAt } from '../store/version.js';
-import { type EndpointLimits, overloaded } from './endpoint-context.js';
-import type { FullNode } from './endpoint-node.js';
+import { type EndpointContext, overloaded } from './endpoint-context.js';
 import type { Reads } from './reads.js';
 import { diskStuck, withCause, groupNotFound } from './refusals.js';
 
-export interface GroupExportsOptions {
-  readonly node: FullNode;
-  readonly groups: KvGroups;
-  readonly runtime: Runtime;
-  readonly limits: EndpointLimits;
-  readonly reads: Pick<Reads, 'checkReplayed'>;
-}
+type ExportContext = Pick<EndpointContext, 'node' | 'groups' | 'runtime' | 'limits'>;
 
 /** A revision stays pinned this long after the last request for one of its pages (ms). */
 const PINNED_MS = 30_000;
@@ -39,12 +31,14 @@ interface PinnedRevision {
  * a while, and any replica that still has the revision can serve the next page.
  */
 export class GroupExports {
-  readonly #options: GroupExportsOptions;
+  readonly #context: ExportContext;
+  readonly #reads: Pick<Reads, 'checkReplayed'>;
   /** By group and revision. */
   readonly #pinned = new Map<string, PinnedRevision>();
 
-  constructor(options: GroupExportsOptions) {
-    this.#options = options;
+  constructor(context: ExportContext, reads: Pick<Reads, 'checkReplayed'>) {
+    this.#context = context;
+    this.#reads = reads;
   }
 
   /**
@@ -53,11 +47,11 @@ export class GroupExports {
    */
   async page({ group, revision, from, stale, splits }: ExportRequest, signal: AbortSignal): Promise<Uint8Array> {
     if (revision === 0) {
-      if (stale) this.#options.reads.checkReplayed(group);
+      if (stale) this.#reads.checkReplayed(group);
       else await this.#readIndex(group);
     }
     const kept = this.#pinned.get(keyOf(group, revision));
-    const store = kept?.store ?? this.#options.groups.machine(group)?.store;
+    const store = kept?.store ?? this.#context.groups.machine(group)?.store;
     if (store === undefined) throw groupNotFound(group);
     // A pinned revision stays readable after compaction.
     const at = kept === undefined ? store.readableRevision(revision) : revision;
@@ -70,7 +64,7 @@ export class GroupExports {
 
   /** Resolves once this replica has applied all acknowledged writes. */
   #readIndex(group: number): Promise<void> {
-    const { node } = this.#options;
+    const { node } = this.#context;
     return new Promise((ready, failed) => {
       if (node.isDiskStuck) throw diskStuck();
       node.submitRead(group, { ready: () => ready(), failed: (_, error) => failed(withCause(node, error)) }, 0);
@@ -85,7 +79,7 @@ export class GroupExports {
       signal.throwIfAborted();
       next = this.#step(store, revision, next, writer);
       // The index may change between two steps: each begins again where the last one stopped.
-      if (next !== undefined) await new Promise<void>((turn) => this.#options.runtime.nextTurn(turn));
+      if (next !== undefined) await turn(this.#context.runtime);
     }
     if (next === undefined) this.#release(keyOf(group, revision));
     const pairs = writer.view();
@@ -96,7 +90,7 @@ export class GroupExports {
   #step(store: KvStore, revision: number, from: string, writer: ByteWriter): string | undefined {
     let visits = 0;
     for (const [key, { newest }] of store.ascending(from)) {
-      if (visits++ === this.#options.limits.scanStepKeys || writer.length >= RANGE_PAGE_BYTES) return key;
+      if (visits++ === this.#context.limits.scanStepKeys || writer.length >= RANGE_PAGE_BYTES) return key;
       const version = versionAt(newest, revision);
       if (version === undefined) continue;
       writeStoredPair(writer, {
@@ -114,10 +108,10 @@ export class GroupExports {
   #pin(store: KvStore, group: number, revision: number): void {
     const key = keyOf(group, revision);
     const known = this.#pinned.get(key);
-    const { scansMax } = this.#options.limits;
+    const { scansMax } = this.#context.limits;
     if (known === undefined && this.#pinned.size >= scansMax) throw overloaded('groups being exported', scansMax);
     known?.timer.cancel();
-    const timer = this.#options.runtime.setTimer(PINNED_MS, () => this.#release(key));
+    const timer = this.#context.runtime.setTimer(PINNED_MS, () => this.#release(key));
     if (known === undefined) this.#pinned.set(key, { store, pin: store.pin(revision), timer });
     else known.timer = timer;
   }

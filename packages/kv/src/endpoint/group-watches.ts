@@ -1,7 +1,8 @@
 import type { FlotillaError } from '@flotilla/errors';
 import type { Runtime } from '@flotilla/runtime';
+import type { WatchSpec } from '../protocol/client-frame.js';
 import type { KvStateMachine } from '../state-machine/kv-state-machine.js';
-import { type Watcher, WatchHub, type WatchSink, type WatchSpec } from '../watch/watch-hub.js';
+import { type Watcher, WatchHub, type WatchSink } from '../watch/watch-hub.js';
 
 /** A sink that wants to know when its watcher has caught up. */
 export interface GroupWatchSink extends WatchSink {
@@ -13,7 +14,7 @@ export interface GroupWatchSink extends WatchSink {
  * The watches of one group on this node. Delivers applied changes, and lets lagging watches catch up in small steps.
  */
 export class GroupWatches {
-  readonly #hub: WatchHub;
+  readonly hub: WatchHub;
   readonly #runtime: Runtime;
   readonly #stepEvents: number;
   readonly #unlisten: () => void;
@@ -22,53 +23,43 @@ export class GroupWatches {
   #scheduled = false;
 
   constructor(machine: KvStateMachine, runtime: Runtime, stepEvents: number) {
-    this.#hub = new WatchHub(machine.store);
+    this.hub = new WatchHub(machine.store);
     this.#runtime = runtime;
     this.#stepEvents = stepEvents;
     this.#unlisten = machine.listen({
-      applied: () => this.#hub.advance(),
-      forked: () => this.#hub.forked(machine.store.splits),
+      applied: () => this.hub.advance(),
+      forked: () => this.hub.forked(machine.store.splits),
       restored: () => {
-        this.#hub.restored(machine.store);
+        this.hub.restored(machine.store);
         this.#schedule();
       },
     });
   }
 
-  /** Watches that have not ended. */
-  get size(): number {
-    return this.#hub.size;
-  }
-
   /** @throws {FlotillaError} Compacted */
   add(spec: WatchSpec, sink: GroupWatchSink): Watcher {
-    const watcher = this.#hub.add(spec, sink);
+    const watcher = this.hub.add(spec, sink);
     if (watcher.state === 'behind') this.#track(watcher, sink);
     return watcher;
   }
 
   remove(watcher: Watcher): void {
     this.#catchingUp.delete(watcher);
-    this.#hub.remove(watcher);
+    this.hub.remove(watcher);
   }
 
   /** Resumes a watcher that was paused by backpressure. */
   resume(watcher: Watcher, sink: GroupWatchSink): void {
     if (watcher.state !== 'paused') return;
-    this.#hub.resume(watcher);
+    this.hub.resume(watcher);
     this.#track(watcher, sink);
-  }
-
-  /** The revision up to which the watcher has all events; undefined if it lags. */
-  progress(watcher: Watcher): number | undefined {
-    return this.#hub.progress(watcher);
   }
 
   /** Ends all watches with an error, and stops. */
   end(error: FlotillaError): void {
     this.#unlisten();
     this.#catchingUp.clear();
-    this.#hub.endAll(error);
+    this.hub.endAll(error);
   }
 
   #track(watcher: Watcher, sink: GroupWatchSink): void {
@@ -77,18 +68,18 @@ export class GroupWatches {
   }
 
   #schedule(): void {
-    if (this.#scheduled || !this.#hub.lagging) return;
+    if (this.#scheduled || !this.hub.lagging) return;
     this.#scheduled = true;
     this.#runtime.nextTurn(this.#step);
   }
 
   #catchUp(): void {
     this.#scheduled = false;
-    this.#hub.catchUp(this.#stepEvents);
+    this.hub.catchUp(this.#stepEvents);
     for (const [watcher, sink] of this.#catchingUp) {
       if (watcher.state === 'behind') continue;
       this.#catchingUp.delete(watcher);
-      const revision = this.#hub.progress(watcher);
+      const revision = this.hub.progress(watcher);
       if (revision !== undefined) sink.caughtUp(revision);
     }
     this.#schedule();

@@ -1,18 +1,13 @@
-import type { ProposalSink } from '@flotilla/cluster';
-import type { FlotillaError } from '@flotilla/errors';
-import type { Runtime } from '@flotilla/runtime';
 import { encodeSessionEnvelope } from '@flotilla/wire';
 import { encodeCommand } from '../protocol/command-codec.js';
 import { upkeepKeyspace } from '../protocol/keyspace.js';
 import { type Command, deleteRangeOperation, putOperation } from '../protocol/operation.js';
-import type { KvGroups } from '../state-machine/kv-groups.js';
+import { machinesOf } from '../state-machine/kv-groups.js';
 import type { KvStateMachine } from '../state-machine/kv-state-machine.js';
 import { DeletedData } from '../store/deleted-data.js';
 import type { KvStore } from '../store/kv-store.js';
 import { VERSION_BYTES } from '../store/version.js';
-import type { FullNode } from './endpoint-node.js';
-import type { HistoryReaders } from './history-readers.js';
-import type { LeaderCache } from './leader-cache.js';
+import type { EndpointContext } from './endpoint-context.js';
 import type { Watches } from './watches.js';
 
 /** How much history each group keeps for readers of old revisions and for watches that reconnect. */
@@ -54,64 +49,40 @@ const HELD_MS = 500;
 /** Above this part of a memory quota, no reader is waited for: each delete takes memory until it is compacted. */
 const CRITICAL_USE = 1.1;
 
-export interface HistoryCompactorOptions {
-  readonly node: FullNode;
-  readonly groups: KvGroups;
-  readonly leaders: LeaderCache;
-  readonly watches: Watches;
-  readonly readers: HistoryReaders;
-  readonly runtime: Runtime;
-  readonly policy: HistoryPolicy;
-}
-
 /**
  * Proposes compactions to keep the history of led groups within the policy, and to free deleted data. The state machine
  * never compacts by itself, because replicas may be configured differently.
  *
  * On every replica, it also frees compacted versions in the background.
  */
-export class HistoryCompactor implements ProposalSink {
-  readonly #node: FullNode;
-  readonly #groups: KvGroups;
-  readonly #leaders: LeaderCache;
+export class HistoryCompactor {
+  readonly #context: EndpointContext;
   readonly #watches: Watches;
-  readonly #readers: HistoryReaders;
   readonly #policy: HistoryPolicy;
-  readonly #runtime: Runtime;
-  /** Groups with a compaction in flight, each with the commands that are still to be proposed. */
-  readonly #busy = new Map<number, Command[]>();
+  /** Groups with a compaction in flight. */
+  readonly #busy = new Set<number>();
   /** Groups whose compacted versions are being dropped. */
   readonly #dropping = new Set<number>();
   readonly #deleted = new WeakMap<KvStore, DeletedData>();
   readonly #ends: readonly (() => void)[];
   #stopped = false;
 
-  constructor({ node, groups, leaders, watches, readers, runtime, policy }: HistoryCompactorOptions) {
-    this.#node = node;
-    this.#groups = groups;
-    this.#leaders = leaders;
+  constructor(context: EndpointContext, watches: Watches, policy: HistoryPolicy) {
+    const { groups } = context;
+    this.#context = context;
     this.#watches = watches;
-    this.#readers = readers;
-    this.#runtime = runtime;
     this.#policy = policy;
     const watch = (group: number, machine: KvStateMachine): void => {
       const check = (): void => this.#check(group, machine);
       machine.listen({ applied: check, restored: check, dropped: check });
     };
-    this.#eachGroup(watch);
+    for (const [group, machine] of machinesOf(groups)) watch(group, machine);
     this.#ends = [groups.onOpened(watch), groups.quota.watch(() => this.checkAll())];
-  }
-
-  #eachGroup(visit: (group: number, machine: KvStateMachine) => void): void {
-    for (const group of this.#groups.groups()) {
-      const machine = this.#groups.machine(group);
-      if (machine !== undefined) visit(group, machine);
-    }
   }
 
   /** Checks all groups. Writes trigger the check too, but none may follow a delete. */
   checkAll(): void {
-    this.#eachGroup((group, machine) => this.#check(group, machine));
+    for (const [group, machine] of machinesOf(this.#context.groups)) this.#check(group, machine);
   }
 
   #check(group: number, machine: KvStateMachine): void {
@@ -120,17 +91,17 @@ export class HistoryCompactor implements ProposalSink {
     if (store.compactionPending) this.#scheduleDrop(group, machine);
     const allowed = this.#allowed(group);
     const deleted = this.#deletedIn(store);
-    deleted.measure(deletedBytesAllowed(store, allowed), this.#runtime.now());
-    if (this.#busy.has(group) || !this.#leaders.leads(group)) return;
+    deleted.measure(deletedBytesAllowed(store, allowed), this.#context.runtime.now());
+    if (this.#busy.has(group) || !this.#context.leaders.leads(group)) return;
     if (!isExcessive(store, allowed, deleted) && !this.#mayFree(group, deleted)) return;
-    this.#busy.set(group, []);
-    this.#runtime.nextTurn(() => this.#compact(group, machine.store));
+    this.#busy.add(group);
+    this.#context.runtime.nextTurn(() => this.#compact(group, machine.store));
   }
 
   #scheduleDrop(group: number, machine: KvStateMachine): void {
     if (this.#dropping.has(group)) return;
     this.#dropping.add(group);
-    this.#runtime.setTimer(DROP_PAUSE_MS, () => {
+    this.#context.runtime.setTimer(DROP_PAUSE_MS, () => {
       this.#dropping.delete(group);
       if (!this.#stopped) machine.dropCompacted();
     });
@@ -145,9 +116,9 @@ export class HistoryCompactor implements ProposalSink {
   /** Whether deleted data has been kept for long enough. */
   #mayFree(group: number, { since, shrunkAt, heldUntil }: DeletedData): boolean {
     if (since === Infinity) return false;
-    const now = this.#runtime.now();
+    const now = this.#context.runtime.now();
     if (now < heldUntil) return false;
-    if (this.#groups.quota.exceeded(group) === undefined) {
+    if (this.#context.groups.quota.exceeded(group) === undefined) {
       return now - shrunkAt >= DELETED_PAUSE_MS || now - since >= DELETED_MS_MAX;
     }
     return now - since >= DELETED_EXCEEDED_MS || this.#oldestRead(group) === undefined;
@@ -155,14 +126,14 @@ export class HistoryCompactor implements ProposalSink {
 
   /** The oldest revision that readers still need. Undefined if there are none to wait for. */
   #oldestRead(group: number): number | undefined {
-    const { uses } = this.#groups.quota;
+    const { uses } = this.#context.groups.quota;
     if (uses.some(({ quota, used, limit }) => quota !== 'data' && used >= limit * CRITICAL_USE)) return undefined;
-    return this.#readers.oldest(group) ?? (this.#watches.count(group) > 0 ? Infinity : undefined);
+    return this.#context.readers.oldest(group) ?? (this.#watches.count(group) > 0 ? Infinity : undefined);
   }
 
   /** The history that a group may keep now. */
   #allowed(group: number): HistoryPolicy {
-    const { quota, size } = this.#groups;
+    const { quota, size } = this.#context.groups;
     const full = quota.exceeded(group);
     const share = full === undefined ? 1 : EXCEEDED_SHARE;
     const limit = Math.min(quota.lowestLimit, full?.limit ?? Infinity);
@@ -184,29 +155,21 @@ export class HistoryCompactor implements ProposalSink {
     if (!this.#mayFree(group, deleted)) return byPolicy;
     const byDeletes = deleted.compactionPoint(deletedBytesAllowed(store, allowed)) ?? 0;
     const oldestRead = this.#oldestRead(group) ?? Infinity;
-    if (oldestRead < byDeletes) deleted.heldUntil = this.#runtime.now() + HELD_MS;
+    if (oldestRead < byDeletes) deleted.heldUntil = this.#context.runtime.now() + HELD_MS;
     return Math.max(byPolicy, Math.min(byDeletes, oldestRead));
   }
 
   #propose(group: number, [next, ...later]: Command[]): void {
     if (next === undefined) {
       this.#busy.delete(group);
-      const machine = this.#groups.machine(group);
+      const machine = this.#context.groups.machine(group);
       if (machine !== undefined) this.#check(group, machine);
       return;
     }
-    this.#busy.set(group, later);
     const envelope = encodeSessionEnvelope({ kind: 'bare', command: encodeCommand(next) });
-    this.#node.submit(group, envelope, this, group);
-  }
-
-  applied(slot: number): void {
-    this.#propose(slot, this.#busy.get(slot) ?? []);
-  }
-
-  failed(slot: number, _error: FlotillaError): void {
-    // The leader tries again after its next write.
-    this.#busy.delete(slot);
+    // After a failure, the leader tries again at its next write.
+    const sink = { applied: () => this.#propose(group, later), failed: () => this.#busy.delete(group) };
+    this.#context.node.submit(group, envelope, sink, group);
   }
 
   stop(): void {

@@ -6,7 +6,7 @@ import { systemRuntime } from '@flotilla/runtime/system';
 import type { Connection } from '@flotilla/transport';
 import type { KvGroups } from '../state-machine/kv-groups.js';
 import { ClientConnection, type ClientServices } from './client-connection.js';
-import { DEFAULT_ENDPOINT_LIMITS, type EndpointLimits } from './endpoint-context.js';
+import { DEFAULT_ENDPOINT_LIMITS, type EndpointContext, type EndpointLimits } from './endpoint-context.js';
 import { type EndpointNode, withDefaults } from './endpoint-node.js';
 import { GroupExports } from './group-exports.js';
 import { DEFAULT_HISTORY_POLICY, HistoryCompactor, type HistoryPolicy } from './history-compactor.js';
@@ -16,7 +16,7 @@ import { LeaseKeeper } from './lease-keeper.js';
 import { MemoryMonitor } from './memory-monitor.js';
 import { Proposals } from './proposals.js';
 import { Reads } from './reads.js';
-import { groupNotFound } from './refusals.js';
+import { groupNotFound, groupStopped } from './refusals.js';
 import { serveLane } from './request-lane.js';
 import { RequestMeter } from './request-meter.js';
 import { gauge } from './store-metrics.js';
@@ -57,15 +57,9 @@ export interface EndpointStats {
  * Serves the key-value protocol on a node: writes, reads and watches. Redirects requests that belong to another node.
  */
 export class KvEndpoint implements AsyncDisposable {
-  readonly #options: KvEndpointOptions;
   readonly #services: ClientServices;
   readonly #connections = new Set<ClientConnection>();
-  readonly #leaders: LeaderCache;
   readonly #leases: LeaseKeeper;
-  readonly #meter: RequestMeter;
-  readonly #proposals: Proposals;
-  readonly #reads: Reads;
-  readonly #watches: Watches;
   readonly #exports: GroupExports;
   readonly #compactor: HistoryCompactor;
   readonly #memory: MemoryMonitor;
@@ -76,57 +70,32 @@ export class KvEndpoint implements AsyncDisposable {
   constructor(options: KvEndpointOptions) {
     const { groups, runtime = systemRuntime } = options;
     const node = withDefaults(options.node);
-    const limits: EndpointLimits = { ...DEFAULT_ENDPOINT_LIMITS, ...options.limits };
-    this.#options = options;
-    this.#leaders = new LeaderCache(node);
-    groups.mayUseLeases = () => node.mayUse(2);
-    this.#leases = new LeaseKeeper(node, groups, runtime);
-    this.#meter = new RequestMeter(runtime);
-    this.#proposals = new Proposals(node, this.#meter);
-    const readers = new HistoryReaders(runtime);
-    this.#reads = new Reads({
+    const context: EndpointContext = {
       node,
       groups,
-      leaders: this.#leaders,
-      leases: this.#leases,
-      readers,
       runtime,
-      limits,
-      meter: this.#meter,
-    });
-    this.#watches = new Watches({ node, groups, leaders: this.#leaders, readers, runtime, limits });
-    this.#compactor = new HistoryCompactor({
-      node,
-      groups,
-      leaders: this.#leaders,
-      watches: this.#watches,
-      readers,
-      runtime,
-      policy: { ...DEFAULT_HISTORY_POLICY, ...options.history },
-    });
-    this.#exports = new GroupExports({ node, groups, runtime, limits, reads: this.#reads });
-    const lane = {
-      node,
-      groups,
-      watches: this.#watches,
-      exports: this.#exports,
-      runtime,
-      hostStatus: options.hostStatus ?? (() => ({})),
+      limits: { ...DEFAULT_ENDPOINT_LIMITS, ...options.limits },
+      leaders: new LeaderCache(node),
+      readers: new HistoryReaders(runtime),
+      meter: new RequestMeter(runtime),
     };
-    this.#memory = new MemoryMonitor({
-      node,
-      groups,
-      runtime,
+    groups.mayUseLeases = () => node.mayUse(2);
+    this.#leases = new LeaseKeeper(context);
+    const reads = new Reads(context, this.#leases);
+    const watches = new Watches(context);
+    this.#compactor = new HistoryCompactor(context, watches, { ...DEFAULT_HISTORY_POLICY, ...options.history });
+    this.#exports = new GroupExports(context, reads);
+    this.#memory = new MemoryMonitor(context, {
       quotaBytes: options.quotaBytes,
       hearsOtherQuotas: options.node.fullVoterOf !== undefined,
       counted: () => this.#compactor.checkAll(),
     });
+    const lane = { ...context, watches, exports: this.#exports, hostStatus: options.hostStatus ?? (() => ({})) };
     this.#services = {
-      proposals: this.#proposals,
-      reads: this.#reads,
-      watches: this.#watches,
-      runtime,
-      limits,
+      ...context,
+      proposals: new Proposals(context),
+      reads,
+      watches,
       lane: (body, signal) => serveLane(lane, body, signal),
       closed: (connection) => this.#connections.delete(connection),
     };
@@ -135,33 +104,23 @@ export class KvEndpoint implements AsyncDisposable {
   }
 
   #observe(): () => void {
-    const { node, groups } = this.#options;
+    const { node, groups, leaders, reads, watches } = this.#services;
     return node.observe({
       leaderChanged: (change) => {
-        this.#leaders.changed(change);
+        leaders.changed(change.group, change.leader);
         this.#leases.leaderChanged(change);
-        this.#watches.leaderChanged(change);
+        watches.leaderChanged(change);
       },
       confChangeApplied: ({ group }) => this.#leases.membersChanged(group),
-      groupAdded: (group) => this.#leaders.opened(group),
+      groupAdded: (group) => leaders.opened(group),
       groupRemoved: (group) => {
-        this.#leaders.removed(group);
+        leaders.removed(group);
         this.#leases.removed(group);
-        this.#reads.forget(group);
-        this.#watches.endGroup(group, groupNotFound(group));
+        reads.forget(group);
+        watches.endGroup(group, groupNotFound(group));
         groups.drop(group);
       },
-      groupStopped: (group, error) => {
-        const reason = error.message;
-        this.#watches.endGroup(
-          group,
-          new FlotillaError('GroupStopped', {
-            message: `group ${group} stopped on this node: ${reason}`,
-            details: { group, reason },
-            cause: error,
-          }),
-        );
-      },
+      groupStopped: (group, error) => watches.endGroup(group, groupStopped(group, error)),
     });
   }
 
@@ -173,20 +132,16 @@ export class KvEndpoint implements AsyncDisposable {
   get stats(): EndpointStats {
     let watches = 0;
     for (const connection of this.#connections) watches += connection.watchCount;
-    return {
-      connections: this.#connections.size,
-      proposals: this.#proposals.pending,
-      reads: this.#reads.pending,
-      scans: this.#reads.scans,
-      watches,
-    };
+    const { proposals, reads } = this.#services;
+    const connections = this.#connections.size;
+    return { connections, proposals: proposals.pending, reads: reads.pending, scans: reads.scans, watches };
   }
 
   /** The metrics of requests, clients and watches. */
   metrics(): readonly MetricFamily[] {
     const { connections, proposals, reads, scans, watches } = this.stats;
     return [
-      ...this.#meter.metrics(),
+      ...this.#services.meter.metrics(),
       gauge('flotilla_requests_in_flight', 'Requests of clients without an answer.', proposals + reads + scans),
       gauge('flotilla_clients', 'Connections of clients.', connections),
       gauge('flotilla_watches', 'Watches of clients.', watches),
@@ -202,7 +157,7 @@ export class KvEndpoint implements AsyncDisposable {
     const leasesStopped = this.#leases.stop();
     this.#exports.stop();
     this.#memory.stop();
-    this.#watches.endAll(nodeStopping());
+    this.#services.watches.endAll(nodeStopping());
     await Promise.all([leasesStopped, ...[...this.#connections].map((connection) => connection.close())]);
   }
 

@@ -1,4 +1,3 @@
-import type { LeaderChange } from '@flotilla/cluster';
 import type { FlotillaError } from '@flotilla/errors';
 import type { FullNode } from './endpoint-node.js';
 import { groupNotFound, notLeader, quorumLost } from './refusals.js';
@@ -13,18 +12,14 @@ export class LeaderCache {
 
   constructor(node: FullNode) {
     this.#node = node;
-    for (const { group, leader } of node.groupStatuses()) this.#set(group, leader ?? 0);
+    for (const { group, leader } of node.groupStatuses()) this.changed(group, leader ?? 0);
   }
 
   opened(group: number): void {
     if (!this.#leaders.has(group)) this.#leaders.set(group, 0);
   }
 
-  changed(change: LeaderChange): void {
-    this.#set(change.group, change.leader);
-  }
-
-  #set(group: number, leader: number): void {
+  changed(group: number, leader: number): void {
     this.#leaders.set(group, leader);
     if (leader !== 0) this.#seenLeader.add(group);
   }
@@ -43,11 +38,6 @@ export class LeaderCache {
   leads(group: number): boolean {
     const leader = this.#leaders.get(group);
     return leader !== undefined && leader !== 0 && leader === this.#node.nodeId;
-  }
-
-  /** Groups that this node leads, ascending. */
-  led(): number[] {
-    return [...this.#leaders.keys()].filter((group) => this.leads(group)).sort((a, b) => a - b);
   }
 
   /** The error for a request that only the leader can serve. */

@@ -1,6 +1,6 @@
 import type { LeaderChange, ProposalSink } from '@flotilla/cluster';
 import type { FlotillaError } from '@flotilla/errors';
-import { delay, type Runtime } from '@flotilla/runtime';
+import { delay } from '@flotilla/runtime';
 import { encodeSessionEnvelope } from '@flotilla/wire';
 import type { Lease } from '../lease/lease.js';
 import { LeaseClock, type LeaseUpkeep } from '../lease/lease-clock.js';
@@ -8,9 +8,9 @@ import type { LeaseTable } from '../lease/lease-table.js';
 import { encodeCommand } from '../protocol/command-codec.js';
 import { type LeaseListAnswer, LEASES_AT_ONCE_MAX, type LeaseState } from '../protocol/lease-operation.js';
 import { fromOneByteString, keyspacePrefixLength } from '../protocol/keyspace.js';
-import type { KvGroups } from '../state-machine/kv-groups.js';
+import { machinesOf } from '../state-machine/kv-groups.js';
 import type { KvStateMachine } from '../state-machine/kv-state-machine.js';
-import type { FullNode } from './endpoint-node.js';
+import type { EndpointContext } from './endpoint-context.js';
 import { notLeader } from './refusals.js';
 import { RunningTime } from './running-time.js';
 
@@ -39,22 +39,16 @@ interface LedGroup {
  * groups it counts the time since the last checkpoint, in case it leads them next.
  */
 export class LeaseKeeper {
-  readonly #node: FullNode;
-  readonly #groups: KvGroups;
-  readonly #runtime: Runtime;
+  readonly #context: EndpointContext;
   readonly #time: RunningTime;
   readonly #led = new Map<number, LedGroup>();
   readonly #unlisten: () => void;
 
-  constructor(node: FullNode, groups: KvGroups, runtime: Runtime) {
-    this.#node = node;
-    this.#groups = groups;
-    this.#runtime = runtime;
+  constructor(context: EndpointContext) {
+    const { node, groups, runtime } = context;
+    this.#context = context;
     this.#time = new RunningTime(runtime, () => this.#led.forEach((led) => this.#check(led)));
-    for (const group of groups.groups()) {
-      const machine = groups.machine(group);
-      if (machine !== undefined) this.#listen(group, machine);
-    }
+    for (const [group, machine] of machinesOf(groups)) this.#listen(group, machine);
     this.#unlisten = groups.onOpened((group, machine) => this.#listen(group, machine));
     for (const { group, leader, term } of node.groupStatuses()) {
       this.leaderChanged({ group, leader: leader ?? 0, term });
@@ -84,7 +78,7 @@ export class LeaseKeeper {
 
   /** This node won or lost the leadership of a group. */
   leaderChanged({ group, leader, term }: Pick<LeaderChange, 'group' | 'leader' | 'term'>): void {
-    const leads = leader !== 0 && leader === this.#node.nodeId;
+    const leads = leader !== 0 && leader === this.#context.node.nodeId;
     if (leads && this.termOf(group) === term) return;
     this.removed(group);
     if (!leads) return;
@@ -105,7 +99,7 @@ export class LeaseKeeper {
   }
 
   #hasLeases(group: number): boolean {
-    return (this.#groups.machine(group)?.store.leases.size ?? 0) > 0;
+    return (this.#context.groups.machine(group)?.store.leases.size ?? 0) > 0;
   }
 
   /** The term in which this node leads a group, or 0. A read of leases is valid only within this term. */
@@ -164,9 +158,9 @@ export class LeaseKeeper {
   /** Call it after a read index in `term`, when the entries of earlier terms are applied. */
   #confirmed(group: number, term: number): { led: LedGroup; clock: LeaseClock; leases: LeaseTable } {
     const led = this.#led.get(group);
-    const leases = this.#groups.machine(group)?.store.leases;
-    if (led?.term !== term || leases === undefined) throw notLeader(group, this.#node.leaderHint(group));
-    led.clock ??= new LeaseClock(term, leases, this.#time.now(), () => this.#node.mayUse(3));
+    const leases = this.#context.groups.machine(group)?.store.leases;
+    if (led?.term !== term || leases === undefined) throw notLeader(group, this.#context.node.leaderHint(group));
+    led.clock ??= new LeaseClock(term, leases, this.#time.now(), () => this.#context.node.mayUse(3));
     return { led, clock: led.clock, leases };
   }
 
@@ -187,7 +181,7 @@ export class LeaseKeeper {
       this.#settled(led, undefined);
     };
     led.idleFrom = Infinity;
-    this.#node.submitRead(group, { ready, failed: (_slot, error) => this.#settled(led, error) }, 0);
+    this.#context.node.submitRead(group, { ready, failed: (_slot, error) => this.#settled(led, error) }, 0);
   }
 
   #propose(led: LedGroup, clock: LeaseClock, operations: readonly LeaseUpkeep[]): void {
@@ -211,7 +205,7 @@ export class LeaseKeeper {
     if (left === 0) finish();
     for (const operation of operations) {
       const command = encodeCommand({ keyspace: 0, operation });
-      this.#node.submit(led.group, encodeSessionEnvelope({ kind: 'bare', command }), sink, 0);
+      this.#context.node.submit(led.group, encodeSessionEnvelope({ kind: 'bare', command }), sink, 0);
     }
   }
 
@@ -228,7 +222,7 @@ export class LeaseKeeper {
     for (const group of this.#led.keys()) this.removed(group);
     if (checkpoints.length === 0) return;
     const done = new AbortController();
-    await Promise.race([Promise.all(checkpoints), delay(this.#runtime, STOP_MS, done.signal)]);
+    await Promise.race([Promise.all(checkpoints), delay(this.#context.runtime, STOP_MS, done.signal)]);
     done.abort();
   }
 

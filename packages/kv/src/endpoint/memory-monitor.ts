@@ -1,9 +1,8 @@
 import { type Footprint, METADATA_GROUP, type NodeMemory } from '@flotilla/routing';
-import type { Runtime, Timer } from '@flotilla/runtime';
+import type { Timer } from '@flotilla/runtime';
 import { quotaBounds, type QuotaName } from '../quota/quota-bounds.js';
-import type { KvGroups } from '../state-machine/kv-groups.js';
 import type { KvStoreMemory } from '../store/store-contents.js';
-import type { FullNode } from './endpoint-node.js';
+import type { EndpointContext } from './endpoint-context.js';
 
 /** How often logs and sessions are counted, in ms. */
 const COUNT_MS = 1_000;
@@ -11,9 +10,6 @@ const COUNT_MS = 1_000;
 const SESSION_BYTES = 900;
 
 export interface MemoryMonitorOptions {
-  readonly node: FullNode;
-  readonly groups: KvGroups;
-  readonly runtime: Runtime;
   readonly quotaBytes: number | undefined;
   /** Whether the node learns when other voters are full. */
   readonly hearsOtherQuotas: boolean;
@@ -26,16 +22,13 @@ export interface MemoryMonitorOptions {
  * the memory of the process, only the operator's limit applies, which counts the stores alone.
  */
 export class MemoryMonitor {
-  readonly #node: FullNode;
-  readonly #groups: KvGroups;
-  readonly #runtime: Runtime;
+  readonly #context: EndpointContext;
   readonly #counted: () => void;
   #timer: Timer | undefined;
 
-  constructor({ node, groups, runtime, quotaBytes, hearsOtherQuotas, counted }: MemoryMonitorOptions) {
-    this.#node = node;
-    this.#groups = groups;
-    this.#runtime = runtime;
+  constructor(context: EndpointContext, { quotaBytes, hearsOtherQuotas, counted }: MemoryMonitorOptions) {
+    const { node, groups, runtime } = context;
+    this.#context = context;
     this.#counted = counted;
     const bounds = quotaBounds(runtime.memory?.(), quotaBytes);
     groups.quota.limit(bounds);
@@ -45,10 +38,10 @@ export class MemoryMonitor {
   }
 
   #scheduleCount(): void {
-    this.#timer = this.#runtime.setTimer(COUNT_MS, () => {
-      const { quota } = this.#groups;
+    this.#timer = this.#context.runtime.setTimer(COUNT_MS, () => {
+      const { quota } = this.#context.groups;
       quota.keptBeside(this.#logsAndSessions());
-      this.#node.reportQuota(quota.state === 'exceeded' ? quota.uses[0] : undefined);
+      this.#context.node.reportQuota(quota.state === 'exceeded' ? quota.uses[0] : undefined);
       this.#counted();
       this.#scheduleCount();
     });
@@ -56,10 +49,10 @@ export class MemoryMonitor {
 
   /** Measures each replica for every kind of quota, since another node may have one that this node lacks. */
   #measure(): NodeMemory {
-    const { quota } = this.#groups;
+    const { quota } = this.#context.groups;
     quota.keptBeside(this.#logsAndSessions());
     const replicas = new Map<number, Footprint>();
-    for (const { group, logHeapBytes, logBytes } of this.#node.groupLoads()) {
+    for (const { group, logHeapBytes, logBytes } of this.#context.node.groupLoads()) {
       const { heapBytes, valueBytes } = quota.stores.get(group) ?? { heapBytes: 0, valueBytes: 0 };
       const footprint: Record<QuotaName, number> = {
         data: heapBytes + valueBytes,
@@ -74,11 +67,11 @@ export class MemoryMonitor {
   #logsAndSessions(): KvStoreMemory {
     let heapBytes = 0;
     let valueBytes = 0;
-    for (const { logHeapBytes, logBytes } of this.#node.groupLoads()) {
+    for (const { logHeapBytes, logBytes } of this.#context.node.groupLoads()) {
       heapBytes += logHeapBytes;
       valueBytes += logBytes;
     }
-    for (const { size, bytes } of this.#groups.sessions()) {
+    for (const { size, bytes } of this.#context.groups.sessions()) {
       heapBytes += size * SESSION_BYTES;
       valueBytes += bytes;
     }

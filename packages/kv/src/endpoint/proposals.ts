@@ -3,12 +3,13 @@ import type { FlotillaError } from '@flotilla/errors';
 import { invalidArgument as wrongArgument, limitExceeded } from '@flotilla/errors/internal';
 import { decodeSessionEnvelope, encodeSessionEnvelope } from '@flotilla/wire';
 import { withExactTtl } from '../lease/lease.js';
+import { isErrorBody } from '../protocol/client-frame.js';
 import { checkCommand, invalidArgument } from '../protocol/command-check.js';
-import { decodeCommand, encodeCommand, LEASE_TIME_COMMAND_VERSION } from '../protocol/command-codec.js';
-import { AnswerKind } from '../protocol/answer-codec.js';
+import { commandVersion, decodeCommand, encodeCommand, LEASE_TIME_COMMAND_VERSION } from '../protocol/command-codec.js';
 import { SHARDED_KEYSPACE } from '../protocol/keyspace.js';
 import { REQUEST_BYTES_MAX } from '../protocol/limits.js';
 import { GROUP_WIDE_VSHARD, vshardOfCommand } from '../protocol/vshard-of-command.js';
+import type { EndpointContext } from './endpoint-context.js';
 import type { FullNode } from './endpoint-node.js';
 import { checkOwner, withCause } from './refusals.js';
 import { type Metered, type MeteredOperation, meteredOperation, type RequestMeter } from './request-meter.js';
@@ -30,7 +31,7 @@ export class Proposals implements ProposalSink {
   /** The operation in the envelope that is being checked, for the metrics of a refusal. */
   #operation: MeteredOperation = 'malformed';
 
-  constructor(node: FullNode, meter: RequestMeter) {
+  constructor({ node, meter }: EndpointContext) {
     this.#node = node;
     this.#meter = meter;
   }
@@ -69,7 +70,7 @@ export class Proposals implements ProposalSink {
     checkCommand(command, envelope.command.length);
     if (command.operation.kind === 'leaseExpire')
       throw invalidArgument('operation', 'leases are expired by their leader');
-    if (envelope.command[0] === LEASE_TIME_COMMAND_VERSION)
+    if (commandVersion(envelope.command) === LEASE_TIME_COMMAND_VERSION)
       throw invalidArgument('operation', 'only the leader writes checkpoints and exact grants');
     const vshard = vshardOfCommand(command);
     checkOwner(this.#node, group, command.keyspace, vshard);
@@ -87,7 +88,7 @@ export class Proposals implements ProposalSink {
   applied(slot: number, _group: number, _index: number, _term: number, result: Uint8Array): void {
     const waiting = this.#waiting.take(slot);
     if (waiting === undefined) return;
-    this.#meter.ended(waiting, isRefusal(result) ? 'refused' : 'ok');
+    this.#meter.ended(waiting, isErrorBody(result) ? 'refused' : 'ok');
     waiting.requester.answer(waiting.id, result);
   }
 
@@ -98,11 +99,6 @@ export class Proposals implements ProposalSink {
     this.#meter.failed(waiting, refusal);
     waiting.requester.fail(waiting.id, refusal);
   }
-}
-
-/** Whether the group's session or its state machine answered with an error: each puts a byte before its result. */
-function isRefusal(result: Uint8Array): boolean {
-  return result[0] !== 0 || result[1] === AnswerKind.error;
 }
 
 function requestTooLarge(length: number): FlotillaError {

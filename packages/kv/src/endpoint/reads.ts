@@ -1,7 +1,6 @@
 import type { ReadSink } from '@flotilla/cluster';
 import type { FlotillaError } from '@flotilla/errors';
 import { notReady } from '@flotilla/errors/internal';
-import type { Runtime } from '@flotilla/runtime';
 import type { Consistency } from '../protocol/client-frame.js';
 import { checkCommand, invalidArgument } from '../protocol/command-check.js';
 import { decodeCommand } from '../protocol/command-codec.js';
@@ -11,18 +10,14 @@ import { RANGE_PAGE_BYTES } from '../protocol/limits.js';
 import type { Command, CommandAnswer, RangeOperation } from '../protocol/operation.js';
 import { vshardOfCommand } from '../protocol/vshard-of-command.js';
 import { checkOwnership } from '../split/ownership.js';
-import type { KvGroups } from '../state-machine/kv-groups.js';
 import { compositeRange } from '../store/key-index.js';
 import type { KvStore } from '../store/kv-store.js';
 import type { Pin } from '../store/store-contents.js';
 import { RangeScan } from '../store/range-scan.js';
-import { type EndpointLimits, overloaded } from './endpoint-context.js';
-import type { FullNode } from './endpoint-node.js';
-import type { HistoryReaders } from './history-readers.js';
+import { type EndpointContext, overloaded } from './endpoint-context.js';
 import type { LeaseKeeper } from './lease-keeper.js';
-import type { LeaderCache } from './leader-cache.js';
 import { checkOwner, diskStuck, withCause, groupNotFound, quorumLost } from './refusals.js';
-import { type Metered, meteredOperation, type RequestMeter } from './request-meter.js';
+import { type Metered, meteredOperation } from './request-meter.js';
 import { type Requester, SlotTable } from './pending-requests.js';
 
 interface Read extends Metered {
@@ -47,23 +42,13 @@ interface Scan extends Read {
 /** A replica that has no leader this long after its start serves stale reads anyway, in ms. The quorum may be lost. */
 const LEADERLESS_MS = 3_000;
 
-export interface ReadsOptions {
-  readonly node: FullNode;
-  readonly groups: KvGroups;
-  readonly leaders: LeaderCache;
-  readonly runtime: Runtime;
-  readonly limits: EndpointLimits;
-  readonly meter: RequestMeter;
-  readonly leases: LeaseKeeper;
-  readonly readers: HistoryReaders;
-}
-
 /**
  * Serves range reads from the local store. Linearizable reads of one turn share a read index. Long reads run in steps,
  * so that they do not block other work.
  */
 export class Reads implements ReadSink {
-  readonly #options: ReadsOptions;
+  readonly #context: EndpointContext;
+  readonly #leases: LeaseKeeper;
   readonly #waiting = new SlotTable<Read>();
   /** Groups whose log is known to be replayed on this node. */
   readonly #replayed = new Set<number>();
@@ -72,9 +57,10 @@ export class Reads implements ReadSink {
   #stepping = false;
   readonly #step = (): void => this.#stepScans();
 
-  constructor(options: ReadsOptions) {
-    this.#options = options;
-    this.#startedAt = options.runtime.now();
+  constructor(context: EndpointContext, leases: LeaseKeeper) {
+    this.#context = context;
+    this.#leases = leases;
+    this.#startedAt = context.runtime.now();
   }
 
   /** Reads that wait for their read index. */
@@ -89,12 +75,15 @@ export class Reads implements ReadSink {
 
   /** Checks and serves a read; the answer or the error goes to the requester. */
   read(requester: Requester, id: number, group: number, consistency: Consistency, command: Uint8Array): void {
-    const { node, leaders, meter } = this.#options;
+    const { node, leaders, meter } = this.#context;
     const begun = meter.now();
     try {
       const read = this.#checked(requester, id, group, begun, command);
       const isLeaseRead = read.query.kind !== 'range';
-      if (consistency === 'stale' && !isLeaseRead) return this.#serveStale(read);
+      if (consistency === 'stale' && !isLeaseRead) {
+        this.checkReplayed(group);
+        return this.#serve(read);
+      }
       if ((consistency === 'linearizable' || isLeaseRead) && !leaders.leads(group)) throw leaders.refusal(group);
       if (node.isDiskStuck) throw diskStuck();
       node.submitRead(group, this, this.#waiting.put(read));
@@ -112,22 +101,17 @@ export class Reads implements ReadSink {
       throw invalidArgument('operation', 'only ranges and leases can be read; propose what writes');
     }
     const vshard = vshardOfCommand(command);
-    checkOwner(this.#options.node, group, keyspace, vshard);
-    if (vshard !== undefined) this.#options.node.countRequest(vshard);
+    checkOwner(this.#context.node, group, keyspace, vshard);
+    if (vshard !== undefined) this.#context.node.countRequest(vshard);
     this.#checkLeaseOwners(group, command);
-    const term = this.#options.leases.termOf(group);
+    const term = this.#leases.termOf(group);
     return { requester, id, group, command, query, term, begun, operation: meteredOperation(query.kind) };
   }
 
   /** Refuses a keep-alive of a lease whose vShard lives elsewhere: here it would seem to have ended. */
   #checkLeaseOwners(group: number, { keyspace, operation }: Command): void {
     if (operation.kind !== 'leaseKeepAlive' || keyspace !== SHARDED_KEYSPACE) return;
-    for (const lease of operation.leases) checkOwner(this.#options.node, group, keyspace, vshardOfLease(lease));
-  }
-
-  #serveStale(read: Read): void {
-    this.checkReplayed(read.group);
-    this.#serve(read);
+    for (const lease of operation.leases) checkOwner(this.#context.node, group, keyspace, vshardOfLease(lease));
   }
 
   /**
@@ -138,7 +122,7 @@ export class Reads implements ReadSink {
    */
   checkReplayed(group: number): void {
     if (this.#replayed.has(group)) return;
-    const { node, leaders, runtime } = this.#options;
+    const { node, leaders, runtime } = this.#context;
     const { commitIndex, appliedIndex } = node.groupStatus(group);
     const isLeaderless = runtime.now() - this.#startedAt >= LEADERLESS_MS && quorumLost(node, group) !== undefined;
     const knowsCommitIndex = leaders.hasSeenLeader(group) || isLeaderless;
@@ -163,24 +147,23 @@ export class Reads implements ReadSink {
 
   failed(slot: number, error: FlotillaError): void {
     const read = this.#waiting.take(slot);
-    if (read !== undefined) this.#fail(read, withCause(this.#options.node, error));
+    if (read !== undefined) this.#fail(read, withCause(this.#context.node, error));
   }
 
   #fail(read: Read, error: unknown): void {
-    this.#options.meter.failed(read, error);
+    this.#context.meter.failed(read, error);
     read.requester.fail(read.id, error);
   }
 
   #answer(read: Read, answer: CommandAnswer): void {
-    this.#options.meter.ended(read, 'ok');
+    this.#context.meter.ended(read, 'ok');
     read.requester.readAnswer(read.id, answer);
   }
 
   #serve(read: Read): void {
-    const { groups, leases } = this.#options;
     const { group, term, command, query } = read;
     const { keyspace } = command;
-    const store = groups.machine(group)?.store;
+    const store = this.#context.groups.machine(group)?.store;
     if (store === undefined) throw groupNotFound(group);
     checkOwnership(store.splits, command);
     const { revision } = store;
@@ -188,12 +171,12 @@ export class Reads implements ReadSink {
       case 'range':
         return this.#serveRange(read, store, query);
       case 'leaseKeepAlive':
-        return leases.keepAlive(group, term, keyspace, query.leases, (ttlMs, error) => {
+        return this.#leases.keepAlive(group, term, keyspace, query.leases, (ttlMs, error) => {
           if (error === undefined) this.#confirmKeepAlive(read, store, ttlMs);
-          else this.#fail(read, withCause(this.#options.node, error));
+          else this.#fail(read, withCause(this.#context.node, error));
         });
       case 'leaseList':
-        return this.#answer(read, { revision, answer: leases.list(group, term, keyspace, query.lease) });
+        return this.#answer(read, { revision, answer: this.#leases.list(group, term, keyspace, query.lease) });
     }
   }
 
@@ -208,7 +191,7 @@ export class Reads implements ReadSink {
   }
 
   #serveRange(read: Read, store: KvStore, range: RangeOperation): void {
-    const { limits, readers } = this.#options;
+    const { limits, readers } = this.#context;
     const revision = store.readableRevision(range.revision);
     if (range.revision !== 0 && range.end !== undefined) readers.read(read.group, revision);
     const scan = new RangeScan(store, compositeRange(read.command.keyspace, range), range, revision, RANGE_PAGE_BYTES);
@@ -217,14 +200,7 @@ export class Reads implements ReadSink {
       return;
     }
     if (this.#scans.length >= limits.scansMax) throw overloaded('long scans under way', limits.scansMax);
-    this.#scans.push({
-      ...read,
-      scan,
-      store,
-      pin: store.pin(revision),
-      revision: store.revision,
-      cancelled: false,
-    });
+    this.#scans.push({ ...read, scan, store, pin: store.pin(revision), revision: store.revision, cancelled: false });
     this.#scheduleStep();
   }
 
@@ -236,7 +212,7 @@ export class Reads implements ReadSink {
   #scheduleStep(): void {
     if (this.#stepping) return;
     this.#stepping = true;
-    this.#options.runtime.nextTurn(this.#step);
+    this.#context.runtime.nextTurn(this.#step);
   }
 
   #stepScans(): void {
@@ -254,7 +230,7 @@ export class Reads implements ReadSink {
     if (step.cancelled || requester.closed) return true;
     try {
       checkOwnership(step.store.splits, step.command);
-      if (!scan.advance(this.#options.limits.scanStepKeys)) return false;
+      if (!scan.advance(this.#context.limits.scanStepKeys)) return false;
       this.#answer(step, { revision, answer: scan.answer() });
     } catch (error) {
       this.#fail(step, error);

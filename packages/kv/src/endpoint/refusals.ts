@@ -13,6 +13,11 @@ export function groupNotFound(group: number): FlotillaError<'GroupNotFound'> {
   });
 }
 
+export function groupStopped(group: number, cause: Error): FlotillaError<'GroupStopped'> {
+  const message = `group ${group} stopped on this node: ${cause.message}`;
+  return new FlotillaError('GroupStopped', { message, details: { group, reason: cause.message }, cause });
+}
+
 /** This node does not lead the group. */
 export function notLeader(
   group: number,

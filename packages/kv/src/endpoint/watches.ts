@@ -1,19 +1,14 @@
-import type { LeaderChange, ReadSink } from '@flotilla/cluster';
+import type { LeaderChange } from '@flotilla/cluster';
 import type { FlotillaError } from '@flotilla/errors';
-import type { Runtime, Timer } from '@flotilla/runtime';
+import type { Timer } from '@flotilla/runtime';
 import { checkRange } from '../protocol/command-check.js';
 import type { WatchMessage } from '../protocol/client-frame.js';
 import { checkKeyspace, SHARDED_KEYSPACE } from '../protocol/keyspace.js';
 import { vshardOfRange } from '../protocol/vshard-of-command.js';
-import type { KvGroups } from '../state-machine/kv-groups.js';
 import type { Watcher } from '../watch/watch-hub.js';
-import type { EndpointLimits } from './endpoint-context.js';
-import type { FullNode } from './endpoint-node.js';
+import type { EndpointContext } from './endpoint-context.js';
 import { GroupWatches, type GroupWatchSink } from './group-watches.js';
-import type { HistoryReaders } from './history-readers.js';
-import type { LeaderCache } from './leader-cache.js';
 import { checkOwner, diskStuck, withCause, groupNotFound, notLeader } from './refusals.js';
-import { SlotTable } from './pending-requests.js';
 
 /** Receives the events of one watch. */
 export interface WatchRequester extends GroupWatchSink {
@@ -23,47 +18,32 @@ export interface WatchRequester extends GroupWatchSink {
   started(watcher: Watcher, nextRevision: number): void;
 }
 
-interface StartingWatch {
-  readonly message: WatchMessage;
-  readonly requester: WatchRequester;
-}
-
 /** Interval between checks for a stuck disk, in ms. Two failed checks in a row end the watches. */
 const DISK_CHECK_MS = 1_000;
-
-export interface WatchesOptions {
-  readonly node: FullNode;
-  readonly groups: KvGroups;
-  readonly leaders: LeaderCache;
-  readonly readers: HistoryReaders;
-  readonly runtime: Runtime;
-  readonly limits: EndpointLimits;
-}
 
 /**
  * Starts and ends watches on any replica. A watch starts after a read index, so "from now" means after all acknowledged
  * writes. It ends if the group leaves this node or stays leaderless, and the client resumes elsewhere.
  */
-export class Watches implements ReadSink {
-  readonly #options: WatchesOptions;
+export class Watches {
+  readonly #context: EndpointContext;
   readonly #groups = new Map<number, GroupWatches>();
-  readonly #starting = new SlotTable<StartingWatch>();
   /** Groups with watches and without a leader. */
   readonly #leaderless = new Map<number, Timer>();
   #diskTimer: Timer | undefined;
 
-  constructor(options: WatchesOptions) {
-    this.#options = options;
+  constructor(context: EndpointContext) {
+    this.#context = context;
   }
 
   /** The number of watches of a group. */
   count(group: number): number {
-    return this.#groups.get(group)?.size ?? 0;
+    return this.#groups.get(group)?.hub.size ?? 0;
   }
 
   /** Starts a watch. The requester gets its events and errors. */
   begin(message: WatchMessage, requester: WatchRequester): void {
-    const { node } = this.#options;
+    const { node } = this.#context;
     const { group, keyspace, range } = message;
     try {
       if (node.isDiskStuck) throw diskStuck();
@@ -74,47 +54,38 @@ export class Watches implements ReadSink {
       requester.ended(error as FlotillaError);
       return;
     }
-    const slot = this.#starting.put({ message, requester });
-    if (this.#needsNoQuorum(message)) this.ready(slot);
-    else node.submitRead(group, this, slot);
+    const ready = (): void => this.#start(message, requester);
+    const failed = (_slot: number, error: FlotillaError): void => {
+      if (!requester.cancelled) requester.ended(withCause(node, error));
+    };
+    if (this.#needsNoQuorum(message)) ready();
+    else node.submitRead(group, { ready, failed }, 0);
   }
 
   /** A watch with a start revision needs no read index. A leader that has lost its quorum steps down, which ends its watches. */
   #needsNoQuorum({ group, startRevision }: WatchMessage): boolean {
-    const { groups, leaders } = this.#options;
+    const { groups, leaders } = this.#context;
     const revision = groups.machine(group)?.store.revision ?? 0;
     return startRevision > 0 && startRevision <= revision + 1 && leaders.leads(group);
   }
 
-  ready(slot: number): void {
-    const starting = this.#starting.take(slot);
-    if (starting === undefined || starting.requester.cancelled) return;
-    const { message, requester } = starting;
+  #start(message: WatchMessage, requester: WatchRequester): void {
+    if (requester.cancelled) return;
     try {
-      const machine = this.#options.groups.machine(message.group);
-      if (machine === undefined) throw groupNotFound(message.group);
-      const watches = this.#watchesOf(message.group);
-      const watcher = watches.add(message, requester);
-      if (watcher.state === 'behind') this.#options.readers.read(message.group, watcher.minRevision);
+      const watcher = this.#watchesOf(message.group).add(message, requester);
+      if (watcher.state === 'behind') this.#context.readers.read(message.group, watcher.minRevision);
       requester.started(watcher, watcher.minRevision);
     } catch (error) {
       requester.ended(error as FlotillaError);
     }
   }
 
-  failed(slot: number, error: FlotillaError): void {
-    const starting = this.#starting.take(slot);
-    if (starting !== undefined && !starting.requester.cancelled) {
-      starting.requester.ended(withCause(this.#options.node, error));
-    }
-  }
-
   #watchesOf(group: number): GroupWatches {
-    const { groups, runtime, limits } = this.#options;
-    const present = this.#groups.get(group);
-    if (present !== undefined) return present;
+    const { groups, runtime, limits } = this.#context;
     const machine = groups.machine(group);
     if (machine === undefined) throw groupNotFound(group);
+    const present = this.#groups.get(group);
+    if (present !== undefined) return present;
     const watches = new GroupWatches(machine, runtime, limits.watchStepEvents);
     this.#groups.set(group, watches);
     this.#checkDisk(false);
@@ -123,7 +94,7 @@ export class Watches implements ReadSink {
 
   /** A replica that cannot write applies nothing, and its watches would be silent for ever. */
   #checkDisk(wasStuck: boolean): void {
-    const { runtime, node } = this.#options;
+    const { runtime, node } = this.#context;
     if (this.#diskTimer !== undefined || this.#groups.size === 0) return;
     this.#diskTimer = runtime.setTimer(DISK_CHECK_MS, () => {
       this.#diskTimer = undefined;
@@ -138,27 +109,26 @@ export class Watches implements ReadSink {
     const watches = this.#groups.get(group);
     if (watches === undefined) return;
     watches.remove(watcher);
-    this.#options.readers.read(group, Infinity);
-    if (watches.size > 0) return;
+    this.#context.readers.read(group, Infinity);
+    if (watches.hub.size > 0) return;
     watches.end(groupNotFound(group));
     this.#groups.delete(group);
   }
 
   /** Resumes a watch that was paused by backpressure. */
   resume(group: number, watcher: Watcher, requester: WatchRequester): void {
-    if (watcher.state === 'paused') this.#options.readers.read(group, watcher.through + 1);
+    if (watcher.state === 'paused') this.#context.readers.read(group, watcher.through + 1);
     this.#groups.get(group)?.resume(watcher, requester);
   }
 
   /** The revision up to which a watch has all events; undefined if it lags. */
   progress(group: number, watcher: Watcher): number | undefined {
-    return this.#groups.get(group)?.progress(watcher);
+    return this.#groups.get(group)?.hub.progress(watcher);
   }
 
   /** Schedules the end of a group's watches while it has no leader. */
-  leaderChanged(change: LeaderChange): void {
-    const { runtime, limits, node } = this.#options;
-    const { group, leader } = change;
+  leaderChanged({ group, leader }: LeaderChange): void {
+    const { runtime, limits, node } = this.#context;
     if (leader !== 0) {
       this.#leaderless.get(group)?.cancel();
       this.#leaderless.delete(group);

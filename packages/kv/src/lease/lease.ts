@@ -36,9 +36,6 @@ export class Lease {
     this.keyspace = keyspace;
     this.id = id;
     this.ttlMs = ttlMs;
-    this.keys = undefined;
-    this.before = undefined;
-    this.after = undefined;
   }
 }
 

@@ -1,19 +1,11 @@
-import { ByteReader, ByteWriter } from '@flotilla/bytes';
+import { ByteReader, type ByteWriter, concat } from '@flotilla/bytes';
 import { blob, flag, list, struct, union, varint } from '@flotilla/bytes/internal';
-import { assertNever, decodeError, encodeError, type FlotillaError } from '@flotilla/errors';
+import { decodeError, encodeError, type FlotillaError } from '@flotilla/errors';
 import { ENCODED_ERROR_BYTES_MAX } from '@flotilla/errors/internal';
-import { malformedAsFrame } from './command-codec.js';
+import { encodeWith, malformedAsFrame } from './command-codec.js';
 import type { LeaseState } from './lease-operation.js';
 import { TXN_OPERATIONS_MAX } from './limits.js';
-import type {
-  CommandAnswer,
-  DeleteRangeAnswer,
-  KeyValue,
-  OperationAnswer,
-  PutAnswer,
-  RangeAnswer,
-  TxnAnswer,
-} from './operation.js';
+import type { CommandAnswer, KeyValue, OperationAnswer, TxnAnswer } from './operation.js';
 
 /** Kinds of answer on the wire and in session records. Never renumbered. */
 export const AnswerKind = {
@@ -41,40 +33,26 @@ const GROUP_ANSWER = union('kind of answer', {
   leaseList: [AnswerKind.leaseList, { more: flag, leases: list(LEASE_STATE), keys: list(blob()) }],
 });
 
-/** Reused, because copying a small answer is cheaper than allocating a writer for it. */
-const scratch = new ByteWriter(1_024);
-const SCRATCH_BYTES_MAX = 65_536;
-
 /** Encodes a command's result: kind, revision, then the fields of that kind. */
 export function encodeAnswer(answer: CommandAnswer): Uint8Array {
-  scratch.reset();
-  writeAnswer(scratch, answer);
-  return scratch.length > SCRATCH_BYTES_MAX ? scratch.take() : scratch.copy();
+  return encodeWith(writeAnswer, answer);
 }
 
 /** Appends a command's result. */
 export function writeAnswer(writer: ByteWriter, { revision, answer }: CommandAnswer): void {
   writer.u8(AnswerKind[answer.kind]);
   writer.varint(revision);
-  switch (answer.kind) {
-    case 'put':
-    case 'range':
-    case 'deleteRange':
-    case 'txn':
-    case 'leaseGrant':
-      return writeOperationAnswer(writer, answer);
-    default:
-      return GROUP_ANSWER.writeFields(writer, answer);
-  }
+  writeFields(writer, answer);
 }
 
 /** The bytes of a refused command. */
 export function encodeErrorAnswer(error: unknown): Uint8Array {
-  const encoded = encodeError(error);
-  const bytes = new Uint8Array(1 + encoded.length);
-  bytes[0] = AnswerKind.error;
-  bytes.set(encoded, 1);
-  return bytes;
+  return tagged(AnswerKind.error, encodeError(error));
+}
+
+/** One byte, followed by `body`. */
+export function tagged(tag: number, body: Uint8Array): Uint8Array {
+  return concat([Uint8Array.of(tag), body]);
 }
 
 /** The error in an answer, if any. */
@@ -82,12 +60,14 @@ export function errorOfAnswer(bytes: Uint8Array): FlotillaError | undefined {
   return bytes[0] === AnswerKind.error ? decodeError(bytes.subarray(1, 1 + ENCODED_ERROR_BYTES_MAX)) : undefined;
 }
 
-function writeOperationAnswer(writer: ByteWriter, answer: OperationAnswer): void {
+function writeFields(writer: ByteWriter, answer: CommandAnswer['answer']): void {
   switch (answer.kind) {
     case 'leaseGrant':
       return writer.varint(answer.ttlMs);
     case 'put':
-      return writeOptionalKeyValue(writer, answer.prevKv);
+      writer.boolean(answer.prevKv !== undefined);
+      if (answer.prevKv !== undefined) writeKeyValue(writer, answer.prevKv);
+      return;
     case 'deleteRange':
       writer.varint(answer.deleted);
       return writeKeyValues(writer, answer.prevKvs);
@@ -100,22 +80,17 @@ function writeOperationAnswer(writer: ByteWriter, answer: OperationAnswer): void
       writer.varint(answer.answers.length);
       for (const member of answer.answers) {
         writer.u8(AnswerKind[member.kind]);
-        writeOperationAnswer(writer, member);
+        writeFields(writer, member);
       }
       return;
     default:
-      return assertNever(answer);
+      return GROUP_ANSWER.writeFields(writer, answer);
   }
 }
 
 function writeKeyValues(writer: ByteWriter, kvs: readonly KeyValue[]): void {
   writer.varint(kvs.length);
   for (const kv of kvs) writeKeyValue(writer, kv);
-}
-
-function writeOptionalKeyValue(writer: ByteWriter, kv: KeyValue | undefined): void {
-  writer.boolean(kv !== undefined);
-  if (kv !== undefined) writeKeyValue(writer, kv);
 }
 
 /** Appends a pair: key, value, create and mod revision, version, lease. */
@@ -171,30 +146,16 @@ function readOperationAnswer(reader: ByteReader, kind: number, depthLeft: number
     case AnswerKind.leaseGrant:
       return { kind: 'leaseGrant', ttlMs: reader.varint() };
     case AnswerKind.put:
-      return readPutAnswer(reader);
+      return { kind: 'put', prevKv: reader.boolean() ? readKeyValue(reader) : undefined };
     case AnswerKind.deleteRange:
-      return readDeleteRangeAnswer(reader);
+      return { kind: 'deleteRange', deleted: reader.varint(), prevKvs: readKeyValues(reader) };
     case AnswerKind.range:
-      return readRangeAnswer(reader);
+      return { kind: 'range', more: reader.boolean(), count: reader.varint(), kvs: readKeyValues(reader) };
     case AnswerKind.txn:
       return readTxnAnswer(reader, depthLeft);
     default:
       return reader.fail(`unknown kind of answer ${kind}`);
   }
-}
-
-function readPutAnswer(reader: ByteReader): PutAnswer {
-  return { kind: 'put', prevKv: reader.boolean() ? readKeyValue(reader) : undefined };
-}
-
-function readDeleteRangeAnswer(reader: ByteReader): DeleteRangeAnswer {
-  return { kind: 'deleteRange', deleted: reader.varint(), prevKvs: readKeyValues(reader) };
-}
-
-function readRangeAnswer(reader: ByteReader): RangeAnswer {
-  const more = reader.boolean();
-  const count = reader.varint();
-  return { kind: 'range', kvs: readKeyValues(reader), count, more };
 }
 
 function readTxnAnswer(reader: ByteReader, depthLeft: number): TxnAnswer {

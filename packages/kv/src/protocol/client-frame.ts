@@ -1,8 +1,8 @@
 import { ByteReader, ByteWriter, MalformedBytes } from '@flotilla/bytes';
 import { decodeError, encodeError, type FlotillaError } from '@flotilla/errors';
 import { FrameKind } from '@flotilla/wire';
-import { writeAnswer } from './answer-codec.js';
-import { malformedAsFrame } from './command-codec.js';
+import { AnswerKind, tagged, writeAnswer } from './answer-codec.js';
+import { malformedAsFrame, readFlags } from './command-codec.js';
 import type { KeyRange } from './key-range.js';
 import { KEY_BYTES_MAX } from './limits.js';
 import type { CommandAnswer } from './operation.js';
@@ -50,22 +50,29 @@ export interface CancelMessage {
   readonly id: number;
 }
 
+/** The keys and events to watch. */
+export interface WatchSpec {
+  readonly keyspace: number;
+  readonly range: KeyRange;
+  /** The first revision to watch, which may be in the future; 0: only future events. */
+  readonly startRevision: number;
+  /** Events include the previous pair. */
+  readonly prevKv: boolean;
+  /** Leaves out puts. */
+  readonly noPut: boolean;
+  /** Leaves out deletes. */
+  readonly noDelete: boolean;
+  /** See `Command.splits`. */
+  readonly splits?: number;
+}
+
 /** Begins a watch. Answered by `watchStarted`, or by `watchEnded`. */
-export interface WatchMessage {
+export interface WatchMessage extends WatchSpec {
   readonly kind: 'watch';
   readonly id: number;
   readonly group: number;
-  readonly keyspace: number;
-  readonly range: KeyRange;
-  /** The first revision to watch; 0: only future events. */
-  readonly startRevision: number;
-  readonly prevKv: boolean;
-  readonly noPut: boolean;
-  readonly noDelete: boolean;
   /** Sends `watchProgress` at intervals while there are no events. */
   readonly progress: boolean;
-  /** See `Command.splits`. */
-  readonly splits?: number;
 }
 
 /** Cancels a watch. Events in flight may still arrive, but no `watchEnded`. */
@@ -242,16 +249,11 @@ export class ServerFrameWriter extends FrameWriter {
     this.#scratch.reset();
     this.#scratch.u8(ANSWER_OK);
     writeAnswer(this.#scratch, answer);
-    this.begin(ServerKind.answer, id);
-    this.writer.bytes(this.#scratch.view());
+    this.answer(id, this.#scratch.view());
   }
 
   error(id: number, error: unknown): void {
-    const encoded = encodeError(error);
-    this.begin(ServerKind.answer, id);
-    this.writer.varint(1 + encoded.length);
-    this.writer.u8(ANSWER_ERROR);
-    this.writer.raw(encoded);
+    this.answer(id, tagged(ANSWER_ERROR, encodeError(error)));
   }
 
   watchStarted(id: number, nextRevision: number): void {
@@ -331,8 +333,7 @@ function readClientMessage(reader: ByteReader): ClientMessage {
 
 function readWatch(reader: ByteReader, id: number): WatchMessage {
   const group = reader.varint();
-  const flags = reader.u8();
-  if ((flags & ~WATCH_FLAGS) !== 0) reader.fail(`unknown flags ${flags}`);
+  const flags = readFlags(reader, WATCH_FLAGS);
   const keyspace = reader.varint();
   const startRevision = reader.varint();
   const key = reader.bytes(KEY_BYTES_MAX);
@@ -386,6 +387,15 @@ function readWatchEvents(reader: ByteReader, id: number): WatchEventsMessage {
  */
 export function answerOf(body: Uint8Array): Uint8Array {
   if (body[0] === ANSWER_OK) return body.subarray(1);
-  if (body[0] === ANSWER_ERROR) throw decodeError(body.subarray(1));
-  throw malformedAsFrame(new MalformedBytes('a body that begins with neither 0 nor 1', 0), 'answer');
+  throw refusalOf(body) ?? malformedAsFrame(new MalformedBytes('a body that begins with neither 0 nor 1', 0), 'answer');
+}
+
+/** The error in the body of an answer, if the request was refused before its command ran. */
+export function refusalOf(body: Uint8Array): FlotillaError | undefined {
+  return body[0] === ANSWER_ERROR ? decodeError(body.subarray(1)) : undefined;
+}
+
+/** Whether the body of an answer carries an error: a refusal, or that of the command. */
+export function isErrorBody(body: Uint8Array): boolean {
+  return body[0] !== ANSWER_OK || body[1] === AnswerKind.error;
 }

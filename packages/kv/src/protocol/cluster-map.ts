@@ -58,7 +58,7 @@ export function encodeClusterMap(map: ClusterMap): Uint8Array {
  * @throws {FlotillaError} MalformedFrame, IncompatibleVersion
  */
 export function decodeClusterMap(bytes: Uint8Array): ClusterMap {
-  return decode(CLUSTER_MAP, bytes, (cause) => unreadable('cluster map', cause));
+  return decode(CLUSTER_MAP, bytes, unreadable('cluster map'));
 }
 
 /** A client that waits for a leader asks for the map every few ms, and its tables are nearly always the same. */

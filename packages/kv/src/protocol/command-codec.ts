@@ -1,6 +1,6 @@
 import { ByteReader, ByteWriter, MalformedBytes } from '@flotilla/bytes';
 import { list, struct, union, varint } from '@flotilla/bytes/internal';
-import { assertNever, type FlotillaError } from '@flotilla/errors';
+import type { FlotillaError } from '@flotilla/errors';
 import { incompatibleVersion, malformedFrame } from '@flotilla/errors/internal';
 import { REQUEST_BYTES_MAX, TXN_OPERATIONS_MAX } from './limits.js';
 import type {
@@ -81,15 +81,20 @@ const GROUP_OPERATION = union('kind of operation', {
 /** Oversized keys are read up to this length, so that they are refused as too long and not as malformed. */
 const KEY_BYTES_READ_MAX = REQUEST_BYTES_MAX;
 
-/** Reused, so that encoding a command allocates only the result. */
+/** Reused, because copying a small result is cheaper than allocating a writer for it. */
 const scratch = new ByteWriter(1_024);
 const SCRATCH_BYTES_MAX = 65_536;
 
+/** The bytes that `write` appends for a value. */
+export function encodeWith<T>(write: (writer: ByteWriter, value: T) => void, value: T): Uint8Array {
+  scratch.reset();
+  write(scratch, value);
+  return scratch.length > SCRATCH_BYTES_MAX ? scratch.take() : scratch.copy();
+}
+
 /** Encodes a command: version, kind, keyspace, then the fields of that kind. */
 export function encodeCommand(command: Command): Uint8Array {
-  scratch.reset();
-  writeCommand(scratch, command);
-  return scratch.length > SCRATCH_BYTES_MAX ? scratch.take() : scratch.copy();
+  return encodeWith(writeCommand, command);
 }
 
 /** Appends the bytes of a command. */
@@ -98,21 +103,8 @@ export function writeCommand(writer: ByteWriter, command: Command): void {
   writer.u8(Math.max(versionOf(operation), splits > 0 ? LEASE_COMMAND_VERSION : COMMAND_VERSION));
   writer.u8(kindOf(operation));
   writer.varint(command.keyspace);
-  writeTopLevel(writer, operation);
+  writeOperation(writer, operation);
   if (splits > 0) writer.varint(splits);
-}
-
-function writeTopLevel(writer: ByteWriter, operation: Command['operation']): void {
-  switch (operation.kind) {
-    case 'put':
-    case 'range':
-    case 'deleteRange':
-    case 'txn':
-    case 'leaseGrant':
-      return writeOperation(writer, operation);
-    default:
-      return GROUP_OPERATION.writeFields(writer, operation);
-  }
 }
 
 /** Whether an operation needs replicas that support leases. */
@@ -145,7 +137,7 @@ function kindOf(operation: Command['operation']): number {
   return OperationKind[isExactGrant ? 'exactLeaseGrant' : operation.kind];
 }
 
-function writeOperation(writer: ByteWriter, operation: Operation): void {
+function writeOperation(writer: ByteWriter, operation: Command['operation']): void {
   switch (operation.kind) {
     case 'leaseGrant':
       writer.varint(operation.lease);
@@ -159,7 +151,7 @@ function writeOperation(writer: ByteWriter, operation: Operation): void {
     case 'txn':
       return writeTxn(writer, operation);
     default:
-      return assertNever(operation);
+      return GROUP_OPERATION.writeFields(writer, operation);
   }
 }
 
@@ -254,6 +246,11 @@ export function decodeCommand(bytes: Uint8Array): Command {
   }
 }
 
+/** The format version of an encoded command; undefined if it is empty. */
+export function commandVersion(command: Uint8Array): number | undefined {
+  return command[0];
+}
+
 /** Whether this software reads commands of a version. */
 export function isKnownVersion(version: number): boolean {
   return version >= COMMAND_VERSION && version <= LEASE_TIME_COMMAND_VERSION;
@@ -265,14 +262,14 @@ export function unknownCommandVersion(version: number): FlotillaError<'Incompati
   return incompatibleVersion(String(LEASE_TIME_COMMAND_VERSION), String(version), message);
 }
 
-/** The error for bytes that are not a valid `what`. */
-export function unreadable(what: string, cause: MalformedBytes): FlotillaError<'MalformedFrame'> {
-  return malformedFrame(cause.message, { message: `not a ${what}: ${cause.message}`, cause });
+/** Converts the error of a reader whose bytes are not a valid `what`. */
+export function unreadable(what: string): (cause: MalformedBytes) => FlotillaError<'MalformedFrame'> {
+  return (cause) => malformedFrame(cause.message, { message: `not a ${what}: ${cause.message}`, cause });
 }
 
 /** Converts MalformedBytes to MalformedFrame, and returns any other error as it is. */
 export function malformedAsFrame(error: unknown, what: string): unknown {
-  return error instanceof MalformedBytes ? unreadable(what, error) : error;
+  return error instanceof MalformedBytes ? unreadable(what)(error) : error;
 }
 
 function readTopLevel(reader: ByteReader, kind: number, version: number): Command['operation'] {
@@ -305,7 +302,8 @@ function readOperation(reader: ByteReader, kind: number, depthLeft: number, vers
   return reader.fail(`unknown kind of operation ${kind}`);
 }
 
-function readFlags(reader: ByteReader, known: number): number {
+/** Reads a byte of flags, and refuses those outside `known`. */
+export function readFlags(reader: ByteReader, known: number): number {
   const flags = reader.u8();
   if ((flags & ~known) !== 0) reader.fail(`unknown flags ${flags}`);
   return flags;

@@ -1,10 +1,14 @@
 import { concat, crc32c } from '@flotilla/bytes';
 import { blob, decode, encode, list, optional, struct, u32, varint, versioned } from '@flotilla/bytes/internal';
 import { FlotillaError } from '@flotilla/errors';
+import { fromOneByteString, toOneByteString } from './keyspace.js';
 import { KEY_BYTES_MAX } from './limits.js';
 
+// Node, Deno and browsers have them, but the language does not declare them.
+declare const atob: (text: string) => string;
+declare const btoa: (text: string) => string;
+
 const CURSOR_VERSION = 1;
-const DIGITS = 'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_';
 
 /** The position of a scan or watch in one group. */
 export interface GroupPosition {
@@ -59,31 +63,13 @@ export function decodeCursor(text: string, scope: number): Cursor {
 }
 
 function toBase64Url(bytes: Uint8Array): string {
-  let text = '';
-  for (let at = 0; at < bytes.length; at += 3) {
-    const [a = 0, b = 0, c = 0] = bytes.subarray(at, at + 3);
-    const bits = (a << 16) | (b << 8) | c;
-    const digits = Math.min(4, bytes.length - at + 1);
-    for (let digit = 0; digit < digits; digit++) text += DIGITS.charAt((bits >> (18 - 6 * digit)) & 63);
-  }
-  return text;
+  return btoa(toOneByteString(bytes)).replaceAll('+', '-').replaceAll('/', '_').replaceAll('=', '');
 }
 
 function fromBase64Url(text: string): Uint8Array {
   if (text.length % 4 === 1) throw invalidCursor('invalid length');
-  const bytes = new Uint8Array(Math.floor((text.length * 3) / 4));
-  let bits = 0;
-  let held = 0;
-  let at = 0;
-  for (const character of text) {
-    const digit = DIGITS.indexOf(character);
-    if (digit < 0) throw invalidCursor('invalid character');
-    bits = ((bits << 6) | digit) & 0xffff;
-    held += 6;
-    if (held < 8) continue;
-    held -= 8;
-    bytes[at++] = (bits >> held) & 0xff;
-  }
+  if (/[^\w-]/.test(text)) throw invalidCursor('invalid character');
+  const bytes = fromOneByteString(atob(text.replaceAll('-', '+').replaceAll('_', '/')));
   if (toBase64Url(bytes) !== text) throw invalidCursor('invalid trailing bits');
   return bytes;
 }

@@ -1,7 +1,8 @@
 import { ByteReader, type ByteWriter } from '@flotilla/bytes';
-import { blob, decode, encode, flag, rest, struct, varint } from '@flotilla/bytes/internal';
+import { blob, type Codec, decode, encode, flag, rest, struct, varint } from '@flotilla/bytes/internal';
 import { unreadable } from './command-codec.js';
 import { KEY_BYTES_MAX, VALUE_BYTES_MAX } from './limits.js';
+import type { KeyValue } from './operation.js';
 
 /*
  * The whole content of a group at one revision, page by page, for backups. Pages hold pairs of all keyspaces, in the order of their stored keys:
@@ -34,18 +35,13 @@ export interface ExportPage {
 }
 
 /** A pair as a group stores it. */
-export interface StoredPair {
+export interface StoredPair extends KeyValue {
   /** The keyspace's prefix, then the user's key. */
   readonly key: Uint8Array;
-  readonly value: Uint8Array;
-  readonly createRevision: number;
-  readonly modRevision: number;
-  readonly version: number;
-  readonly lease: number;
 }
 
 const STORED_KEY = blob(STORED_KEY_BYTES_MAX);
-const REQUEST = struct<ExportRequest>({
+export const EXPORT_REQUEST: Codec<ExportRequest> = struct({
   group: varint,
   revision: varint,
   from: STORED_KEY,
@@ -54,23 +50,13 @@ const REQUEST = struct<ExportRequest>({
 });
 const PAGE = struct<ExportPage>({ revision: varint, next: STORED_KEY, pairs: rest });
 
-/** Encodes a request, without the byte that names its kind. */
-export function encodeExportBody(request: ExportRequest): Uint8Array {
-  return encode(REQUEST, request);
-}
-
-/** @throws {FlotillaError} MalformedFrame */
-export function decodeExportBody(bytes: Uint8Array): ExportRequest {
-  return decode(REQUEST, bytes, (cause) => unreadable('request for a page of a group', cause));
-}
-
 export function encodeExportPage(page: ExportPage): Uint8Array {
   return encode(PAGE, page);
 }
 
 /** Decodes a page; `readStoredPairs` decodes its pairs. @throws {FlotillaError} MalformedFrame */
 export function decodeExportPage(bytes: Uint8Array): ExportPage {
-  const page = decode(PAGE, bytes, (cause) => unreadable('page of a group', cause));
+  const page = decode(PAGE, bytes, unreadable('page of a group'));
   return { ...page, next: page.next.slice() };
 }
 

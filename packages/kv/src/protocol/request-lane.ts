@@ -1,9 +1,11 @@
 import { utf8Encode } from '@flotilla/bytes';
-import { utf8Decode } from '@flotilla/bytes/internal';
+import { decode, encode, utf8Decode } from '@flotilla/bytes/internal';
 import { decodeError, encodeError } from '@flotilla/errors';
 import { limitExceeded, malformedFrame } from '@flotilla/errors/internal';
 import { type AdminRequest, readAdminRequest } from './admin-operations.js';
-import { decodeExportBody, encodeExportBody, type ExportRequest } from './group-export.js';
+import { tagged } from './answer-codec.js';
+import { unreadable } from './command-codec.js';
+import { EXPORT_REQUEST, type ExportRequest } from './group-export.js';
 
 /**
  * Requests with one reply, on the request lane of a connection. A request is a byte of kind: `map` or `ping`, with
@@ -46,7 +48,7 @@ export function encodeAdminRequest(request: AdminRequest): Uint8Array {
  * MalformedFrame.
  */
 export function encodeExportRequest(request: ExportRequest): Uint8Array {
-  return tagged(RequestKind.export, encodeExportBody(request));
+  return tagged(RequestKind.export, encode(EXPORT_REQUEST, request));
 }
 
 /**
@@ -55,7 +57,10 @@ export function encodeExportRequest(request: ExportRequest): Uint8Array {
  */
 export function decodeLaneRequest(bytes: Uint8Array): LaneRequest {
   if (bytes[0] === RequestKind.map && bytes.length === 1) return { kind: 'map' };
-  if (bytes[0] === RequestKind.export) return { kind: 'export', request: decodeExportBody(bytes.subarray(1)) };
+  if (bytes[0] === RequestKind.export) {
+    const request = decode(EXPORT_REQUEST, bytes.subarray(1), unreadable('request for a page of a group'));
+    return { kind: 'export', request };
+  }
   if (bytes[0] !== RequestKind.admin) throw malformedFrame(`unknown kind of request ${bytes[0]}`);
   if (bytes.length > ADMIN_REQUEST_BYTES_MAX) {
     const message = `request too large: ${bytes.length} bytes, limit ${ADMIN_REQUEST_BYTES_MAX}`;
@@ -92,13 +97,6 @@ export function decodeReply(bytes: Uint8Array): Uint8Array {
  */
 export function decodeJsonReply(bytes: Uint8Array): unknown {
   return parse(decodeReply(bytes), 'reply');
-}
-
-function tagged(tag: number, body: Uint8Array): Uint8Array {
-  const bytes = new Uint8Array(1 + body.length);
-  bytes[0] = tag;
-  bytes.set(body, 1);
-  return bytes;
 }
 
 function parse(bytes: Uint8Array, what: string): unknown {

@@ -74,12 +74,8 @@ function vshardOfTxn(txn: TxnOperation, outer: number | undefined): number | und
 
 function joinOperation(vshard: number | undefined, operation: Operation): number | undefined {
   if (operation.kind === 'txn') return vshardOfTxn(operation, vshard);
-  return join(vshard, vshardOfMember(operation));
-}
-
-function vshardOfMember(operation: Exclude<Operation, TxnOperation>): number {
-  if (operation.kind === 'put') return vshardOfKey(operation.key);
-  return operation.kind === 'leaseGrant' ? vshardOfLease(operation.lease) : vshardInTxn(operation);
+  if (operation.kind === 'put') return join(vshard, vshardOfKey(operation.key));
+  return join(vshard, operation.kind === 'leaseGrant' ? vshardOfLease(operation.lease) : vshardInTxn(operation));
 }
 
 function vshardInTxn(range: KeyRange): number {

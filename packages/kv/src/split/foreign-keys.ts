@@ -1,10 +1,8 @@
 import { ByteWriter } from '@flotilla/bytes';
 import { type SplitHistory, vshardOfKey } from '@flotilla/routing';
 import { keyspaceOfKey, keyspacePrefixLength, SHARDED_KEYSPACE } from '../protocol/keyspace.js';
-import type { KeyEntry, KeyIndex } from '../store/key-index.js';
+import type { KeyIndex, KeyWalk } from '../store/key-index.js';
 import { Version } from '../store/version.js';
-
-type KeyEntries = IterableIterator<readonly [string, KeyEntry]>;
 
 /** Reused, because a new array for each key costs more than its hash. */
 const keyBytes = new ByteWriter();
@@ -79,7 +77,7 @@ export class ForeignKeys {
   }
 
   /** Shows foreign keys as deleted at every revision. Skipping them would defeat the step limits of scans. */
-  *hiddenIn(entries: KeyEntries): KeyEntries {
+  *hiddenIn(entries: KeyWalk): KeyWalk {
     for (const entry of entries) {
       const [key, { newest }] = entry;
       yield this.has(newest) ? [key, { key, newest: new Version(key, 0, 0, 0, 0, undefined) }] : entry;

@@ -1,6 +1,7 @@
 import { FlotillaError } from '@flotilla/errors';
+import { notReady } from '@flotilla/errors/internal';
 import type { SplitHistory } from '@flotilla/routing';
-import type { WatchMessage } from '../protocol/client-frame.js';
+import type { WatchSpec } from '../protocol/client-frame.js';
 import { SHARDED_KEYSPACE } from '../protocol/keyspace.js';
 import { vshardOfLease } from '../protocol/lease-operation.js';
 import type { Command } from '../protocol/operation.js';
@@ -33,10 +34,7 @@ function commandRefusal(history: SplitHistory, command: Command): FlotillaError 
 }
 
 /** Why this replica cannot serve a watch; undefined if it can. */
-export function watchRefusal(
-  history: SplitHistory,
-  { keyspace, range, splits }: Pick<WatchMessage, 'keyspace' | 'range' | 'splits'>,
-): FlotillaError | undefined {
+export function watchRefusal(history: SplitHistory, { keyspace, range, splits }: WatchSpec): FlotillaError | undefined {
   if (keyspace !== SHARDED_KEYSPACE) return undefined;
   const vshard = vshardOfRange(range);
   return vshard === undefined ? spreadRefusal(history, splits) : history.refusal(vshard);
@@ -50,8 +48,7 @@ export function spreadRefusal({ splits }: SplitHistory, known: number = 0): Flot
   if (known === splits.length) return undefined;
   const missed = splits[known];
   if (missed === undefined) {
-    const reason = 'this replica has not applied the last split of its group yet';
-    return new FlotillaError('NotReady', { message: reason, details: { reason } });
+    return notReady('this replica has not applied the last split of its group yet');
   }
   return new FlotillaError('WrongOwner', {
     message: `a part of the range was split off into group ${missed.child}; nothing was done. A client of release 0.1 must be upgraded to follow`,

@@ -1,7 +1,7 @@
 import type { StateMachine } from '@flotilla/cluster';
 import type { FlotillaError } from '@flotilla/errors';
 import { notReady } from '@flotilla/errors/internal';
-import { LEASE_COMMAND_VERSION } from '../protocol/command-codec.js';
+import { commandVersion, LEASE_COMMAND_VERSION } from '../protocol/command-codec.js';
 import { StorageQuota } from '../quota/storage-quota.js';
 import { KvStateMachine } from './kv-state-machine.js';
 
@@ -45,7 +45,7 @@ export class KvGroups {
   };
 
   #leaseRefusal(command: Uint8Array): FlotillaError | undefined {
-    if (command[0] !== LEASE_COMMAND_VERSION || this.mayUseLeases()) return undefined;
+    if (commandVersion(command) !== LEASE_COMMAND_VERSION || this.mayUseLeases()) return undefined;
     const reason = 'leases need cluster level 2';
     return notReady(reason, {
       message: `${reason}, which a new cluster reaches soon after its start, and an upgraded one once all its nodes run this release: see flotilla status`,
@@ -84,6 +84,11 @@ export class KvGroups {
     this.#listeners.add(listener);
     return () => this.#listeners.delete(listener);
   }
+}
+
+/** Each group of a node with its state machine, in no order. */
+export function machinesOf(groups: KvGroups): (readonly [group: number, machine: KvStateMachine])[] {
+  return groups.groups().map((group) => [group, groups.machine(group) as KvStateMachine]);
 }
 
 /** Whether it is a SessionStateMachine. Importing that class would load it in programs without sessions. */

@@ -5,7 +5,7 @@ import type { Split } from '@flotilla/routing';
 import { expireLeases } from '../lease/lease-commands.js';
 import { encodeAnswer, encodeErrorAnswer } from '../protocol/answer-codec.js';
 import { checkCommand, invalidArgument } from '../protocol/command-check.js';
-import { decodeCommand, isKnownVersion, unknownCommandVersion } from '../protocol/command-codec.js';
+import { commandVersion, decodeCommand, isKnownVersion, unknownCommandVersion } from '../protocol/command-codec.js';
 import { checkOwnership } from '../split/ownership.js';
 import { StoreForks } from '../split/store-forks.js';
 import { executeCommand } from '../store/command-execution.js';
@@ -135,7 +135,7 @@ export class KvStateMachine implements StateMachine {
    * group on all replicas. `apply` answers all others.
    */
   refusal(command: Uint8Array): FlotillaError | undefined {
-    const version = command[0];
+    const version = commandVersion(command);
     if (version !== undefined && !isKnownVersion(version)) return unknownCommandVersion(version);
     return this.#guard?.refusal(command);
   }

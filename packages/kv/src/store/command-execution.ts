@@ -234,20 +234,10 @@ function holdsFor(condition: Compare, found: Version | undefined): boolean {
   return relates(relation, numberOf(condition, found) - operand);
 }
 
-function numberOf(condition: Compare, found: Version | undefined): number {
+function numberOf({ target }: Compare, found: Version | undefined): number {
   if (found === undefined) return 0;
-  switch (condition.target) {
-    case 'version':
-      return found.version;
-    case 'create':
-      return found.create;
-    case 'mod':
-      return found.mod;
-    case 'value':
-      throw invalidArgument('operand', 'a compare of value needs bytes');
-    default:
-      return assertNever(condition.target);
-  }
+  if (target === 'value') throw invalidArgument('operand', 'a compare of value needs bytes');
+  return found[target];
 }
 
 function relates(relation: CompareRelation, difference: number): boolean {

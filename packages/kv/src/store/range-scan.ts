@@ -99,7 +99,7 @@ export class RangeScan {
   /** Counts a live version, and keeps it if it belongs to the answer. Returns true if the scan may stop. */
   #take(version: Version): boolean {
     this.#seen++;
-    const { countOnly, keysOnly } = this.#operation;
+    const { countOnly } = this.#operation;
     const total = this.#operation.count === 'total';
     if (countOnly) {
       this.#count++;
@@ -107,17 +107,17 @@ export class RangeScan {
     }
     if (total) this.#count++;
     if (!this.#matchesFilters(version)) return false;
-    if (this.#streaming) {
-      if (this.#more) return !total;
-      const bytes = answerBytesOf(version, keysOnly);
-      if (this.#found.length >= this.#limit || (this.#found.length > 0 && this.#bytes + bytes > this.#bytesMax)) {
-        this.#more = true;
-        return !total;
-      }
-      this.#bytes += bytes;
-    }
+    if (this.#streaming && !this.#admit(version, this.#found.length)) return !total;
     this.#found.push(version);
     return false;
+  }
+
+  /** Counts a version into the answer, after `taken` others. Returns false once the answer is full. */
+  #admit(version: Version, taken: number): boolean {
+    const bytes = answerBytesOf(version, this.#operation.keysOnly);
+    this.#more ||= taken >= this.#limit || (taken > 0 && this.#bytes + bytes > this.#bytesMax);
+    if (!this.#more) this.#bytes += bytes;
+    return !this.#more;
   }
 
   #matchesFilters(version: Version): boolean {
@@ -149,21 +149,12 @@ export class RangeScan {
   }
 
   #sortAndCut(): void {
-    const { sortTarget, sortOrder, keysOnly } = this.#operation;
+    const { sortTarget, sortOrder } = this.#operation;
     const direction = sortOrder === 'descend' ? -1 : 1;
     const compare = COMPARISONS[sortTarget];
-    const sorted = this.#found.sort((a, b) => direction * compare(a, b) || (a.key < b.key ? -1 : 1));
-    const kept: Version[] = [];
-    for (const version of sorted) {
-      const bytes = answerBytesOf(version, keysOnly);
-      if (kept.length >= this.#limit || (kept.length > 0 && this.#bytes + bytes > this.#bytesMax)) {
-        this.#more = true;
-        break;
-      }
-      this.#bytes += bytes;
-      kept.push(version);
-    }
-    this.#found = kept;
+    this.#found.sort((a, b) => direction * compare(a, b) || (a.key < b.key ? -1 : 1));
+    const cut = this.#found.findIndex((version, at) => !this.#admit(version, at));
+    if (cut >= 0) this.#found.length = cut;
   }
 }
 

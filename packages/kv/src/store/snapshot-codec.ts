@@ -1,4 +1,4 @@
-import { ByteReader, ByteWriter, bulkCrc32c, MalformedBytes } from '@flotilla/bytes';
+import { bulkCrc32c, ByteReader, ByteWriter, concat, MalformedBytes } from '@flotilla/bytes';
 import { FlotillaError } from '@flotilla/errors';
 import { incompatibleVersion } from '@flotilla/errors/internal';
 import { SplitHistory } from '@flotilla/routing';
@@ -207,12 +207,7 @@ export class SnapshotDecoder {
 
   /** Accepts the next chunk, which may end anywhere. */
   push(chunk: Uint8Array): void {
-    let bytes = chunk;
-    if (this.#rest.length > 0) {
-      bytes = new Uint8Array(this.#rest.length + chunk.length);
-      bytes.set(this.#rest);
-      bytes.set(chunk, this.#rest.length);
-    }
+    const bytes = this.#rest.length > 0 ? concat([this.#rest, chunk]) : chunk;
     let at = 0;
     while (at < bytes.length) {
       const wasSummed = this.#isSummed;

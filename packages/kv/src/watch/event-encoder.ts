@@ -1,11 +1,10 @@
-import { ByteWriter } from '@flotilla/bytes';
+import { encodeWith } from '../protocol/command-codec.js';
 import { type WatchEvent, writeWatchEvent } from '../protocol/watch-event.js';
 import type { KvStore } from '../store/kv-store.js';
 import { keyValueOf, type Version } from '../store/version.js';
 
 /** Caches the encoded events of a turn, with and without the previous pair, for all watchers. */
 export class EventEncoder {
-  readonly #writer = new ByteWriter(1_024);
   readonly #plain = new Map<number, Uint8Array>();
   readonly #withPrev = new Map<number, Uint8Array>();
 
@@ -14,9 +13,7 @@ export class EventEncoder {
     const cache = prevKv ? this.#withPrev : this.#plain;
     let bytes = cache.get(position);
     if (bytes === undefined) {
-      this.#writer.reset();
-      writeWatchEvent(this.#writer, eventOf(store, store.history.at(position), prevKv));
-      bytes = this.#writer.copy();
+      bytes = encodeWith(writeWatchEvent, eventOf(store, store.history.at(position), prevKv));
       cache.set(position, bytes);
     }
     return bytes;

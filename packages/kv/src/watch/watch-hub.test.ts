@@ -6,9 +6,10 @@ import { describe, expect, test } from 'vitest';
 import { anyCommand, anyWatchedRange, anyWideWrite } from '../../test/arbitraries.js';
 import { inRange, keyValue, type NaiveEvent, NaiveStore, text } from '../../test/naive-store.js';
 import { type Command, encodeCommand, type KeyRange, putOperation } from '../protocol.js';
+import type { WatchSpec } from '../protocol/client-frame.js';
 import { readWatchEvent, type WatchEvent } from '../protocol/watch-event.js';
 import { KvStateMachine } from '../state-machine/kv-state-machine.js';
-import { type WatchChunk, WatchHub, type WatchSink, type WatchSpec, type Watcher } from './watch-hub.js';
+import { type WatchChunk, WatchHub, type WatchSink, type Watcher } from './watch-hub.js';
 
 /** A sink that validates each chunk, and accepts or refuses it according to a script. */
 class Recorder implements WatchSink {

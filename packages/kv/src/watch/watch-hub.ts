@@ -1,10 +1,10 @@
 import { FlotillaError } from '@flotilla/errors';
 import { notReady } from '@flotilla/errors/internal';
 import type { SplitHistory } from '@flotilla/routing';
+import type { WatchSpec } from '../protocol/client-frame.js';
 import { compositeRange, type CompositeRange } from '../store/key-index.js';
 import type { KvStore } from '../store/kv-store.js';
 import type { Version } from '../store/version.js';
-import type { KeyRange } from '../protocol/key-range.js';
 import { watchRefusal } from '../split/ownership.js';
 import { EventEncoder } from './event-encoder.js';
 import { WatchIndex } from './watch-index.js';
@@ -18,22 +18,6 @@ export interface WatchHubLimits {
 }
 
 const DEFAULT_LIMITS: WatchHubLimits = { chunkBytes: 131_072, turnEvents: 1_024 };
-
-/** The keys and events to watch. */
-export interface WatchSpec {
-  readonly keyspace: number;
-  readonly range: KeyRange;
-  /** The first revision to watch, which may be in the future; 0: only future events. */
-  readonly startRevision: number;
-  /** Events include the previous pair. */
-  readonly prevKv: boolean;
-  /** Leaves out puts. */
-  readonly noPut: boolean;
-  /** Leaves out deletes. */
-  readonly noDelete: boolean;
-  /** See `Command.splits`. */
-  readonly splits?: number;
-}
 
 /** Some events of one watcher, in order. */
 export interface WatchChunk {

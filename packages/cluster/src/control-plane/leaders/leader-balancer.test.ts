@@ -1,7 +1,7 @@
 import { initialRoutingTable, type NodeState } from '@flotilla/routing';
 import { EMPTY_TOPOLOGY, withNode } from '@flotilla/routing/internal';
 import { VirtualWorld } from '@flotilla/runtime/virtual';
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { ReconcileLoop } from '../control/reconcile-loop.js';
 import { EMPTY_METADATA, type MetadataState } from '../metadata/metadata-state.js';
 import { LeaderBalancer } from './leader-balancer.js';
@@ -110,4 +110,15 @@ test('balancing pauses after a peer is suspected, so that a connection reset mov
   expect([...leaders.values()]).toEqual([1, 1, 1]);
   await world.advance(200);
   expect([...leaders.values()]).toContain(2);
+});
+
+test('wakes that do not concern the balancer cause no new plan', async () => {
+  const world = new VirtualWorld();
+  const leaders = new Map([1, 1, 2].entries());
+  const { loop } = startBalancer(world, stateOf(2, ['active', 'active']), leaders);
+  await world.advance(5_100);
+  const lookups = vi.spyOn(leaders, 'get');
+  loop.wake({ kind: 'conf-change', group: 1, index: 9 });
+  await world.advance(100);
+  expect(lookups).not.toHaveBeenCalled();
 });

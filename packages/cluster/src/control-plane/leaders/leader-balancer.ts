@@ -46,6 +46,8 @@ export class LeaderBalancer {
   readonly #resting = new Map<number, number>();
   #loads: ReadonlyMap<number, number> | undefined;
   #quietFromMs: number | undefined;
+  /** A plan reads every group, so it is made periodically and after a transfer, and not at each wake. */
+  #nextPlanMs = -Infinity;
 
   constructor(options: LeaderBalancerOptions) {
     this.#options = options;
@@ -61,10 +63,14 @@ export class LeaderBalancer {
     if (this.#quietFromMs === undefined || pass.changes.some((change) => this.#disturbs(change))) {
       this.#quietFromMs = pass.nowMs + QUIET_ELECTIONS * electionTimeoutMs;
     }
-    for (const [group, settledMs] of this.#underWay) if (pass.isDue(settledMs)) this.#underWay.delete(group);
-    if (!metadata.acting || !pass.isDue(this.#quietFromMs)) return;
-    // Loads, penalties and hints change without a wake.
-    pass.runAt(pass.nowMs + electionTimeoutMs);
+    for (const [group, settledMs] of this.#underWay) {
+      if (!pass.isDue(settledMs)) continue;
+      this.#underWay.delete(group);
+      this.#nextPlanMs = pass.nowMs;
+    }
+    if (!metadata.acting || !pass.isDue(Math.max(this.#quietFromMs, this.#nextPlanMs))) return;
+    this.#nextPlanMs = pass.nowMs + electionTimeoutMs;
+    pass.runAt(this.#nextPlanMs);
     const eligible = this.#eligible();
     this.#start(pass, this.#offDrainingSelf(eligible));
     const groups = this.#groups();

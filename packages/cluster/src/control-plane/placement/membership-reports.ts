@@ -15,6 +15,8 @@ const RETRY_MS = 200;
 export function reportMemberships({ metadata, groups }: ControlContext): Step {
   /** The index of the last configuration change that each local replica applied. */
   const confIndexes = new Map<number, number>();
+  /** The groups that may have something to report. */
+  const pending = new Set<number>();
 
   async function report(membership: GroupMembership): Promise<void> {
     try {
@@ -29,10 +31,14 @@ export function reportMemberships({ metadata, groups }: ControlContext): Step {
     for (const change of pass.changes) {
       if (change.kind === 'conf-change') confIndexes.set(change.group, change.index);
       else if (change.kind === 'replica-removed') confIndexes.delete(change.group);
+      if (change.kind === 'conf-change' || change.kind === 'elected') pending.add(change.group);
     }
-    for (const status of groups.led()) {
-      const membership = unreported(metadata.state, status, confIndexes.get(status.group) ?? status.appliedIndex);
-      if (membership !== undefined) pass.attempt(`report ${status.group}`, RETRY_MS, () => report(membership));
+    if (pass.changes.some(({ kind }) => kind === 'metadata')) for (const { group } of groups.led()) pending.add(group);
+    for (const group of pending) {
+      const status = groups.set.get(group)?.isLeader === true ? groups.status(group) : undefined;
+      const membership = status && unreported(metadata.state, status, confIndexes.get(group) ?? status.appliedIndex);
+      if (membership === undefined) pending.delete(group);
+      else pass.attempt(`report ${group}`, RETRY_MS, () => report(membership));
     }
   };
 }

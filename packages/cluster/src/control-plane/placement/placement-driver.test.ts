@@ -1,7 +1,7 @@
 import { type GroupPlacement, initialRoutingTable } from '@flotilla/routing';
 import { EMPTY_TOPOLOGY, withNode } from '@flotilla/routing/internal';
 import { VirtualWorld } from '@flotilla/runtime/virtual';
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { ReconcileLoop } from '../control/reconcile-loop.js';
 import { EMPTY_METADATA, type MetadataState } from '../metadata/metadata-state.js';
 import { PlacementDriver } from './placement-driver.js';
@@ -90,4 +90,21 @@ test.each([
   await world.advance(1_000);
   expect(changed).toContain(2);
   expect(changed).not.toContain(1);
+});
+
+test('a retry does not plan all groups again while the metadata is unchanged', async () => {
+  const world = new VirtualWorld({ seed: 1 });
+  const state = unchangedState();
+  const scans = vi.spyOn(state.targets, 'keys');
+  const changeMembership = vi.fn<() => Promise<never>>(() => Promise.reject(new Error('the leader is busy')));
+  const driver = new PlacementDriver({
+    metadata: { state, acting: true, propose: () => Promise.reject(new Error('nothing is proposed')) },
+    leaders: { leaderOf: () => 1, learnLeader: () => undefined },
+    peers: { isReachable: () => true },
+    commands: { openReplica: () => Promise.resolve(), changeMembership },
+  });
+  new ReconcileLoop(world.createRuntime()).run([(pass) => driver.reconcile(pass)], new AbortController().signal);
+  await world.advance(1_000);
+  expect(changeMembership).toHaveBeenCalledTimes(8);
+  expect(scans).toHaveBeenCalledOnce();
 });

@@ -4,6 +4,7 @@ import type { MetadataAuthority } from '../control/metadata-group.js';
 import type { Peers } from '../control/peers.js';
 import type { Pass } from '../control/reconcile-loop.js';
 import { type LeaderFinder, leaderUnknown } from '../control/through-leader.js';
+import type { MetadataState } from '../metadata/metadata-state.js';
 import { MovePace } from './move-pace.js';
 import { isDrained, type PlacementAction, placementActions } from './placement-plan.js';
 import type { ReplicaCommands } from './replica-commands.js';
@@ -29,6 +30,9 @@ export class PlacementDriver {
   readonly #options: PlacementDriverOptions;
   /** The replicas that this driver has opened, as `group/incarnation/node`. */
   readonly #opened = new Set<string>();
+  /** The actions of the groups that are not at their targets in `#plannedFor`. */
+  readonly #planned = new Map<number, readonly PlacementAction[]>();
+  #plannedFor: MetadataState | undefined;
 
   constructor(options: PlacementDriverOptions) {
     this.#options = options;
@@ -40,10 +44,11 @@ export class PlacementDriver {
     if (!metadata.acting) return;
     const { state } = metadata;
     if (state.splits.length > 0) this.pace.splitRuns(pass.nowMs);
-    for (const group of state.targets.keys()) {
+    if (state !== this.#plannedFor) this.#plan(state);
+    for (const [group, planned] of this.#planned) {
       const key = `move ${group}`;
       if (pass.isRunning(key)) continue;
-      const actions = this.#possibleActions(group);
+      const actions = planned.filter((action) => this.#isPossible(action));
       if (!this.#mayStart(group, actions, pass.nowMs)) pass.runAt(pass.nowMs + RETRY_MS);
       else if (actions.length > 0) pass.attempt(key, RETRY_MS, () => this.#runAll(actions));
     }
@@ -52,6 +57,16 @@ export class PlacementDriver {
       pass.attempt(`decommission ${node}`, RETRY_MS, () =>
         metadata.propose({ kind: 'topology', change: { kind: 'decommission', node } }),
       );
+    }
+  }
+
+  #plan(state: MetadataState): void {
+    this.#plannedFor = state;
+    this.#planned.clear();
+    for (const group of state.targets.keys()) {
+      const actions = placementActions(state, group);
+      if (actions.length > 0) this.#planned.set(group, actions);
+      else this.pace.forget(group);
     }
   }
 
@@ -70,15 +85,13 @@ export class PlacementDriver {
   }
 
   /** An action that opens a replica waits until its node is reachable. */
-  #possibleActions(group: number): readonly PlacementAction[] {
+  #isPossible(action: PlacementAction): boolean {
+    if (action.kind === 'remove' || (action.kind === 'add-learner' && !action.open)) return true;
     const { metadata, peers } = this.#options;
-    const { state } = metadata;
-    const incarnation = state.routing.groups.get(group)?.incarnation ?? 0;
-    return placementActions(state, group).filter((action) => {
-      if (action.kind === 'remove' || (action.kind === 'add-learner' && !action.open)) return true;
-      const isDone = action.kind === 'open' && this.#opened.has(replicaKey(group, incarnation, action.node));
-      return !isDone && peers.isReachable(action.node);
-    });
+    const { kind, group, node } = action;
+    const incarnation = metadata.state.routing.groups.get(group)?.incarnation ?? 0;
+    const isDone = kind === 'open' && this.#opened.has(replicaKey(group, incarnation, node));
+    return !isDone && peers.isReachable(node);
   }
 
   /** Tries every action, and then throws the first error. */

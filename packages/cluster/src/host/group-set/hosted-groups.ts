@@ -219,7 +219,8 @@ export class HostedGroups {
 
   /** Status of the groups that this node leads, by id. */
   led(): GroupStatus[] {
-    return this.statuses().filter(({ role }) => role === 'leader');
+    const led = [...this.set.all()].filter((group) => group.isLeader);
+    return led.sort((a, b) => a.id - b.id).map((group) => this.#statusOf(group));
   }
 
   /** The backlog of each local group, in the order of opening. */

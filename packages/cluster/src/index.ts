@@ -33,11 +33,14 @@ export {
 } from './control-plane/observability/metrics-registry.js';
 export type { GroupReport, NodeStatus, PeerReport } from './control-plane/observability/node-report.js';
 export type { ReadinessCheck } from './control-plane/observability/readiness.js';
-export type { ElectionGate } from './control-plane/rebalancer/election-gate.js';
-export type { LoadProvider } from './control-plane/rebalancer/load-provider.js';
-export type { MoveDispatcher } from './control-plane/rebalancer/move-dispatcher.js';
 export type { GroupTotals, NodeLoad } from './control-plane/rebalancer/node-load.js';
-export type { RebalancerParts, ReplaceRebalancerParts } from './control-plane/rebalancer/rebalancer.js';
+export type {
+  ElectionGate,
+  LoadProvider,
+  MoveDispatcher,
+  RebalancerParts,
+  ReplaceRebalancerParts,
+} from './control-plane/rebalancer/rebalancer-parts.js';
 export type { PlannedSplit } from './control-plane/rebalancer/split-plan.js';
 export type { SweepReport } from './control-plane/rebalancer/sweep-report.js';
 export type { SweepOptions } from './control-plane/rebalancer/sweeper.js';

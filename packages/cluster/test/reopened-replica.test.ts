@@ -1,7 +1,7 @@
 import { utf8Encode } from '@flotilla/bytes';
 import { expect, test } from 'vitest';
 import type { MetadataState } from '../src/control-plane/metadata/metadata-state.js';
-import type { MoveDispatcher } from '../src/control-plane/rebalancer/move-dispatcher.js';
+import type { MoveDispatcher } from '../src/control-plane/rebalancer/rebalancer-parts.js';
 import { ClusterWorld, type ClusterWorldNode as Node } from './world/cluster-world.js';
 
 const holds = ({ node }: Node): boolean => node.groupStatuses().some(({ group }) => group === 1);

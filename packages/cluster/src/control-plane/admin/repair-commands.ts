@@ -12,7 +12,7 @@ import { isStalePlan } from '../metadata/metadata-changes.js';
 import type { GroupRepair, MetadataState } from '../metadata/metadata-state.js';
 import { REPAIR_LEVEL, repairOf } from '../metadata/repair-changes.js';
 import { dataGroups } from '../placement/placement-plan.js';
-import type { LoadProvider } from '../rebalancer/load-provider.js';
+import type { LoadProvider } from '../rebalancer/rebalancer-parts.js';
 import { repairEntry } from '../repair/repair-entry.js';
 import { describeRepairs, planRepair, type RepairedGroup, type RepairPlan } from '../repair/repair-plan.js';
 import { REPLICA_SURVEY, type SurveyedReplica, surveyReplicas } from '../repair/replica-survey.js';

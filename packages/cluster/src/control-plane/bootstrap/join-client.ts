@@ -97,9 +97,7 @@ async function attemptJoin(seeds: readonly string[], options: JoinClientOptions)
     try {
       return await options.ask(address, signal);
     } catch (cause) {
-      signal.throwIfAborted();
-      const error = toFlotillaError(cause);
-      if (PERMANENT.has(error.code)) throw refusal(address, error);
+      const error = retryable(address, cause, signal);
       if (error.code === 'Unreachable') onEvent({ name: 'join.seed_unreachable', address });
       if (NOT_REACHED.has(error.code)) notReached.add(address);
       last = error;
@@ -121,10 +119,7 @@ async function attemptJoin(seeds: readonly string[], options: JoinClientOptions)
     try {
       return await options.askToForward(address, signal);
     } catch (cause) {
-      signal.throwIfAborted();
-      const error = toFlotillaError(cause);
-      if (PERMANENT.has(error.code)) throw refusal(address, error);
-      last = error;
+      last = retryable(address, cause, signal);
     }
   }
   return last;
@@ -141,9 +136,13 @@ export function redirectOf(error: unknown): string | undefined {
   }
 }
 
-function refusal(address: string, error: FlotillaError): FlotillaError {
-  if (error.code === 'UnknownIncarnation' || error.code === 'JoinRejected') return error;
-  return joinRejected(address, error, `${address} refused this node permanently: ${error.message}`);
+/** Returns the error of a join request if a retry may help, and throws otherwise. */
+function retryable(address: string, cause: unknown, signal: AbortSignal): FlotillaError {
+  signal.throwIfAborted();
+  const error = toFlotillaError(cause);
+  if (!PERMANENT.has(error.code)) return error;
+  if (error.code === 'UnknownIncarnation' || error.code === 'JoinRejected') throw error;
+  throw joinRejected(address, error, `${address} refused this node permanently: ${error.message}`);
 }
 
 /** The error for a node that has no seeds and may not found a cluster. */

@@ -25,7 +25,6 @@ const JOIN_REQUEST = struct<JoinRequest>({ node: ADMISSION_REQUEST, learnerOf: I
 export const JOIN: RequestKind<JoinRequest, JoinAnswer> = {
   id: RequestId.Join,
   name: 'join',
-  fenced: false,
   open: true,
   question: JOIN_REQUEST,
   answer: struct({ node: varint, metadata: METADATA_STATE }),
@@ -49,8 +48,6 @@ export interface ForwardedJoin {
 export const FORWARDED_JOIN: RequestKind<ForwardedJoin, JoinAnswer> = {
   id: RequestId.ForwardedJoin,
   name: 'forwarded join',
-  fenced: false,
-  open: false,
   question: struct({ request: JOIN_REQUEST, spkiPins: PINS }),
   answer: JOIN.answer,
 };

@@ -10,8 +10,6 @@ export const METADATA_PROPOSE: LeaderRequest<Uint8Array, MetadataProposed> = {
   id: RequestId.MetadataPropose,
   name: 'propose to group 0',
   forward: { id: RequestId.ForwardMetadataPropose, name: 'forward to group 0' },
-  fenced: false,
-  open: false,
   question: blob(),
   answer: struct({ index: varint, term: varint, result: blob() }),
 };
@@ -20,8 +18,6 @@ export const METADATA_PROPOSE: LeaderRequest<Uint8Array, MetadataProposed> = {
 export const METADATA_PULL: RequestKind<undefined, MetadataState> = {
   id: RequestId.MetadataPull,
   name: 'what is known of the cluster',
-  fenced: false,
-  open: false,
   question: nothing,
   answer: METADATA_STATE,
 };
@@ -36,8 +32,6 @@ export interface LeaderAnnouncement {
 export const LEADER_ANNOUNCEMENT: RequestKind<readonly LeaderAnnouncement[], undefined> = {
   id: RequestId.LeaderAnnouncement,
   name: 'announcement of leaders',
-  fenced: false,
-  open: false,
   question: list(struct({ group: varint, term: varint })),
   answer: nothing,
 };
@@ -62,7 +56,6 @@ export const CHANGE_MEMBERSHIP: RequestKind<MembershipCommand, MembershipAnswer>
   id: RequestId.ChangeMembership,
   name: 'change of members',
   fenced: true,
-  open: false,
   question: struct({
     group: varint,
     incarnation: varint,
@@ -87,7 +80,6 @@ export const OPEN_REPLICA: RequestKind<OpenReplica, undefined> = {
   id: RequestId.OpenReplica,
   name: 'open a replica',
   fenced: true,
-  open: false,
   question: struct({ group: varint, incarnation: varint, voters: IDS, learners: IDS, metadataIndex: varint }),
   answer: nothing,
 };
@@ -101,8 +93,6 @@ export interface TransferCommand {
 export const TRANSFER: RequestKind<TransferCommand, undefined> = {
   id: RequestId.Transfer,
   name: 'transfer of leadership',
-  fenced: false,
-  open: false,
   question: struct({ group: varint, to: varint }),
   answer: nothing,
 };
@@ -114,8 +104,6 @@ export const CATCH_UP_LEVEL = 2;
 export const CATCH_UP: RequestKind<number, undefined> = {
   id: RequestId.CatchUp,
   name: 'catch up with a group',
-  fenced: false,
-  open: false,
   question: varint,
   answer: nothing,
 };
@@ -153,8 +141,6 @@ export const MEMBER_COMMAND: LeaderRequest<MemberCommand, MemberDecision> = {
   id: RequestId.MemberCommand,
   name: 'change of the nodes',
   forward: { id: RequestId.ForwardMemberCommand, name: 'forward a change of the nodes' },
-  fenced: false,
-  open: false,
   question: union('command for members', {
     add: [0, NODE],
     remove: [1, NODE],

@@ -22,7 +22,7 @@ async function proposalsRefusedWith(refusal: FlotillaError<ErrorCode>): Promise<
         sink.failed(slot, refusal);
       },
     },
-    applied: { state: EMPTY_METADATA },
+    applied: () => EMPTY_METADATA,
     founding: undefined,
     wake: () => loop.wake(),
     onEvent: () => undefined,

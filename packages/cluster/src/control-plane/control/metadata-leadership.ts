@@ -14,7 +14,7 @@ export interface MetadataLeadershipOptions {
   readonly nodeId: number;
   readonly groups: Pick<HostedGroups, 'submit'>;
   /** The state that group 0 has applied on this node. */
-  readonly applied: { readonly state: MetadataState };
+  readonly applied: () => MetadataState;
   /** The founding command, if this node is the founder. It is proposed until the state has it. */
   readonly founding: (MetadataEntry & { readonly kind: 'found' }) | undefined;
   readonly stopping: AbortSignal;
@@ -86,13 +86,13 @@ export class MetadataLeadership {
   #onBumped(term: number): void {
     if (term !== this.#term) return;
     const { founding, applied, onEvent } = this.#options;
-    onEvent({ name: 'epoch.bumped', epoch: applied.state.epoch });
-    if (applied.state.clusterId === undefined && founding !== undefined) this.#propose(founding, this.#founded);
+    onEvent({ name: 'epoch.bumped', epoch: applied().epoch });
+    if (applied().clusterId === undefined && founding !== undefined) this.#propose(founding, this.#founded);
     else this.#onFounded(term);
   }
 
   #onFounded(term: number): void {
-    if (term === this.#term) this.#setActing(this.#options.applied.state.clusterId !== undefined);
+    if (term === this.#term) this.#setActing(this.#options.applied().clusterId !== undefined);
   }
 
   #onFailed(term: number, { code }: FlotillaError): void {

@@ -11,8 +11,8 @@ test('a lagging replica of group 0 pulls the metadata, even if another peer lags
   const pulls = new MetadataPulls({ ...parts, runtime: world.createRuntime(), view, replicaPatienceMs: 500 });
   for (let beat = 0; beat <= 5; beat++) {
     expect(call).not.toHaveBeenCalled();
-    pulls.onHeartbeat(2, 0, 0);
-    pulls.onHeartbeat(3, 0, 1);
+    pulls.onHeartbeat(2, { topologyVersion: 0, routingVersion: 0 });
+    pulls.onHeartbeat(3, { topologyVersion: 0, routingVersion: 1 });
     await world.advance(100);
   }
   expect(call).toHaveBeenCalledOnce();

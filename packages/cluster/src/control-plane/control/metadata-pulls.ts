@@ -1,9 +1,6 @@
 import { METADATA_GROUP } from '@flotilla/routing';
-import type { Runtime } from '@flotilla/runtime';
-import type { HostedGroups } from '../../host/group-set/hosted-groups.js';
-import type { MetadataView } from '../metadata/metadata-view.js';
+import type { ControlContext } from './control-context.js';
 import { METADATA_PULL } from './member-requests.js';
-import type { Peers } from './peers.js';
 
 interface Versions {
   readonly topologyVersion: number;
@@ -11,11 +8,7 @@ interface Versions {
 }
 
 /** Options for `MetadataPulls`. */
-export interface MetadataPullsOptions {
-  readonly runtime: Runtime;
-  readonly view: MetadataView;
-  readonly groups: HostedGroups;
-  readonly peers: Peers;
+export interface MetadataPullsOptions extends Pick<ControlContext, 'runtime' | 'view' | 'groups' | 'peers'> {
   /** How long a node with a replica of group 0 waits before it asks (ms): the replica usually catches up by itself. */
   readonly replicaPatienceMs: number;
 }
@@ -35,9 +28,8 @@ export class MetadataPulls {
   }
 
   /** Handles the versions in a peer's heartbeat. */
-  onHeartbeat(node: number, topologyVersion: number, routingVersion: number): void {
+  onHeartbeat(node: number, heard: Versions): void {
     const { runtime, groups, replicaPatienceMs } = this.#options;
-    const heard = { topologyVersion, routingVersion };
     if (this.#has(heard)) return;
     // Only catching up ends the wait. A node with the same versions may be just as far behind.
     if (this.#behind === undefined || this.#has(this.#behind)) this.#behind = { ...heard, sinceMs: runtime.now() };

@@ -56,9 +56,9 @@ export class Peers {
     return node === this.nodeId || this.#options.links.isConnected(node);
   }
 
-  /** Whether another node is alive, by its heartbeats. */
+  /** Whether a node is alive, by its heartbeats. This node always is. */
   isAlive(node: number): boolean {
-    return this.#options.liveness.isAlive(node);
+    return node === this.nodeId || this.#options.liveness.isAlive(node);
   }
 
   /** The first address of a node; undefined: only the node itself can open connections. */

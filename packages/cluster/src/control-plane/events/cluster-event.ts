@@ -127,16 +127,3 @@ export type ClusterEventName = ClusterEvent['name'];
 
 /** Receives events in the turn in which they happen. Must not throw or block. */
 export type ClusterEventListener = (event: ClusterEvent) => void;
-
-/** Counts events by name; the names are a closed set. */
-export class EventCounts {
-  readonly #counts = new Map<ClusterEventName, number>();
-
-  count(event: ClusterEvent): void {
-    this.#counts.set(event.name, (this.#counts.get(event.name) ?? 0) + 1);
-  }
-
-  get byName(): ReadonlyMap<ClusterEventName, number> {
-    return this.#counts;
-  }
-}

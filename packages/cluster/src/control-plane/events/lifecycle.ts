@@ -112,7 +112,8 @@ export class Lifecycle {
 
   #enter(state: LifecycleState): void {
     const previous = this.#state;
-    if (previous.phase === 'stopping' || same(previous, state)) return;
+    const isSame = previous.phase === state.phase && lifecycleDetail(previous) === lifecycleDetail(state);
+    if (isSame || previous.phase === 'stopping') return;
     this.#state = state;
     for (const listener of this.#listeners) listener(state, previous);
   }
@@ -121,12 +122,4 @@ export class Lifecycle {
 /** The one-hot form of a state: exactly one phase is 1. */
 export function oneHot(state: LifecycleState, phase: LifecyclePhase): 0 | 1 {
   return state.phase === phase ? 1 : 0;
-}
-
-function same(a: LifecycleState, b: LifecycleState): boolean {
-  if (a.phase === 'joining' && b.phase === 'joining') return a.attempt === b.attempt;
-  if (a.phase === 'bootstrapping' && b.phase === 'bootstrapping') return a.waitingFor === b.waitingFor;
-  if (a.phase === 'ready' && b.phase === 'ready') return a.nodes === b.nodes;
-  if (a.phase === 'failed' && b.phase === 'failed') return a.reason === b.reason;
-  return a.phase === b.phase;
 }

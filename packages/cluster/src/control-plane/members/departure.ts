@@ -1,5 +1,4 @@
-import type { FlotillaError } from '@flotilla/errors';
-import { isFlotillaError } from '@flotilla/errors';
+import { type FlotillaError, isFlotillaError } from '@flotilla/errors';
 import { METADATA_GROUP } from '@flotilla/routing';
 import { type GroupTarget, planDeparture } from '@flotilla/routing/internal';
 import type { WaitOptions } from '../../host/group-set/hosted-groups.js';
@@ -50,7 +49,7 @@ export async function decideDeparture(
         replacement: replacement === 0 ? undefined : replacement,
       });
       const entry = { kind: 'departure' as const, node, topologyVersion: state.topology.version, targets };
-      return decisionOf(await metadata.proposeAsLeader(entry, wait));
+      return await metadata.proposeAsLeader(entry, wait);
     } catch (error) {
       if (isFlotillaError(error, 'UnsafeMembershipChange')) throw refusedReplacement(error, replacement, leader);
       if (!isStalePlan(error)) throw error;
@@ -81,15 +80,14 @@ async function departAtFirstLevel(
     const ignored =
       outcome.code === 'QuorumLost' ? ignorableDeadNodes(metadata.state, node, replacement, reachable) : [];
     if (ignored.length === 0) throw refusedReplacement(outcome, replacement, leader);
-    return decisionOf(await drain([...reachable, ...ignored].toSorted((a, b) => a - b)));
+    return drain([...reachable, ...ignored].toSorted((a, b) => a - b));
   }
   planWithout(node, leader);
   const heldBackBy = await raiseLevelWithout(leader, node, DEPARTURE_LEVEL);
   if (heldBackBy.length > 0) throw needsUpgrade(node, outcome, heldBackBy);
   const targets = planWithout(node, leader);
-  const { version } = metadata.state.topology;
-  const entry = { kind: 'departure' as const, node, topologyVersion: version, targets };
-  return decisionOf(await metadata.proposeAsLeader(entry, wait));
+  const topologyVersion = metadata.state.topology.version;
+  return metadata.proposeAsLeader({ kind: 'departure', node, topologyVersion, targets }, wait);
 }
 
 /** A group without a majority cannot remove a voter. It needs a repair. */
@@ -111,7 +109,7 @@ type TooFewVoters = FlotillaError<'UnsafeMembershipChange'> | FlotillaError<'Quo
 /** Returns the decision, or the refusal that a group would have too few voters. @throws any other refusal */
 async function decidedOrTooFew(decide: () => Promise<MemberDecision>): Promise<MemberDecision | TooFewVoters> {
   try {
-    return decisionOf(await decide());
+    return await decide();
   } catch (error) {
     if (isFlotillaError(error, 'UnsafeMembershipChange') || isFlotillaError(error, 'QuorumLost')) return error;
     throw error;
@@ -152,10 +150,6 @@ function refusedReplacement(refusal: TooFewVoters, replacement: number, { metada
 
 function planWithout(node: number, leader: DecidingLeader): GroupTarget[] {
   return planDeparture({ ...placementInput(leader.metadata.state, reachableNodes(leader)), remove: node });
-}
-
-function decisionOf({ node, index }: MemberDecision): MemberDecision {
-  return { node, index };
 }
 
 function needsUpgrade(node: number, { details }: TooFewVoters, heldBackBy: readonly number[]): FlotillaError {

@@ -21,7 +21,7 @@ export interface DecidingLeader {
 
 /** Nodes that group 0's leader can reach, itself included. */
 export function reachableNodes({ metadata, peers }: DecidingLeader): number[] {
-  return [...metadata.state.topology.nodes.keys()].filter((node) => node === peers.nodeId || peers.isAlive(node));
+  return [...metadata.state.topology.nodes.keys()].filter((node) => peers.isAlive(node));
 }
 
 /**

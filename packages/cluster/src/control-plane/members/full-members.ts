@@ -20,8 +20,6 @@ const NAME_BYTES_MAX = 64;
 export const QUOTA_REPORT: RequestKind<QuotaReport | undefined, undefined> = {
   id: RequestId.QuotaReport,
   name: 'report of a quota',
-  fenced: false,
-  open: false,
   question: optional(struct({ quota: utf8(NAME_BYTES_MAX), used: varint, limit: varint })),
   answer: nothing,
 };

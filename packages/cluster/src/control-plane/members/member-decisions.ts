@@ -26,7 +26,6 @@ export class MemberDecisions {
     if (command.kind === 'remove' || command.kind === 'replace') return decideDeparture(command, leader, wait);
     if (command.kind === 'keep') return cancelRemoval(command.node, leader, wait);
     const change: TopologyChange = command.kind === 'add' ? { kind: 'reserve', node: command.node } : command;
-    const { node, index } = await leader.metadata.proposeAsLeader({ kind: 'topology', change }, wait);
-    return { node, index };
+    return leader.metadata.proposeAsLeader({ kind: 'topology', change }, wait);
   }
 }

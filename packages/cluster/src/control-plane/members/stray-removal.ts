@@ -123,9 +123,9 @@ export class StrayRemoval {
     const { metadata, peers, config } = this.#context;
     const { topology } = metadata.state;
     const info = topology.nodes.get(node);
-    const isRunning = (id: number): boolean => id === peers.nodeId || peers.isAlive(id);
     const owner = info === undefined ? undefined : ownerOf(topology, info, addresses);
-    if (owner === undefined || !isRunning(owner) || isRunning(node) || peers.isReachable(node)) return undefined;
+    if (owner === undefined || !peers.isAlive(owner) || peers.isAlive(node) || peers.isReachable(node))
+      return undefined;
     return config.replaceDeadAfterMs > 0 || !this.#votes(node) ? owner : undefined;
   }
 

@@ -2,6 +2,7 @@ import { concat } from '@flotilla/bytes';
 import { decode, encode, u32, versioned } from '@flotilla/bytes/internal';
 import type { FlotillaError } from '@flotilla/errors';
 import { malformedFrame, toFlotillaError, unsupportedVersion } from '@flotilla/errors/internal';
+import { ChunkReader } from '../../host/async/chunk-reader.js';
 import type { Command, PinnedSnapshot, StateMachine } from '../../host/state-machine.js';
 import { applyMetadata } from './apply-metadata.js';
 import { entryRefusal } from './entry-refusal.js';
@@ -10,7 +11,7 @@ import { encodeMetadataResult } from './metadata-result.js';
 import { decodeMetadataState, EMPTY_METADATA, encodeMetadataState, type MetadataState } from './metadata-state.js';
 
 /** Called after each batch that changed the state, and after a restore. Must not throw. */
-export type MetadataListener = (state: MetadataState, previous: MetadataState) => void;
+type MetadataListener = (state: MetadataState, previous: MetadataState) => void;
 
 const SNAPSHOT_VERSION = 1;
 /** The version and length that precede the state in a snapshot. */
@@ -67,9 +68,13 @@ export class MetadataStateMachine implements StateMachine {
   }
 
   async restore(chunks: AsyncIterable<Uint8Array>): Promise<void> {
-    const source = chunks[Symbol.asyncIterator]();
-    const { state, rest } = await readState(source);
-    await this.#user?.restore(remaining(rest, source));
+    const source = new ChunkReader(chunks, (bytes) =>
+      malformedFrame(`a snapshot of group 0 ends after ${bytes} bytes`),
+    );
+    const length = decode(STATE_LENGTH, await source.take(STATE_LENGTH_BYTES));
+    if (length > STATE_BYTES_MAX) throw malformedFrame(`a snapshot of group 0 claims ${length} bytes of state`);
+    const state = decodeMetadataState(await source.take(length));
+    await this.#user?.restore(source.rest());
     const previous = this.#state;
     this.#state = state;
     this.#listener(state, previous);
@@ -87,26 +92,4 @@ export function metadataSnapshot(state: MetadataState, userMachine: StateMachine
     },
     release: () => user?.release(),
   };
-}
-
-async function readState(source: AsyncIterator<Uint8Array>): Promise<{ state: MetadataState; rest: Uint8Array }> {
-  let bytes: Uint8Array = new Uint8Array(0);
-  const need = async (length: number): Promise<void> => {
-    while (bytes.length < length) {
-      const { done, value } = await source.next();
-      if (done === true) throw malformedFrame(`a snapshot of group 0 ends after ${bytes.length} bytes`);
-      bytes = bytes.length === 0 ? value : concat([bytes, value]);
-    }
-  };
-  await need(STATE_LENGTH_BYTES);
-  const length = decode(STATE_LENGTH, bytes.subarray(0, STATE_LENGTH_BYTES));
-  if (length > STATE_BYTES_MAX) throw malformedFrame(`a snapshot of group 0 claims ${length} bytes of state`);
-  await need(STATE_LENGTH_BYTES + length);
-  const end = STATE_LENGTH_BYTES + length;
-  return { state: decodeMetadataState(bytes.subarray(STATE_LENGTH_BYTES, end)), rest: bytes.subarray(end) };
-}
-
-async function* remaining(rest: Uint8Array, source: AsyncIterator<Uint8Array>): AsyncIterable<Uint8Array> {
-  if (rest.length > 0) yield rest;
-  for (let next = await source.next(); next.done !== true; next = await source.next()) yield next.value;
 }

@@ -28,7 +28,7 @@ import { Peers } from '../control/peers.js';
 import type { Pass } from '../control/reconcile-loop.js';
 import type { ClusterEvent } from '../events/cluster-event.js';
 import { CLUSTER_LEVEL, levelSupport } from '../metadata/cluster-level.js';
-import { MetadataReplica } from '../metadata/metadata-replica.js';
+import { MetadataStateMachine } from '../metadata/metadata-state-machine.js';
 import { PromotionPolicy } from '../placement/promotion-policy.js';
 import { mayVote, ReplicaKeeper } from '../placement/replica-keeper.js';
 import { RestartFence } from '../repair/restart-fence.js';
@@ -40,7 +40,7 @@ import type { ResolvedNodeOptions } from './node-options.js';
 export interface ClusterMemberOptions
   extends
     Pick<ResolvedNodeOptions, 'snapshots' | 'stateMachine' | 'metadataStateMachine' | 'trace'>,
-    Omit<ControlPlaneOptions, 'groups' | 'peers' | 'replica' | 'replicas' | 'firstSnapshots' | 'stopping' | 'isReady'> {
+    Omit<ControlPlaneOptions, 'groups' | 'peers' | 'replicas' | 'firstSnapshots' | 'stopping' | 'isReady'> {
   readonly nodeId: number;
   readonly hostEpoch: number;
   readonly epoch: ClusterEpoch;
@@ -102,8 +102,7 @@ export class ClusterMember {
       levelMax: config.maxClusterLevel,
       stopping,
     });
-    const replica = new MetadataReplica(view, options.metadataStateMachine);
-    const data = newRaftLoop(options, peers, replica);
+    const data = newRaftLoop(options, peers);
     const { groups, firstSnapshots } = data;
     this.#expiry = new SessionExpiry({ groups, runtime });
     const replicas = new ReplicaKeeper({
@@ -115,7 +114,7 @@ export class ClusterMember {
     });
     this.#pulls = new MetadataPulls({ runtime, view, groups, peers, replicaPatienceMs: config.electionTimeoutMs });
     const isReady = (): boolean => this.#ready;
-    const context = { ...options, replica, groups, firstSnapshots, replicas, peers, stopping, isReady };
+    const context = { ...options, groups, firstSnapshots, replicas, peers, stopping, isReady };
     this.control = new ControlPlane(context);
     const { metadata, leaders, commands, decisions, rebalancer } = this.control;
     const { loads, sizes } = rebalancer;
@@ -157,10 +156,10 @@ export class ClusterMember {
         this.data.groups.hostAlive(node);
         this.control.loop.wake({ kind: 'peer-alive', node });
       },
-      beat: (node, { clusterEpoch, topologyVersion, routingVersion }) => {
-        epoch.observe(clusterEpoch);
-        this.#pulls.onHeartbeat(node, topologyVersion, routingVersion);
-        if (this.control.isUpToDate(node, topologyVersion, routingVersion)) this.replicas.viewConfirmed();
+      beat: (node, heartbeat) => {
+        epoch.observe(heartbeat.clusterEpoch);
+        this.#pulls.onHeartbeat(node, heartbeat);
+        if (this.control.isUpToDate(node, heartbeat)) this.replicas.viewConfirmed();
       },
     });
   }
@@ -299,7 +298,7 @@ export class ClusterMember {
     const placement = this.#options.view.state.routing.groups.get(group);
     const voters = groups.hasGroup(group) ? groups.status(group).members : placement?.voters;
     if (voters === undefined) return undefined;
-    const reachable = voters.filter((node) => node === this.peers.nodeId || this.peers.isAlive(node)).length;
+    const reachable = voters.filter((node) => this.peers.isAlive(node)).length;
     return { voters: voters.length, reachable };
   }
 
@@ -313,8 +312,7 @@ export class ClusterMember {
   servingLeader(group: number): number | undefined {
     const { groups } = this.data;
     const leader = groups.hasGroup(group) ? groups.status(group).leader : this.control.leaders.leaderOf(group);
-    const isAlive = leader !== undefined && (leader === this.peers.nodeId || this.peers.isAlive(leader));
-    return isAlive && this.hasQuorum(group) ? leader : undefined;
+    return leader !== undefined && this.peers.isAlive(leader) && this.hasQuorum(group) ? leader : undefined;
   }
 
   /** Members that keep the cluster from its next level. */
@@ -325,11 +323,11 @@ export class ClusterMember {
   }
 }
 
-function newRaftLoop(options: ClusterMemberOptions, peers: Peers, metadata: MetadataReplica): RaftLoop {
+function newRaftLoop(options: ClusterMemberOptions, peers: Peers): RaftLoop {
   const { runtime, config, links, epoch, view, log, snapshots, held, onEvent } = options;
   const established = held.filter((group) => group.established).map(({ group }) => group);
   return new RaftLoop({
-    groups: newHostedGroups(options, peers, metadata),
+    groups: newHostedGroups(options, peers),
     log: new LogGuard(log, established),
     snapshots,
     peers: links.network(),
@@ -343,13 +341,16 @@ function newRaftLoop(options: ClusterMemberOptions, peers: Peers, metadata: Meta
   });
 }
 
-function newHostedGroups(options: ClusterMemberOptions, peers: Peers, metadata: MetadataReplica): HostedGroups {
+function newHostedGroups(options: ClusterMemberOptions, peers: Peers): HostedGroups {
   const { runtime, config, view, trace } = options;
   const fence = new RestartFence(runtime, view, peers, config.electionTimeoutMs);
   return new HostedGroups({
     nodeId: peers.nodeId,
     runtime,
-    stateMachine: (group) => (group === METADATA_GROUP ? metadata.newStateMachine() : options.stateMachine(group)),
+    stateMachine: (group) =>
+      group === METADATA_GROUP
+        ? new MetadataStateMachine({ user: options.metadataStateMachine?.(), listener: (state) => view.offer(state) })
+        : options.stateMachine(group),
     timing: {
       electionTicks: config.electionTimeoutMs / config.tickMs,
       heartbeatTicks: config.heartbeatMs / config.tickMs,

@@ -1,10 +1,10 @@
 import { Role } from '@flotilla/raft-core';
-import { METADATA_GROUP, type NodeMemory } from '@flotilla/routing';
+import { METADATA_GROUP } from '@flotilla/routing';
 import type { AppliedConfChange, GroupObserver } from '../../host/group/group-observer.js';
 import type { LeaderChange } from '../../host/group/group-status.js';
+import type { HeartbeatPayload } from '../../host/peers/host-liveness.js';
 import type { FirstSnapshots } from '../../host/snapshot/first-snapshots.js';
 import { foundingEntry } from '../bootstrap/founding.js';
-import type { ControlContext } from '../control/control-context.js';
 import { MetadataGroup } from '../control/metadata-group.js';
 import { MetadataLeadership } from '../control/metadata-leadership.js';
 import { ReconcileLoop, type Step } from '../control/reconcile-loop.js';
@@ -18,29 +18,24 @@ import { raiseClusterLevel } from '../members/level-raising.js';
 import { MemberDecisions } from '../members/member-decisions.js';
 import { registerNode, type Registration } from '../members/registration.js';
 import { StrayRemoval } from '../members/stray-removal.js';
-import type { MetadataReplica } from '../metadata/metadata-replica.js';
+import type { MetadataStateMachine } from '../metadata/metadata-state-machine.js';
 import { reportMemberships } from '../placement/membership-reports.js';
 import { PlacementDriver } from '../placement/placement-driver.js';
 import { ReplicaCommands } from '../placement/replica-commands.js';
 import type { ReplicaKeeper } from '../placement/replica-keeper.js';
 import { demoteVoters } from '../placement/voter-demotion.js';
 import { factsOf } from '../rebalancer/node-facts.js';
-import type { ClientTraffic } from '../rebalancer/own-load.js';
-import { Rebalancer, type ReplaceRebalancerParts } from '../rebalancer/rebalancer.js';
+import { Rebalancer, type RebalancerOptions } from '../rebalancer/rebalancer.js';
 import { GroupRebuilder } from '../repair/group-rebuilder.js';
 import { SplitDriver } from '../split/split-driver.js';
 
 /** Options for a `ControlPlane`. */
-export interface ControlPlaneOptions extends Omit<ControlContext, 'metadata' | 'leaders'>, Registration {
+export interface ControlPlaneOptions
+  extends Omit<RebalancerOptions, 'metadata' | 'leaders' | 'strays' | 'balancer'>, Registration {
   /** Whether `restore` or `recover` wrote this node's storage. */
   readonly isRestored: boolean;
-  /** Group 0 on this node. */
-  readonly replica: MetadataReplica;
   readonly replicas: ReplicaKeeper;
   readonly firstSnapshots: FirstSnapshots;
-  readonly traffic: ClientTraffic;
-  readonly memory: () => NodeMemory | undefined;
-  readonly rebalancerParts?: ReplaceRebalancerParts | undefined;
 }
 
 /**
@@ -69,7 +64,7 @@ export class ControlPlane implements GroupObserver {
     const leadership = new MetadataLeadership({
       ...options,
       nodeId,
-      applied: options.replica,
+      applied: () => (groups.stateMachine(METADATA_GROUP) as MetadataStateMachine).state,
       founding: foundingEntry(view.state),
       wake: () => loop.wake(),
     });
@@ -140,7 +135,7 @@ export class ControlPlane implements GroupObserver {
   }
 
   /** Whether a heartbeat with these versions shows that this node knows all that the leader of group 0 does. */
-  isUpToDate(from: number, topologyVersion: number, routingVersion: number): boolean {
+  isUpToDate(from: number, { topologyVersion, routingVersion }: HeartbeatPayload): boolean {
     const { topology, routing } = this.metadata.state;
     if (topologyVersion > topology.version || routingVersion > routing.version) return false;
     return this.metadata.acting || this.leaders.leaderOf(METADATA_GROUP) === from;

@@ -20,7 +20,7 @@ import { helloAt } from '../bootstrap/seed-survey.js';
 import type { CheckedClusterConfig } from '../config/cluster-config.js';
 import { ClusterEpoch } from '../control/cluster-epoch.js';
 import { METADATA_PULL } from '../control/member-requests.js';
-import { type ClusterEvent, EventCounts } from '../events/cluster-event.js';
+import type { ClusterEvent, ClusterEventName } from '../events/cluster-event.js';
 import { Lifecycle, lifecycleDetail } from '../events/lifecycle.js';
 import { MetadataView } from '../metadata/metadata-view.js';
 import { ClientTraffic } from '../rebalancer/own-load.js';
@@ -32,6 +32,15 @@ const PULL_TIMEOUT_MS = 1_000;
 
 /** Runs a node from startup through membership to shutdown. */
 export class NodeLifecycle extends Lifecycle {
+  /** 0 until the node has an id. */
+  nodeId: number;
+  /** Undefined until the node belongs to a cluster, as is `member`. */
+  clusterId: string | undefined;
+  member: ClusterMember | undefined;
+  /** The addresses that this node listens on, canonical and with resolved ports. */
+  listening: readonly string[] = [];
+  /** The advertised addresses. */
+  addresses: readonly string[] = [];
   readonly traffic: ClientTraffic = new ClientTraffic();
   measureMemory: (() => NodeMemory) | undefined;
   readonly #options: ResolvedNodeOptions;
@@ -45,16 +54,11 @@ export class NodeLifecycle extends Lifecycle {
   readonly links: PeerLinks;
   readonly #requests: PeerRequests;
   readonly observers: Observers;
-  readonly events: EventCounts = new EventCounts();
+  readonly eventCounts: Map<ClusterEventName, number> = new Map();
   readonly #abort = new AbortController();
-  #nodeId: number;
-  #clusterId: string | undefined;
   /** The id of the cluster that this node is about to found. */
   #foundingId: string | undefined;
-  #listening: readonly string[] = [];
-  #addresses: readonly string[] = [];
   #log: LogEngine | undefined;
-  #member: ClusterMember | undefined;
   #acceptClient: ((connection: Connection) => void) | undefined;
   #stopping: Promise<void> | undefined;
 
@@ -68,51 +72,26 @@ export class NodeLifecycle extends Lifecycle {
     this.#record = record;
     this.incarnation = record.incarnation ?? toHex(runtime.randomBytes(INCARNATION_BYTES));
     this.hostEpoch = record.hostEpoch + 1;
-    this.#nodeId = record.nodeId;
+    this.nodeId = record.nodeId;
     this.view = new MetadataView(record.metadata);
     // Clients follow the latest incarnation that they see, so a node must not show one that may never serve.
-    this.#clusterId = this.#mayHaveRivals ? undefined : record.clusterId;
+    this.clusterId = this.#mayHaveRivals ? undefined : record.clusterId;
     this.epoch = new ClusterEpoch({
       initial: Math.max(record.clusterEpoch, record.metadata.epoch),
       save: (epoch) => this.#saveEpoch(epoch),
-      onEvent: (event) => this.#emit(event),
+      onEvent: this.#emit,
     });
     this.links = this.#newLinks();
     this.#requests = new PeerRequests({
       runtime,
       epoch: this.epoch,
       carrier: (node) => ({ request: (body, signal) => this.links.request(node, body, signal) }),
-      onEvent: (event) => this.#emit(event),
+      onEvent: this.#emit,
     });
     for (const kind of [JOIN, FORWARD_JOIN]) this.#requests.handle(kind, () => Promise.reject(this.#notMember()));
     this.watch((state) =>
       this.#emit({ name: 'lifecycle.changed', phase: state.phase, detail: lifecycleDetail(state) }),
     );
-  }
-
-  /** 0 until the node has an id. */
-  get nodeId(): number {
-    return this.#nodeId;
-  }
-
-  /** Undefined until the node belongs to a cluster. */
-  get clusterId(): string | undefined {
-    return this.#clusterId;
-  }
-
-  /** The addresses that this node listens on, canonical and with resolved ports. */
-  get listening(): readonly string[] {
-    return this.#listening;
-  }
-
-  /** The advertised addresses. */
-  get addresses(): readonly string[] {
-    return this.#addresses;
-  }
-
-  /** Undefined until the node belongs to a cluster. */
-  get member(): ClusterMember | undefined {
-    return this.#member;
   }
 
   /** Sets the handler for client connections. Without one they are refused. */
@@ -126,8 +105,8 @@ export class NodeLifecycle extends Lifecycle {
     this.#log = await this.#options.log(0);
     const listening: string[] = [];
     for (const address of this.config.listen) listening.push(await this.links.listen(address));
-    this.#listening = listening;
-    this.#addresses = this.config.advertise ?? listening;
+    this.listening = listening;
+    this.addresses = this.config.advertise ?? listening;
   }
 
   // Becoming a member
@@ -149,9 +128,9 @@ export class NodeLifecycle extends Lifecycle {
 
   async #restart(): Promise<void> {
     this.to({ phase: 'restarting' });
-    if (this.view.state.topology.nodes.get(this.#nodeId)?.state === 'decommissioned')
-      throw removedFromCluster(this.#nodeId);
-    validateLevel(this.config.maxClusterLevel, this.#nodeId, { clusterLevel: this.view.state.level });
+    if (this.view.state.topology.nodes.get(this.nodeId)?.state === 'decommissioned')
+      throw removedFromCluster(this.nodeId);
+    validateLevel(this.config.maxClusterLevel, this.nodeId, { clusterLevel: this.view.state.level });
     await this.#becomeMember(this.#record.groups);
   }
 
@@ -163,18 +142,18 @@ export class NodeLifecycle extends Lifecycle {
 
   /** Why this node hides its cluster; undefined if it does not. */
   get #unavailable(): string | undefined {
-    if (this.#clusterId !== undefined || this.#record.clusterId === undefined) return undefined;
+    if (this.clusterId !== undefined || this.#record.clusterId === undefined) return undefined;
     return lifecycleDetail(this.state) || 'this node is asking its seeds for other clusters';
   }
 
   async #restartWithoutRivals(clusterId: string): Promise<void> {
     const { runtime } = this.#options;
     const { signal } = this.#abort;
-    const own = [...this.#listening, ...this.#addresses];
+    const own = [...this.listening, ...this.addresses];
     const rivals = new RivalClusters({
       runtime,
       seeds: this.config.seeds.filter((seed) => !own.includes(seed)),
-      self: { clusterId, incarnation: this.incarnation, addresses: this.#addresses },
+      self: { clusterId, incarnation: this.incarnation, addresses: this.addresses },
       replaces: this.#record.recovery?.replaces,
       hello: (address) => helloAt(address, { runtime, links: this.links, signal }),
       signal,
@@ -183,7 +162,7 @@ export class NodeLifecycle extends Lifecycle {
       this.to({ phase: 'bootstrapping', waitingFor: reason });
       this.#emit({ name: 'founding.waiting', reason });
     });
-    this.#clusterId = clusterId;
+    this.clusterId = clusterId;
     await this.#restart();
     rivals
       .watch(() => this.#mayHaveRivals)
@@ -198,8 +177,8 @@ export class NodeLifecycle extends Lifecycle {
       runtime,
       config: this.config,
       incarnation: this.incarnation,
-      addresses: this.#addresses,
-      listening: this.#listening,
+      addresses: this.addresses,
+      listening: this.listening,
       spkiPins: spkiPin === undefined ? [] : [toHex(spkiPin)],
       lifecycle: this,
       links: this.links,
@@ -207,7 +186,7 @@ export class NodeLifecycle extends Lifecycle {
       claim: (clusterId) => {
         this.#foundingId = clusterId;
       },
-      onEvent: (event) => this.#emit(event),
+      onEvent: this.#emit,
       signal: this.#abort.signal,
     });
   }
@@ -217,8 +196,8 @@ export class NodeLifecycle extends Lifecycle {
     const clusterId = metadata.clusterId ?? '';
     const clusterEpoch = Math.max(metadata.epoch, this.epoch.current());
     await this.#catalog.saveMembership({ clusterId, nodeId, clusterEpoch, groups, metadata });
-    this.#nodeId = nodeId;
-    this.#clusterId = clusterId;
+    this.nodeId = nodeId;
+    this.clusterId = clusterId;
     if (metadata.index === 0) this.#emit({ name: 'founding.founded', clusterId, forced: this.config.forceBootstrap });
     this.epoch.observe(metadata.epoch);
     this.view.begin(metadata);
@@ -232,10 +211,10 @@ export class NodeLifecycle extends Lifecycle {
     const member = new ClusterMember({
       ...this.#options,
       config: this.config,
-      nodeId: this.#nodeId,
+      nodeId: this.nodeId,
       incarnation: this.incarnation,
       hostEpoch: this.hostEpoch,
-      addresses: this.#addresses,
+      addresses: this.addresses,
       isRestored: this.#record.recovery !== undefined,
       view: this.view,
       epoch: this.epoch,
@@ -247,11 +226,11 @@ export class NodeLifecycle extends Lifecycle {
       observers: this.observers,
       traffic: this.traffic,
       memory: () => this.measureMemory?.(),
-      onEvent: (event) => this.#emit(event),
+      onEvent: this.#emit,
       ready: () => this.to({ phase: 'ready', nodes: memberCount(this.view.state) }),
       failed: (error) => void this.#stopAfter(error),
     });
-    this.#member = member;
+    this.member = member;
     await member.start();
   }
 
@@ -259,7 +238,7 @@ export class NodeLifecycle extends Lifecycle {
   async #stopAfter(error: FlotillaError): Promise<void> {
     this.fail(error);
     // `stop` reports errors of the shutdown.
-    await Promise.allSettled([this.#member?.stop()]);
+    await Promise.allSettled([this.member?.stop()]);
     await Promise.allSettled([this.links.close()]);
   }
 
@@ -280,14 +259,14 @@ export class NodeLifecycle extends Lifecycle {
       transports: this.#options.transports,
       directory: (id) => this.view.state.topology.nodes.get(id),
       identity: () => ({
-        clusterId: this.#clusterId,
+        clusterId: this.clusterId,
         foundingId: this.#foundingId,
         unavailable: this.#unavailable,
-        nodeId: this.#nodeId,
+        nodeId: this.nodeId,
         incarnation: this.incarnation,
         clusterEpoch: this.epoch.current(),
         hostEpoch: this.hostEpoch,
-        addresses: this.#addresses,
+        addresses: this.addresses,
         levelMax: this.config.maxClusterLevel,
         clusterLevel: this.view.state.level,
       }),
@@ -296,19 +275,19 @@ export class NodeLifecycle extends Lifecycle {
       fetchTopology: (request) => this.#pullMetadata(request),
       client: (connection) => this.#onClient(connection),
       epochSeen: (epoch) => this.epoch.observe(epoch),
-      connected: (node, hostEpoch) => this.#member?.peerConnected(node, hostEpoch),
-      reconnected: (node) => this.#member?.control.peerConnected(node),
-      broken: (node, why) => this.#member?.peerBroken(node, why),
-      unreachable: (node) => this.#member?.liveness.unreachable(node),
-      heard: (node) => this.#member?.liveness.heard(node),
+      connected: (node, hostEpoch) => this.member?.peerConnected(node, hostEpoch),
+      reconnected: (node) => this.member?.control.peerConnected(node),
+      broken: (node, why) => this.member?.peerBroken(node, why),
+      unreachable: (node) => this.member?.liveness.unreachable(node),
+      heard: (node) => this.member?.liveness.heard(node),
       evicted: (error) => void this.#stopAfter(error),
-      onEvent: (event) => this.#emit(event),
+      onEvent: this.#emit,
     });
   }
 
   #onControlFrame(node: number, frame: Uint8Array): void {
     try {
-      if (frameKind(frame) === FrameKind.HostHeartbeat) this.#member?.liveness.frame(node, frame);
+      if (frameKind(frame) === FrameKind.HostHeartbeat) this.member?.liveness.frame(node, frame);
     } catch (error) {
       this.links.breakLink(node, toFlotillaError(error));
     }
@@ -324,7 +303,7 @@ export class NodeLifecycle extends Lifecycle {
       undefined,
       wait,
     );
-    if (state.clusterId === this.#clusterId) this.view.offer(state);
+    if (state.clusterId === this.clusterId) this.view.offer(state);
   }
 
   #onClient(connection: Connection): void {
@@ -333,10 +312,10 @@ export class NodeLifecycle extends Lifecycle {
     else connection.destroy(this.#notMember());
   }
 
-  #emit(event: ClusterEvent): void {
-    this.events.count(event);
+  readonly #emit = (event: ClusterEvent): void => {
+    this.eventCounts.set(event.name, (this.eventCounts.get(event.name) ?? 0) + 1);
     this.#options.onEvent?.(event);
-  }
+  };
 
   // Shutdown
 
@@ -353,7 +332,7 @@ export class NodeLifecycle extends Lifecycle {
     this.to({ phase: 'stopping' });
     this.#abort.abort(nodeStops());
     await runAll([
-      async () => this.#member?.stop(),
+      async () => this.member?.stop(),
       () => this.links.close(),
       () => this.#catalog.settled(),
       () => this.#options.close(this.#log),
@@ -363,19 +342,18 @@ export class NodeLifecycle extends Lifecycle {
   /** The node as member. @throws NotReady, Shutdown */
   requireMember(): ClusterMember {
     const refusal = this.refusal();
-    if (refusal !== undefined || this.#member === undefined) throw refusal ?? this.#notMember();
-    return this.#member;
+    if (refusal !== undefined || this.member === undefined) throw refusal ?? this.#notMember();
+    return this.member;
   }
 
   /** The error for calls that need the node's groups; undefined while the node is a running member. */
   refusal(): FlotillaError | undefined {
     if (this.#stopping !== undefined) return nodeStops();
-    return this.#member === undefined ? this.#notMember() : undefined;
+    return this.member === undefined ? this.#notMember() : undefined;
   }
 
   #notMember(): FlotillaError {
-    const { phase } = this.state;
-    return notReady(`this node does not serve yet: it is ${phase}`);
+    return notReady(`this node does not serve yet: it is ${this.state.phase}`);
   }
 }
 

@@ -8,7 +8,7 @@ import type { GroupObserver, GroupTraceSink } from '../../host/group/group-obser
 import type { StateMachine } from '../../host/state-machine.js';
 import type { ClusterNodeConfig } from '../config/cluster-config.js';
 import type { ClusterEventListener } from '../events/cluster-event.js';
-import type { ReplaceRebalancerParts } from '../rebalancer/rebalancer.js';
+import type { ReplaceRebalancerParts } from '../rebalancer/rebalancer-parts.js';
 
 /** Options for a ClusterNode. `stop` closes the storage and the transports given here. */
 export interface ClusterNodeOptions {

@@ -70,7 +70,7 @@ export function registerClusterMetrics(registry: MetricsRegistry, node: NodeLife
     () => peerLag(node),
   );
   registry.register('counter', 'flotilla_events_total', 'Events by name.', () =>
-    [...node.events.byName].map(([event, value]) => ({ labels: { event }, value })),
+    [...node.eventCounts].map(([event, value]) => ({ labels: { event }, value })),
   );
 }
 

@@ -48,16 +48,10 @@ function unreported(state: MetadataState, status: GroupStatus, confIndex: number
   const { group, incarnation, confState } = status;
   const known = state.routing.groups.get(group);
   if (known?.incarnation !== incarnation || known.confIndex >= confIndex) return undefined;
-  const voters = union(confState.voters, confState.votersOutgoing);
-  const learners = union(confState.learners, confState.learnersNext).filter((id) => !voters.includes(id));
-  if (sameIds(known.voters, voters) && sameIds(known.learners, learners)) return undefined;
+  const voters = status.members;
+  const learners = [...confState.learners, ...confState.learnersNext]
+    .sort((a, b) => a - b)
+    .filter((id) => !voters.includes(id));
+  if (known.voters.join() === voters.join() && known.learners.join() === learners.join()) return undefined;
   return { group, incarnation, confIndex, voters, learners };
-}
-
-function union(a: readonly number[], b: readonly number[]): number[] {
-  return [...new Set([...a, ...b])].toSorted((x, y) => x - y);
-}
-
-function sameIds(a: readonly number[], b: readonly number[]): boolean {
-  return a.length === b.length && a.every((id, place) => id === b[place]);
 }

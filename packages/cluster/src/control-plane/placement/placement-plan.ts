@@ -1,5 +1,5 @@
 import type { ConfChange, ConfChangeType } from '@flotilla/raft-core';
-import { METADATA_GROUP, type PlacementInput } from '@flotilla/routing';
+import { type GroupPlacement, METADATA_GROUP, type PlacementInput } from '@flotilla/routing';
 import type { MetadataState } from '../metadata/metadata-state.js';
 import { repairOf } from '../metadata/repair-changes.js';
 import { isSplitting } from '../metadata/split-changes.js';
@@ -25,13 +25,13 @@ export function placementActions(state: MetadataState, group: number): readonly 
   const actions: PlacementAction[] = [];
   for (const node of [...target.voters, ...target.learners]) {
     const info = state.topology.nodes.get(node);
-    if (actual.voters.includes(node) || actual.learners.includes(node)) continue;
+    if (isMember(actual, node)) continue;
     if (info === undefined || info.state === 'decommissioned') continue;
     actions.push({ kind: 'add-learner', group, node, open: info.state !== 'joining' });
   }
   for (const node of actual.learners) {
     const info = state.topology.nodes.get(node);
-    if (!target.voters.includes(node) && !target.learners.includes(node)) actions.push({ kind: 'remove', group, node });
+    if (!isMember(target, node)) actions.push({ kind: 'remove', group, node });
     else if (info !== undefined && info.state !== 'joining' && info.state !== 'decommissioned') {
       actions.push({ kind: 'open', group, node });
     }
@@ -45,37 +45,30 @@ export function placementActions(state: MetadataState, group: number): readonly 
   return actions;
 }
 
+/** Whether a node is a voter or a learner in a placement. */
+function isMember(placement: GroupPlacement | undefined, node: number): boolean {
+  return placement !== undefined && (placement.voters.includes(node) || placement.learners.includes(node));
+}
+
 /** The groups that a joiner must be a member of before it gets its answer. */
 export function groupsToEnter(state: MetadataState, node: number): readonly number[] {
-  return [...state.targets.values()]
-    .filter((target) => target.voters.includes(node) || target.learners.includes(node))
-    .map((target) => target.group);
+  return [...state.targets.values()].filter((target) => isMember(target, node)).map((target) => target.group);
 }
 
 /** The groups among these that the node has not entered yet, according to their leaders. */
 export function groupsMissing(state: MetadataState, node: number): readonly number[] {
-  return groupsToEnter(state, node).filter((group) => {
-    const actual = state.routing.groups.get(group);
-    return actual === undefined || (!actual.voters.includes(node) && !actual.learners.includes(node));
-  });
+  return groupsToEnter(state, node).filter((group) => !isMember(state.routing.groups.get(group), node));
 }
 
 /** Whether a draining node has left all groups. */
 export function isDrained(state: MetadataState, node: number): boolean {
   if (state.topology.nodes.get(node)?.state !== 'draining') return false;
-  for (const table of [state.routing.groups, state.targets]) {
-    for (const { voters, learners } of table.values())
-      if (voters.includes(node) || learners.includes(node)) return false;
-  }
-  return true;
+  return ![...state.routing.groups.values(), ...state.targets.values()].some((placement) => isMember(placement, node));
 }
 
 /** Whether a node is a current or intended member of a group. */
 export function belongsTo(state: MetadataState, group: number, node: number): boolean {
-  for (const placement of [state.routing.groups.get(group), state.targets.get(group)]) {
-    if (placement?.voters.includes(node) === true || placement?.learners.includes(node) === true) return true;
-  }
-  return false;
+  return isMember(state.routing.groups.get(group), node) || isMember(state.targets.get(group), node);
 }
 
 /** Data groups of the cluster, ascending. */
@@ -100,11 +93,7 @@ export function placementInput(state: MetadataState, reachable: Iterable<number>
 /** Group 0 last: a node that leaves the cluster votes there until it is out of every data group. */
 export function mayLeave(state: MetadataState, group: number, node: number): boolean {
   if (group !== METADATA_GROUP || state.topology.nodes.get(node)?.state !== 'draining') return true;
-  for (const placement of state.routing.groups.values()) {
-    if (placement.group === METADATA_GROUP) continue;
-    if (placement.voters.includes(node) || placement.learners.includes(node)) return false;
-  }
-  return true;
+  return dataGroups(state).every((other) => !isMember(state.routing.groups.get(other), node));
 }
 
 /** A configuration change of one node. */

@@ -8,20 +8,14 @@ import {
 } from '@flotilla/raft-core';
 import { isSteadyVoterCount, votersMax } from '@flotilla/routing/internal';
 import type { LearnerPromotion } from '../../host/raft-loop/learner-promotion.js';
+import type { ControlContext } from '../control/control-context.js';
 import { CATCH_UP, CATCH_UP_LEVEL } from '../control/member-requests.js';
 import type { Peers } from '../control/peers.js';
-import type { ClusterEventListener } from '../events/cluster-event.js';
 import type { MetadataState } from '../metadata/metadata-state.js';
-import type { MetadataView } from '../metadata/metadata-view.js';
 import { isSplitting } from '../metadata/split-changes.js';
 import { isMajority, mayLeave, simpleChange } from './placement-plan.js';
 
-/** Options for a `PromotionPolicy`. */
-export interface PromotionPolicyOptions {
-  readonly view: MetadataView;
-  readonly peers: Peers;
-  readonly onEvent: ClusterEventListener;
-}
+type PromotionPolicyOptions = Pick<ControlContext, 'view' | 'peers' | 'onEvent'>;
 
 /**
  * Decides on learners that have caught up, if the group's target wants them as voters.
@@ -100,7 +94,9 @@ export function promotionOf(
   if (mayGo.length === 0) return undefined;
   const without = (out: number): readonly number[] => added.filter((voter) => voter !== out);
   const out = mayGo.find((voter) => isMajority(without(voter), isActive));
-  return out !== undefined && led.mayReplace(out) ? replace(out, learner) : 'later';
+  return out !== undefined && led.mayReplace(out)
+    ? joint(add(learner), { type: ConfChangeType.RemoveNode, nodeId: out })
+    : 'later';
 }
 
 /** Whether the group's target has the node as a voter, and the node may vote. */
@@ -122,22 +118,15 @@ function growth(
   // The loop asks again when another learner has caught up.
   const other = caughtUp.find((each) => each !== learner && isWanted(state, group, each));
   if (room < 2 || other === undefined || !caughtUp.includes(learner)) return undefined;
-  return isMajority([...conf.voters, learner, other], isActive) ? promoteBoth(learner, other) : 'later';
+  return isMajority([...conf.voters, learner, other], isActive) ? joint(add(learner), add(other)) : 'later';
 }
 
-function replace(out: number, learner: number): ConfChangeV2 {
-  return joint([
-    { type: ConfChangeType.AddNode, nodeId: learner },
-    { type: ConfChangeType.RemoveNode, nodeId: out },
-  ]);
-}
-
-function promoteBoth(...learners: readonly [number, number]): ConfChangeV2 {
-  return joint(learners.map((nodeId) => ({ type: ConfChangeType.AddNode, nodeId })));
-}
-
-function joint(changes: ConfChangeV2['changes']): ConfChangeV2 {
+function joint(...changes: ConfChangeV2['changes']): ConfChangeV2 {
   return { kind: 'v2', transition: ConfChangeTransition.JointImplicit, changes, context: new Uint8Array(0) };
+}
+
+function add(nodeId: number): ConfChangeV2['changes'][number] {
+  return { type: ConfChangeType.AddNode, nodeId };
 }
 
 function promote(learner: number): ConfChange {

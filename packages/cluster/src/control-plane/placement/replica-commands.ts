@@ -1,7 +1,8 @@
 import { FlotillaError, isFlotillaError } from '@flotilla/errors';
 import { timedOut } from '@flotilla/errors/internal';
-import { type Runtime, withDeadline } from '@flotilla/runtime';
+import { withDeadline } from '@flotilla/runtime';
 import type { HostedGroups, WaitOptions } from '../../host/group-set/hosted-groups.js';
+import type { ControlContext } from '../control/control-context.js';
 import {
   CATCH_UP,
   CATCH_UP_LEVEL,
@@ -12,8 +13,7 @@ import {
   type OpenReplica,
   TRANSFER,
 } from '../control/member-requests.js';
-import { type Peers, REQUEST_TIMEOUT_MS } from '../control/peers.js';
-import type { MetadataView } from '../metadata/metadata-view.js';
+import { REQUEST_TIMEOUT_MS } from '../control/peers.js';
 import { changeMembership } from './membership-changes.js';
 import type { ReplicaKeeper } from './replica-keeper.js';
 
@@ -38,47 +38,38 @@ export async function transferTo(
 }
 
 /** Options for `ReplicaCommands`. */
-export interface ReplicaCommandsOptions {
-  readonly runtime: Runtime;
-  readonly groups: HostedGroups;
+export interface ReplicaCommandsOptions extends Pick<ControlContext, 'runtime' | 'groups' | 'peers' | 'view'> {
   readonly replicas: ReplicaKeeper;
-  readonly peers: Peers;
-  readonly view: MetadataView;
 }
 
 /** Commands about one replica. They run directly on this node, and by request on others. */
 export class ReplicaCommands {
-  readonly #runtime: Runtime;
-  readonly #groups: HostedGroups;
-  readonly #replicas: ReplicaKeeper;
-  readonly #peers: Peers;
-  readonly #view: MetadataView;
+  readonly #options: ReplicaCommandsOptions;
 
-  constructor({ runtime, groups, replicas, peers, view }: ReplicaCommandsOptions) {
-    this.#runtime = runtime;
-    this.#groups = groups;
-    this.#replicas = replicas;
-    this.#peers = peers;
-    this.#view = view;
+  constructor(options: ReplicaCommandsOptions) {
+    this.#options = options;
   }
 
   /** Asks a node to open an empty replica, which the group's leader fills. */
   async openReplica(node: number, replica: OpenReplica): Promise<void> {
-    if (node === this.#peers.nodeId) await this.#replicas.open(replica);
-    else await this.#peers.call(node, OPEN_REPLICA, replica, { group: replica.group });
+    const { peers, replicas } = this.#options;
+    if (node === peers.nodeId) await replicas.open(replica);
+    else await peers.call(node, OPEN_REPLICA, replica, { group: replica.group });
   }
 
   /** Asks a group's leader to add or remove a member. */
   changeMembership(leader: number, command: MembershipCommand): Promise<MembershipAnswer> {
-    if (leader === this.#peers.nodeId) return changeMembership(this.#groups, this.#view.state, command);
-    return this.#peers.call(leader, CHANGE_MEMBERSHIP, command, { group: command.group });
+    const { peers, groups, view } = this.#options;
+    if (leader === peers.nodeId) return changeMembership(groups, view.state, command);
+    return peers.call(leader, CHANGE_MEMBERSHIP, command, { group: command.group });
   }
 
   /** Asks a group's leader to transfer its leadership to `to`, once that node has caught up. */
   async transferLeadership(leader: number, group: number, to: number, wait: WaitOptions = {}): Promise<void> {
+    const { peers, groups } = this.#options;
     if (to !== leader) await this.catchUp(to, group, wait);
-    if (leader === this.#peers.nodeId) await transferTo(this.#groups, group, to, wait);
-    else await this.#peers.call(leader, TRANSFER, { group, to }, { group, signal: wait.signal });
+    if (leader === peers.nodeId) await transferTo(groups, group, to, wait);
+    else await peers.call(leader, TRANSFER, { group, to }, { group, signal: wait.signal });
   }
 
   /**
@@ -89,8 +80,8 @@ export class ReplicaCommands {
    * @throws Timeout
    */
   async catchUp(node: number, group: number, { signal }: WaitOptions): Promise<void> {
-    const peers = this.#peers;
-    if (this.#view.state.level < CATCH_UP_LEVEL) return;
+    const { peers, view } = this.#options;
+    if (view.state.level < CATCH_UP_LEVEL) return;
     try {
       if (node === peers.nodeId) await this.#catchUpHere(group, signal);
       else if (peers.isAlive(node)) await peers.call(node, CATCH_UP, group, { group, signal });
@@ -101,11 +92,10 @@ export class ReplicaCommands {
   }
 
   #catchUpHere(group: number, signal: AbortSignal | undefined): Promise<unknown> {
+    const { runtime, groups } = this.#options;
     const ms = REQUEST_TIMEOUT_MS;
     const expired = (): Error =>
       timedOut(CATCH_UP.name, ms, { message: `this node did not catch up with group ${group} within ${ms} ms` });
-    return withDeadline(this.#runtime, { ms, signal, expired }, (end) =>
-      this.#groups.readIndex(group, { signal: end }),
-    );
+    return withDeadline(runtime, { ms, signal, expired }, (end) => groups.readIndex(group, { signal: end }));
   }
 }

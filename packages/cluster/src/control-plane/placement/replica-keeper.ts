@@ -63,13 +63,8 @@ export class ReplicaKeeper {
       const known = this.#held.get(group);
       if (known !== undefined && known.incarnation >= incarnation) return;
       if (known !== undefined) await this.#drop(group);
-      await this.#change(group, {
-        group,
-        incarnation,
-        founders: undefined,
-        established: false,
-        openedAt: metadataIndex,
-      });
+      const spec = { group, incarnation, founders: undefined };
+      await this.#change(group, { ...spec, established: false, openedAt: metadataIndex });
       try {
         this.#options.host.addGroupAsLearner(group, voters, learners, { incarnation });
       } catch (error) {

@@ -34,7 +34,7 @@ export function demotionOf(state: MetadataState, led: Omit<LeaderView, 'caughtUp
  */
 export function demoteVoters({ metadata, groups, peers }: ControlContext): Step {
   const leader = peers.nodeId;
-  const isActive = (node: number): boolean => node === leader || peers.isAlive(node);
+  const isActive = (node: number): boolean => peers.isAlive(node);
   return (pass) => {
     if (!pass.changes.some(({ kind }) => kind === 'metadata' || kind === 'peer-dead')) return;
     for (const { group, confState } of groups.led()) {

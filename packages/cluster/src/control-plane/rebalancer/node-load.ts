@@ -92,8 +92,6 @@ const MEMORY = struct<NodeMemory>({
 export const NODE_LOAD: RequestKind<undefined, NodeLoad> = {
   id: RequestId.NodeLoad,
   name: 'load of a node',
-  fenced: false,
-  open: false,
   question: nothing,
   answer: LOAD,
 };

@@ -1,10 +1,8 @@
 import { type NodeMemory, VSHARD_COUNT } from '@flotilla/routing';
-import type { Runtime } from '@flotilla/runtime';
 import type { Hello } from '@flotilla/wire';
 import { understoodLevel } from '@flotilla/wire/internal';
-import type { HostedGroups } from '../../host/group-set/hosted-groups.js';
 import { canFork } from '../../host/split/group-splits.js';
-import type { Peers } from '../control/peers.js';
+import type { ControlContext } from '../control/control-context.js';
 import type { GroupTotals, NodeLoad } from './node-load.js';
 
 /** CPU use is measured over at least this long (ms). */
@@ -27,14 +25,10 @@ export class ClientTraffic {
 }
 
 /** Options for an `OwnLoad`. */
-export interface OwnLoadOptions {
-  readonly runtime: Runtime;
-  readonly labels: readonly string[];
+export interface OwnLoadOptions extends ControlContext {
   readonly traffic: ClientTraffic;
   /** Undefined: the program did not say how to measure it. */
   readonly memory: () => NodeMemory | undefined;
-  readonly peers: Pick<Peers, 'nodeId' | 'connected' | 'isAlive'>;
-  readonly groups: Pick<HostedGroups, 'loads' | 'status' | 'stateMachine'>;
 }
 
 /** Measures the load of this node. */
@@ -50,17 +44,16 @@ export class OwnLoad {
   }
 
   read(): NodeLoad {
-    const { labels, peers, groups, traffic } = this.#options;
-    const memory = this.#options.memory();
+    const { config, peers, groups, traffic, memory } = this.#options;
     return {
       node: peers.nodeId,
-      labels,
+      labels: config.label,
       hears: peers.connected().filter((node) => peers.isAlive(node)),
       cpu: this.#cpuShare(),
       groups: groups.loads().map((load) => this.#totals(load)),
       requests: [...traffic.requests],
       hasOldClients: traffic.hasOldClients,
-      ...(memory === undefined ? {} : { memory }),
+      memory: memory(),
     };
   }
 

@@ -1,19 +1,16 @@
-import { METADATA_GROUP, type NodeMemory } from '@flotilla/routing';
+import { METADATA_GROUP } from '@flotilla/routing';
 import { isShortOfMemory, votersMax } from '@flotilla/routing/internal';
 import { onAbort } from '@flotilla/runtime';
 import type { WaitOptions } from '../../host/group-set/hosted-groups.js';
-import type { ControlContext } from '../control/control-context.js';
 import type { Pass } from '../control/reconcile-loop.js';
 import { type LeaderCall, redirect, serveOnLeader } from '../control/through-leader.js';
 import type { LeaderBalancer } from '../leaders/leader-balancer.js';
 import type { StrayRemoval } from '../members/stray-removal.js';
 import type { MetadataState } from '../metadata/metadata-state.js';
-import { type ElectionGate, LeaderlessGate } from './election-gate.js';
-import { AskedLoads, type LoadProvider } from './load-provider.js';
-import { type MoveDispatcher, TargetDispatcher } from './move-dispatcher.js';
 import { MEMORY_REPORT_LEVEL, NODE_LOAD, NODE_LOAD_WITH_MEMORY } from './node-load.js';
-import { type ClientTraffic, OwnLoad } from './own-load.js';
+import { OwnLoad, type OwnLoadOptions } from './own-load.js';
 import { SweepSchedule } from './rebalancer-loop.js';
+import { defaultParts, type LoadProvider, type ReplaceRebalancerParts } from './rebalancer-parts.js';
 import { REBALANCE, type RebalanceQuestion, SweepLog, type SweepReport } from './sweep-report.js';
 import { checkRebalanceLevel, type RebalancerLoopOptions, type RebalancerMetrics, Sweeper } from './sweeper.js';
 import { VshardSizes } from './vshard-sizes.js';
@@ -23,20 +20,8 @@ const NEGLIGIBLE_BYTES = 65_536;
 /** A node that is short of memory asks for another sweep when it has filled this much more of a quota. */
 const FILL_STEP = 0.02;
 
-/** The parts of a rebalancer that a program can replace. */
-export interface RebalancerParts {
-  readonly loads: LoadProvider;
-  readonly gate: ElectionGate;
-  readonly dispatcher: MoveDispatcher;
-}
-
-/** Replaces some of the default parts: `(parts) => ({ ...parts, loads })`. */
-export type ReplaceRebalancerParts = (parts: RebalancerParts) => RebalancerParts;
-
 /** Options for a `Rebalancer`. */
-export interface RebalancerOptions extends ControlContext {
-  readonly traffic: ClientTraffic;
-  readonly memory: () => NodeMemory | undefined;
+export interface RebalancerOptions extends OwnLoadOptions {
   readonly strays: () => Pick<StrayRemoval, 'due' | 'provisional'>;
   readonly balancer: Pick<LeaderBalancer, 'weigh'>;
   readonly rebalancerParts?: ReplaceRebalancerParts | undefined;
@@ -57,25 +42,17 @@ export class Rebalancer {
   #askedAtShare = 0;
 
   constructor(options: RebalancerOptions) {
-    const { runtime, config, metadata, leaders, peers, groups, balancer, traffic, memory, strays } = options;
+    const { config, peers } = options;
+    const own = new OwnLoad(options);
+    const parts = defaultParts(options, own);
     this.#options = options;
-    const own = new OwnLoad({ runtime, labels: config.label, peers, groups, traffic, memory });
     this.#own = own;
-    this.loads = new AskedLoads(own, peers);
-    this.sizes = new VshardSizes({ runtime, peers, groups });
-    const parts = {
-      loads: this.loads,
-      gate: new LeaderlessGate(metadata, leaders, peers),
-      dispatcher: new TargetDispatcher(metadata),
-    };
+    this.loads = parts.loads;
+    this.sizes = new VshardSizes(options);
     const sweeping: RebalancerLoopOptions = {
-      runtime,
-      metadata,
-      leaders,
-      balancer,
+      ...options,
       ...(options.rebalancerParts?.(parts) ?? parts),
       sizes: this.sizes,
-      strays,
       intervalMs: config.rebalanceIntervalMs,
       kickDelayMs: 2 * config.electionTimeoutMs,
       joinDelayMs: 6 * config.electionTimeoutMs,

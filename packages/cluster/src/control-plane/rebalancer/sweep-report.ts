@@ -58,8 +58,6 @@ export const REBALANCE: LeaderRequest<RebalanceQuestion, readonly SweepReport[]>
   id: RequestId.Rebalance,
   name: 'rebalance',
   forward: { id: RequestId.ForwardRebalance, name: 'forward rebalance' },
-  fenced: false,
-  open: false,
   question: oneOf('question for the rebalancer', ['sweep', 'dry-run', 'log']),
   answer: convert(
     utf8(REPORTS_BYTES_MAX),

@@ -8,10 +8,9 @@ import type { StrayRemoval } from '../members/stray-removal.js';
 import { levelMismatch } from '../metadata/cluster-errors.js';
 import { isStalePlan } from '../metadata/metadata-changes.js';
 import type { MetadataState } from '../metadata/metadata-state.js';
-import type { ElectionGate } from './election-gate.js';
-import type { LoadProvider } from './load-provider.js';
 import { LoadRates, VshardRates } from './load-rates.js';
-import type { MoveDispatcher } from './move-dispatcher.js';
+import type { NodeLoad } from './node-load.js';
+import type { ElectionGate, LoadProvider, MoveDispatcher } from './rebalancer-parts.js';
 import { planSplit, type SplitThresholds } from './split-plan.js';
 import { leaderLoads, planSweep, planVacancies, type SweepFindings } from './sweep-plan.js';
 import type { SweepReport } from './sweep-report.js';
@@ -86,7 +85,8 @@ export class Sweeper {
   readonly #options: RebalancerLoopOptions;
   readonly #rates = new LoadRates();
   readonly #requests: VshardRates;
-  readonly #absences = new Absences();
+  /** When any member last heard from each node, or when the node was first missed. */
+  readonly #heardAtMs = new Map<number, number>();
   /** Until when groups that moved by load are left alone. */
   readonly #coolingUntilMs = new Map<number, number>();
   /** The last measurement of each large group, with its size then. */
@@ -148,7 +148,9 @@ export class Sweeper {
     this.#rates.add(answers, nowMs);
     this.#requests.add(answers, nowMs);
     const heard = heardOf(answers);
-    this.#absences.update(state.topology.nodes.keys(), heard, nowMs);
+    for (const node of state.topology.nodes.keys()) {
+      if (heard.has(node) || !this.#heardAtMs.has(node)) this.#heardAtMs.set(node, nowMs);
+    }
     const dead = this.#deadAt(nowMs);
     const dying = [...this.#deadAt(nowMs + SOON_MS)].filter((node) => !dead.has(node) && !heard.has(node));
     const strays = this.#options.strays();
@@ -197,7 +199,7 @@ export class Sweeper {
     return { ...this.#report('moved', ''), placement: 'moving', split };
   }
 
-  async #sizesOf(group: number, bytes: number, loads: Loads): Promise<readonly number[] | undefined> {
+  async #sizesOf(group: number, bytes: number, loads: readonly NodeLoad[]): Promise<readonly number[] | undefined> {
     const last = this.#sizes.get(group);
     if (last !== undefined && Math.abs(bytes - last.bytes) < REMEASURE_CHANGE * last.bytes) return last.sizes;
     const sizes = await this.#options.sizes.of(group, loads);
@@ -221,14 +223,15 @@ export class Sweeper {
     this.#epoch = epoch;
     this.#rates.clear();
     this.#requests.clear();
-    this.#absences.clear();
+    this.#heardAtMs.clear();
     this.#coolingUntilMs.clear();
     this.#sizes.clear();
   }
 
-  #deadAt(nowMs: number): ReadonlySet<number> {
-    const { replaceDeadAfterMs } = this.#options;
-    return replaceDeadAfterMs === 0 ? new Set() : this.#absences.longerThan(replaceDeadAfterMs, nowMs);
+  /** The nodes that every sweep will have missed for `replaceDeadAfterMs` at this time. */
+  #deadAt(timeMs: number): ReadonlySet<number> {
+    const limitMs = this.#options.replaceDeadAfterMs || Infinity;
+    return new Set([...this.#heardAtMs].filter(([, atMs]) => timeMs - atMs >= limitMs).map(([node]) => node));
   }
 
   #startCooldown(group: number, nowMs: number): void {
@@ -247,10 +250,8 @@ export class Sweeper {
   }
 }
 
-type Loads = Awaited<ReturnType<LoadProvider['read']>>;
-
 /** The nodes that answered, and those that they consider alive. */
-function heardOf(loads: Loads): Set<number> {
+function heardOf(loads: readonly NodeLoad[]): Set<number> {
   return new Set(loads.flatMap(({ node, hears }) => [node, ...hears]));
 }
 
@@ -271,24 +272,4 @@ function belowLevel(level: number): string {
 export function checkRebalanceLevel({ level }: MetadataState): void {
   if (level >= REBALANCE_LEVEL) return;
   throw levelMismatch(REBALANCE_LEVEL, level, belowLevel(level));
-}
-
-/** Tracks how long each node has been unreachable for all members. Only the sweeping node knows it. */
-class Absences {
-  /** When each node was last heard, or first missed. */
-  readonly #heardAtMs = new Map<number, number>();
-
-  /** @param heard The nodes that some member considers alive */
-  update(members: Iterable<number>, heard: ReadonlySet<number>, nowMs: number): void {
-    for (const node of members) if (heard.has(node) || !this.#heardAtMs.has(node)) this.#heardAtMs.set(node, nowMs);
-  }
-
-  /** The nodes that every sweep has missed for this long. */
-  longerThan(durationMs: number, nowMs: number): Set<number> {
-    return new Set([...this.#heardAtMs].filter(([, atMs]) => nowMs - atMs >= durationMs).map(([node]) => node));
-  }
-
-  clear(): void {
-    this.#heardAtMs.clear();
-  }
 }

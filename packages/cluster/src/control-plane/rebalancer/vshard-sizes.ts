@@ -1,40 +1,29 @@
 import { list, varint } from '@flotilla/bytes/internal';
 import { VSHARD_COUNT } from '@flotilla/routing';
-import type { Runtime } from '@flotilla/runtime';
-import type { HostedGroups } from '../../host/group-set/hosted-groups.js';
 import { RequestId, type RequestKind } from '../../host/peers/peer-requests.js';
-import type { Peers } from '../control/peers.js';
+import type { ControlContext } from '../control/control-context.js';
 import { MEMORY_REPORT_LEVEL, type NodeLoad, totalsOn } from './node-load.js';
 
 /** The bytes of a group by vShard; empty if its state machine cannot tell. Needs cluster level 3. */
 export const VSHARD_SIZES: RequestKind<number, readonly number[]> = {
   id: RequestId.VshardSizes,
   name: 'sizes of vShards',
-  fenced: false,
-  open: false,
   question: varint,
   answer: list(varint),
 };
 
-/** Options for `VshardSizes`. */
-export interface VshardSizesOptions {
-  readonly runtime: Runtime;
-  readonly peers: Pick<Peers, 'nodeId' | 'call' | 'handle' | 'understoodLevelOf'>;
-  readonly groups: Pick<HostedGroups, 'stateMachine'>;
-}
-
 /** Finds out how the bytes of a group are divided among its vShards. That visits every key, so it is asked rarely. */
 export class VshardSizes {
-  readonly #options: VshardSizesOptions;
+  readonly #context: ControlContext;
 
-  constructor(options: VshardSizesOptions) {
-    this.#options = options;
-    options.peers.handle(VSHARD_SIZES, (group, _from, signal) => this.#measure(group, signal));
+  constructor(context: ControlContext) {
+    this.#context = context;
+    context.peers.handle(VSHARD_SIZES, (group, _from, signal) => this.#measure(group, signal));
   }
 
   /** Asks the node with the largest replica. Undefined: no node can tell. */
   async of(group: number, loads: readonly NodeLoad[]): Promise<readonly number[] | undefined> {
-    const { peers } = this.#options;
+    const { peers } = this.#context;
     const bytesOn = (node: number): number => totalsOn(loads, node, group)?.bytes ?? 0;
     const [node] = loads
       .map((load) => load.node)
@@ -47,7 +36,7 @@ export class VshardSizes {
   }
 
   async #measure(group: number, signal?: AbortSignal): Promise<readonly number[]> {
-    const { runtime, groups } = this.#options;
+    const { runtime, groups } = this.#context;
     let sizes: number[] | undefined;
     for (const step of groups.stateMachine(group).vshardSizes?.() ?? []) {
       sizes ??= Array.from({ length: VSHARD_COUNT }, () => 0);

@@ -1,6 +1,6 @@
 import type { FlotillaError } from '@flotilla/errors';
 import { invalidArgument } from '@flotilla/errors/internal';
-import { METADATA_GROUP, type NodeInfo, type RoutingTable } from '@flotilla/routing';
+import { type GroupPlacement, METADATA_GROUP, type NodeInfo, type RoutingTable } from '@flotilla/routing';
 import type { Runtime } from '@flotilla/runtime';
 import { nextIncarnation } from '@flotilla/wire/internal';
 import type { HeldGroup } from '../../host/catalog/host-catalog.js';
@@ -12,7 +12,6 @@ import type { MetadataState } from '../metadata/metadata-state.js';
 import { metadataSnapshot, MetadataStateMachine } from '../metadata/metadata-state-machine.js';
 import { RecoveredSplits } from './recovered-splits.js';
 import { type ClusterRecoveryReport, replicaRecoveries } from './recovery-report.js';
-import { soleMemberState } from './sole-member.js';
 import { readStoppedNode, type StoppedNode, type StoredNode, StoredReplica } from './stopped-node.js';
 
 /** Options for `ClusterRecovery`. */
@@ -109,22 +108,13 @@ export class ClusterRecovery {
     const clusterId = nextIncarnation(replaces, (length) => runtime.randomBytes(length), runtime.wallClock?.());
     const { routing, staged } = await this.#stageDataGroups(options);
     const indexes = new Map([...routing.groups.keys()].map((group) => [group, this.#markOf(group).index]));
-    const index = indexes.get(METADATA_GROUP) ?? 0;
-    const state = { ...this.#state, routing, splits: [] };
-    const metadata = soleMemberState(state, { clusterId, node: this.report.node, indexes, index });
+    const metadata = soleMemberState({ ...this.#state, clusterId, routing }, this.report.node, indexes);
     staged.push(await this.#stage(METADATA_GROUP, metadataSnapshot(metadata, this.#userMachine)));
     const groups = [...indexes.keys()].map((group) => this.#held(group, metadata));
     const { nodeId, clusterEpoch } = record;
-    await catalog.saveMembership({
-      clusterId,
-      nodeId,
-      clusterEpoch,
-      groups,
-      metadata,
-      staged,
-      recovery: { replaces },
-    });
-    await finishStaged(catalog, storage.snapshots, { ...record, metadata, staged });
+    const membership = { clusterId, nodeId, clusterEpoch, groups, metadata, staged, recovery: { replaces } };
+    await catalog.saveMembership(membership);
+    await finishStaged(catalog, storage.snapshots, { ...record, ...membership });
     return clusterId;
   }
 
@@ -199,4 +189,37 @@ function groupsLost(node: number, groups: readonly number[]): FlotillaError {
     `node ${node} holds nothing of group${groups.length === 1 ? '' : 's'} ${groups.join(', ')}: all data there would be lost. ` +
       'Recover a node that holds them, or say that they are to start empty',
   );
+}
+
+/**
+ * The metadata of a cluster that consists of one node, the only voter of every group. The ids of the former nodes stay
+ * reserved. The versions rise, so that clients adopt the new metadata.
+ *
+ * @param indexes The log index of each group's new snapshot
+ */
+function soleMemberState(state: MetadataState, node: NodeInfo, indexes: ReadonlyMap<number, number>): MetadataState {
+  const { topology, routing } = state;
+  const alone = ({ group, incarnation }: GroupPlacement, confIndex: number): GroupPlacement => {
+    return { group, incarnation, confIndex, voters: [node.id], learners: [] };
+  };
+  const groups = [...routing.groups.values()];
+  return {
+    ...state,
+    index: indexes.get(METADATA_GROUP) ?? 0,
+    splits: [],
+    repairs: [],
+    topology: {
+      version: topology.version + 1,
+      lastNodeId: Math.max(topology.lastNodeId, node.id),
+      nodes: new Map([[node.id, { ...node, state: 'active', voter: true }]]),
+    },
+    routing: {
+      version: routing.version + 1,
+      vshards: routing.vshards,
+      groups: new Map(
+        groups.map((placement) => [placement.group, alone(placement, indexes.get(placement.group) ?? 0)]),
+      ),
+    },
+    targets: new Map(groups.map((placement) => [placement.group, alone(placement, 0)])),
+  };
 }

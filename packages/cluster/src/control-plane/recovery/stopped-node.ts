@@ -41,12 +41,10 @@ const RUN_MAX = 1_024;
 
 /** A replica in the storage of a stopped node. */
 export class StoredReplica {
-  readonly group: number;
   readonly #plan: RecoveryPlan;
 
   /** @throws StorageCorrupt where log and snapshot do not fit together */
   constructor(group: number, { logs, snapshots }: StoredNode) {
-    this.group = group;
     this.#plan = planRecovery(group, logs.get(group), snapshots.get(group));
   }
 

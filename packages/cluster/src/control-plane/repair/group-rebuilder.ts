@@ -110,11 +110,8 @@ export class GroupRebuilder {
       const state = machine.snapshot();
       return firstSnapshots.writeBeyondLog(group, { mark, state }).finally(() => state.release());
     });
-    const spec = {
-      group,
-      incarnation: metadata.state.routing.groups.get(group)?.incarnation ?? 0,
-      founders: undefined,
-    };
+    const incarnation = metadata.state.routing.groups.get(group)?.incarnation ?? 0;
+    const spec = { group, incarnation, founders: undefined };
     await this.#retried(group, async () => {
       await replicas.list(spec);
       await firstSnapshots.open(spec, stored);

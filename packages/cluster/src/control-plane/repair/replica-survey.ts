@@ -40,8 +40,6 @@ const REPLICA = struct<SurveyedReplica>({
 export const REPLICA_SURVEY: RequestKind<readonly number[], readonly SurveyedReplica[]> = {
   id: RequestId.ReplicaSurvey,
   name: 'survey of replicas',
-  fenced: false,
-  open: false,
   question: IDS,
   answer: list(REPLICA),
 };

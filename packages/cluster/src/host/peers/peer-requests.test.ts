@@ -12,8 +12,6 @@ const number = {
 const DOUBLE: RequestKind<number, number> = {
   id: 200,
   name: 'double',
-  fenced: false,
-  open: false,
   question: number,
   answer: number,
 };

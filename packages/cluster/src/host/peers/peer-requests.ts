@@ -52,10 +52,10 @@ export interface RequestKind<Q, A> {
   readonly id: number;
   /** The name in errors and events. */
   readonly name: string;
-  /** Whether the request is refused if its cluster epoch is below the receiver's. For commands outside Raft. */
-  readonly fenced: boolean;
-  /** Whether a node that is not a member may ask it. */
-  readonly open: boolean;
+  /** Set if the request is refused when its cluster epoch is below the receiver's. For commands outside Raft. */
+  readonly fenced?: true;
+  /** Set if a node that is not a member may send it. */
+  readonly open?: true;
   readonly question: Codec<Q>;
   readonly answer: Codec<A>;
 }
@@ -110,8 +110,8 @@ export class PeerRequests {
   /** Answers requests of a kind from now on. */
   handle<Q, A>(kind: RequestKind<Q, A>, handler: RequestHandler<Q, A>): void {
     this.#handlers.set(kind.id, async (reader, epoch, from, signal) => {
-      if (from.node === 0 && !kind.open) throw notMember(from.remote.address, kind.name);
-      if (kind.fenced) this.#fence(epoch);
+      if (from.node === 0 && kind.open !== true) throw notMember(from.remote.address, kind.name);
+      if (kind.fenced === true) this.#fence(epoch);
       const question = kind.question.read(reader);
       reader.end();
       const answer = await handler(question, from, signal);

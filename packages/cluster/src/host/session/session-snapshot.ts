@@ -1,7 +1,8 @@
-import { ByteReader, ByteWriter, concat, MalformedBytes } from '@flotilla/bytes';
+import { ByteReader, ByteWriter, MalformedBytes } from '@flotilla/bytes';
 import type { FlotillaError } from '@flotilla/errors';
 import { incompatibleVersion, malformedFrame } from '@flotilla/errors/internal';
 import { CLIENT_ID_BYTES } from '@flotilla/wire/internal';
+import { ChunkReader } from '../async/chunk-reader.js';
 import { NEVER_SPLIT, pinSplits, readSplits, type SplitState } from '../split/group-splits.js';
 import type { PinnedSnapshot } from '../state-machine.js';
 import { type Session, type SessionLimits, SessionTable } from './session-table.js';
@@ -93,15 +94,15 @@ export interface ReadSessions extends Omit<SessionState, 'sessions'> {
 
 /** Reads what `sessionSnapshot` wrote. @throws MalformedFrame, IncompatibleVersion */
 export async function readSessions(chunks: AsyncIterable<Uint8Array>, limits: SessionLimits): Promise<ReadSessions> {
-  const source = new ChunkReader(chunks[Symbol.asyncIterator]());
+  const source = new ChunkReader(chunks, () => malformed('it ends within the sessions'));
   const header = new ByteReader(await source.take(MAGIC.length + 13));
   const version = readVersion(header);
   const lastIndex = header.u64();
   const count = header.u32();
   const table = new SessionTable(limits);
-  for (let at = 0; at < count; at++) table.restore(readRecord(await source.record()));
+  for (let at = 0; at < count; at++) table.restore(readRecord(await nextRecord(source)));
   try {
-    const splits = version === SPLIT_VERSION ? await readSplits(() => source.record()) : NEVER_SPLIT;
+    const splits = version === SPLIT_VERSION ? await readSplits(() => nextRecord(source)) : NEVER_SPLIT;
     return { table, lastIndex, splits, rest: source.rest() };
   } catch (error) {
     throw error instanceof MalformedBytes ? malformed(error.message) : error;
@@ -146,43 +147,9 @@ function malformed(reason: string): FlotillaError<'MalformedFrame'> {
   return malformedFrame(reason, { message: `the snapshot is not from a group with sessions: ${reason}` });
 }
 
-/** Reads exact numbers of bytes from a stream of chunks. */
-class ChunkReader {
-  readonly #chunks: AsyncIterator<Uint8Array>;
-  #held: Uint8Array[] = [];
-  #bytes = 0;
-
-  constructor(chunks: AsyncIterator<Uint8Array>) {
-    this.#chunks = chunks;
-  }
-
-  async take(count: number): Promise<Uint8Array> {
-    while (this.#bytes < count) {
-      const next = await this.#chunks.next();
-      if (next.done === true) throw malformed('it ends within the sessions');
-      this.#held.push(next.value);
-      this.#bytes += next.value.length;
-    }
-    const whole = this.#held.length === 1 && this.#held[0] !== undefined ? this.#held[0] : concat(this.#held);
-    this.#held = [whole.subarray(count)];
-    this.#bytes -= count;
-    return whole.subarray(0, count);
-  }
-
-  /** The next record, as a copy: a view would keep its whole chunk in memory. */
-  async record(): Promise<Uint8Array> {
-    const length = new ByteReader(await this.take(PREFIX_BYTES)).u32();
-    if (length > RECORD_BYTES_MAX) throw malformed(`a record of ${length} bytes`);
-    return (await this.take(length)).slice();
-  }
-
-  async *rest(): AsyncGenerator<Uint8Array, void, undefined> {
-    for (const chunk of this.#held) if (chunk.length > 0) yield chunk;
-    this.#held = [];
-    for (;;) {
-      const next = await this.#chunks.next();
-      if (next.done === true) return;
-      yield next.value;
-    }
-  }
+/** The next record, as a copy: a view would keep its whole chunk in memory. */
+async function nextRecord(source: ChunkReader): Promise<Uint8Array> {
+  const length = new ByteReader(await source.take(PREFIX_BYTES)).u32();
+  if (length > RECORD_BYTES_MAX) throw malformed(`a record of ${length} bytes`);
+  return (await source.take(length)).slice();
 }

@@ -20,8 +20,6 @@ const MISSING_SHOWN_MAX = 4;
 export const PROPOSE_TO_GROUP: RequestKind<{ readonly group: number; readonly command: Uint8Array }, Proposed> = {
   id: RequestId.ProposeToGroup,
   name: 'propose to a group',
-  fenced: false,
-  open: false,
   question: struct({ group: varint, command: blob() }),
   answer: struct({ group: varint, index: varint, term: varint, result: blob() }),
 };
